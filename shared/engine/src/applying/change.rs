@@ -3,7 +3,6 @@
 use super::members::{Part, Place};
 use super::settling::{Outcome, Settling, import_identity};
 use super::target::{Basis, FinalPlan, Target};
-use super::telling::in_doubt;
 use super::{ApplyWalk, request_token};
 use crate::changes::{Action, ResourceInstanceChange};
 use crate::evaluation::report_unread_data;
@@ -316,7 +315,7 @@ impl Target {
         if let Err(e) = recorder.doubt(&self.address, &claim.object, token).await {
             self.fail(&e.summary, e.detail);
         }
-        self.walk.context.report(in_doubt(&[self.address.clone()].into()));
+        self.walk.members.note_doubt(&self.address);
     }
 
     /// Records what an earlier call came to.

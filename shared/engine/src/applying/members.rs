@@ -58,6 +58,8 @@ pub(crate) struct Members {
     turns: HashMap<ResourceInstance, Arc<tokio::sync::Mutex<()>>>,
     /// What failed in earlier invocations, as far as somebody came upon it.
     failed_earlier: Mutex<BTreeSet<ResourceInstance>>,
+    /// What this invocation has found to be in doubt.
+    doubts: Mutex<BTreeSet<ResourceInstance>>,
 }
 
 impl Members {
@@ -77,6 +79,7 @@ impl Members {
             turns,
             remaining: Mutex::new(remaining),
             failed_earlier: Mutex::default(),
+            doubts: Mutex::default(),
         }
     }
 
@@ -151,6 +154,16 @@ impl Members {
     /// What failed in earlier invocations.
     pub(crate) fn earlier_failures(&self) -> BTreeSet<ResourceInstance> {
         self.failed_earlier.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Notes that an object may exist that no record describes.
+    pub(crate) fn note_doubt(&self, address: &ResourceInstance) {
+        self.doubts.lock().unwrap_or_else(PoisonError::into_inner).insert(address.clone());
+    }
+
+    /// What this invocation has found to be in doubt.
+    pub(crate) fn doubts(&self) -> BTreeSet<ResourceInstance> {
+        self.doubts.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// What an earlier invocation left of a part. `planned` is what the plan found recorded.

@@ -331,7 +331,7 @@ pub(crate) async fn apply(
         )
         .await;
     }
-    walk_state.tell_of_earlier_failures();
+    walk_state.tell_of_failures_and_doubts();
     let left = walk_state.left.load(Ordering::SeqCst);
     let ending = match (left, walk_state.context.stop.cause()) {
         (false, _) => Ending::Done,

@@ -1,4 +1,4 @@
-//! What is said at the end of what earlier invocations left.
+//! What is said at the end: what earlier invocations left, and what is in doubt.
 
 use super::ApplyWalk;
 use language::diagnostics::Diagnostic;
@@ -6,13 +6,15 @@ use std::collections::BTreeSet;
 use values::address::ResourceInstance;
 
 impl ApplyWalk {
-    /// What failed in earlier invocations, in one error, and what is in doubt since, in another.
-    pub(super) fn tell_of_earlier_failures(&self) {
-        let (doubted, failed): (BTreeSet<_>, BTreeSet<_>) = self
+    /// What failed in earlier invocations, in one error, and all that is in doubt, in another: of many errors, a person
+    /// is shown only the first.
+    pub(super) fn tell_of_failures_and_doubts(&self) {
+        let (mut doubted, failed): (BTreeSet<_>, BTreeSet<_>) = self
             .members
             .earlier_failures()
             .into_iter()
             .partition(|address| self.in_doubt.contains(address));
+        doubted.extend(self.members.doubts());
         if !failed.is_empty() {
             let detail = format!(
                 "These failed in an earlier part of this apply, which said why:\n{}\n\nThey are not tried again by this plan, and what depends on them was left. Run \"plumb plan\" to see what is left.",
@@ -21,9 +23,7 @@ impl ApplyWalk {
             self.context
                 .report([Diagnostic::error("An earlier part of this apply failed", detail)]);
         }
-        if !doubted.is_empty() {
-            self.context.report(in_doubt(&doubted));
-        }
+        self.context.report_first(in_doubt(&doubted));
     }
 }
 
@@ -33,7 +33,7 @@ fn list(addresses: &BTreeSet<ResourceInstance>) -> String {
 }
 
 /// Objects may exist, and nothing tells which.
-pub(super) fn in_doubt(addresses: &BTreeSet<ResourceInstance>) -> Option<Diagnostic> {
+fn in_doubt(addresses: &BTreeSet<ResourceInstance>) -> Option<Diagnostic> {
     let example = addresses.first()?;
     let detail = format!(
         "Calls that create these were cut off, and their provider cannot tell what came of it:\n{}\n\nSo that nothing is made twice, they are not made again, and plans that touch them are refused. Look for each object: where it exists, run \"plumb adopt ADDRESS ID\", where it does not, \"plumb dismiss ADDRESS\" (\"plumb dismiss {example}\").",

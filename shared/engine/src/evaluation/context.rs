@@ -98,6 +98,12 @@ impl EvalContext {
         errors
     }
 
+    /// Adds what must not be overlooked, before all else.
+    pub(crate) fn report_first(&self, diagnostics: impl IntoIterator<Item = Diagnostic>) {
+        let mut all = self.diagnostics.lock().unwrap_or_else(PoisonError::into_inner);
+        *all = diagnostics.into_iter().chain(std::mem::take(&mut *all)).collect();
+    }
+
     pub(crate) fn take_diagnostics(&self) -> Diagnostics {
         std::mem::take(&mut *self.diagnostics.lock().unwrap_or_else(PoisonError::into_inner))
     }

@@ -150,6 +150,22 @@ fn killed_in_every_slice_nothing_is_made_twice_or_lost() {
 }
 
 #[test]
+fn more_doubts_than_errors_are_shown_are_all_named() {
+    let count = 30;
+    let estate = planned(&things(count, 600_000), &[]);
+    let mut apply = estate.start(&["apply", "-parallelism=30", "plan.bin"]);
+    eventually("all are in flight", || estate.names().len() == count);
+    apply.kill().unwrap();
+    Ran::of(apply);
+    estate.assert_no_process_is_left();
+    let last = estate.run(&["apply", "plan.bin"]);
+    for address in names(count) {
+        last.assert_failed(&[&address]);
+    }
+    assert_eq!(last.stderr.matches("Error:").count(), 1, "{}", last.said());
+}
+
+#[test]
 fn with_request_tokens_all_is_made_however_often_it_is_killed() {
     let (estate, last, count, seed) = killed_in_every_slice(TOKENS);
     assert_eq!(last.status.code(), Some(0), "seed {seed}: {}", last.said());
