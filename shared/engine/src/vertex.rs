@@ -1,6 +1,7 @@
 //! The vertices of the engine's graphs, and the edges that the configuration gives.
 
 use crate::declared::is_there;
+use crate::evaluation::written_key;
 use crate::graph::{Graph, VertexId};
 use crate::object::DeposedKey;
 use language::module::{Configuration, ModuleNode, ProvisionerWhen};
@@ -9,7 +10,7 @@ use language::syntax::ast::{Body, Expression, ExpressionKind, Traversal, Travers
 use std::fmt;
 use std::sync::Arc;
 use values::address::{
-    AbsoluteResource, ActionInstance, ConfigAction, ConfigResource, ModulePath,
+    ActionInstance, ConfigAction, ConfigResource, InstanceKey, ModuleInstance, ModulePath,
     ProviderConfigAddress, ResourceInstance, ResourceMode,
 };
 
@@ -49,13 +50,34 @@ pub(crate) enum Vertex {
     Change(ResourceInstance),
     /// Applying: delete the current or a deposed object.
     Destroy(ResourceInstance, Option<DeposedKey>),
-    /// Applying: all changes of a resource's instances in one module instance are done.
-    Changed(AbsoluteResource),
-    /// Applying: so are its deletions, of objects replaced before or after their replacement.
-    Destroyed(AbsoluteResource, Replaced),
+    /// Applying: the instances of a resource that have this key are changed. What names the key waits for no others.
+    Keyed(ConfigResource, InstanceKey),
+    /// Applying: all work of one kind at these instances is done.
+    Done(Instances, Work),
+}
+
+/// The instances of a resource in one instance of its module, or in all.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub(crate) struct Instances {
+    pub(crate) resource: ConfigResource,
+    pub(crate) module: Option<ModuleInstance>,
+}
+
+/// What is done to an object.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub(crate) enum Work {
+    /// It is created, updated or read.
+    Change,
+    /// It is deleted or forgotten.
+    Deletion(Replaced),
 }
 
 impl Vertex {
+    /// Whether it stands for the value of this resource, or of some of its instances.
+    fn is_value_of(&self, resource: &ConfigResource) -> bool {
+        matches!(self, Vertex::Resource(own) | Vertex::Keyed(own, _) if own == resource)
+    }
+
     /// Whether it is visited even if what it waits for has failed.
     pub(crate) fn is_always_visited(&self) -> bool {
         matches!(self, Vertex::Close(_))
@@ -110,8 +132,9 @@ impl fmt::Display for Vertex {
             Vertex::Destroy(address, Some(key)) => {
                 write!(f, "{address} (destroy deposed {key})")
             }
-            Vertex::Changed(resource) => write!(f, "{resource} (changed)"),
-            Vertex::Destroyed(resource, _) => write!(f, "{resource} (destroyed)"),
+            Vertex::Keyed(resource, key) => write!(f, "{resource}{key} (changed)"),
+            Vertex::Done(of, Work::Change) => write!(f, "{} (changed)", of.resource),
+            Vertex::Done(of, Work::Deletion(_)) => write!(f, "{} (destroyed)", of.resource),
         }
     }
 }
@@ -224,9 +247,15 @@ impl ConfigurationEdges<'_> {
     }
 
     /// The same without `own`: such references are refused where they cannot be carried out.
-    fn refer_to_others(&mut self, id: VertexId, node: &ModuleNode, body: &Body, own: &Vertex) {
+    fn refer_to_others(
+        &mut self,
+        id: VertexId,
+        node: &ModuleNode,
+        body: &Body,
+        own: &ConfigResource,
+    ) {
         let targets = self.targets(node, references_in_body(body)).into_iter();
-        for target in targets.filter(|target| target != own) {
+        for target in targets.filter(|target| !target.is_value_of(own)) {
             let on = self.graph.add(target);
             self.graph.connect(id, on);
         }
@@ -292,7 +321,11 @@ impl ConfigurationEdges<'_> {
                     found.push(Vertex::Local(node.path.clone(), name.clone()));
                 }
                 Subject::Resource(resource) => {
-                    found.push(Vertex::Resource(resource.in_module(&node.path)));
+                    let resource = resource.in_module(&node.path);
+                    let key = reference.remaining().first().and_then(written_key);
+                    let keyed = key.map(|key| Vertex::Keyed(resource.clone(), key));
+                    let keyed = keyed.filter(|keyed| self.graph.id(keyed).is_some());
+                    found.push(keyed.unwrap_or(Vertex::Resource(resource)));
                 }
                 Subject::ModuleCall(name) => {
                     let Some(child) = node.children.get(name) else { continue };
@@ -351,9 +384,8 @@ impl ConfigurationEdges<'_> {
         }
         for rule in lifecycle.preconditions.iter().chain(&lifecycle.postconditions) {
             for expression in [&rule.condition, &rule.error_message] {
-                let own = Vertex::Resource(resource.clone());
                 for target in self.targets(&node, references_in(expression).into_iter().flatten()) {
-                    if target != own {
+                    if !target.is_value_of(resource) {
                         let on = self.graph.add(target);
                         self.graph.connect(id, on);
                     }
@@ -365,7 +397,7 @@ impl ConfigurationEdges<'_> {
         let connections = created.clone().filter_map(|p| p.connection.as_ref());
         let connections = connections.chain(&block.connection).map(|c| &c.config);
         for body in connections.chain(created.map(|p| &p.config)) {
-            self.refer_to_others(id, &node, body, &Vertex::Resource(resource.clone()));
+            self.refer_to_others(id, &node, body, resource);
         }
         for (caller, depends) in self.module_depends_on(&resource.module) {
             self.depend(id, &caller, &depends);

@@ -3,36 +3,24 @@
 
 use super::actions::add_invocations;
 use super::check_results::unchecked;
+use super::deletion_order::{self, Part};
 use super::members::put_aside;
 use crate::changes::{Action, ResourceInstanceChange};
 use crate::evaluation::EvalContext;
 use crate::graph::{Graph, VertexId};
-use crate::hashing::HashMap;
+use crate::hashing::{HashMap, HashSet};
 use crate::object::DeposedKey;
 use crate::plan::{Plan, PlanMode};
 use crate::transaction::Progress;
-use crate::vertex::{ConfigurationEdges, Replaced, Vertex};
+use crate::vertex::{ConfigurationEdges, Replaced, Vertex, Work};
 use language::module::Configuration;
-use std::collections::{BTreeMap, BTreeSet};
-use values::address::{
-    AbsoluteResource, ConfigResource, ProviderConfigAddress, ResourceInstance, ResourceMode,
-};
+use std::collections::BTreeSet;
+use values::address::{ConfigResource, InstanceKey, ResourceInstance, ResourceMode};
 
 /// The graph, and the keys under which replaced objects wait for their deletion.
 pub(crate) struct ApplyGraph {
     pub(crate) graph: Graph<Vertex>,
     pub(crate) deposed: HashMap<ResourceInstance, DeposedKey>,
-}
-
-/// What is changed and deleted of one resource in one module instance.
-#[derive(Default)]
-struct Members {
-    changes: Vec<VertexId>,
-    /// With whether the replacement comes first.
-    deletions: Vec<(VertexId, Replaced)>,
-    /// What its recorded objects referred to.
-    recorded_dependencies: BTreeSet<ConfigResource>,
-    provider: Option<ProviderConfigAddress>,
 }
 
 /// Where an earlier invocation has put an object aside, its key is used again.
@@ -57,6 +45,7 @@ fn assemble(
     new_key: impl Fn() -> DeposedKey,
 ) -> ApplyGraph {
     let mut graph = Graph::new();
+    add_keyed(&mut graph, plan);
     let mut edges = ConfigurationEdges { configuration, graph: &mut graph };
     let destroying = plan.mode == PlanMode::Destroy;
     edges.add_named_values();
@@ -72,39 +61,24 @@ fn assemble(
         .chain(unchecked.keys().cloned())
         .collect();
     add_resources(&mut edges, &changed);
-    let mut members = BTreeMap::<AbsoluteResource, Members>::new();
+    let mut parts = Vec::new();
     let mut deposed = HashMap::default();
     for change in &plan.changes.resources {
         if change.action == Action::NoOp {
             continue;
-        }
-        let entry = members.entry(change.address.containing()).or_default();
-        entry.provider = Some(change.provider.clone());
-        let recorded = plan.prior.instances.get(&change.address);
-        for object in recorded.iter().flat_map(|i| i.current.iter().chain(i.deposed.values())) {
-            entry.recorded_dependencies.extend(object.dependencies.iter().cloned());
         }
         let aside = resumed
             .and_then(|progress| progress.members.get(&change.address))
             .and_then(|member| put_aside(&member.standing));
         let key =
             (change.action == Action::CreateThenDelete).then(|| aside.unwrap_or_else(&new_key));
-        add_change(&mut edges, change, key.clone(), entry);
+        add_change(&mut edges, change, key.clone(), &mut parts);
         if let Some(key) = key {
             deposed.insert(change.address.clone(), key);
         }
     }
-    let closure = dependency_closure(plan, &members);
-    order_deletions(&mut graph, &members, &closure);
-    for (resource, group) in &members {
-        let whole = Vertex::Resource(resource.config());
-        if let Some(whole) = graph.id(&whole) {
-            for change in &group.changes {
-                graph.connect(whole, *change);
-            }
-        }
-    }
-    add_invocations(&mut ConfigurationEdges { configuration, graph: &mut graph }, plan);
+    add_invocations(&mut edges, plan);
+    deletion_order::order(&mut graph, &plan.prior, &parts);
     settle_before_checks(configuration, &mut graph);
     let wanted: Vec<VertexId> = graph
         .ids()
@@ -139,6 +113,21 @@ fn assemble(
         .collect();
     let keep = graph.reachable(wanted);
     ApplyGraph { graph: graph.retain(&keep), deposed }
+}
+
+/// Lets references wait for the instances of one key, where all of these change. Values of what does not change are put
+/// in place with their whole resource.
+fn add_keyed(graph: &mut Graph<Vertex>, plan: &Plan) {
+    let changes = plan.changes.resources.iter().filter(|change| is_change(change.action));
+    let changing = changes.map(|change| &change.address).filter(|a| a.key != InstanceKey::None);
+    let all: HashSet<&ResourceInstance> = changing.clone().collect();
+    let keyed = |address: &ResourceInstance| Vertex::Keyed(address.config(), address.key.clone());
+    let staying = plan.refreshed.keys().filter(|a| a.key != InstanceKey::None && !all.contains(a));
+    let staying: HashSet<Vertex> = staying.map(keyed).collect();
+    for address in changing.filter(|address| !staying.contains(&keyed(address))) {
+        let (id, change) = (graph.add(keyed(address)), graph.add(Vertex::Change(address.clone())));
+        graph.connect(id, change);
+    }
 }
 
 /// Adds all resources, and what those of which something changes are made of.
@@ -202,18 +191,20 @@ fn is_change(action: Action) -> bool {
     !matches!(action, Action::NoOp | Action::Delete | Action::Forget)
 }
 
-fn add_change(
+fn add_change<'a>(
     edges: &mut ConfigurationEdges<'_>,
-    change: &ResourceInstanceChange,
+    change: &'a ResourceInstanceChange,
     key: Option<DeposedKey>,
-    group: &mut Members,
+    parts: &mut Vec<Part<'a>>,
 ) {
     let address = &change.address;
     let changed = is_change(change.action).then(|| {
         let id = edges.graph.add(Vertex::Change(address.clone()));
         let expansion = edges.graph.add(Vertex::Expansion(address.config()));
         edges.graph.connect(id, expansion);
-        group.changes.push(id);
+        let whole = edges.graph.add(Vertex::Resource(address.config()));
+        edges.graph.connect(whole, id);
+        parts.push(Part { id, work: Work::Change, change });
         id
     });
     if matches!(change.action, Action::Create | Action::Update | Action::Read | Action::NoOp) {
@@ -228,124 +219,11 @@ fn add_change(
         Action::Delete if change.create_before_destroy => Replaced::Before,
         _ => Replaced::After,
     };
-    group.deletions.push((deletion, first));
+    parts.push(Part { id: deletion, work: Work::Deletion(first), change });
     if let Some(changed) = changed {
         match change.action {
             Action::CreateThenDelete => edges.graph.connect(deletion, changed),
             _ => edges.graph.connect(changed, deletion),
         }
     }
-}
-
-/// For each resource with members, the resources with members that its recorded objects depend on,
-/// directly or through resources without.
-fn dependency_closure(
-    plan: &Plan,
-    members: &BTreeMap<AbsoluteResource, Members>,
-) -> BTreeMap<AbsoluteResource, BTreeSet<ConfigResource>> {
-    let mut direct = HashMap::<ConfigResource, BTreeSet<ConfigResource>>::default();
-    for (address, instance) in &plan.prior.instances {
-        let entry = direct.entry(address.config()).or_default();
-        for object in instance.current.iter().chain(instance.deposed.values()) {
-            entry.extend(object.dependencies.iter().cloned());
-        }
-    }
-    let with_members: BTreeSet<ConfigResource> = members.keys().map(|r| r.config()).collect();
-    members
-        .iter()
-        .map(|(resource, group)| {
-            let own = resource.config();
-            let mut seen = BTreeSet::new();
-            let mut found = BTreeSet::new();
-            let mut pending: Vec<&ConfigResource> = group.recorded_dependencies.iter().collect();
-            while let Some(next) = pending.pop() {
-                if *next == own || !seen.insert(next) {
-                    continue;
-                }
-                // From there on, its own edges lead further.
-                match with_members.contains(next) {
-                    true => {
-                        found.insert(next.clone());
-                    }
-                    false => pending.extend(direct.get(next).into_iter().flatten()),
-                }
-            }
-            (resource.clone(), found)
-        })
-        .collect()
-}
-
-/// A dependent is deleted before what it depends on; a dependency is changed after its dependents
-/// are deleted, and before its dependents are changed. Where replacements come first, the deletion
-/// waits for the dependents to have moved over.
-fn order_deletions(
-    graph: &mut Graph<Vertex>,
-    members: &BTreeMap<AbsoluteResource, Members>,
-    closure: &BTreeMap<AbsoluteResource, BTreeSet<ConfigResource>>,
-) {
-    let mut by_config = BTreeMap::<ConfigResource, Vec<&AbsoluteResource>>::new();
-    for resource in members.keys() {
-        by_config.entry(resource.config()).or_default().push(resource);
-    }
-    for (resource, group) in members {
-        for (deletion, replaced) in &group.deletions {
-            let all = graph.add(Vertex::Destroyed(resource.clone(), *replaced));
-            graph.connect(all, *deletion);
-        }
-        if !group.changes.is_empty() {
-            let all = graph.add(Vertex::Changed(resource.clone()));
-            for change in &group.changes {
-                graph.connect(all, *change);
-            }
-        }
-    }
-    for (dependent, dependencies) in closure {
-        let Some(group) = members.get(dependent) else { continue };
-        for dependency in dependencies.iter().filter_map(|d| by_config.get(d)).flatten() {
-            if in_different_instances_of_one_module(dependent, dependency) {
-                continue;
-            }
-            let Some(other) = members.get(*dependency) else { continue };
-            let cross = group.provider != other.provider;
-            order_pair(graph, (dependent, group), (dependency, other), cross);
-        }
-    }
-}
-
-fn order_pair(
-    graph: &mut Graph<Vertex>,
-    (dependent, group): (&AbsoluteResource, &Members),
-    (dependency, other): (&AbsoluteResource, &Members),
-    cross: bool,
-) {
-    let mut wait = |from: VertexId, on: Vertex| {
-        let Some(on) = graph.id(&on) else { return };
-        // A provider whose configuration comes from what is replaced may leave no order at all:
-        // then what providers need goes first.
-        if cross && graph.reachable([on])[from.index()] {
-            return;
-        }
-        graph.connect(from, on);
-    };
-    for replaced in [Replaced::Before, Replaced::After] {
-        for (deletion, _) in &other.deletions {
-            wait(*deletion, Vertex::Destroyed(dependent.clone(), replaced));
-        }
-    }
-    for change in &group.changes {
-        wait(*change, Vertex::Destroyed(dependency.clone(), Replaced::After));
-    }
-    for (deletion, _) in other.deletions.iter().filter(|(_, r)| *r == Replaced::Before) {
-        wait(*deletion, Vertex::Changed(dependent.clone()));
-    }
-    for change in &other.changes {
-        wait(*change, Vertex::Destroyed(dependent.clone(), Replaced::After));
-    }
-    for (deletion, _) in group.deletions.iter().filter(|(_, r)| *r == Replaced::Before) {
-        wait(*deletion, Vertex::Changed(dependency.clone()));
-    }
-}
-
-fn in_different_instances_of_one_module(a: &AbsoluteResource, b: &AbsoluteResource) -> bool {
-    !a.module.is_root() && a.module.path() == b.module.path() && a.module != b.module
 }

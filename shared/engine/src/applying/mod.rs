@@ -6,6 +6,7 @@ mod change;
 mod check_results;
 mod commit;
 mod deletion;
+mod deletion_order;
 mod drift;
 mod graph;
 mod instance_records;
@@ -380,7 +381,7 @@ fn incomplete() -> Diagnostic {
 
 async fn visit(walk: Arc<ApplyWalk>, vertex: Vertex) -> Walked {
     match vertex {
-        Vertex::Changed(_) | Vertex::Destroyed(..) | Vertex::Settled => Walked::Done,
+        Vertex::Done(..) | Vertex::Keyed(..) | Vertex::Settled => Walked::Done,
         Vertex::Close(resource) => ephemeral::close(&walk.context, &resource).await,
         _ if !walk.may_begin() => Walked::Failed,
         Vertex::Change(address) | Vertex::Destroy(address, _) if walk.is_unmoved(&address) => {

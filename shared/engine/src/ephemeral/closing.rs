@@ -43,8 +43,7 @@ pub(crate) fn close_after_use(graph: &mut Graph<Vertex>) {
                 Vertex::Resource(_)
                 | Vertex::Change(_)
                 | Vertex::Destroy(..)
-                | Vertex::Changed(_)
-                | Vertex::Destroyed(..)
+                | Vertex::Done(..)
                 | Vertex::Settled => {}
                 _ => pending.extend(&dependents[user.index()]),
             }

@@ -4,7 +4,7 @@ use language::diagnostics::{Cause, Diagnostic};
 use language::evaluate::Evaluation;
 use language::module::Repetition;
 use language::reads::PartReads;
-use language::syntax::ast::Expression;
+use language::syntax::ast::{Expression, IndexKey, TraversalStep};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::address::InstanceKey;
@@ -137,6 +137,19 @@ impl Expansion {
             ),
             Expansion::Unknown(_) => Value::dynamic(),
         }
+    }
+}
+
+/// The key of an instance that a step spells out.
+pub(crate) fn written_key(step: &TraversalStep) -> Option<InstanceKey> {
+    match step {
+        TraversalStep::Index { key: IndexKey::String(key), .. } => {
+            Some(InstanceKey::String(key.clone()))
+        }
+        TraversalStep::Index { key: IndexKey::Number(digits), .. } => {
+            digits.parse().ok().map(InstanceKey::Int)
+        }
+        _ => None,
     }
 }
 

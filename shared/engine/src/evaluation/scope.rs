@@ -1,7 +1,7 @@
 //! The scope of expressions in one module instance.
 
 use super::context::{EvalContext, Operation};
-use super::expansion::RepetitionData;
+use super::expansion::{RepetitionData, written_key};
 use super::provider_functions;
 use super::working::Named;
 use crate::object_codec::resource_schema;
@@ -69,6 +69,18 @@ impl<'a> ModuleScope<'a> {
         };
         let ty = self.this.as_ref()?.ty();
         unsupported(name, *span, ty.attributes()?.keys())
+    }
+
+    /// While applying, what names one instance does not wait for the others.
+    fn resource(&self, reference: &Reference, resource: &Resource) -> Value {
+        let (working, resource) = (&self.context.working, resource.absolute(self.module));
+        let one = || match self.context.operation {
+            Operation::Apply => {
+                working.resource_at(&resource, written_key(reference.remaining().first()?)?)
+            }
+            _ => None,
+        };
+        working.resource(&resource).or_else(one).unwrap_or_else(Value::dynamic)
     }
 
     /// What was opened; nothing is known of it where nothing is opened.
@@ -259,9 +271,7 @@ impl Scope for ModuleScope<'_> {
             Subject::Resource(resource) if resource.mode == ResourceMode::Ephemeral => {
                 self.ephemeral(reference, resource)?
             }
-            Subject::Resource(resource) => working
-                .resource(&resource.absolute(self.module))
-                .unwrap_or_else(Value::dynamic),
+            Subject::Resource(resource) => self.resource(reference, resource),
             Subject::ModuleCall(name) => self.module_call(name),
             Subject::Path(attribute) => Value::string(match attribute {
                 PathAttribute::Module => directory_text(&self.node.module),

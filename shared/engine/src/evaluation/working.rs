@@ -161,6 +161,26 @@ impl Working {
     pub(crate) fn set_resource(&self, resource: AbsoluteResource, value: Value) {
         write(&self.resources).insert(resource, value);
     }
+    /// A value of a resource that is not finished, for who looks at the instance with this key alone.
+    pub(crate) fn resource_at(
+        &self,
+        resource: &AbsoluteResource,
+        key: InstanceKey,
+    ) -> Option<Value> {
+        let expansion = self.expansion(resource)?;
+        if !expansion.contains(&key) {
+            return Some(expansion.collect(|_| Value::dynamic()));
+        }
+        let instance = self.instance(&resource.instance(key.clone()))?;
+        Some(match key {
+            InstanceKey::None => instance,
+            InstanceKey::String(key) => Value::object([(key, instance)]),
+            InstanceKey::Int(index) => {
+                let before = (0..index).map(|_| Value::dynamic());
+                Value::tuple(before.chain([instance]).collect::<Vec<_>>())
+            }
+        })
+    }
     /// The value of all instances of a resource.
     pub(crate) fn resource(&self, resource: &AbsoluteResource) -> Option<Value> {
         read(&self.resources).get(resource).cloned()

@@ -64,6 +64,32 @@ impl<V: Clone + Eq + Hash> Graph<V> {
         self.dependencies[from.index()].insert(on);
     }
 
+    /// Adds these edges, which are new, but for those that would close a cycle; earlier ones go first.
+    pub(crate) fn connect_where_acyclic(&mut self, edges: &[(VertexId, VertexId)]) {
+        if edges.is_empty() {
+            return;
+        }
+        for (from, on) in edges {
+            self.connect(*from, *on);
+        }
+        // Only an edge within a cycle needs a search of its own.
+        let mut cycle_of = vec![None; self.len()];
+        for (number, cycle) in self.cycles().iter().enumerate() {
+            cycle.iter().for_each(|id| cycle_of[id.index()] = Some(number));
+        }
+        let within = edges.iter().filter(|(from, on)| {
+            cycle_of[from.index()].is_some() && cycle_of[from.index()] == cycle_of[on.index()]
+        });
+        for (from, on) in within.clone() {
+            self.dependencies[from.index()].remove(on);
+        }
+        for (from, on) in within {
+            if !self.reachable([*on])[from.index()] {
+                self.connect(*from, *on);
+            }
+        }
+    }
+
     pub(crate) fn dependencies(&self, id: VertexId) -> impl Iterator<Item = VertexId> + '_ {
         self.dependencies[id.index()].iter().copied()
     }

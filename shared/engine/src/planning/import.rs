@@ -4,7 +4,7 @@ use super::PlanWalk;
 use super::refresh::{self, Refreshed, answered};
 use crate::declared::Declared;
 use crate::evaluation::{
-    Expansion, Reader, RepetitionData, evaluate_expansion_in_parts, evaluating,
+    Expansion, Reader, RepetitionData, evaluate_expansion_in_parts, evaluating, written_key,
 };
 use crate::object::{Object, ObjectStatus};
 use crate::object_codec::mark_by_schema;
@@ -13,7 +13,7 @@ use language::diagnostics::{Cause, Diagnostic, Diagnostics};
 use language::evaluate::Evaluation;
 use language::module::{Configuration, Import, Repetition};
 use language::reads::PartReads;
-use language::syntax::ast::{Expression, ExpressionKind, IndexKey, TraversalStep};
+use language::syntax::ast::{Expression, ExpressionKind, TraversalStep};
 use providers::{ImportResourceRequest, ImportedResource};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -197,13 +197,7 @@ fn append(from: &[TraversalStep], steps: &mut Vec<Step>) -> Option<()> {
 fn written(step: &TraversalStep) -> Option<Step> {
     match step {
         TraversalStep::Attribute { name, .. } => Some(Step::Name(name.clone())),
-        TraversalStep::Index { key: IndexKey::String(key), .. } => {
-            Some(Step::Key(InstanceKey::String(key.clone())))
-        }
-        TraversalStep::Index { key: IndexKey::Number(digits), .. } => {
-            Some(Step::Key(InstanceKey::Int(digits.parse().ok()?)))
-        }
-        TraversalStep::Index { .. } | TraversalStep::Splat { .. } => None,
+        step => written_key(step).map(Step::Key),
     }
 }
 

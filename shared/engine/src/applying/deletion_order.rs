@@ -1,0 +1,168 @@
+//! The order around deletions, by what recorded objects depend on, directly or not.
+//!
+//! A dependent is deleted before what it depends on; a dependency is changed after its dependents are deleted, and
+//! deleted before its dependents are changed. Where the replacement comes first, the deletion waits for those changes.
+
+use crate::changes::ResourceInstanceChange;
+use crate::graph::{Graph, VertexId};
+use crate::hashing::{HashMap, HashSet};
+use crate::state::State;
+use crate::vertex::{Instances, Replaced, Vertex, Work};
+use std::collections::{BTreeMap, BTreeSet};
+use values::address::{ConfigResource, InstanceKey, ProviderConfigAddress};
+
+const DELETED_FIRST: Work = Work::Deletion(Replaced::After);
+const DELETED_LAST: Work = Work::Deletion(Replaced::Before);
+
+/// Which work of a dependency waits for which of its dependent.
+const DEPENDENCY_WAITS: [(Work, Work); 6] = [
+    (DELETED_FIRST, DELETED_FIRST),
+    (DELETED_FIRST, DELETED_LAST),
+    (DELETED_LAST, DELETED_FIRST),
+    (DELETED_LAST, DELETED_LAST),
+    (DELETED_LAST, Work::Change),
+    (Work::Change, DELETED_FIRST),
+];
+
+/// Which work of a dependent waits for which of its dependency.
+const DEPENDENT_WAITS: [(Work, Work); 2] =
+    [(Work::Change, DELETED_FIRST), (DELETED_LAST, Work::Change)];
+
+/// A vertex that changes or deletes an object.
+pub(super) struct Part<'a> {
+    pub(super) id: VertexId,
+    pub(super) work: Work,
+    pub(super) change: &'a ResourceInstanceChange,
+}
+
+/// What is done to some instances of one resource.
+struct Group<'a> {
+    parts: BTreeMap<Work, Vec<VertexId>>,
+    provider: &'a ProviderConfigAddress,
+}
+
+type Groups<'a> = BTreeMap<Instances, Group<'a>>;
+type Neighbours = HashMap<ConfigResource, BTreeSet<ConfigResource>>;
+
+/// Adds the edges. The graph has all others already.
+pub(super) fn order(graph: &mut Graph<Vertex>, recorded: &State, parts: &[Part<'_>]) {
+    if parts.iter().all(|part| part.work == Work::Change) {
+        return;
+    }
+    let groups = grouped(parts);
+    let mut across_providers = Vec::new();
+    for (dependent, dependency) in pairs(recorded, &groups) {
+        let upwards = DEPENDENCY_WAITS.map(|works| (dependency, dependent, works));
+        let downwards = DEPENDENT_WAITS.map(|works| (dependent, dependency, works));
+        for (waiting, awaited, (own, other)) in upwards.into_iter().chain(downwards) {
+            let (from, on) = (&groups[waiting], &groups[awaited]);
+            let (Some(waiters), Some(all)) = (from.parts.get(&own), on.parts.get(&other)) else {
+                continue;
+            };
+            let done = joined(graph, Vertex::Done(awaited.clone(), other), all);
+            for waiter in waiters {
+                match from.provider == on.provider {
+                    true => graph.connect(*waiter, done),
+                    false => across_providers.push((*waiter, done)),
+                }
+            }
+        }
+    }
+    // A provider whose configuration comes from what is replaced may leave no order at all: then what providers need
+    // goes first.
+    graph.connect_where_acyclic(&across_providers);
+}
+
+/// One vertex to wait for instead of many, so that m parts wait for n by m + n edges.
+fn joined(graph: &mut Graph<Vertex>, vertex: Vertex, parts: &[VertexId]) -> VertexId {
+    graph.id(&vertex).unwrap_or_else(|| {
+        let id = graph.add(vertex);
+        parts.iter().for_each(|part| graph.connect(id, *part));
+        id
+    })
+}
+
+/// Each part is in the group of its resource, and in a repeated module also in that of its module instance.
+fn grouped<'a>(parts: &[Part<'a>]) -> Groups<'a> {
+    let mut groups = Groups::new();
+    let modules = parts.iter().map(|part| &part.change.address.module);
+    let keyed = modules.filter(|module| module.0.iter().any(|step| step.key != InstanceKey::None));
+    let keyed: HashSet<_> = keyed.map(|module| module.path()).collect();
+    for Part { id, work, change } in parts {
+        let module = &change.address.module;
+        let repeated = keyed.contains(&module.path());
+        for module in [None].into_iter().chain(repeated.then(|| Some(module.clone()))) {
+            let group = groups
+                .entry(Instances { resource: change.address.config(), module })
+                .or_insert_with(|| Group { parts: BTreeMap::new(), provider: &change.provider });
+            group.parts.entry(*work).or_default().push(*id);
+        }
+    }
+    groups
+}
+
+/// Dependents with their dependencies, where one of the two has deletions.
+fn pairs<'g>(recorded: &State, groups: &'g Groups<'_>) -> BTreeSet<(&'g Instances, &'g Instances)> {
+    let (mut dependencies, mut dependents) = (Neighbours::default(), Neighbours::default());
+    for (address, instance) in &recorded.instances {
+        let objects = instance.current.iter().chain(instance.deposed.values());
+        for dependency in objects.flat_map(|object| object.dependencies.iter()) {
+            if dependencies.entry(address.config()).or_default().insert(dependency.clone()) {
+                dependents.entry(dependency.clone()).or_default().insert(address.config());
+            }
+        }
+    }
+    let in_module_instances = groups.keys().filter(|instances| instances.module.is_some());
+    let search = Search { groups, repeated: in_module_instances.map(|of| &of.resource).collect() };
+    let mut pairs = BTreeSet::new();
+    for (own, group) in groups {
+        for work in group.parts.keys().filter(|work| **work != Work::Change) {
+            pairs.extend(
+                search.around(own, *work, &dependencies).into_iter().map(|other| (own, other)),
+            );
+            pairs.extend(
+                search.around(own, *work, &dependents).into_iter().map(|other| (other, own)),
+            );
+        }
+    }
+    pairs
+}
+
+struct Search<'g, 'a> {
+    groups: &'g Groups<'a>,
+    /// Resources that have groups by module instance.
+    repeated: HashSet<&'g ConfigResource>,
+}
+
+impl<'g> Search<'g, '_> {
+    /// The groups in one direction from a deletion. It ends at deletions of the same kind, whose own edges lead further:
+    /// a chain of n costs n.
+    fn around(
+        &self,
+        own: &Instances,
+        deletion: Work,
+        neighbours: &Neighbours,
+    ) -> Vec<&'g Instances> {
+        let next_to = |resource| neighbours.get(resource).into_iter().flatten();
+        let mut seen = HashSet::from_iter([&own.resource]);
+        let mut pending: Vec<&ConfigResource> = next_to(&own.resource).collect();
+        let mut found = Vec::new();
+        while let Some(resource) = pending.pop() {
+            if !seen.insert(resource) {
+                continue;
+            }
+            // Instances of one module know nothing of each other: there, each is ordered by itself.
+            let repeated = self.repeated.contains(resource);
+            let by_instance = repeated && resource.module == own.resource.module;
+            let other = Instances { resource: resource.clone(), module: own.module.clone() };
+            let met =
+                self.groups.get_key_value(&other).filter(|_| by_instance == own.module.is_some());
+            found.extend(met.map(|(other, _)| other));
+            let leads_further = met.is_some_and(|(_, group)| group.parts.contains_key(&deletion));
+            if !(leads_further && by_instance == repeated) {
+                pending.extend(next_to(resource));
+            }
+        }
+        found
+    }
+}
