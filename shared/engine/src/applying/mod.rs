@@ -239,7 +239,7 @@ impl ApplyWalk {
     pub(crate) fn is_changed(&self, resource: &ConfigResource) -> bool {
         self.changed.contains(resource)
     }
-    /// The planned instances of a resource.
+    /// The planned instances of a resource, in the order of their module instances.
     pub(crate) fn instances(&self, resource: &ConfigResource) -> &[ResourceInstance] {
         self.instances.get(resource).map_or(&[], Vec::as_slice)
     }
@@ -280,6 +280,9 @@ pub(crate) async fn apply(
         if !changes.contains_key(&(address.clone(), None)) {
             instances.entry(address.config()).or_default().push(address.clone());
         }
+    }
+    for addresses in instances.values_mut() {
+        addresses.sort_by(|a, b| a.module.cmp(&b.module));
     }
     let parts = graph.ids().filter_map(|id| match graph.vertex(id) {
         Vertex::Change(address) | Vertex::Destroy(address, _) => Some(address.clone()),

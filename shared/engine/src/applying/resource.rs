@@ -52,10 +52,11 @@ pub(super) fn planned_expansion(
     module: &ModuleInstance,
 ) -> Expansion {
     let block = walk.context.configuration.resource(resource);
-    let keys = walk
-        .instances(resource)
+    let all = walk.instances(resource);
+    let keys = all[all.partition_point(|address| address.module < *module)..]
         .iter()
-        .filter(|address| address.module == *module && value_of(walk, address).is_some())
+        .take_while(|address| address.module == *module)
+        .filter(|address| value_of(walk, address).is_some())
         .map(|address| &address.key);
     match block.map(|b| &b.repetition) {
         Some(Repetition::Count(_)) => Expansion::Count(

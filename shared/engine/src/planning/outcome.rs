@@ -2,6 +2,7 @@
 
 use crate::actions::{ActionInvocation, ActionInvocations};
 use crate::changes::{Action, ResourceInstanceChange};
+use crate::hashing::HashMap;
 use crate::object::DeposedKey;
 use crate::plan::RefreshedInstance;
 use crate::query::Listing;
@@ -20,6 +21,8 @@ pub(crate) struct Outcome(Mutex<Inner>);
 #[derive(Default)]
 struct Inner {
     changes: BTreeMap<ChangeKey, Arc<ResourceInstanceChange>>,
+    /// In which module instances something of a resource is about to change.
+    changing: HashMap<ConfigResource, BTreeSet<ModuleInstance>>,
     drift: BTreeMap<ResourceInstance, ResourceInstanceChange>,
     refreshed: BTreeMap<ResourceInstance, RefreshedInstance>,
     imports: BTreeMap<ResourceInstance, Arc<str>>,
@@ -44,7 +47,12 @@ impl Outcome {
     }
     pub(crate) fn change(&self, change: ResourceInstanceChange) {
         let key = (change.address.clone(), change.deposed.clone());
-        self.inner().changes.insert(key, Arc::new(change));
+        let mut inner = self.inner();
+        if change.action != Action::NoOp {
+            let address = &change.address;
+            inner.changing.entry(address.config()).or_default().insert(address.module.clone());
+        }
+        inner.changes.insert(key, Arc::new(change));
     }
     /// The planned change of a current object.
     pub(crate) fn planned(
@@ -99,9 +107,6 @@ impl Outcome {
             schemas: inner.schemas,
         }
     }
-}
-
-impl Outcome {
     /// Whether any instance of these resources is about to change that an instance in `module` may mean: what is in
     /// another instance of its own module it cannot refer to.
     pub(crate) fn any_change_of(
@@ -109,11 +114,10 @@ impl Outcome {
         resources: &BTreeSet<ConfigResource>,
         module: &ModuleInstance,
     ) -> bool {
-        self.inner().changes.values().any(|change| {
-            let of = &change.address.module;
-            change.action != Action::NoOp
-                && resources.contains(&change.address.config())
-                && (of == module || of.path() != module.path())
+        let (inner, path) = (self.inner(), module.path());
+        resources.iter().any(|resource| {
+            let changing = inner.changing.get(resource);
+            changing.is_some_and(|modules| resource.module != path || modules.contains(module))
         })
     }
 }

@@ -12,7 +12,7 @@ use crate::object_codec::{decode, mark_by_schema};
 use crate::plan::{PlanMode, RefreshedInstance, Seen};
 use crate::provider_meta;
 use crate::provisioning;
-use futures::stream::{FuturesUnordered, StreamExt};
+use futures::stream::{self, StreamExt};
 use language::diagnostics::Diagnostic;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -201,20 +201,22 @@ async fn plan_instances(
     if let [(address, data)] = &*wanted {
         return Box::pin(plan_instance(walk, declared, &imports, address, data)).await;
     }
-    let mut ok = true;
-    let mut wanted = wanted.iter();
-    let mut running = FuturesUnordered::new();
+    all_succeed(walk, wanted.len(), |at| {
+        let (address, data) = &wanted[at];
+        plan_instance(walk, declared, &imports, address, data)
+    })
+    .await
+}
+
+/// Plans so many instances, as many at once as may be worked on; whether that worked for all.
+async fn all_succeed<F: Future<Output = bool>>(
+    walk: &PlanWalk,
+    count: usize,
+    plan: impl Fn(usize) -> F,
+) -> bool {
     let limit = walk.context.environment.parallelism.max(1);
-    loop {
-        while running.len() < limit {
-            let Some((address, data)) = wanted.next() else { break };
-            running.push(plan_instance(walk, declared, &imports, address, data));
-        }
-        match running.next().await {
-            Some(done) => ok &= done,
-            None => return ok,
-        }
-    }
+    let planned = stream::iter(0..count).map(plan).buffer_unordered(limit);
+    planned.fold(true, |all, one| async move { all && one }).await
 }
 
 async fn plan_instance(
@@ -240,15 +242,14 @@ async fn delete_all(
     addresses: Vec<ResourceInstance>,
     declared: Option<&Arc<Declared>>,
 ) -> Walked {
-    let mut ok = true;
-    for address in addresses {
-        let Some(_permit) = walk.context.permit().await else { return Walked::Failed };
-        if walk.context.stop.is_stopping() {
-            return Walked::Failed;
-        }
-        let reason = reason_for_deletion(walk, &address);
-        ok &= deletion::plan(walk, declared.map(|d| &**d), &address, reason).await;
-    }
+    let addresses = &addresses;
+    let delete = |at: usize| async move {
+        let Some(_permit) = walk.context.permit().await else { return false };
+        let (address, declared) = (&addresses[at], declared.map(|d| &**d));
+        !walk.context.stop.is_stopping()
+            && deletion::plan(walk, declared, address, reason_for_deletion(walk, address)).await
+    };
+    let ok = addresses.is_empty() || all_succeed(walk, addresses.len(), delete).await;
     if ok { Walked::Done } else { Walked::Failed }
 }
 
