@@ -1,5 +1,7 @@
 //! Objects of resource instances, as they are kept in records.
 
+use providers::TypedSchema;
+use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::sync::Arc;
 use values::address::{ConfigResource, ProviderConfigAddress};
@@ -38,7 +40,7 @@ impl StoredObject {
         let sensitive = self.sensitive_paths.iter().chain(&by_schema);
         Object {
             value: value.mark_paths(sensitive.map(|path| (path, Marks::SENSITIVE))),
-            identity: None,
+            identity: self.identity.clone(),
             private: self.private.clone(),
             dependencies: self.dependencies.clone(),
             create_before_destroy: self.create_before_destroy,
@@ -49,12 +51,28 @@ impl StoredObject {
 }
 
 /// Identity of a remote object.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct StoredIdentity {
     /// Version of the identity schema.
     pub schema_version: u64,
     /// The identity as JSON.
     pub attributes: Arc<str>,
+}
+
+impl StoredIdentity {
+    /// What is kept of an identity that a provider answered with; nothing of one that is null or not wholly known.
+    pub(crate) fn of(schema: &TypedSchema, answered: Option<&Value>) -> Option<StoredIdentity> {
+        let schema = schema.identity()?;
+        let value = answered.filter(|value| !value.is_null() && value.is_wholly_known())?;
+        let attributes = values::json::to_json(value, &schema.ty).ok()?.into();
+        Some(StoredIdentity { schema_version: schema.version, attributes })
+    }
+
+    /// As its provider takes it; nothing where it is not of the current schema.
+    pub(crate) fn value(&self, schema: &TypedSchema) -> Option<Value> {
+        let schema = schema.identity().filter(|schema| schema.version == self.schema_version)?;
+        values::json::from_json(self.attributes.as_bytes(), &schema.ty).ok()
+    }
 }
 
 /// An object decoded with its provider's current schema.
@@ -63,7 +81,7 @@ pub struct Object {
     /// The value, with marks.
     pub value: Value,
     /// Identity, where the provider gives one.
-    pub identity: Option<Value>,
+    pub identity: Option<StoredIdentity>,
     /// What the provider keeps for itself.
     pub private: Arc<[u8]>,
     /// Resources that its configuration referred to.
@@ -74,6 +92,26 @@ pub struct Object {
     pub prevent_destroy: bool,
     /// Whether it is whole.
     pub status: ObjectStatus,
+}
+
+impl Object {
+    /// An object of which nothing is known but its value.
+    pub(crate) fn of(value: Value) -> Object {
+        Object {
+            value,
+            identity: None,
+            private: Arc::default(),
+            dependencies: Arc::default(),
+            create_before_destroy: false,
+            prevent_destroy: false,
+            status: ObjectStatus::Ready,
+        }
+    }
+
+    /// Its identity as its provider takes it.
+    pub(crate) fn identity_value(&self, schema: &TypedSchema) -> Option<Value> {
+        self.identity.as_ref()?.value(schema)
+    }
 }
 
 /// Whether an object is whole.

@@ -1,8 +1,12 @@
 //! Stored objects to values and back, by the provider's schema.
 
 use crate::object::{Object, StoredIdentity, StoredObject};
+use crate::provider_diagnostics::{accepted, in_body};
 use language::diagnostics::Diagnostic;
-use providers::{Provider, ProviderSchema, TypedSchema, UpgradeResourceStateRequest};
+use providers::{
+    ImportedResource, Provider, ProviderError, ProviderSchema, Response, TypedSchema,
+    UpgradeIdentityRequest, UpgradeResourceStateRequest,
+};
 use std::sync::Arc;
 use values::address::{ProviderConfigAddress, ResourceInstance, ResourceMode};
 use values::{Marks, Path, Value};
@@ -55,7 +59,6 @@ pub(crate) async fn decode(
     address: &ResourceInstance,
     stored: &StoredObject,
 ) -> Result<(Object, Vec<Diagnostic>), Vec<Diagnostic>> {
-    let shown = address.to_string();
     let mut warnings = Vec::new();
     let current = (stored.schema_version == schema.version)
         .then(|| values::json::from_json(stored.attributes.as_bytes(), schema.ty()).ok())
@@ -66,33 +69,64 @@ pub(crate) async fn decode(
             // A data source is read again anyway: what an older schema left is of no use.
             schema.null()
         }
-        None if stored.schema_version > schema.version => {
-            return Err(vec![Diagnostic::error(
-                "Resource instance managed by newer provider version",
-                format!("The current state of {shown} was created by a newer provider version than is currently selected. Upgrade the {} provider to work with this state.", provider.address().ty),
-            ).for_address(shown)]);
-        }
+        None if stored.schema_version > schema.version => return Err(too_new(provider, address)),
         None => {
             let request = UpgradeResourceStateRequest {
                 ty: address.resource.ty.clone(),
                 version: stored.schema_version,
                 json: Arc::from(stored.attributes.as_bytes()),
             };
-            let response = provider
-                .upgrade_resource_state(request)
-                .await
-                .map_err(|e| vec![crate::provider_diagnostics::failed_call(&e, None, &shown)])?;
-            let place = |d| crate::provider_diagnostics::in_body(d, None, None, &shown);
-            match response.into_result() {
-                Ok((value, diagnostics)) => {
-                    warnings = place(diagnostics);
-                    value
-                }
-                Err(diagnostics) => return Err(place(diagnostics)),
-            }
+            upgraded(provider.upgrade_resource_state(request).await, address, &mut warnings)?
         }
     };
-    Ok((stored.decoded(&value, &schema.block), warnings))
+    let mut object = stored.decoded(&value, &schema.block);
+    if let (Some(identity), Some(current)) = (&stored.identity, schema.identity())
+        && identity.value(schema).is_none()
+    {
+        if identity.schema_version > current.version {
+            return Err(too_new(provider, address));
+        }
+        let request = UpgradeIdentityRequest {
+            ty: address.resource.ty.clone(),
+            version: identity.schema_version,
+            json: Arc::from(identity.attributes.as_bytes()),
+        };
+        let value =
+            upgraded(provider.upgrade_resource_identity(request).await, address, &mut warnings)?;
+        object.identity = StoredIdentity::of(schema, Some(&value));
+    }
+    Ok((object, warnings))
+}
+
+fn too_new(provider: &dyn Provider, address: &ResourceInstance) -> Vec<Diagnostic> {
+    let detail = format!(
+        "The current state of {address} was created by a newer provider version than is currently selected. Upgrade the {} provider to work with this state.",
+        provider.address().ty
+    );
+    let error = Diagnostic::error("Resource instance managed by newer provider version", detail);
+    vec![error.for_address(address.to_string())]
+}
+
+/// What a provider made of something older.
+fn upgraded(
+    answer: Result<Response<Value>, ProviderError>,
+    address: &ResourceInstance,
+    warnings: &mut Vec<Diagnostic>,
+) -> Result<Value, Vec<Diagnostic>> {
+    let shown = address.to_string();
+    let (value, said) =
+        accepted(answer).map_err(|failure| failure.into_diagnostics(None, None, &shown))?;
+    warnings.extend(in_body(said, None, None, &shown));
+    Ok(value)
+}
+
+/// An object as its provider has found it.
+pub(crate) fn imported(schema: &TypedSchema, found: ImportedResource) -> Object {
+    Object {
+        identity: StoredIdentity::of(schema, found.identity.as_ref()),
+        private: found.private,
+        ..Object::of(mark_by_schema(schema, &found.state))
+    }
 }
 
 /// Encodes an object for its record.
@@ -102,19 +136,12 @@ pub(crate) fn encode(
     object: &Object,
 ) -> Result<StoredObject, values::json::JsonError> {
     let attributes = values::json::to_json(&object.value.unmark_deep(), schema.ty())?;
-    let identity = match &object.identity {
-        Some(identity) => Some(StoredIdentity {
-            schema_version: 0,
-            attributes: values::json::to_json(identity, &identity.ty())?.into(),
-        }),
-        None => None,
-    };
     Ok(StoredObject {
         provider: provider.clone(),
         schema_version: schema.version,
         attributes: attributes.into(),
         sensitive_paths: paths_beyond_schema(schema, &object.value),
-        identity,
+        identity: object.identity.clone(),
         private: object.private.clone(),
         dependencies: object.dependencies.clone(),
         create_before_destroy: object.create_before_destroy,

@@ -2,7 +2,7 @@
 
 use crate::environment::Environment;
 use crate::hooks::HookObject;
-use crate::object::Object;
+use crate::object::{Object, StoredIdentity};
 use crate::object_codec::mark_by_schema;
 use crate::provider_diagnostics::CallFailure;
 use providers::{Provider, ProviderDiagnostic, ReadResourceRequest, TypedSchema};
@@ -22,7 +22,7 @@ pub(crate) async fn read_object(
         current: known.value.unmark_deep(),
         private: known.private.clone(),
         provider_meta: None,
-        identity: known.identity.clone(),
+        identity: known.identity_value(schema),
         deferral_allowed: false,
     };
     let response = provider.read_resource(request).await.map_err(CallFailure::Call)?;
@@ -35,7 +35,8 @@ pub(crate) async fn read_object(
     let now = (!after.is_null()).then(|| Object {
         value: after,
         private: answer.private,
-        identity: answer.identity.or_else(|| known.identity.clone()),
+        identity: StoredIdentity::of(schema, answer.identity.as_ref())
+            .or_else(|| known.identity.clone()),
         ..known.clone()
     });
     Ok((now, warnings))

@@ -3,7 +3,7 @@
 use language::diagnostics::Diagnostic;
 use language::source::Span;
 use language::syntax::ast::Body;
-use providers::{ProviderDiagnostic, ProviderError};
+use providers::{ProviderDiagnostic, ProviderError, Response};
 use values::{Path, PathStep};
 
 /// A provider's diagnostics, at the attributes of the body that they name.
@@ -64,6 +64,13 @@ impl CallFailure {
             CallFailure::Refused(errors) => in_body(errors, body, block, address),
         }
     }
+}
+
+/// What a provider answered, with its warnings, unless the call failed or was refused.
+pub(crate) fn accepted<T>(
+    answer: Result<Response<T>, ProviderError>,
+) -> Result<(T, Vec<ProviderDiagnostic>), CallFailure> {
+    answer.map_err(CallFailure::Call)?.into_result().map_err(CallFailure::Refused)
 }
 
 /// A call that failed as a whole.

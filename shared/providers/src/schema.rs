@@ -19,8 +19,6 @@ pub struct ProviderSchema {
     pub ephemeral: BTreeMap<Arc<str>, TypedSchema>,
     /// What queries may list: managed resource types, each with the configuration of a query.
     pub lists: BTreeMap<Arc<str>, TypedSchema>,
-    /// Identities of managed resource types, of those that have one.
-    pub identities: BTreeMap<Arc<str>, IdentitySchema>,
     /// Functions.
     pub functions: BTreeMap<Arc<str>, FunctionSignature>,
     /// Actions.
@@ -32,7 +30,10 @@ pub struct ProviderSchema {
 /// A schema together with the type that it implies, which is costly to compute and asked for at
 /// every call. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct TypedSchema(Arc<(Schema, Type)>);
+pub struct TypedSchema {
+    typed: Arc<(Schema, Type)>,
+    identity: Option<Arc<IdentitySchema>>,
+}
 
 /// Optional parts of the protocol that a provider offers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -106,25 +107,34 @@ pub struct FunctionParameter {
 impl TypedSchema {
     /// The object type of configurations and states.
     pub fn ty(&self) -> &Type {
-        &self.0.1
+        &self.typed.1
+    }
+    /// What identifies objects, of managed resource types that say so.
+    pub fn identity(&self) -> Option<&IdentitySchema> {
+        self.identity.as_deref()
+    }
+    /// The same schema for objects that are identified so.
+    #[must_use]
+    pub fn with_identity(&self, identity: IdentitySchema) -> TypedSchema {
+        TypedSchema { typed: self.typed.clone(), identity: Some(Arc::new(identity)) }
     }
     /// The null object of this schema.
     pub fn null(&self) -> Value {
-        Value::null(self.0.1.clone())
+        Value::null(self.typed.1.clone())
     }
 }
 
 impl Deref for TypedSchema {
     type Target = Schema;
     fn deref(&self) -> &Schema {
-        &self.0.0
+        &self.typed.0
     }
 }
 
 impl From<Schema> for TypedSchema {
     fn from(schema: Schema) -> TypedSchema {
         let ty = schema.block.implied_type();
-        TypedSchema(Arc::new((schema, ty)))
+        TypedSchema { typed: Arc::new((schema, ty)), identity: None }
     }
 }
 

@@ -54,7 +54,9 @@ fn push_provider(address: &ProviderAddress, schema: &ProviderSchema, out: &mut S
     }
     push_all(&mut fields, "list_resource_schemas", &schema.lists, push_schema);
     push_all(&mut fields, "functions", &schema.functions, push_function);
-    push_all(&mut fields, "resource_identity_schemas", &schema.identities, push_identity);
+    let identities =
+        schema.resources.iter().filter_map(|(ty, of)| Some((ty.clone(), of.identity()?.clone())));
+    push_all(&mut fields, "resource_identity_schemas", &identities.collect(), push_identity);
     push_all(&mut fields, "action_schemas", &schema.actions, push_schema);
     fields.end();
 }

@@ -1,7 +1,7 @@
 //! A state as programs read it: format version 1.0 of Terraform's state representation.
 
 use crate::checks::checks_json;
-use crate::json::{Escape, Fields, write_array};
+use crate::json::{Escape, Fields, Json, write_array};
 use crate::module_tree::ModuleTree;
 use crate::product::TERRAFORM_VERSION;
 use crate::shown_state::{Dependencies, ShownInstance, ShownState};
@@ -84,7 +84,7 @@ fn push_resource(
     out: &mut String,
 ) {
     let mut fields = Fields::begin(out, Escape::Html);
-    push_identity(&instance.address, &mut fields);
+    push_address(&instance.address, &mut fields);
     fields.string("provider_name", &instance.provider.provider.to_string());
     // Terraform does not say the version of a deposed object.
     let version = if deposed.is_some() { 0 } else { instance.schema.version };
@@ -108,11 +108,17 @@ fn push_resource(
     if let Some(key) = deposed {
         fields.string("deposed_key", key.as_str());
     }
+    if let Some(identity) = &object.identity
+        && let Some(attributes) = Json::parse_prefix(&identity.attributes)
+    {
+        fields.raw("identity_schema_version", identity.schema_version);
+        fields.json("identity", &attributes);
+    }
     fields.end();
 }
 
 /// Address, mode, type, name and index of an instance.
-pub(crate) fn push_identity(address: &ResourceInstance, fields: &mut Fields<'_>) {
+pub(crate) fn push_address(address: &ResourceInstance, fields: &mut Fields<'_>) {
     fields.string("address", &address.to_string());
     fields.string("mode", address.resource.mode.as_str());
     fields.string("type", &address.resource.ty);

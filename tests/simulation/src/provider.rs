@@ -107,8 +107,11 @@ fn schema(tokens: bool) -> ProviderSchema {
         TypedSchema::from(Schema { version: 0, block: Block { attributes, ..Block::default() } })
     };
     ProviderSchema {
-        resources: [(Arc::from(THING), resource.clone()), (Arc::from(NAMED), resource)].into(),
-        identities: [(Arc::from(NAMED), identity)].into(),
+        resources: [
+            (Arc::from(THING), resource.clone()),
+            (Arc::from(NAMED), resource.with_identity(identity)),
+        ]
+        .into(),
         provider_meta: tokens.then(meta),
         ..ProviderSchema::default()
     }

@@ -3,7 +3,7 @@
 use super::ApplyWalk;
 use super::target::{FinalPlan, Target};
 use crate::changes::{Action, ResourceInstanceChange};
-use crate::object::{ObjectStatus, StoredObject};
+use crate::object::{Object, ObjectStatus, StoredObject};
 use crate::object_change::{assert_object_compatible, without_unknowns};
 use crate::object_codec::mark_by_configuration;
 use crate::provider_diagnostics::CallFailure;
@@ -84,10 +84,12 @@ impl Target {
             }
         };
         let legacy = returned.as_ref().is_some_and(|value| value.legacy_type_system);
-        let (new_state, private) = match returned {
-            Some(value) => (value.new_state, value.private),
-            None => (None, plan.private.clone()),
+        let (new_state, private, identity) = match returned {
+            Some(value) => (value.new_state, value.private, value.identity),
+            None => (None, plan.private.clone(), None),
         };
+        let identity =
+            identity.as_ref().filter(|given| !given.is_null()).or(plan.identity.as_ref());
         let unfinished = !ok && cut_short;
         if unfinished && new_state.as_ref().is_none_or(Value::is_null) {
             return self.put_off(plan);
@@ -102,7 +104,7 @@ impl Target {
         if unfinished {
             let value = without_unknowns(&state);
             self.walk.leave();
-            self.record_unfinished(change, value.clone(), private).await;
+            self.record_unfinished(change, self.answered(value.clone(), private, identity)).await;
             return Taken::failed(value, STOPPED);
         }
         if !state.is_wholly_known() {
@@ -135,7 +137,7 @@ impl Target {
             true => ObjectStatus::Tainted,
             false => ObjectStatus::Ready,
         };
-        let object = self.object(change, state.clone(), private, status);
+        let object = self.object(change, self.answered(state.clone(), private, identity), status);
         if !ok {
             self.record(&object, self.walk.members.step(&self.address, false)).await;
             return Taken { ok: false, value: state, error };
@@ -150,15 +152,14 @@ impl Target {
     pub(super) async fn record_unfinished(
         &self,
         change: &ResourceInstanceChange,
-        value: Value,
-        private: Arc<[u8]>,
+        found: Object,
     ) -> bool {
         // Whoever finds it so and has no plan of it must not take it for finished.
         let status = match self.is_provisioned(change) {
             true => ObjectStatus::Tainted,
             false => ObjectStatus::Ready,
         };
-        let object = self.object(change, value, private, status);
+        let object = self.object(change, found, status);
         self.record(&object, Step::Unfinished).await
     }
 

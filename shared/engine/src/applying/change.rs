@@ -8,7 +8,7 @@ use crate::changes::{Action, ResourceInstanceChange};
 use crate::evaluation::report_unread_data;
 use crate::graph::Walked;
 use crate::hooks::HookObject;
-use crate::object::{Object, ObjectStatus};
+use crate::object::{Object, ObjectStatus, StoredIdentity};
 use crate::planning::{read_data_source, unread};
 use crate::record::body::{Claim, ClaimedAction, ClaimedObject};
 use crate::recorder::{Call, CallRefused, Step};
@@ -166,11 +166,9 @@ impl Target {
         claim: &Claim,
     ) -> Option<Work> {
         let context = &self.walk.context;
-        let schemas = context.pool.schema(&change.provider.provider)?;
         let settling = Settling {
             environment: &context.environment,
             provider: &*self.provider,
-            schemas: &schemas,
             schema: &self.schema,
             configured: &change.provider,
             address: &self.address,
@@ -273,11 +271,10 @@ impl Target {
     ) -> Option<Work> {
         if plan.requires_replace.is_empty() {
             // Its record has to have the object before it tells of a call that changes it: who finds that cut off asks for it.
-            if self.walk.records.get(&self.address).current.is_none() {
-                let (value, private) = (object.value.clone(), object.private.clone());
-                if !self.record_unfinished(change, value, private).await {
-                    return None;
-                }
+            if self.walk.records.get(&self.address).current.is_none()
+                && !self.record_unfinished(change, object.clone()).await
+            {
+                return None;
             }
             return Some(Work::Call { plan, token: None });
         }
@@ -285,7 +282,7 @@ impl Target {
             Action::Update => ObjectStatus::Ready,
             _ => ObjectStatus::Tainted,
         };
-        let object = self.object(change, object.value.clone(), object.private.clone(), status);
+        let object = self.object(change, object.clone(), status);
         self.record(&object, self.walk.members.step(&self.address, false)).await;
         self.fail(
             "An interrupted change cannot be finished",
@@ -327,7 +324,7 @@ impl Target {
         let hooked = HookObject { address: &self.address, deposed: None };
         let environment = &self.walk.context.environment;
         environment.hook(|h| h.pre_apply(&hooked, action, &change.before, &found.value));
-        let object = self.object(change, found.value, found.private, ObjectStatus::Ready);
+        let object = self.object(change, found, ObjectStatus::Ready);
         let value = object.value.clone();
         let made = self.record_made(change, object).await;
         let error = made.as_ref().err().and_then(Option::as_deref);
@@ -337,7 +334,8 @@ impl Target {
 
     /// Records an object that stays as it is; nobody is told of a change.
     async fn keep(self: &Arc<Self>, change: &ResourceInstanceChange, plan: FinalPlan) -> bool {
-        let object = self.object(change, plan.planned.clone(), plan.private, ObjectStatus::Ready);
+        let kept = self.answered(plan.planned.clone(), plan.private, plan.identity.as_ref());
+        let object = self.object(change, kept, ObjectStatus::Ready);
         if self.record_made(change, object).await.is_err() {
             return false;
         }
@@ -399,7 +397,7 @@ impl Target {
             config: config.unmark_deep(),
             planned_private: plan.private.clone(),
             provider_meta: call.token.and_then(|token| request_token::meta(&schemas, &token)),
-            planned_identity: None,
+            planned_identity: plan.identity.clone(),
         };
         let answer = self.walk.answer(self.provider.apply_resource(request)).await;
         let taken = self.take_answer(change, &plan, answer).await;
@@ -423,7 +421,6 @@ impl Target {
             return Call { provisioners, reaches_outside, ..update };
         }
         let random = &*self.walk.context.environment.random;
-        let identity = schemas.identities.get(&self.address.resource.ty);
         let replaces = change.action == Action::CreateThenDelete;
         let current = self.walk.records.get(&self.address).current;
         Call {
@@ -432,10 +429,24 @@ impl Target {
                 .and_then(|_| self.walk.deposed_key(&self.address).cloned()),
             token: token
                 .or_else(|| request_token::is_known(schemas).then(|| request_token::new(random))),
-            import_identity: import_identity(identity, &self.schema, config),
+            import_identity: import_identity(&self.schema, config),
             provisioners,
             reaches_outside,
             ..Call::new(ClaimedObject::Current, ClaimedAction::Create)
+        }
+    }
+
+    /// An object as its provider tells of it.
+    pub(super) fn answered(
+        &self,
+        value: Value,
+        private: Arc<[u8]>,
+        identity: Option<&Value>,
+    ) -> Object {
+        Object {
+            private,
+            identity: StoredIdentity::of(&self.schema, identity),
+            ..Object::of(value)
         }
     }
 
@@ -443,31 +454,20 @@ impl Target {
     pub(super) fn object(
         &self,
         change: &ResourceInstanceChange,
-        value: Value,
-        private: Arc<[u8]>,
+        found: Object,
         status: ObjectStatus,
     ) -> Object {
         Object {
-            value,
-            identity: None,
-            private,
             dependencies: change.dependencies.clone(),
             create_before_destroy: change.create_before_destroy,
             prevent_destroy: self.block().and_then(|b| b.lifecycle.prevent_destroy) == Some(true),
             status,
+            ..found
         }
     }
 }
 
 /// What is recorded of a data source.
 fn read_object(value: Value, change: &ResourceInstanceChange) -> Object {
-    Object {
-        value,
-        identity: None,
-        private: Arc::default(),
-        dependencies: change.dependencies.clone(),
-        create_before_destroy: false,
-        prevent_destroy: false,
-        status: ObjectStatus::Ready,
-    }
+    Object { dependencies: change.dependencies.clone(), ..Object::of(value) }
 }

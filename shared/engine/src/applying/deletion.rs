@@ -252,7 +252,7 @@ impl Deletion<'_> {
                 _ => object.private.clone(),
             },
             provider_meta: None,
-            planned_identity: object.identity.clone(),
+            planned_identity: object.identity_value(schema),
         };
         let answer = walk.answer(provider.apply_resource(request)).await;
         let (left, error) = match self.left(provider, &object, answer) {

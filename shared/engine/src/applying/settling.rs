@@ -4,17 +4,13 @@
 use super::request_token;
 use crate::environment::Environment;
 use crate::hooks::HookObject;
-use crate::object::{Object, ObjectStatus, StoredObject};
-use crate::object_codec::{decode, mark_by_schema};
+use crate::object::{Object, StoredObject};
+use crate::object_codec::{self, decode};
 use crate::object_read::read_object;
 use crate::provider_diagnostics::{CallFailure, in_body};
 use crate::record::body::{Claim, ClaimedAction};
 use language::diagnostics::Diagnostic;
-use providers::{
-    IdentitySchema, ImportResourceRequest, Provider, ProviderDiagnostic, ProviderSchema,
-    TypedSchema,
-};
-use std::sync::Arc;
+use providers::{ImportResourceRequest, Provider, ProviderDiagnostic, TypedSchema};
 use values::Value;
 use values::address::{ProviderConfigAddress, ResourceInstance};
 
@@ -35,7 +31,6 @@ pub(crate) enum Outcome {
 pub(crate) struct Settling<'a> {
     pub(crate) environment: &'a Environment,
     pub(crate) provider: &'a dyn Provider,
-    pub(crate) schemas: &'a ProviderSchema,
     pub(crate) schema: &'a TypedSchema,
     /// The provider configuration.
     pub(crate) configured: &'a ProviderConfigAddress,
@@ -82,7 +77,7 @@ impl Settling<'_> {
             };
         }
         let identity = claim.import_identity.as_ref().and_then(|json| {
-            let schema = self.schemas.identities.get(&self.address.resource.ty)?;
+            let schema = self.schema.identity()?;
             values::json::from_json(json.to_string().as_bytes(), &schema.ty).ok()
         });
         let Some(identity) = identity else { return Outcome::InDoubt(Vec::new()) };
@@ -109,15 +104,8 @@ impl Settling<'_> {
         let (answer, _) = response.into_result().map_err(CallFailure::Refused)?;
         match <[_; 1]>::try_from(answer.imported) {
             Ok([imported]) if imported.ty == self.address.resource.ty => {
-                Ok((!imported.state.is_null()).then(|| Object {
-                    value: mark_by_schema(self.schema, &imported.state),
-                    identity: imported.identity,
-                    private: imported.private,
-                    dependencies: Arc::default(),
-                    create_before_destroy: false,
-                    prevent_destroy: false,
-                    status: ObjectStatus::Ready,
-                }))
+                Ok((!imported.state.is_null())
+                    .then(|| object_codec::imported(self.schema, imported)))
             }
             Err(none) if none.is_empty() => Ok(None),
             Ok(_) | Err(_) => Err(CallFailure::Refused(vec![ProviderDiagnostic::error(
@@ -138,12 +126,9 @@ impl Settling<'_> {
 
 /// The identity by which an object can be imported before anybody has seen it: where the configuration
 /// says every attribute that an import needs, and the provider chooses none of them.
-pub(super) fn import_identity(
-    identity: Option<&IdentitySchema>,
-    schema: &TypedSchema,
-    config: &Value,
-) -> Option<serde_json::Value> {
-    let identity = identity.filter(|i| i.attributes.values().any(|a| a.required_for_import))?;
+pub(super) fn import_identity(schema: &TypedSchema, config: &Value) -> Option<serde_json::Value> {
+    let identity =
+        schema.identity().filter(|i| i.attributes.values().any(|a| a.required_for_import))?;
     let mut attributes = serde_json::Map::new();
     for (name, attribute) in &identity.attributes {
         let configured = config.attribute(name).filter(|_| {

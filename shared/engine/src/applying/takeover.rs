@@ -108,13 +108,12 @@ pub(crate) async fn settle(
     let schema = schemas
         .as_ref()
         .and_then(|schemas| resource_schema(schemas, address.resource.mode, &address.resource.ty));
-    let (Some(provider), Some(schemas), Some(schema)) = (provider, &schemas, schema) else {
+    let (Some(provider), Some(schema)) = (provider, schema) else {
         return not_now(&mut errors.into_iter());
     };
     let settling = Settling {
         environment: &context.environment,
         provider: &*provider,
-        schemas,
         schema,
         configured: provider_address,
         address,

@@ -47,6 +47,8 @@ pub(super) struct FinalPlan {
     pub(super) prior: Value,
     pub(super) planned: Value,
     pub(super) private: Arc<[u8]>,
+    /// The identity that the provider planned, or else the one that the object has.
+    pub(super) identity: Option<Value>,
     /// Paths whose change the provider cannot make in place.
     pub(super) requires_replace: Vec<Path>,
 }
@@ -163,14 +165,17 @@ impl Target {
     ) -> Option<FinalPlan> {
         let block = self.block()?;
         let schema = &self.schema;
-        let (prior, private) = match (basis, change.action) {
-            (Basis::World(object), _) => (object.value.clone(), object.private.clone()),
-            (Basis::Planned, Action::Update) => {
-                (change.before.clone(), self.planned_private(change))
-            }
-            (Basis::Planned, Action::Create) => (schema.null(), Arc::default()),
-            (Basis::Planned, _) => (schema.null(), change.private.clone()),
+        let known = match (basis, change.action) {
+            (Basis::World(object), _) => Some(*object),
+            (Basis::Planned, Action::Update) => Some(self.refreshed()?),
+            (Basis::Planned, _) => None,
         };
+        let (prior, private) = match known {
+            Some(object) => (object.value.clone(), object.private.clone()),
+            None if change.action == Action::Create => (schema.null(), Arc::default()),
+            None => (schema.null(), change.private.clone()),
+        };
+        let identity = known.and_then(|object| object.identity_value(schema));
         let ignored = ignored_paths(&block.lifecycle.ignore_changes, &schema.block, &prior);
         let request = PlanRequest {
             provider: &*self.provider,
@@ -180,6 +185,7 @@ impl Target {
             config,
             ignored: &ignored,
             private,
+            identity: identity.clone(),
         };
         let answer = match request.ask().await {
             Ok(answer) => answer,
@@ -212,13 +218,19 @@ impl Target {
             true => Vec::new(),
             false => really_changing(&response.requires_replace, &prior, &planned),
         };
-        Some(FinalPlan { prior, planned, private: response.planned_private, requires_replace })
+        let identity = response.planned_identity.filter(|planned| !planned.is_null()).or(identity);
+        Some(FinalPlan {
+            prior,
+            planned,
+            private: response.planned_private,
+            identity,
+            requires_replace,
+        })
     }
 
-    fn planned_private(&self, change: &ResourceInstanceChange) -> Arc<[u8]> {
-        let refreshed = self.walk.plan.refreshed.get(&change.address);
-        let current = refreshed.and_then(|r| r.current.as_ref());
-        current.map(|object| object.private.clone()).unwrap_or_default()
+    /// The current object as the plan saw it.
+    fn refreshed(&self) -> Option<&Object> {
+        self.walk.plan.refreshed.get(&self.address)?.current.as_ref()
     }
 
     /// The current object as it is recorded, where there is one.
@@ -248,8 +260,7 @@ impl Target {
 
     /// Whether the world is still as the plan saw it; what is not was reported.
     pub(super) async fn is_as_planned(&self) -> bool {
-        let refreshed = self.walk.plan.refreshed.get(&self.address);
-        let Some(planned) = refreshed.and_then(|r| r.current.as_ref()) else { return true };
+        let Some(planned) = self.refreshed() else { return true };
         let recorded = match self.recorded().await {
             Ok(Some(recorded)) => recorded,
             // Another part of the change has deleted it, having looked at it before.

@@ -21,6 +21,8 @@ pub(crate) struct PlanRequest<'a> {
     pub(crate) ignored: &'a [Path],
     /// The provider's own bytes about the object.
     pub(crate) private: Arc<[u8]>,
+    /// The identity of the object now.
+    pub(crate) identity: Option<Value>,
 }
 
 /// What a provider answered.
@@ -43,7 +45,7 @@ impl PlanRequest<'_> {
             config,
             prior_private: self.private,
             provider_meta: None,
-            prior_identity: None,
+            prior_identity: self.identity,
             deferral_allowed: false,
         };
         let response = self.provider.plan_resource(request).await.map_err(CallFailure::Call)?;

@@ -8,7 +8,7 @@ use crate::declared::Declared;
 use crate::evaluation::{
     CheckedObject, Reader, RepetitionData, check_rules_for, evaluating, report_unread_data,
 };
-use crate::object::{Object, ObjectStatus};
+use crate::object::Object;
 use crate::object_change::{planned_unknown, without_unknowns};
 use crate::object_codec::mark_by_configuration;
 use crate::plan::{PlanMode, RefreshedInstance, Seen};
@@ -98,15 +98,7 @@ fn keep_read(
     value: Value,
     config: &Value,
 ) {
-    let object = Object {
-        value,
-        identity: None,
-        private: Arc::default(),
-        dependencies: dependencies(walk, declared),
-        create_before_destroy: false,
-        prevent_destroy: false,
-        status: ObjectStatus::Ready,
-    };
+    let object = Object { dependencies: dependencies(walk, declared), ..Object::of(value) };
     walk.outcome.refreshed(
         address.clone(),
         RefreshedInstance {

@@ -185,7 +185,7 @@ impl Target {
                 config: null,
                 prior_private: private.clone(),
                 provider_meta: None,
-                prior_identity: object.identity.clone(),
+                prior_identity: object.identity_value(&self.schema),
                 deferral_allowed: false,
             };
             match self.provider.plan_resource(request).await {

@@ -6,8 +6,7 @@ use crate::declared::Declared;
 use crate::evaluation::{
     Expansion, Reader, RepetitionData, evaluate_expansion_in_parts, evaluating, written_key,
 };
-use crate::object::{Object, ObjectStatus};
-use crate::object_codec::mark_by_schema;
+use crate::object_codec;
 use crate::plan::PlanMode;
 use language::diagnostics::{Cause, Diagnostic, Diagnostics};
 use language::evaluate::Evaluation;
@@ -313,15 +312,7 @@ pub(super) async fn read(
             format!("{attempt} an instance with no state."),
         );
     }
-    let object = Object {
-        value: mark_by_schema(&declared.schema, &imported.state),
-        identity: imported.identity,
-        private: imported.private,
-        dependencies: Arc::default(),
-        create_before_destroy: false,
-        prevent_destroy: false,
-        status: ObjectStatus::Ready,
-    };
+    let object = object_codec::imported(&declared.schema, imported);
     let schema = &declared.schema;
     let found =
         refresh::read_object(walk, Some(declared), &*provider, schema, address, None, object)

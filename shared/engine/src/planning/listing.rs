@@ -94,9 +94,8 @@ impl List {
         let provider = &declared.provider_address.provider;
         let schemas = walk.context.pool.schema(provider)?;
         let ty = &resource.resource.ty;
-        let (Some(object), Some(identity)) =
-            (schemas.resources.get(ty), schemas.identities.get(ty))
-        else {
+        let object = schemas.resources.get(ty);
+        let Some((object, identity)) = object.zip(object.and_then(TypedSchema::identity)) else {
             let detail = format!(
                 "The provider {} lists {:?}, which is no managed resource type of its own with an identity. This is a bug in the provider, which should be reported in the provider's own issue tracker.",
                 provider.for_display(),

@@ -190,8 +190,11 @@ async fn plan_change(
     let request = Request { walk, declared, address };
     let hooks = &walk.context.environment;
     hooks.hook(|h| h.pre_diff(&HookObject { address, deposed: None }));
-    let private = now.filter(|_| tainted.is_none()).map(|o| o.private.clone()).unwrap_or_default();
-    let (mut answer, mut planned) = request.ask(&prior, &config, private, &ignored).await?;
+    let whole = now.filter(|_| tainted.is_none());
+    let private = whole.map(|object| object.private.clone()).unwrap_or_default();
+    let identity = whole.and_then(|object| object.identity_value(schema));
+    let (mut answer, mut planned) =
+        request.ask(&prior, &config, private, identity, &ignored).await?;
     let requires_replace = request.requires_replace(&prior, &planned, &answer)?;
     let triggered = (!prior.is_null() || tainted.is_some()) && {
         let (walk, declared, address, data) =
@@ -223,7 +226,7 @@ async fn plan_change(
         // The object to create is planned from nothing, so that what the provider computes is
         // unknown again. What is ignored counts for an existing object only.
         let private = answer.planned_private.clone();
-        (answer, planned) = request.ask(&schema.null(), &config, private, &[]).await?;
+        (answer, planned) = request.ask(&schema.null(), &config, private, None, &[]).await?;
     }
     if let (Action::Create, Some(object)) = (action, tainted) {
         action = replace;
@@ -273,12 +276,14 @@ impl Request<'_> {
         prior: &Value,
         config: &Value,
         private: Arc<[u8]>,
+        identity: Option<Value>,
         ignored: &[Path],
     ) -> Option<(PlanResourceResponse, Value)> {
         let schema = &self.declared.schema;
         let ty = &self.address.resource.ty;
         let provider = &*self.declared.provider_of(&self.walk.context, self.address);
-        let request = PlanRequest { provider, schema, ty, prior, config, ignored, private };
+        let request =
+            PlanRequest { provider, schema, ty, prior, config, ignored, private, identity };
         let answer = match request.ask().await {
             Ok(answer) => answer,
             Err(failure) => {

@@ -4,7 +4,7 @@
 use super::PlanWalk;
 use super::refresh::answered;
 use crate::declared::Declared;
-use crate::object::{Object, ObjectStatus, StoredObject};
+use crate::object::{Object, ObjectStatus, StoredIdentity, StoredObject};
 use crate::object_codec::{encode, mark_by_schema};
 use crate::state::InstanceState;
 use language::diagnostics::Diagnostic;
@@ -90,7 +90,7 @@ async fn converted(
     }
     let object = Object {
         value: mark_by_schema(&declared.schema, &answer.state),
-        identity: answer.identity,
+        identity: StoredIdentity::of(&declared.schema, answer.identity.as_ref()),
         private: answer.private,
         dependencies: object.dependencies.clone(),
         create_before_destroy: object.create_before_destroy,

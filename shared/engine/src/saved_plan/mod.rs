@@ -30,7 +30,7 @@ use values::Path;
 use values::address::{AbsoluteResource, ProviderAddress, ResourceInstance, ResourceMode};
 
 /// The format of plan files that this version reads and writes.
-pub const FORMAT: u16 = 1;
+pub const FORMAT: u16 = 2;
 /// How long a plan may be applied, in seconds, where nothing else is said.
 pub const DEFAULT_EXPIRY: i64 = 24 * 60 * 60;
 /// The version of this engine: a plan is applied by the version that made it.

@@ -91,6 +91,6 @@ impl PluginProvider {
     ) -> Result<(TypedSchema, Option<IdentitySchema>, Option<TypedSchema>), ProviderError> {
         let schema = self.known_schema(call).await?;
         let resource = self.lookup("resource type", &schema.resources, ty)?;
-        Ok((resource.clone(), schema.identities.get(ty).cloned(), schema.provider_meta.clone()))
+        Ok((resource.clone(), resource.identity().cloned(), schema.provider_meta.clone()))
     }
 }

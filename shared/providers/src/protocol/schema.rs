@@ -20,14 +20,17 @@ pub(crate) fn provider_schema(
     identities: HashMap<String, wire::ResourceIdentitySchema>,
 ) -> Result<ProviderSchema, Invalid> {
     let capabilities = answer.server_capabilities.unwrap_or_default();
+    let mut resources = named(answer.resource_schemas, schema)?;
+    for (ty, identity) in named(identities, identity_schema)? {
+        resources.entry(ty).and_modify(|resource| *resource = resource.with_identity(identity));
+    }
     Ok(ProviderSchema {
         provider: answer.provider.map(schema).transpose()?.unwrap_or_default(),
         provider_meta: answer.provider_meta.map(schema).transpose()?,
-        resources: named(answer.resource_schemas, schema)?,
+        resources,
         data_sources: named(answer.data_source_schemas, schema)?,
         ephemeral: named(answer.ephemeral_resource_schemas, schema)?,
         lists: named(answer.list_resource_schemas, schema)?,
-        identities: named(identities, identity_schema)?,
         functions: named(answer.functions, function)?,
         actions: named(answer.action_schemas, |action| schema(action.schema.unwrap_or_default()))?,
         capabilities: Capabilities {

@@ -3,7 +3,7 @@
 use crate::json::{Escape, Fields, Json};
 use crate::module_tree::ModuleTree;
 use crate::plan_view::PlanView;
-use crate::state_json::push_identity;
+use crate::state_json::push_address;
 use crate::value_json::{Shape, known, sensitive, type_json};
 use engine::changes::{Action, OutputChange, ResourceInstanceChange};
 use std::collections::BTreeMap;
@@ -45,7 +45,7 @@ fn push_resource(view: &PlanView<'_>, change: &ResourceInstanceChange, out: &mut
     let resource = &change.address.resource;
     let schema = view.plan.schemas.get(&change.provider.provider, resource.mode, &resource.ty);
     let mut fields = Fields::begin(out, Escape::Html);
-    push_identity(&change.address, &mut fields);
+    push_address(&change.address, &mut fields);
     fields.string("provider_name", &change.provider.provider.to_string());
     fields.raw("schema_version", schema.map_or(0, |s| s.version));
     match known(&change.after) {

@@ -40,7 +40,7 @@ struct StoredForm {
     schema_version: u64,
     attributes: Arc<str>,
     sensitive_paths: Vec<PathForm>,
-    identity: Option<(u64, Arc<str>)>,
+    identity: Option<StoredIdentity>,
     private: ByteBuf,
     dependencies: Vec<String>,
     create_before_destroy: bool,
@@ -60,7 +60,7 @@ pub(super) struct RefreshedForm {
 #[derive(Serialize, Deserialize)]
 struct ObjectForm {
     value: ValueForm,
-    identity: Option<ValueForm>,
+    identity: Option<StoredIdentity>,
     private: ByteBuf,
     dependencies: Vec<String>,
     create_before_destroy: bool,
@@ -139,10 +139,7 @@ impl StoredForm {
             schema_version: object.schema_version,
             attributes: object.attributes.clone(),
             sensitive_paths: paths.collect::<Result<_, _>>()?,
-            identity: object
-                .identity
-                .as_ref()
-                .map(|identity| (identity.schema_version, identity.attributes.clone())),
+            identity: object.identity.clone(),
             private: ByteBuf::from(object.private.to_vec()),
             dependencies: object.dependencies.iter().map(ToString::to_string).collect(),
             create_before_destroy: object.create_before_destroy,
@@ -159,9 +156,7 @@ impl StoredForm {
             schema_version: self.schema_version,
             attributes: self.attributes,
             sensitive_paths: paths.collect::<Result<_, _>>()?,
-            identity: self
-                .identity
-                .map(|(schema_version, attributes)| StoredIdentity { schema_version, attributes }),
+            identity: self.identity,
             private: self.private.into_vec().into(),
             dependencies: shared
                 .dependencies(self.dependencies)
@@ -224,7 +219,7 @@ impl ObjectForm {
         let value = |value| ValueForm::from_value(value, || address.to_string());
         Ok(ObjectForm {
             value: value(&object.value)?,
-            identity: object.identity.as_ref().map(value).transpose()?,
+            identity: object.identity.clone(),
             private: ByteBuf::from(object.private.to_vec()),
             dependencies: object.dependencies.iter().map(ToString::to_string).collect(),
             create_before_destroy: object.create_before_destroy,
@@ -235,7 +230,7 @@ impl ObjectForm {
     fn into_object(self, shared: &mut SharedAddresses) -> Result<Object, SavedPlanError> {
         Ok(Object {
             value: self.value.into_value()?,
-            identity: self.identity.map(ValueForm::into_value).transpose()?,
+            identity: self.identity,
             private: self.private.into_vec().into(),
             dependencies: shared
                 .dependencies(self.dependencies)
