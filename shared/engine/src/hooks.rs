@@ -3,6 +3,7 @@
 use crate::actions::ActionInvocation;
 use crate::changes::{Action, OutputChange, ResourceInstanceChange};
 use crate::object::DeposedKey;
+use crate::plan::ImportKey;
 use crate::query::{ListRequested, Listing};
 use jiff::Timestamp;
 use std::collections::BTreeMap;
@@ -53,11 +54,11 @@ pub trait Hook: Send + Sync {
         HookAction::Continue
     }
     /// A provider is about to find an object that an instance takes over.
-    fn pre_import(&self, address: &ResourceInstance, id: &str) -> HookAction {
+    fn pre_import(&self, address: &ResourceInstance, key: &ImportKey) -> HookAction {
         HookAction::Continue
     }
     /// An object that an instance takes over was recorded.
-    fn post_import(&self, address: &ResourceInstance, id: &str) -> HookAction {
+    fn post_import(&self, address: &ResourceInstance, key: &ImportKey) -> HookAction {
         HookAction::Continue
     }
     /// A change is about to be planned.

@@ -5,7 +5,9 @@ use crate::checks::CheckResults;
 use crate::moving::MovedInstances;
 use crate::reads::Reads;
 use crate::state::{InstanceState, State};
+use language::rendering::expression_text;
 use std::collections::BTreeMap;
+use std::fmt;
 use std::sync::Arc;
 use values::address::{ProviderAddress, ResourceInstance, ResourceMode};
 use values::schema::Schema;
@@ -45,8 +47,8 @@ pub struct Plan {
     pub moves: Arc<MovedInstances>,
     /// The same records under their new addresses: what the changes start from.
     pub prior: Arc<State>,
-    /// Objects that instances take over, by the identifiers that their providers know them by.
-    pub imports: BTreeMap<ResourceInstance, Arc<str>>,
+    /// Objects that instances take over, as their providers know them.
+    pub imports: BTreeMap<ResourceInstance, ImportKey>,
     /// What all conditions came to, as far as that is known.
     pub checks: CheckResults,
     /// What its changes looked at. Empty for a plan that was read from a file, whose read set has it.
@@ -68,6 +70,15 @@ impl Plan {
             None if !self.prior.instances.contains_key(address) => None,
             None => self.previous.instances.get(address),
         }
+    }
+
+    /// Whether an instance's object is in no record as the plan has it: it is imported, or converted from another type.
+    pub(crate) fn is_taken_over(&self, address: &ResourceInstance) -> bool {
+        self.imports.contains_key(address)
+            || self
+                .moves
+                .get(address)
+                .is_some_and(|origin| origin.resource.ty != address.resource.ty)
     }
 
     /// Leaves outputs as they are recorded whose values cannot be known before something is applied that this plan
@@ -96,6 +107,34 @@ impl Plan {
             refreshed: BTreeMap::new(),
             schemas: Schemas::default(),
             complete: false,
+        }
+    }
+}
+
+/// By what a provider finds an object that is imported. Never sensitive: it is shown.
+#[derive(Clone, Debug, PartialEq)]
+pub enum ImportKey {
+    /// An identifier.
+    Id(Arc<str>),
+    /// An identity: an object that is wholly known.
+    Identity(Value),
+}
+
+/// In one line, as a configuration would write it.
+impl fmt::Display for ImportKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ImportKey::Id(id) => f.write_str(&values::quote::quoted(id)),
+            ImportKey::Identity(identity) => {
+                let given =
+                    identity.as_map().into_iter().flatten().filter(|(_, value)| !value.is_null());
+                let given: Vec<String> = given
+                    .map(|(name, value)| {
+                        format!("{name} = {}", expression_text(value).replace('\n', " "))
+                    })
+                    .collect();
+                write!(f, "{{ {} }}", given.join(", "))
+            }
         }
     }
 }

@@ -410,7 +410,7 @@ impl ConfigurationEdges<'_> {
         for import in &root.module.imports {
             let vertex = Vertex::Resource(import.target.clone());
             let Some(id) = self.graph.id(&vertex) else { continue };
-            self.refer(id, &root, &import.id);
+            self.refer(id, &root, import.by.expression());
             for expression in import.for_each.iter().chain(computed_keys(&import.to)) {
                 self.refer(id, &root, expression);
             }

@@ -4,7 +4,7 @@ use crate::diff::{Change, Paths};
 use crate::order::by_address;
 use crate::value_json::{Shape, known, sensitive, unknown};
 use engine::changes::{Action, OutputChange, ResourceInstanceChange};
-use engine::plan::{Plan, PlanMode};
+use engine::plan::{ImportKey, Plan, PlanMode};
 use std::collections::BTreeMap;
 use values::address::{ResourceInstance, ResourceMode};
 use values::schema::Block;
@@ -47,9 +47,13 @@ pub struct Import {
 impl<'a> PlanView<'a> {
     /// A plan with nothing more to be said of it.
     pub fn new(plan: &'a Plan) -> PlanView<'a> {
-        let import =
-            |id: &std::sync::Arc<str>| Import { id: Some(id.to_string()), ..Import::default() };
-        let imports = plan.imports.iter().map(|(address, id)| (address.clone(), import(id)));
+        let import = |key: &ImportKey| match key {
+            ImportKey::Id(id) => Import { id: Some(id.to_string()), ..Import::default() },
+            ImportKey::Identity(identity) => {
+                Import { identity: Some(identity.clone()), ..Import::default() }
+            }
+        };
+        let imports = plan.imports.iter().map(|(address, key)| (address.clone(), import(key)));
         PlanView { plan, relevant: None, imports: imports.collect(), targeted: plan.targeted }
     }
 

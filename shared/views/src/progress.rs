@@ -9,6 +9,7 @@ use crate::unanswered::waiting;
 use engine::actions::ActionInvocation;
 use engine::changes::{Action, Summary};
 use engine::hooks::{EphemeralStep, Hook, HookAction, HookObject};
+use engine::plan::ImportKey;
 use jiff::Timestamp;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -118,15 +119,15 @@ impl Hook for Progress {
         HookAction::Continue
     }
 
-    fn pre_import(&self, address: &ResourceInstance, id: &str) -> HookAction {
+    fn pre_import(&self, address: &ResourceInstance, key: &ImportKey) -> HookAction {
         let name = address.to_string();
-        self.line("[reset][bold]{}: Preparing import... [id={}][reset]", &[&name, id]);
+        self.line("[reset][bold]{}: Preparing import... [{}][reset]", &[&name, &labelled(key)]);
         HookAction::Continue
     }
 
-    fn post_import(&self, address: &ResourceInstance, id: &str) -> HookAction {
+    fn post_import(&self, address: &ResourceInstance, key: &ImportKey) -> HookAction {
         let name = address.to_string();
-        self.line("[reset][bold]{}: Import complete [id={}][reset]", &[&name, id]);
+        self.line("[reset][bold]{}: Import complete [{}][reset]", &[&name, &labelled(key)]);
         HookAction::Continue
     }
 
@@ -318,4 +319,11 @@ pub fn write_outputs(
     }
     write!(out, "{}", colour.paint("[reset][bold][green]\nOutputs:\n\n", &[]))?;
     crate::outputs::write_all(outputs, out)
+}
+
+fn labelled(key: &ImportKey) -> String {
+    match key {
+        ImportKey::Id(id) => format!("id={id}"),
+        ImportKey::Identity(_) => format!("identity={key}"),
+    }
 }

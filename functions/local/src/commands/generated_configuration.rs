@@ -45,10 +45,8 @@ pub(super) fn write(path: &str, generated: &[GeneratedResource]) -> Result<(), F
     let mut text = String::from(
         "# __generated__ by Plumbline\n# Please review these resources and move them into your main configuration files.\n",
     );
-    for GeneratedResource { id, text: block, .. } in generated {
-        // An identifier may be of several lines, and a comment is not.
-        let id = values::quote::quoted(id);
-        text.push_str(&format!("\n# __generated__ by Plumbline from {id}\n{block}\n"));
+    for GeneratedResource { key, text: block, .. } in generated {
+        text.push_str(&format!("\n# __generated__ by Plumbline from {key}\n{block}\n"));
     }
     whole_file::write(Path::new(path), text.as_bytes(), Readers::Everybody).map_err(|error| {
         Failure::error(

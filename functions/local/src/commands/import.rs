@@ -10,6 +10,7 @@ use crate::reporter::Reporter;
 use crate::session::{PARALLELISM, Session};
 use crate::variables;
 use engine::hooks::{Hook, HookAction, HookObject};
+use engine::plan::ImportKey;
 use language::module::Configuration;
 use runs::adopt::ObjectRequest;
 use std::sync::Arc;
@@ -103,8 +104,8 @@ fn check_declared(
 struct Importing(Arc<Reporter>);
 
 impl Hook for Importing {
-    fn pre_import(&self, address: &ResourceInstance, id: &str) -> HookAction {
-        self.0.print(&format!("{address}: Importing from ID {id:?}...\n"));
+    fn pre_import(&self, address: &ResourceInstance, key: &ImportKey) -> HookAction {
+        self.0.print(&format!("{address}: Importing from ID {key}...\n"));
         HookAction::Continue
     }
 

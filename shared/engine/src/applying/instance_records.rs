@@ -76,6 +76,14 @@ impl InstanceRecords {
         Ok(state)
     }
 
+    /// The current object once moves and imports are recorded, and nothing else.
+    pub(crate) fn at_first(&self, address: &ResourceInstance) -> Option<StoredObject> {
+        match self.plan.is_taken_over(address) {
+            true => self.as_planned(address).ok()?.current,
+            false => self.plan.prior.instances.get(address)?.current.clone(),
+        }
+    }
+
     /// Puts in place what the records of an instance say now.
     pub(crate) fn begin_with(&self, address: &ResourceInstance, state: InstanceState) {
         self.begun.lock().unwrap_or_else(PoisonError::into_inner).insert(address.clone(), state);

@@ -2,10 +2,9 @@
 
 use crate::changes::{Action, ResourceInstanceChange};
 use crate::hashing::HashMap;
-use crate::object::DeposedKey;
+use crate::object::{DeposedKey, StoredObject};
 use crate::record::body::{Claim, ClaimedAction, ClaimedObject, ProvisionersStanding};
 use crate::recorder::Step;
-use crate::state::InstanceState;
 use crate::transaction::{MemberProgress, Progress, Standing};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -166,12 +165,12 @@ impl Members {
         self.doubts.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// What an earlier invocation left of a part. `planned` is what the plan found recorded.
+    /// What an earlier invocation left of a part. `at_first` is the current object before any part was done.
     pub(crate) fn place(
         &self,
         change: &ResourceInstanceChange,
         part: Part<'_>,
-        planned: Option<&InstanceState>,
+        at_first: impl FnOnce() -> Option<StoredObject>,
     ) -> Place {
         let Some(progress) = &self.resumed else { return Place::ToDo { again: false } };
         let to_do = Place::ToDo { again: true };
@@ -193,7 +192,7 @@ impl Members {
                 Place::Unfinished(Box::new(claim.clone()))
             }
             Standing::ToDo(_) | Standing::InFlight(_) | Standing::Unfinished(_) => {
-                match self.is_done(change, part, member, planned) {
+                match self.is_done(change, part, member, at_first().as_ref()) {
                     true => Place::Done,
                     // Begun by us: the record is not what the plan saw, so there is nothing to compare.
                     false => Place::ToDo { again: false },
@@ -208,10 +207,10 @@ impl Members {
         change: &ResourceInstanceChange,
         part: Part<'_>,
         member: &MemberProgress,
-        planned: Option<&InstanceState>,
+        at_first: Option<&StoredObject>,
     ) -> bool {
         let current = member.state.current.as_ref();
-        let replaced = current != planned.and_then(|state| state.current.as_ref());
+        let replaced = current != at_first;
         match (part, change.action) {
             (Part::Destroy(Some(key)), _) => !member.state.deposed.contains_key(key),
             (Part::Destroy(None), _) => current.is_none() || replaced,

@@ -174,8 +174,7 @@ impl ApplyWalk {
     }
     /// What earlier invocations left of one part of a change.
     pub(crate) fn place(&self, change: &ResourceInstanceChange, part: Part<'_>) -> Place {
-        let planned = self.plan.prior.instances.get(&change.address);
-        self.members.place(change, part, planned.map(|state| &**state))
+        self.members.place(change, part, || self.records.at_first(&change.address))
     }
     /// Waits until what an earlier invocation has sent has arrived; `false` where there is no time for that.
     pub(crate) async fn may_settle(&self, address: &ResourceInstance, claim: &Claim) -> bool {

@@ -105,7 +105,7 @@ impl Relocation<'_> {
     pub(super) async fn record_imports(&self) -> BTreeSet<ResourceInstance> {
         let parallelism = self.context.environment.parallelism.max(1);
         stream::iter(&self.plan.imports)
-            .map(|(address, id)| async move {
+            .map(|(address, key)| async move {
                 if self.members.is_begun(address) {
                     return None;
                 }
@@ -114,7 +114,7 @@ impl Relocation<'_> {
                 }
                 match self.record_import(address).await {
                     Ok(()) => {
-                        self.context.environment.hook(|h| h.post_import(address, id));
+                        self.context.environment.hook(|h| h.post_import(address, key));
                         None
                     }
                     Err(e) => {

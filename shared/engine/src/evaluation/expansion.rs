@@ -185,6 +185,31 @@ pub(crate) fn evaluate_expansion_in_parts(
     (expansion, reads)
 }
 
+/// The `for_each` of an import block. It names no instances, so that any collection will do: the keys of a list are its
+/// positions, those of a set its elements.
+pub(crate) fn evaluate_import_for_each(
+    evaluation: &mut Evaluation<'_>,
+    expression: &Expression,
+) -> (Option<Vec<RepetitionData>>, PartReads) {
+    let (value, reads) = evaluation.expression_in_parts(expression);
+    if evaluation.diagnostics.has_errors() {
+        return (None, reads);
+    }
+    let is_set = matches!(value.kind(), Kind::Set(..));
+    let each = |(position, element): (u64, &Value)| RepetitionData {
+        count_index: None,
+        each_key: Some(if is_set { element.clone() } else { Value::number(position) }),
+        each_value: Some(element.clone()),
+    };
+    let has_keys = value.marks().is_empty() && (!is_set || value.is_wholly_known());
+    let repetitions = match value.as_slice().filter(|_| has_keys) {
+        Some(elements) => Some((0..).zip(elements).map(each).collect()),
+        None => for_each(evaluation, expression, value, false)
+            .map(|all| all.keys().iter().map(|key| all.data(key)).collect()),
+    };
+    (repetitions, reads)
+}
+
 fn refuse(
     evaluation: &mut Evaluation<'_>,
     expression: &Expression,

@@ -17,7 +17,8 @@ pub(crate) use check_rules::{CheckedObject, check_rules, check_rules_for};
 pub(crate) use checks::{check, report_unread_data};
 pub(crate) use context::{EvalContext, Operation};
 pub(crate) use expansion::{
-    Expansion, RepetitionData, evaluate_expansion, evaluate_expansion_in_parts, written_key,
+    Expansion, RepetitionData, evaluate_expansion, evaluate_expansion_in_parts,
+    evaluate_import_for_each, written_key,
 };
 pub(crate) use read_logs::Reader;
 pub(crate) use scope::{ModuleScope, unsupported, unsupported_attribute};

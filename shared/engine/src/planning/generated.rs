@@ -6,6 +6,7 @@ use super::{PlanOptions, PlanWalk, Rehearsed, walked};
 use crate::declared::Declared;
 use crate::ephemeral;
 use crate::evaluation::{EvalContext, RepetitionData, evaluating};
+use crate::plan::ImportKey;
 use crate::state::State;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::{Configuration, Import, LocalProviderConfig};
@@ -16,12 +17,12 @@ use values::address::{
 };
 
 /// Configuration that was written for an imported object.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct GeneratedResource {
     /// The instance that takes the object over.
     pub address: ResourceInstance,
-    /// The identifier that its provider knows it by.
-    pub id: Arc<str>,
+    /// What its provider knows it by.
+    pub key: ImportKey,
     /// A `resource` block, without a newline at its end.
     pub text: String,
 }
@@ -79,7 +80,7 @@ async fn read(walk: &Arc<PlanWalk>, import: Import) -> Option<GeneratedResource>
         let (root, data) = (ModuleInstance::root(), RepetitionData::default());
         own.context.evaluate(&root, &data, None, |e| target(e, &block)).flatten()
     });
-    let (address, id) = evaluated.await?;
+    let (address, key) = evaluated.await?;
     if walk.prior.instances.contains_key(&address) {
         return None;
     }
@@ -96,11 +97,11 @@ async fn read(walk: &Arc<PlanWalk>, import: Import) -> Option<GeneratedResource>
     let provider = provider_of(&walk.context.configuration, &import)?;
     let resource = address.config();
     let declared = Declared::with_provider(&walk.context, &resource, provider, import.to.span)?;
-    let found = import::read(walk, &declared, &address, &id).await?;
+    let found = import::read(walk, &declared, &address, &key).await?;
     let object = found.now?;
     let provider = import.provider.as_ref().map(|given| &given.config);
     let provider = provider.filter(|config| **config != implied_provider(&import));
     let schema = &declared.schema.block;
     let text = resource_block(&address.resource, provider, schema, &object.value);
-    Some(GeneratedResource { address, id, text })
+    Some(GeneratedResource { address, key, text })
 }

@@ -12,7 +12,7 @@ use crate::plan::PlanMode;
 use crate::state::State;
 use crate::vertex::{ConfigurationEdges, Vertex, direct_resources, references_in_body};
 use language::diagnostics::Diagnostic;
-use language::module::{Configuration, ModuleNode, ResourceBlock};
+use language::module::{Configuration, Import, ModuleNode, ResourceBlock};
 use language::reference::{Reference, Subject, references_in};
 use language::syntax::ast::Traversal;
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,6 +32,23 @@ pub(crate) struct PlanGraph {
     pub(crate) data_depends_on: HashMap<ConfigResource, BTreeSet<ConfigResource>>,
     /// What alone is planned.
     pub(crate) targeting: Targeting,
+    /// Where among the import blocks those of each resource are.
+    imports: HashMap<ConfigResource, Vec<usize>>,
+}
+
+impl PlanGraph {
+    /// The import blocks of a resource.
+    pub(crate) fn imports<'a>(
+        &'a self,
+        configuration: &'a Configuration,
+        resource: &ConfigResource,
+    ) -> impl Iterator<Item = &'a Import> + use<'a> {
+        self.imports
+            .get(resource)
+            .into_iter()
+            .flatten()
+            .filter_map(|at| configuration.root.module.imports.get(*at))
+    }
 }
 
 pub(crate) fn build(
@@ -106,7 +123,12 @@ pub(crate) fn build(
         .collect();
     let create_before_destroy = create_before_destroy(context, &graph, &declared);
     let data_depends_on = data_depends_on(context, &mut graph, &declared);
+    let mut imports = HashMap::<_, Vec<_>>::default();
+    for (at, import) in configuration.root.module.imports.iter().enumerate() {
+        imports.entry(import.target.clone()).or_default().push(at);
+    }
     let mut plan_graph = PlanGraph {
+        imports,
         recorded,
         dependencies,
         create_before_destroy,

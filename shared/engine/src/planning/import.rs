@@ -1,16 +1,17 @@
 //! `import` blocks: which objects are taken over by which instances, and reading them.
 
 use super::PlanWalk;
+use super::import_key;
 use super::refresh::{self, Refreshed, answered};
 use crate::declared::Declared;
 use crate::evaluation::{
-    Expansion, Reader, RepetitionData, evaluate_expansion_in_parts, evaluating, written_key,
+    Reader, RepetitionData, evaluate_import_for_each, evaluating, written_key,
 };
 use crate::object_codec;
-use crate::plan::PlanMode;
-use language::diagnostics::{Cause, Diagnostic, Diagnostics};
+use crate::plan::{ImportKey, PlanMode};
+use language::diagnostics::{Diagnostic, Diagnostics};
 use language::evaluate::Evaluation;
-use language::module::{Configuration, Import, Repetition};
+use language::module::{Configuration, Import};
 use language::reads::PartReads;
 use language::syntax::ast::{Expression, ExpressionKind, TraversalStep};
 use providers::{ImportResourceRequest, ImportedResource};
@@ -20,10 +21,10 @@ use values::address::{
     ConfigResource, InstanceKey, ModuleInstance, ModuleStep, Resource, ResourceInstance,
     ResourceMode,
 };
-use values::{Kind, Type, Value};
+use values::{Kind, Value};
 
-/// By the instance that takes an object, the object's identifier.
-pub(crate) type ImportedObjects = BTreeMap<ResourceInstance, Arc<str>>;
+/// By the instance that takes an object, what the object is found by.
+pub(crate) type ImportedObjects = BTreeMap<ResourceInstance, ImportKey>;
 
 /// The objects that a resource's instances take over, without those that are managed already.
 /// `None` after an error.
@@ -37,26 +38,25 @@ pub(super) async fn targets(
     let asked = walk.options.imports.iter().filter(|(address, _)| {
         address.config() == *resource && !walk.prior.instances.contains_key(address)
     });
-    let asked: ImportedObjects = asked.map(|(a, id)| (a.clone(), id.clone())).collect();
+    let asked: ImportedObjects =
+        asked.map(|(a, id)| (a.clone(), ImportKey::Id(id.clone()))).collect();
     // Blocks are for plans that change something; what a person asks for is only found and read in others, too.
     if walk.options.mode != PlanMode::Normal {
         return Some(asked);
     }
-    let imports = &walk.context.configuration.root.module.imports;
-    if !imports.iter().any(|import| import.target == *resource) {
+    if walk.plan_graph.imports(&walk.context.configuration, resource).next().is_none() {
         return Some(asked);
     }
     let (walk, resource) = (walk.clone(), resource.clone());
     evaluating(move || {
         let mut found = asked.clone();
-        let imports = &walk.context.configuration.root.module.imports;
-        for import in imports.iter().filter(|import| import.target == resource) {
+        for import in walk.plan_graph.imports(&walk.context.configuration, &resource) {
             let (repetitions, all) = repetitions(&walk, import)?;
             for data in repetitions {
-                let (address, id, reads) =
+                let (address, key, reads) =
                     walk.context.evaluate(&ModuleInstance::root(), &data, None, |evaluation| {
-                        let (address, id) = target(evaluation, import)?;
-                        Some((address, id, std::mem::take(&mut evaluation.reads)))
+                        let (address, key) = target(evaluation, import)?;
+                        Some((address, key, std::mem::take(&mut evaluation.reads)))
                     })??;
                 let reader = Reader::Import(address.clone());
                 walk.context.keep_reads(reader.clone(), all.clone());
@@ -64,7 +64,7 @@ pub(super) async fn targets(
                 if walk.prior.instances.contains_key(&address) || asked.contains_key(&address) {
                     continue;
                 }
-                if found.insert(address.clone(), id).is_some() {
+                if found.insert(address.clone(), key).is_some() {
                     let detail = format!(
                         "An import block for the resource {address:?} was already declared. A resource can have only one import block."
                     );
@@ -84,64 +84,20 @@ fn repetitions(walk: &PlanWalk, import: &Import) -> Option<(Vec<RepetitionData>,
     let Some(for_each) = &import.for_each else {
         return Some((vec![RepetitionData::default()], PartReads::default()));
     };
-    let repetition = Repetition::ForEach(for_each.clone());
-    let data = RepetitionData::default();
-    let (expansion, reads) =
-        walk.context.evaluate(&ModuleInstance::root(), &data, None, |evaluation| {
-            evaluate_expansion_in_parts(evaluation, &repetition, false)
-        })?;
-    let expansion: Expansion = expansion?;
-    let repetitions = expansion.keys().iter().map(|key| expansion.data(key)).collect();
-    Some((repetitions, reads.merged()))
+    let (root, data) = (ModuleInstance::root(), RepetitionData::default());
+    let (repetitions, reads) = walk.context.evaluate(&root, &data, None, |evaluation| {
+        evaluate_import_for_each(evaluation, for_each)
+    })?;
+    Some((repetitions?, reads.merged()))
 }
 
-/// The instance that takes an object over, and the object's identifier.
+/// The instance that takes an object over, and what the object is found by.
 pub(super) fn target(
     evaluation: &mut Evaluation<'_>,
     import: &Import,
-) -> Option<(ResourceInstance, Arc<str>)> {
+) -> Option<(ResourceInstance, ImportKey)> {
     let address = address(evaluation, &import.to)?;
-    Some((address, identifier(evaluation, import)?))
-}
-
-fn identifier(evaluation: &mut Evaluation<'_>, import: &Import) -> Option<Arc<str>> {
-    const SUMMARY: &str = "Invalid import id argument";
-    let before = evaluation.diagnostics.len();
-    let value = evaluation.expression(&import.id);
-    if evaluation.diagnostics.iter().skip(before).any(Diagnostic::is_error) {
-        return None;
-    }
-    let mut cause = None;
-    let problem = match value.kind() {
-        _ if value.marks().is_ephemeral() => {
-            cause = Some(Cause::Ephemeral);
-            "The import ID value is unsuitable: it is derived from an ephemeral value."
-        }
-        _ if value.is_null() => "The import ID cannot be null.",
-        _ if !value.is_known() => {
-            cause = Some(Cause::Unknown);
-            "The import block \"id\" argument depends on resource attributes that cannot be determined until apply, so Terraform cannot plan to import this resource."
-        }
-        _ if value.marks().is_sensitive() => {
-            cause = Some(Cause::Sensitive);
-            "The import ID value is unsuitable: it is derived from a sensitive value, which would be shown."
-        }
-        Kind::String(id) if id.is_empty() => {
-            "The import ID value evaluates to an empty string, please provide a non-empty value."
-        }
-        Kind::String(id) => return Some(id.clone()),
-        // Numbers and bools have a text, which is what providers get.
-        _ => match values::convert::convert(&value, &Type::String) {
-            Ok(text) => return text.as_str().map(Arc::from),
-            Err(_) => "The import ID value is unsuitable: not a string.",
-        },
-    };
-    let mut error = Diagnostic::error(SUMMARY, problem).at(import.id.span);
-    if let Some(cause) = cause {
-        error = error.because(cause).with_values(evaluation.describe(&import.id, Some(cause)));
-    }
-    evaluation.diagnostics.push(error);
-    None
+    Some((address, import_key::evaluate(evaluation, &import.by)?))
 }
 
 /// One name or evaluated key of an address.
@@ -275,23 +231,39 @@ pub(super) async fn read(
     walk: &PlanWalk,
     declared: &Declared,
     address: &ResourceInstance,
-    id: &Arc<str>,
+    key: &ImportKey,
 ) -> Option<Refreshed> {
+    let fail = |summary: &str, detail: String| {
+        let imports = walk.plan_graph.imports(&walk.context.configuration, &declared.resource);
+        let error = Diagnostic::error(summary, detail);
+        let places: Vec<_> = imports.map(|import| import.by.expression().span).take(2).collect();
+        walk.fail(
+            address,
+            match *places {
+                [only] => error.at(only),
+                _ => error,
+            },
+        );
+        None
+    };
+    let (id, identity) = match key {
+        ImportKey::Id(id) => (id.clone(), None),
+        ImportKey::Identity(given) => match import_key::conforming(given, &declared.schema) {
+            Ok(identity) => (Arc::default(), Some(identity)),
+            Err(problem) => return fail(import_key::INVALID_IDENTITY, problem),
+        },
+    };
     let request = ImportResourceRequest {
         ty: address.resource.ty.clone(),
-        id: id.clone(),
-        identity: None,
+        id,
+        identity,
         deferral_allowed: false,
     };
-    walk.context.environment.hook(|h| h.pre_import(address, id));
+    walk.context.environment.hook(|h| h.pre_import(address, key));
     let provider = declared.provider_of(&walk.context, address);
     let answer = provider.import_resource(request).await;
     let answer = answered(walk, declared, address, answer)?;
-    let attempt = format!("While attempting to import with ID {id:?}, the provider returned");
-    let fail = |summary: &str, detail: String| {
-        walk.fail(address, Diagnostic::error(summary, detail));
-        None
-    };
+    let attempt = format!("While attempting to import {key}, the provider returned");
     let imported: ImportedResource = match <[_; 1]>::try_from(answer.imported) {
         Ok([imported]) => imported,
         Err(none) if none.is_empty() => {

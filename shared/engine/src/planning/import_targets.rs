@@ -12,6 +12,8 @@ enum LastKey {
     None,
     Number,
     Text,
+    /// `each.key`: a number or a text.
+    EachKey,
     /// It has to be evaluated.
     Computed,
 }
@@ -43,9 +45,10 @@ fn objection(configuration: &Configuration, import: &Import) -> Option<Diagnosti
         (LastKey::None, Some(Repetition::ForEach(_))) => "The target resource is using for_each.",
         (LastKey::Number, Some(Repetition::Count(_)))
         | (LastKey::Text, Some(Repetition::ForEach(_)))
+        | (LastKey::EachKey, Some(Repetition::Count(_) | Repetition::ForEach(_)))
         | (LastKey::None | LastKey::Computed, _) => return None,
         (LastKey::Number, _) => "The target resource does not use count.",
-        (LastKey::Text, _) => "The target resource does not use for_each.",
+        (LastKey::Text | LastKey::EachKey, _) => "The target resource does not use for_each.",
     };
     Some(Diagnostic::error("Invalid import 'to' expression", detail).at(import.to.span))
 }
@@ -54,7 +57,7 @@ fn last_key(to: &Expression) -> LastKey {
     match &to.kind {
         ExpressionKind::ScopeTraversal(traversal) => of_steps(&traversal.steps),
         ExpressionKind::RelativeTraversal(traversal) => of_steps(&traversal.steps),
-        ExpressionKind::Index(index) if is_each_key(&index.key) => LastKey::Text,
+        ExpressionKind::Index(index) if is_each_key(&index.key) => LastKey::EachKey,
         _ => LastKey::Computed,
     }
 }
@@ -68,7 +71,6 @@ fn of_steps(steps: &[TraversalStep]) -> LastKey {
     }
 }
 
-/// `each.key`, which is text.
 fn is_each_key(key: &Expression) -> bool {
     let ExpressionKind::ScopeTraversal(traversal) = &key.kind else { return false };
     let is_key = |step: &TraversalStep| matches!(step, TraversalStep::Attribute { name, .. } if &**name == "key");

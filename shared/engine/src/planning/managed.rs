@@ -51,9 +51,9 @@ pub(crate) async fn plan(
         let Some(found) = found else { return false };
         note_drift(walk, &declared.provider_address, &declared.schema, address, &found);
         current = Some(found);
-    } else if let Some(id) = imports.get(address) {
-        let Some(found) = import::read(walk, declared, address, id).await else { return false };
-        walk.outcome.imported(address.clone(), id.clone());
+    } else if let Some(key) = imports.get(address) {
+        let Some(found) = import::read(walk, declared, address, key).await else { return false };
+        walk.outcome.imported(address.clone(), key.clone());
         current = Some(found);
     }
     let Some(deposed) = deletion::plan_deposed(walk, Some(declared), address, &stored).await else {

@@ -8,6 +8,7 @@ mod generated_text;
 mod graph;
 mod ignored;
 mod import;
+mod import_key;
 mod import_targets;
 mod listing;
 mod managed;

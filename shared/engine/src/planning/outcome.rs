@@ -4,7 +4,7 @@ use crate::actions::{ActionInvocation, ActionInvocations};
 use crate::changes::{Action, ResourceInstanceChange};
 use crate::hashing::HashMap;
 use crate::object::DeposedKey;
-use crate::plan::RefreshedInstance;
+use crate::plan::{ImportKey, RefreshedInstance};
 use crate::query::Listing;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -25,7 +25,7 @@ struct Inner {
     changing: HashMap<ConfigResource, BTreeSet<ModuleInstance>>,
     drift: BTreeMap<ResourceInstance, ResourceInstanceChange>,
     refreshed: BTreeMap<ResourceInstance, RefreshedInstance>,
-    imports: BTreeMap<ResourceInstance, Arc<str>>,
+    imports: BTreeMap<ResourceInstance, ImportKey>,
     actions: ActionInvocations,
     schemas: BTreeMap<(ProviderAddress, ResourceMode, Arc<str>), Arc<Schema>>,
     listings: BTreeMap<ResourceInstance, Listing>,
@@ -36,7 +36,7 @@ pub(crate) struct Found {
     pub(crate) changes: Vec<ResourceInstanceChange>,
     pub(crate) drift: Vec<ResourceInstanceChange>,
     pub(crate) refreshed: BTreeMap<ResourceInstance, RefreshedInstance>,
-    pub(crate) imports: BTreeMap<ResourceInstance, Arc<str>>,
+    pub(crate) imports: BTreeMap<ResourceInstance, ImportKey>,
     pub(crate) actions: ActionInvocations,
     pub(crate) schemas: BTreeMap<(ProviderAddress, ResourceMode, Arc<str>), Arc<Schema>>,
 }
@@ -67,8 +67,8 @@ impl Outcome {
     pub(crate) fn refreshed(&self, address: ResourceInstance, instance: RefreshedInstance) {
         self.inner().refreshed.insert(address, instance);
     }
-    pub(crate) fn imported(&self, address: ResourceInstance, id: Arc<str>) {
-        self.inner().imports.insert(address, id);
+    pub(crate) fn imported(&self, address: ResourceInstance, key: ImportKey) {
+        self.inner().imports.insert(address, key);
     }
     pub(crate) fn listed(&self, listing: Listing) {
         self.inner().listings.insert(listing.address.clone(), listing);

@@ -184,9 +184,7 @@ impl Reading {
             current: None,
             deposed: BTreeMap::new(),
         };
-        let origin = plan.moves.get(address);
-        let converted = origin.is_some_and(|origin| origin.resource.ty != address.resource.ty);
-        if converted || plan.imports.contains_key(address) {
+        if plan.is_taken_over(address) {
             // No record has the object in this form: what planning found is read again.
             if let Some(object) = &planned.current {
                 let object = object.clone();

@@ -17,7 +17,8 @@ async fn an_object_is_recorded_though_nothing_changes() {
     let estate = TestEstate::new();
     let plan = estate.plan(TEXT).await;
     assert!(actions(&plan).is_empty());
-    let imports: Vec<_> = plan.imports.iter().map(|(a, id)| (a.to_string(), &**id)).collect();
+    let imports: Vec<_> =
+        plan.imports.iter().map(|(a, id)| (a.to_string(), id.to_string())).collect();
     assert_eq!(imports, [("terraform_data.a".to_owned(), "known")]);
     let applied = estate.apply(TEXT).await;
     assert_eq!((applied.summary.import, applied.summary.add), (1, 0));

@@ -44,7 +44,9 @@ pub use output::{Local, Output};
 pub use provider::{LocalProviderConfig, ProviderConfig, ProviderReference};
 pub use provisioner::{Provisioner, ProvisionerOnFailure, ProvisionerWhen};
 pub use query_file::{ListArguments, is_query_file};
-pub use refactoring::{Check, Import, MoveEndpoint, MoveSubject, Moved, Removed, RemovedSubject};
+pub use refactoring::{
+    Check, Import, ImportBy, MoveEndpoint, MoveSubject, Moved, Removed, RemovedSubject,
+};
 pub use references::{Available, validate_module_arguments, validate_references};
 pub use resource::{Connection, IgnoreChanges, IgnoredPath, Lifecycle, ResourceBlock};
 pub use settings::{

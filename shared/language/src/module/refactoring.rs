@@ -80,7 +80,7 @@ pub struct Import {
     /// The resource that the address belongs to.
     pub target: ConfigResource,
     /// How the provider calls the object.
-    pub id: Expression,
+    pub by: ImportBy,
     /// Imports one object for each element.
     pub for_each: Option<Expression>,
     /// `provider`, for objects whose configuration is still to be generated.
@@ -89,6 +89,23 @@ pub struct Import {
     pub(crate) provider_span: Option<Span>,
     /// The block's header.
     pub span: Span,
+}
+
+/// The argument by which an `import` block names its object.
+#[derive(Clone, Debug)]
+pub enum ImportBy {
+    /// `id`: a text.
+    Id(Expression),
+    /// `identity`, as of Terraform 1.12: an object of the resource type's identity schema.
+    Identity(Expression),
+}
+
+impl ImportBy {
+    /// The argument's value.
+    pub fn expression(&self) -> &Expression {
+        let (ImportBy::Id(expression) | ImportBy::Identity(expression)) = self;
+        expression
+    }
 }
 
 /// A `check` block.
@@ -117,6 +134,17 @@ const REMOVED_LIFECYCLE: BlockSchema =
 
 const IMPORT: BlockSchema = BlockSchema {
     attributes: &[optional("provider"), required("id"), required("to"), optional("for_each")],
+    blocks: &[],
+};
+
+const IMPORT_BY_IDENTITY: BlockSchema = BlockSchema {
+    attributes: &[
+        optional("provider"),
+        optional("id"),
+        required("identity"),
+        required("to"),
+        optional("for_each"),
+    ],
     blocks: &[],
 };
 
@@ -276,8 +304,21 @@ impl Decoder<'_> {
 
     pub(super) fn import_block(&mut self, block: Block) -> Option<Import> {
         let span = block.header_span();
-        let mut content = self.content(block.body, &IMPORT);
-        let id = content.take("id").map(|attribute| attribute.expression);
+        let schema =
+            if block.body.attribute("identity").is_some() { &IMPORT_BY_IDENTITY } else { &IMPORT };
+        let mut content = self.content(block.body, schema);
+        let by = match (content.take("id"), content.take("identity")) {
+            (Some(_), Some(identity)) => {
+                self.error(
+                    "Invalid import block",
+                    "An object is imported by \"id\" or by \"identity\": remove one of the two.",
+                    identity.span,
+                );
+                None
+            }
+            (None, Some(identity)) => Some(ImportBy::Identity(identity.expression)),
+            (id, None) => id.map(|id| ImportBy::Id(id.expression)),
+        };
         let to = content.take("to").and_then(|attribute| {
             let expression = self.unquoted(&attribute.expression, attribute.syntax)?;
             Some(Attribute { expression, ..attribute })
@@ -300,7 +341,7 @@ impl Decoder<'_> {
         Some(Import {
             to: to?.expression,
             target: target?,
-            id: id?,
+            by: by?,
             for_each,
             provider,
             provider_span,

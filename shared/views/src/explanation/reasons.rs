@@ -50,8 +50,8 @@ pub(super) fn because(
         } else {
             moved(change, &mut said);
         }
-        if let Some(id) = scene.saved.plan.imports.get(address) {
-            said.push(format!("an import block takes over the existing object {id:?}"));
+        if let Some(key) = scene.saved.plan.imports.get(address) {
+            said.push(format!("an import block takes over the existing object {key}"));
         }
         let outside = attributes.iter().filter(|attribute| attribute.outside.is_some()).count();
         if outside > 0 && change.action != Action::NoOp {

@@ -2,11 +2,13 @@ use super::value::{PathForm, ValueForm};
 use super::{damaged, instance};
 use crate::changes::{Action, ActionReason, OutputChange, ResourceInstanceChange};
 use crate::object::DeposedKey;
+use crate::plan::ImportKey;
 use crate::record::body::SharedAddresses;
 use crate::saved_plan::SavedPlanError;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use std::sync::Arc;
+use values::address::ResourceInstance;
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct ChangeForm {
@@ -98,6 +100,32 @@ impl OutputChangeForm {
             before: self.before.into_value()?,
             after: self.after.into_value()?,
             sensitive: self.sensitive,
+        })
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) enum ImportForm {
+    Id(Arc<str>),
+    Identity(ValueForm),
+}
+
+impl ImportForm {
+    pub(super) fn from_key(
+        address: &ResourceInstance,
+        key: &ImportKey,
+    ) -> Result<ImportForm, SavedPlanError> {
+        Ok(match key {
+            ImportKey::Id(id) => ImportForm::Id(id.clone()),
+            ImportKey::Identity(identity) => {
+                ImportForm::Identity(ValueForm::from_value(identity, || address.to_string())?)
+            }
+        })
+    }
+    pub(super) fn into_key(self) -> Result<ImportKey, SavedPlanError> {
+        Ok(match self {
+            ImportForm::Id(id) => ImportKey::Id(id),
+            ImportForm::Identity(identity) => ImportKey::Identity(identity.into_value()?),
         })
     }
 }

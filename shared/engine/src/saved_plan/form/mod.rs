@@ -19,7 +19,7 @@ use crate::state::Lineage;
 use crate::verdict::Verdict;
 use action::ActionsForm;
 use bytes::Bytes;
-use change::{ChangeForm, OutputChangeForm};
+use change::{ChangeForm, ImportForm, OutputChangeForm};
 use schema::SchemaForm;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
@@ -83,13 +83,11 @@ pub(super) struct PlanForm {
     previous: StateForm,
     targeted: bool,
     moves: BTreeMap<String, String>,
-    imports: BTreeMap<String, Arc<str>>,
+    imports: BTreeMap<String, ImportForm>,
     checks: Vec<u8>,
     refreshed: BTreeMap<String, RefreshedForm>,
     schemas: Vec<(String, ResourceModeForm, Arc<str>, SchemaForm)>,
     complete: bool,
-    // The last, and left out where there are none: the bytes of other plans stay as they are.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     actions: Option<ActionsForm>,
 }
 
@@ -132,6 +130,9 @@ impl PlanForm {
             Some((provider.to_string(), mode, ty.clone(), SchemaForm::from(&**schema)))
         });
         let providers = saved.providers.iter().map(|(a, p)| (a.to_string(), p.clone()));
+        let imports = plan.imports.iter().map(|(address, key)| {
+            Ok::<_, SavedPlanError>((address.to_string(), ImportForm::from_key(address, key)?))
+        });
         let files = &saved.bundle.files;
         Ok(PlanForm {
             id: saved.id.clone(),
@@ -169,7 +170,7 @@ impl PlanForm {
             previous: StateForm::from_state(&plan.previous)?,
             targeted: plan.targeted,
             moves: plan.moves.iter().map(|(now, was)| (now.to_string(), was.to_string())).collect(),
-            imports: plan.imports.iter().map(|(a, id)| (a.to_string(), id.clone())).collect(),
+            imports: imports.collect::<Result<_, _>>()?,
             checks: serde_json::to_vec(&to_forms(&plan.checks))
                 .map_err(|e| SavedPlanError::Unwritable { problem: e.to_string() })?,
             refreshed: refreshed.collect::<Result<_, _>>()?,
@@ -222,7 +223,7 @@ impl PlanForm {
         let imports = self
             .imports
             .into_iter()
-            .map(|(address, id)| Ok::<_, SavedPlanError>((instance(&address)?, id)));
+            .map(|(address, key)| Ok::<_, SavedPlanError>((instance(&address)?, key.into_key()?)));
         let imports = imports.collect::<Result<_, _>>()?;
         let checks: Option<Vec<CheckForm>> = serde_json::from_slice(&self.checks).ok();
         let checks = checks.and_then(from_forms).ok_or_else(|| damaged("the result of a check"))?;

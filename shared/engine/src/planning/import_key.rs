@@ -1,0 +1,110 @@
+//! By what an `import` block names its object: an identifier or an identity.
+
+use crate::plan::ImportKey;
+use language::diagnostics::{Cause, Diagnostic};
+use language::evaluate::Evaluation;
+use language::module::ImportBy;
+use providers::TypedSchema;
+use values::convert::convert;
+use values::{Type, Value};
+
+/// Why a value names no object.
+type Unsuitable = (&'static str, Option<Cause>);
+
+/// `None` after an error, which is among the evaluation's diagnostics.
+pub(super) fn evaluate(evaluation: &mut Evaluation<'_>, by: &ImportBy) -> Option<ImportKey> {
+    let (expression, before) = (by.expression(), evaluation.diagnostics.len());
+    let value = evaluation.expression(expression);
+    if evaluation.diagnostics.iter().skip(before).any(Diagnostic::is_error) {
+        return None;
+    }
+    let (summary, key) = match by {
+        ImportBy::Id(_) => ("Invalid import id argument", identifier(&value)),
+        ImportBy::Identity(_) => (INVALID_IDENTITY, identity(value)),
+    };
+    let (problem, cause) = match key {
+        Ok(key) => return Some(key),
+        Err(unsuitable) => unsuitable,
+    };
+    let mut error = Diagnostic::error(summary, problem).at(expression.span);
+    if let Some(cause) = cause {
+        error = error.because(cause).with_values(evaluation.describe(expression, Some(cause)));
+    }
+    evaluation.diagnostics.push(error);
+    None
+}
+
+fn identifier(value: &Value) -> Result<ImportKey, Unsuitable> {
+    // Numbers and bools have a text, which is what providers get.
+    let text = convert(value, &Type::String).ok();
+    Err(match text.as_ref().and_then(Value::as_str) {
+        _ if value.marks().is_ephemeral() => (
+            "The import ID value is unsuitable: it is derived from an ephemeral value.",
+            Some(Cause::Ephemeral),
+        ),
+        _ if value.is_null() => ("The import ID cannot be null.", None),
+        _ if !value.is_known() => (
+            "The import block \"id\" argument depends on resource attributes that cannot be determined until apply, so Terraform cannot plan to import this resource.",
+            Some(Cause::Unknown),
+        ),
+        _ if value.marks().is_sensitive() => (
+            "The import ID value is unsuitable: it is derived from a sensitive value, which would be shown.",
+            Some(Cause::Sensitive),
+        ),
+        None => ("The import ID value is unsuitable: not a string.", None),
+        Some("") => (
+            "The import ID value evaluates to an empty string, please provide a non-empty value.",
+            None,
+        ),
+        Some(id) => return Ok(ImportKey::Id(id.into())),
+    })
+}
+
+pub(super) const INVALID_IDENTITY: &str = "Invalid import identity argument";
+
+fn identity(value: Value) -> Result<ImportKey, Unsuitable> {
+    Err(match value.deep_marks() {
+        marks if marks.is_ephemeral() => (
+            "The identity is derived from an ephemeral value, which a plan cannot keep.",
+            Some(Cause::Ephemeral),
+        ),
+        _ if !value.is_wholly_known() => (
+            "The identity depends on values that are known only after apply, and the object is read while planning. Apply what it depends on first, with -target.",
+            Some(Cause::Unknown),
+        ),
+        marks if marks.is_sensitive() => (
+            "The identity is derived from a sensitive value, which would be shown. Where it may be, say so with nonsensitive().",
+            Some(Cause::Sensitive),
+        ),
+        _ if value.as_map().is_none() => {
+            ("The identity must be an object, such as { name = \"example\" }.", None)
+        }
+        _ => return Ok(ImportKey::Identity(value)),
+    })
+}
+
+/// An identity in the type that its provider takes, or what is wrong with it.
+pub(super) fn conforming(given: &Value, schema: &TypedSchema) -> Result<Value, String> {
+    let Some(schema) = schema.identity() else {
+        return Err("Objects of this resource type have no identity: import it by \"id\".".into());
+    };
+    // A misspelt attribute that is passed over might find another object.
+    let mut names = given.as_map().into_iter().flat_map(|given| given.keys());
+    if let Some(name) = names.find(|name| !schema.attributes.contains_key(*name)) {
+        let known: Vec<&str> = schema.attributes.keys().map(|name| &**name).collect();
+        return Err(format!(
+            "The identity has no attribute {name:?}; it has: {}.",
+            known.join(", ")
+        ));
+    }
+    let attributes = schema.attributes.iter().map(|(name, attribute)| {
+        let value = given.attribute(name).unwrap_or_else(Value::dynamic_null);
+        if value.is_null() && attribute.required_for_import {
+            return Err(format!("The identity needs the attribute {name:?}."));
+        }
+        let unsuitable =
+            |why| format!("The attribute {name:?} of the identity is unsuitable: {why}.");
+        Ok((name.clone(), convert(&value, &attribute.ty).map_err(|e| unsuitable(e.message))?))
+    });
+    Ok(Value::object(attributes.collect::<Result<Vec<_>, _>>()?))
+}
