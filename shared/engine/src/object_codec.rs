@@ -1,7 +1,8 @@
 //! Stored objects to values and back, by the provider's schema.
 
 use crate::object::{Object, StoredIdentity, StoredObject};
-use crate::provider_diagnostics::{accepted, in_body};
+use crate::object_change::{assert_write_only_null, without_write_only};
+use crate::provider_diagnostics::{CallFailure, accepted, in_body};
 use language::diagnostics::Diagnostic;
 use providers::{
     ImportedResource, Provider, ProviderError, ProviderSchema, Response, TypedSchema,
@@ -120,6 +121,23 @@ fn upgraded(
     Ok(value)
 }
 
+/// Refuses an object that a provider says there is, and that no record may have.
+pub(crate) fn check_storable(
+    provider: &dyn Provider,
+    schema: &TypedSchema,
+    address: &ResourceInstance,
+    object: &Value,
+) -> Result<(), CallFailure> {
+    let what = match assert_write_only_null(&schema.block, object).first() {
+        Some(violation) => format!("returned an invalid value for {address}{violation}"),
+        None if !object.is_wholly_known() => {
+            format!("returned a value that is not wholly known for {address}")
+        }
+        None => return Ok(()),
+    };
+    Err(CallFailure::invalid("Provider produced invalid object", provider, &what))
+}
+
 /// An object as its provider has found it.
 pub(crate) fn imported(schema: &TypedSchema, found: ImportedResource) -> Object {
     Object {
@@ -129,13 +147,14 @@ pub(crate) fn imported(schema: &TypedSchema, found: ImportedResource) -> Object 
     }
 }
 
-/// Encodes an object for its record.
+/// Encodes an object for its record, which never has what is write-only, whatever a provider answered.
 pub(crate) fn encode(
     provider: &ProviderConfigAddress,
     schema: &TypedSchema,
     object: &Object,
 ) -> Result<StoredObject, values::json::JsonError> {
-    let attributes = values::json::to_json(&object.value.unmark_deep(), schema.ty())?;
+    let value = without_write_only(&schema.block, &object.value.unmark_deep());
+    let attributes = values::json::to_json(&value, schema.ty())?;
     Ok(StoredObject {
         provider: provider.clone(),
         schema_version: schema.version,

@@ -3,8 +3,9 @@
 use crate::environment::Environment;
 use crate::hooks::HookObject;
 use crate::object::{Object, StoredIdentity};
-use crate::object_codec::mark_by_schema;
-use crate::provider_diagnostics::CallFailure;
+use crate::object_change::with_empty_blocks;
+use crate::object_codec::{check_storable, mark_by_schema};
+use crate::provider_diagnostics::{CallFailure, accepted};
 use providers::{Provider, ProviderDiagnostic, ReadResourceRequest, TypedSchema};
 use values::Marks;
 
@@ -25,11 +26,12 @@ pub(crate) async fn read_object(
         identity: known.identity_value(schema),
         deferral_allowed: false,
     };
-    let response = provider.read_resource(request).await.map_err(CallFailure::Call)?;
-    let (answer, warnings) = response.into_result().map_err(CallFailure::Refused)?;
+    let (answer, warnings) = accepted(provider.read_resource(request).await)?;
+    check_storable(provider, schema, object.address, &answer.state)?;
+    let state = with_empty_blocks(&schema.block, &answer.state);
     let sensitive = known.value.marked_paths();
     let sensitive = sensitive.iter().filter(|(_, marks)| marks.is_sensitive());
-    let after = answer.state.mark_paths(sensitive.map(|(path, _)| (path, Marks::SENSITIVE)));
+    let after = state.mark_paths(sensitive.map(|(path, _)| (path, Marks::SENSITIVE)));
     let after = mark_by_schema(schema, &after);
     environment.hook(|h| h.post_refresh(object, &known.value, &after));
     let now = (!after.is_null()).then(|| Object {

@@ -3,7 +3,7 @@
 use language::diagnostics::Diagnostic;
 use language::source::Span;
 use language::syntax::ast::Body;
-use providers::{ProviderDiagnostic, ProviderError, Response};
+use providers::{Provider, ProviderDiagnostic, ProviderError, Response};
 use values::{Path, PathStep};
 
 /// A provider's diagnostics, at the attributes of the body that they name.
@@ -42,6 +42,15 @@ pub(crate) enum CallFailure {
 }
 
 impl CallFailure {
+    /// An answer breaks the protocol's rules; `what` goes on from the provider's name.
+    pub(crate) fn invalid(summary: &str, provider: &dyn Provider, what: &str) -> CallFailure {
+        let detail = format!(
+            "Provider {:?} {what}.\n\nThis is a bug in the provider, which should be reported in the provider's own issue tracker.",
+            provider.address().to_string()
+        );
+        CallFailure::Refused(vec![ProviderDiagnostic::error(summary, detail)])
+    }
+
     /// One line for hooks.
     pub(crate) fn summary(&self) -> String {
         match self {

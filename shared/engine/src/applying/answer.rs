@@ -4,7 +4,9 @@ use super::ApplyWalk;
 use super::target::{FinalPlan, Target};
 use crate::changes::{Action, ResourceInstanceChange};
 use crate::object::{Object, ObjectStatus, StoredObject};
-use crate::object_change::{assert_object_compatible, without_unknowns};
+use crate::object_change::{
+    assert_object_compatible, assert_write_only_null, without_unknowns, without_write_only,
+};
 use crate::object_codec::mark_by_configuration;
 use crate::provider_diagnostics::CallFailure;
 use crate::recorder::Step;
@@ -115,7 +117,21 @@ impl Target {
             state = without_unknowns(&state);
             ok = false;
         }
-        if ok && !legacy {
+        for violation in assert_write_only_null(&self.schema.block, &state) {
+            let what = format!(
+                "returned an invalid value for {}{violation}. The object is recorded without it",
+                self.address
+            );
+            self.report_failure(CallFailure::invalid(
+                "Provider produced invalid object",
+                &*self.provider,
+                &what,
+            ));
+            state = without_write_only(&self.schema.block, &state);
+            ok = false;
+        }
+        // The legacy SDK may contradict its plan, but not lose the object.
+        if ok && (!legacy || state.is_null()) {
             let violations = assert_object_compatible(&self.schema.block, &plan.planned, &state);
             for violation in &violations {
                 self.fail(

@@ -38,6 +38,8 @@ async fn change(walk: &Arc<ApplyWalk>, address: &ResourceInstance) -> bool {
             walk.members.note_earlier_failure(address);
             false
         }
+        // What a check looks at may have left no record.
+        (Place::Done, ResourceMode::Data) if walk.records.get(address).current.is_none() => true,
         (Place::Done, _) => target.take_recorded(change).await,
         (Place::ToProvision, _) => target.provision_left(change).await,
         (Place::Provisioning(claim), _) => {
@@ -72,9 +74,9 @@ impl Target {
                 value
             }
             Err(failure) => {
-                environment.hook(|h| h.post_read(&this.address, Err(failure.summary())));
+                environment.hook(|h| h.post_read(&this.address, Err(&failure.summary())));
                 let diagnostics =
-                    failure.into_diagnostics(this.body(), this.place(), &this.address);
+                    failure.into_diagnostics(this.body(), this.place(), &this.address.to_string());
                 let context = &this.walk.context;
                 let Some(check) = this.block().and_then(|b| b.check.as_ref()) else {
                     context.report(diagnostics);
@@ -83,7 +85,11 @@ impl Target {
                 report_unread_data(context, &this.address.module, check, diagnostics);
                 let value = unread(&this.schema, &config);
                 context.working.set_instance(&this.address, value.clone());
-                return this.record(&read_object(value, change), Step::Done).await;
+                // As in Terraform, it is recorded by its arguments only where planning has tried it, too.
+                let tried = this.walk.plan.refreshed.contains_key(&this.address);
+                return this
+                    .record_current(tried.then(|| read_object(value, change)).as_ref(), Step::Done)
+                    .await;
             }
         };
         environment.hook(|h| h.post_read(&this.address, Ok(&value)));
@@ -95,8 +101,12 @@ impl Target {
     }
 
     pub(super) async fn record(&self, object: &Object, step: Step) -> bool {
+        self.record_current(Some(object), step).await
+    }
+
+    async fn record_current(&self, object: Option<&Object>, step: Step) -> bool {
         let Some(change) = self.change() else { return false };
-        let written = self.walk.record(change, &self.schema, None, Some(object), step).await;
+        let written = self.walk.record(change, &self.schema, None, object, step).await;
         match written {
             Ok(()) => true,
             Err(e) => {
@@ -293,11 +303,7 @@ impl Target {
 
     /// An object that an earlier call was changing is no more there.
     async fn is_gone(&self) {
-        let Some(change) = self.change() else { return };
-        let step = self.walk.members.step(&self.address, false);
-        if let Err(e) = self.walk.record(change, &self.schema, None, None, step).await {
-            self.fail(&e.summary, e.detail);
-        }
+        self.record_current(None, self.walk.members.step(&self.address, false)).await;
         self.fail(
             "The object is gone",
             format!("A call of the provider for {} was cut off, and the object is not there any more. That is recorded; run \"plumb plan\" to see what is left.", self.address),

@@ -10,7 +10,8 @@ use crate::evaluation::RepetitionData;
 use crate::graph::Walked;
 use crate::hooks::HookObject;
 use crate::object::{DeposedKey, Object, ObjectStatus, StoredObject};
-use crate::object_codec::{decode, resource_schema};
+use crate::object_change::without_unknowns;
+use crate::object_codec::{decode, mark_by_configuration, resource_schema};
 use crate::object_read::read_object;
 use crate::provider_diagnostics::{failed_call, in_body};
 use crate::provider_meta::running_at;
@@ -255,7 +256,7 @@ impl Deletion<'_> {
             planned_identity: object.identity_value(schema),
         };
         let answer = walk.answer(provider.apply_resource(request)).await;
-        let (left, error) = match self.left(provider, &object, answer) {
+        let (left, error) = match self.left(provider, schema, &object, answer) {
             Left::Known(left, error) => (left, error),
             // The record keeps saying that the call is in flight.
             Left::CutShort => {
@@ -349,7 +350,13 @@ impl Deletion<'_> {
     }
 
     /// What the call has left of the object.
-    fn left(&self, provider: &dyn Provider, object: &Object, answer: Answer) -> Left {
+    fn left(
+        &self,
+        provider: &dyn Provider,
+        schema: &TypedSchema,
+        object: &Object,
+        answer: Answer,
+    ) -> Left {
         let context = &self.walk.context;
         let cut_short = self.walk.has_cut_short();
         let shown = self.address.to_string();
@@ -376,11 +383,12 @@ impl Deletion<'_> {
             None => Some(object.clone()),
             Some(answer) => match answer.new_state {
                 Some(state) if !state.is_null() => {
-                    Some(Object { value: state, private: answer.private, ..object.clone() })
+                    let value =
+                        mark_by_configuration(schema, &object.value, &without_unknowns(&state));
+                    Some(Object { value, private: answer.private, ..object.clone() })
                 }
-                Some(_) => None,
-                // An answer without a state: gone if it is no error, else as it was.
-                None => error.is_some().then(|| object.clone()),
+                // An error beside no object does not say that it is gone: providers answer so when they fail early.
+                _ => error.is_some().then(|| object.clone()),
             },
         };
         if error.is_none() && left.is_some() {

@@ -10,7 +10,7 @@ use crate::object_change::{PlanRequest, assert_object_compatible, same_marks};
 use crate::object_codec::{decode, mark_by_configuration, resource_schema};
 use crate::object_read::read_object;
 use crate::planning::ignored_paths;
-use crate::provider_diagnostics::{CallFailure, in_body};
+use crate::provider_diagnostics::{CallFailure, accepted, in_body};
 use crate::provider_meta::running_at;
 use language::diagnostics::Diagnostic;
 use language::module::{ModuleNode, ResourceBlock};
@@ -137,8 +137,13 @@ impl Target {
             if !check_rules(context, module, &this.data, None, object, rules) {
                 return None;
             }
-            context
-                .evaluate(module, &this.data, None, |e| e.body(&block.config, &this.schema.block))
+            let config = context.evaluate(module, &this.data, None, |e| e.body(&block.config, &this.schema.block))?;
+if !config.is_wholly_known() {
+let detail = format!("The configuration of {} refers to something that this plan has not made, so that its provider is not asked. Plan again, without -target if that was given.", this.address);
+this.fail("Configuration contains unknown value", detail);
+return None;
+}
+Some(config)
         })
         .await
     }
@@ -176,6 +181,16 @@ impl Target {
             None => (schema.null(), change.private.clone()),
         };
         let identity = known.and_then(|object| object.identity_value(schema));
+        // What was not known while planning has not been validated yet. Warnings were told then.
+        if !change.after.is_wholly_known() || !schema.block.write_only_paths(config).is_empty() {
+            let (ty, config) = (&self.address.resource.ty, config.unmark_deep());
+            if let Err(failure) =
+                accepted(self.provider.validate_resource_config(ty, &config, true).await)
+            {
+                self.report_failure(failure);
+                return None;
+            }
+        }
         let ignored = ignored_paths(&block.lifecycle.ignore_changes, &schema.block, &prior);
         let request = PlanRequest {
             provider: &*self.provider,
@@ -196,28 +211,16 @@ impl Target {
         };
         self.report(answer.warnings);
         let response = answer.response;
-        if matches!(basis, Basis::Planned) && !response.legacy_type_system {
-            let planned = &response.planned_state;
-            let violations = assert_object_compatible(&schema.block, &change.after, planned);
-            for violation in &violations {
-                self.fail(
-                    "Provider produced inconsistent final plan",
-                    format!(
-                        "When expanding the plan for {} to include new values learned so far during apply, provider {:?} produced an invalid new value for {violation}.\n\nThis is a bug in the provider, which should be reported in the provider's own issue tracker.",
-                        self.address,
-                        self.provider_name(),
-                    ),
-                );
-            }
-            if !violations.is_empty() {
-                return None;
-            }
-        }
         let planned = mark_by_configuration(schema, &answer.effective, &response.planned_state);
         let requires_replace = match prior.is_null() {
             true => Vec::new(),
             false => really_changing(&response.requires_replace, &prior, &planned),
         };
+        if matches!(basis, Basis::Planned)
+            && !self.is_consistent(change, &response.planned_state, &requires_replace)
+        {
+            return None;
+        }
         let identity = response.planned_identity.filter(|planned| !planned.is_null()).or(identity);
         Some(FinalPlan {
             prior,
@@ -226,6 +229,33 @@ impl Target {
             identity,
             requires_replace,
         })
+    }
+
+    /// Whether the final plan is the one that was approved, with more of it known; else it is reported. As in Terraform,
+    /// the legacy SDK is not exempt from this.
+    fn is_consistent(
+        &self,
+        change: &ResourceInstanceChange,
+        planned: &Value,
+        requires_replace: &[Path],
+    ) -> bool {
+        let violations = assert_object_compatible(&self.schema.block, &change.after, planned);
+        let mut problems: Vec<String> = violations
+            .iter()
+            .map(|violation| format!("produced an invalid new value for {violation}"))
+            .collect();
+        problems.extend(requires_replace.first().map(|path| {
+            format!("changed the planned action from an update to a replacement, because of {path}")
+        }));
+        for problem in &problems {
+            let detail = format!(
+                "When expanding the plan for {} to include new values learned so far during apply, provider {:?} {problem}.\n\nThis is a bug in the provider, which should be reported in the provider's own issue tracker.",
+                self.address,
+                self.provider_name()
+            );
+            self.fail("Provider produced inconsistent final plan", detail);
+        }
+        problems.is_empty()
     }
 
     /// The current object as the plan saw it.
@@ -282,7 +312,9 @@ impl Target {
 fn really_changing(named: &[Path], prior: &Value, planned: &Value) -> Vec<Path> {
     let (prior, planned) = (prior.unmark_deep(), planned.unmark_deep());
     let changes = |path: &&Path| {
-        let (before, after) = (path.get(&prior), path.get(&planned));
+        // What is not there is as good as null.
+        let at = |object| path.get(object).filter(|value| !value.is_null());
+        let (before, after) = (at(&prior), at(&planned));
         before != after || after.is_some_and(|after| !after.is_wholly_known())
     };
     named.iter().filter(changes).cloned().collect()

@@ -2,6 +2,7 @@
 
 use super::DoubleValues;
 use super::composition::{Composition, Missing};
+use crate::object_change::without_write_only;
 use crate::object_codec::resource_schema;
 use async_trait::async_trait;
 use providers::{
@@ -116,7 +117,10 @@ impl Provider for Double {
             let known = self.own.as_ref().is_some_and(|own| own.known_in_plan);
             self.composed(ResourceMode::Managed, &request.ty, &proposed, Missing::Null, known)
         } else {
-            Response::ok(proposed)
+            Response::ok(match self.schemas.resources.get(&request.ty) {
+                Some(schema) => without_write_only(&schema.block, &proposed),
+                None => proposed,
+            })
         };
         Ok(planned.map(|planned_state| PlanResourceResponse {
             planned_state,

@@ -6,6 +6,7 @@ mod ignore_changes;
 mod plan_request;
 mod plan_valid;
 mod proposed;
+mod storable;
 
 pub(crate) use compatible::assert_object_compatible;
 pub(crate) use ignore_changes::{all_configurable, ignore_changes};
@@ -13,6 +14,7 @@ pub(crate) use plan_request::PlanRequest;
 pub(crate) use plan_valid::assert_plan_valid;
 pub(crate) use proposed::planned_unknown;
 use proposed::proposed_new;
+pub(crate) use storable::{assert_write_only_null, with_empty_blocks, without_write_only};
 
 use std::collections::BTreeSet;
 use values::{Path, Value};

@@ -1,7 +1,7 @@
 //! Asking a provider what a change comes to: the same question while planning and while applying.
 
-use super::{ignore_changes, proposed_new};
-use crate::provider_diagnostics::CallFailure;
+use super::{assert_write_only_null, ignore_changes, proposed_new};
+use crate::provider_diagnostics::{CallFailure, accepted};
 use providers::{
     PlanResourceRequest, PlanResourceResponse, Provider, ProviderDiagnostic, TypedSchema,
 };
@@ -48,8 +48,18 @@ impl PlanRequest<'_> {
             prior_identity: self.identity,
             deferral_allowed: false,
         };
-        let response = self.provider.plan_resource(request).await.map_err(CallFailure::Call)?;
-        let (mut response, warnings) = response.into_result().map_err(CallFailure::Refused)?;
+        let (mut response, warnings) = accepted(self.provider.plan_resource(request).await)?;
+        // The legacy SDK is not exempt from this.
+        if let Some(violation) =
+            assert_write_only_null(&self.schema.block, &response.planned_state).first()
+        {
+            let what = format!("planned an invalid value for {}{violation}", self.ty);
+            return Err(CallFailure::invalid(
+                "Provider produced invalid plan",
+                self.provider,
+                &what,
+            ));
+        }
         if response.legacy_type_system {
             // Such providers may bring ignored changes back.
             response.planned_state = ignore_changes(&prior, &response.planned_state, self.ignored);

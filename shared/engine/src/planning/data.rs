@@ -10,12 +10,9 @@ use crate::evaluation::{
 };
 use crate::object::Object;
 use crate::object_change::{planned_unknown, without_unknowns};
-use crate::object_codec::mark_by_configuration;
+use crate::object_codec::{check_storable, mark_by_configuration};
 use crate::plan::{PlanMode, RefreshedInstance, Seen};
-use crate::provider_diagnostics::{failed_call, in_body};
-use language::diagnostics::Diagnostic;
-use language::source::Span;
-use language::syntax::ast::Body;
+use crate::provider_diagnostics::{CallFailure, accepted};
 use providers::{Provider, ReadDataSourceRequest, TypedSchema};
 use std::sync::Arc;
 use values::Value;
@@ -153,8 +150,8 @@ async fn read_now(
             value
         }
         Err(failure) => {
-            hooks.hook(|h| h.post_read(address, Err(failure.summary())));
-            let diagnostics = failure.into_diagnostics(body, place, address);
+            hooks.hook(|h| h.post_read(address, Err(&failure.summary())));
+            let diagnostics = failure.into_diagnostics(body, place, &address.to_string());
             let Some(check) = declared.block().and_then(|b| b.check.as_ref()) else {
                 walk.context.report(diagnostics);
                 return false;
@@ -188,72 +185,25 @@ async fn read_now(
     .await
 }
 
-/// Why a data source could not be read.
-pub(crate) enum ReadFailure {
-    Call(providers::ProviderError),
-    Refused(Vec<providers::ProviderDiagnostic>),
-    /// The answer breaks the protocol's rules: what is wrong with it.
-    Invalid(String),
-}
-
-impl ReadFailure {
-    /// One line for hooks.
-    pub(crate) fn summary(&self) -> &str {
-        match self {
-            ReadFailure::Call(_) => "the provider could not be asked",
-            ReadFailure::Refused(errors) => errors.first().map_or("", |e| e.summary.as_str()),
-            ReadFailure::Invalid(_) => "the provider's answer is invalid",
-        }
-    }
-
-    pub(crate) fn into_diagnostics(
-        self,
-        body: Option<&Body>,
-        place: Option<Span>,
-        address: &ResourceInstance,
-    ) -> Vec<Diagnostic> {
-        let shown = address.to_string();
-        match self {
-            ReadFailure::Call(e) => vec![failed_call(&e, place, &shown)],
-            ReadFailure::Refused(errors) => in_body(errors, body, place, &shown),
-            ReadFailure::Invalid(detail) => {
-                let error = Diagnostic::error("Provider produced invalid object", detail);
-                let error = error.for_address(shown);
-                vec![match place {
-                    Some(place) => error.at(place),
-                    None => error,
-                }]
-            }
-        }
-    }
-}
-
 /// Reads a data source with a known configuration.
 pub(crate) async fn read(
     provider: &dyn Provider,
     schema: &TypedSchema,
     address: &ResourceInstance,
     config: &Value,
-) -> Result<(Value, Vec<providers::ProviderDiagnostic>), ReadFailure> {
+) -> Result<(Value, Vec<providers::ProviderDiagnostic>), CallFailure> {
     let request = ReadDataSourceRequest {
         ty: address.resource.ty.clone(),
         config: config.unmark_deep(),
         provider_meta: None,
         deferral_allowed: false,
     };
-    let response = provider.read_data_source(request).await.map_err(ReadFailure::Call)?;
-    let (answer, warnings) = response.into_result().map_err(ReadFailure::Refused)?;
-    let complaint = match &answer.state {
-        state if state.is_null() => Some("produced a null object"),
-        state if !state.is_wholly_known() => Some("produced a value that is not wholly known"),
-        _ => None,
-    };
-    if let Some(complaint) = complaint {
-        return Err(ReadFailure::Invalid(format!(
-            "Provider {:?} {complaint} for {address}.\n\nThis is a bug in the provider, which should be reported in the provider's own issue tracker.",
-            provider.address().to_string()
-        )));
+    let (answer, warnings) = accepted(provider.read_data_source(request).await)?;
+    if answer.state.is_null() {
+        let what = format!("produced a null object for {address}");
+        return Err(CallFailure::invalid("Provider produced null object", provider, &what));
     }
+    check_storable(provider, schema, address, &answer.state)?;
     // What a provider answers carries no marks, whatever it was made of.
     Ok((mark_by_configuration(schema, config, &answer.state.unmark_deep()), warnings))
 }

@@ -22,7 +22,7 @@ use providers::PlanResourceResponse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::address::ResourceInstance;
-use values::{Path, PathStep, Type, Value};
+use values::{Path, Type, Value};
 
 /// Reads, evaluates and plans one instance; whether that worked.
 pub(crate) async fn plan(
@@ -300,7 +300,8 @@ impl Request<'_> {
         let planned = &response.planned_state;
         let violations = assert_plan_valid(&schema.block, &plain_prior, &plain_config, planned);
         if !violations.is_empty() {
-            if !response.legacy_type_system {
+            // Nothing at all is no plan of any provider: it would be applied as a deletion.
+            if !response.legacy_type_system || planned.is_null() {
                 self.invalid_plan(&violations);
                 return None;
             }
@@ -336,10 +337,11 @@ impl Request<'_> {
         planned: &Value,
         answer: &PlanResourceResponse,
     ) -> Option<Vec<Path>> {
-        if prior.is_null() {
+        if prior.is_null() || answer.requires_replace.is_empty() {
             return Some(Vec::new());
         }
         let (prior, planned) = (prior.unmark_deep(), planned.unmark_deep());
+        let write_only = self.declared.schema.block.write_only_paths(&planned);
         let mut found = Vec::new();
         for path in &answer.requires_replace {
             let (before, after) = (path.get(&prior), path.get(&planned));
@@ -363,21 +365,11 @@ impl Request<'_> {
                 after.clone().unwrap_or_else(|| null(&before)),
             );
             let same = a.is_wholly_known() && a == b;
-            if !same || is_write_only(&self.declared.schema.block, path) {
+            if !same || write_only.iter().any(|attribute| path.starts_with(attribute)) {
                 found.push(path.clone());
             }
         }
         Some(found)
-    }
-}
-
-/// Whether a path leads to, or into, an attribute that is never stored.
-fn is_write_only(block: &values::schema::Block, path: &Path) -> bool {
-    match path.0.first() {
-        Some(PathStep::Attribute(name)) => {
-            block.attributes.get(name).is_some_and(|attribute| attribute.write_only)
-        }
-        _ => false,
     }
 }
 

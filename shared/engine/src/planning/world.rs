@@ -162,7 +162,7 @@ impl Reading {
                 Some(RefreshedInstance { current, ..planned.clone() })
             }
             Err(failure) => {
-                context.report(failure.into_diagnostics(None, None, address));
+                context.report(failure.into_diagnostics(None, None, &address.to_string()));
                 None
             }
         }

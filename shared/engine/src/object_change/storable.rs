@@ -1,0 +1,55 @@
+//! What an object must be like before it goes into a plan or a record.
+
+use super::Violation;
+use values::schema::{Block, Nesting};
+use values::{Path, PathStep, Type, Value};
+
+/// The write-only attributes that have a value.
+pub(crate) fn assert_write_only_null(schema: &Block, object: &Value) -> Vec<Violation> {
+    let set = set_write_only(schema, object).into_iter();
+    set.map(|path| Violation::new(&path, "a write-only attribute has a value")).collect()
+}
+
+fn set_write_only(schema: &Block, object: &Value) -> Vec<Path> {
+    let mut paths = schema.write_only_paths(object);
+    paths.retain(|path| path.get(object).is_some_and(|value| !value.is_null()));
+    paths
+}
+
+/// The object with null for what is write-only.
+pub(crate) fn without_write_only(schema: &Block, object: &Value) -> Value {
+    set_write_only(schema, object)
+        .iter()
+        .fold(object.clone(), |object, path| nulled(&object, &path.0))
+}
+
+fn nulled(value: &Value, path: &[PathStep]) -> Value {
+    let Some((first, rest)) = path.split_first() else { return Value::null(value.ty()) };
+    value.map_children(&mut |step, child| {
+        if step == *first { nulled(child, rest) } else { child.clone() }
+    })
+}
+
+/// The object with empty collections of blocks where it has null ones. The legacy SDK answers reads so, and a
+/// configuration never says null: left alone, it would be a difference for ever.
+pub(crate) fn with_empty_blocks(schema: &Block, object: &Value) -> Value {
+    if schema.blocks.is_empty() || object.as_map().is_none() {
+        return object.clone();
+    }
+    object.map_children(&mut |step, value| {
+        let PathStep::Attribute(name) = step else { return value.clone() };
+        let Some(nested) = schema.blocks.get(&name) else { return value.clone() };
+        match (nested.nesting, value.is_null().then(|| value.ty())) {
+            (Nesting::Group, Some(_)) => nested.block.empty_value(),
+            (Nesting::List, Some(Type::List(element))) => {
+                Value::list((*element).clone(), Vec::new())
+            }
+            (Nesting::Set, Some(Type::Set(element))) => Value::set((*element).clone(), Vec::new()),
+            (Nesting::Single | Nesting::Group, None) => with_empty_blocks(&nested.block, value),
+            (_, None) if !nested.block.blocks.is_empty() => {
+                value.map_children(&mut |_, block| with_empty_blocks(&nested.block, block))
+            }
+            _ => value.clone(),
+        }
+    })
+}
