@@ -218,12 +218,18 @@ impl Context {
         addresses: &BTreeSet<ResourceInstance>,
     ) -> (BTreeMap<ResourceInstance, RefreshedInstance>, Diagnostics) {
         let _busy = self.busy.lock().await;
-        let pool = self.pool();
-        let work = async {
+        let (mut found, mut diagnostics) = (BTreeMap::new(), Diagnostics::new());
+        for addresses in planning::by_providers(plan, addresses, self.environment.parallelism) {
+            let pool = self.pool();
             let context = self.planned(configuration, plan, Operation::Plan, &pool);
-            planning::read_world(context, plan, addresses).await
-        };
-        self.supervise(&pool, work).await.unwrap_or_else(|| (BTreeMap::new(), interrupted()))
+            let work = planning::read_world(context, plan, &addresses);
+            let Some((read, said)) = self.supervise(&pool, work).await else {
+                return (BTreeMap::new(), interrupted());
+            };
+            found.extend(read);
+            diagnostics.extend(said);
+        }
+        (found, diagnostics)
     }
 
     /// Finds out what became of a provider call of a dead transaction, once it can come to pass no more, if that is before the

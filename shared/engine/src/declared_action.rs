@@ -34,7 +34,7 @@ impl DeclaredAction {
         if !provider_is_configured(context, &provider_address, address) {
             return None;
         }
-        let provider = context.pool.running(&provider_address)?;
+        let provider = context.provider(&provider_address)?;
         let schemas = context.pool.schema(&provider_address.provider)?;
         let ty = &address.action.ty;
         let Some(schema) = schemas.actions.get(ty).cloned() else {

@@ -20,6 +20,8 @@ mod hashing;
 pub mod hooks;
 pub mod identifiers;
 pub mod inspection;
+mod lifetimes;
+mod locking;
 pub mod module_tests;
 pub mod moving;
 pub mod object;

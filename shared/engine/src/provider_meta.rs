@@ -23,7 +23,7 @@ pub(crate) fn running_for(
     address: &ProviderConfigAddress,
     module: &ModulePath,
 ) -> Option<Arc<dyn Provider>> {
-    let provider = context.pool.running(address)?;
+    let provider = context.provider(address)?;
     Some(match said_by(context, module, &address.provider) {
         Some(meta) => Arc::new(WithMeta { provider, meta }),
         None => provider,

@@ -1,19 +1,24 @@
-//! The providers of one operation: each configuration is one running provider, schemas are asked
-//! once.
+//! The providers of one operation: each configuration is one running provider, schemas are asked once. What needs no
+//! configuration shares one, which the first configuration then takes.
 
 use crate::doubles::Doubles;
 use crate::hashing::HashMap;
+use crate::locking::{read, write};
 use crate::open_ephemerals::OpenEphemerals;
 use language::diagnostics::Diagnostic;
 use providers::{Provider, ProviderError, ProviderSchema, Providers};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, PoisonError, RwLock};
-use tokio::sync::Mutex;
-use values::address::{ModulePath, ProviderAddress, ProviderConfigAddress, ResourceInstance};
+use std::sync::{Arc, RwLock};
+use tokio::sync::{Mutex, RwLockReadGuard};
+use values::address::{ProviderAddress, ProviderConfigAddress, ResourceInstance};
 
 pub(crate) struct ProviderPool {
     source: Arc<dyn Providers>,
     running: RwLock<HashMap<ProviderConfigAddress, Arc<dyn Provider>>>,
+    /// Started, and no configuration's yet.
+    spare: RwLock<HashMap<ProviderAddress, Arc<dyn Provider>>>,
+    /// Read while a provider is used whatever its configuration, and written to retire one.
+    borrowed: tokio::sync::RwLock<()>,
     schemas: RwLock<HashMap<ProviderAddress, Arc<ProviderSchema>>>,
     /// Held while starting, so that one configuration never has two processes.
     starting: Mutex<()>,
@@ -30,6 +35,8 @@ impl ProviderPool {
         ProviderPool {
             source,
             running: RwLock::default(),
+            spare: RwLock::default(),
+            borrowed: tokio::sync::RwLock::new(()),
             schemas: RwLock::default(),
             starting: Mutex::new(()),
             closed: AtomicBool::new(false),
@@ -38,67 +45,100 @@ impl ProviderPool {
         }
     }
 
-    /// The running provider of a configuration; started if it is not. The first start of a provider
-    /// asks its schema.
+    /// The running provider of a configuration; started if it is not.
     pub(crate) async fn start(
         &self,
         address: &ProviderConfigAddress,
     ) -> Result<Arc<dyn Provider>, Vec<Diagnostic>> {
-        if let Some(running) = self.running(address) {
-            return Ok(running);
-        }
         let _starting = self.starting.lock().await;
         if let Some(running) = self.running(address) {
             return Ok(running);
         }
-        let provider = self
-            .source
-            .start(&address.provider)
-            .await
-            .map_err(|e| vec![failed_to_start(&address.provider, &e)])?;
-        if self.schema(&address.provider).is_none() {
-            let response = match provider.schema().await {
-                Ok(response) => response,
-                Err(e) => {
-                    provider.close().await;
-                    return Err(vec![failed_to_start(&address.provider, &e)]);
-                }
-            };
-            match response.into_result() {
-                Ok((schema, _)) => {
-                    let mut schemas = self.schemas.write().unwrap_or_else(PoisonError::into_inner);
-                    schemas.insert(address.provider.clone(), schema);
-                }
-                Err(diagnostics) => {
-                    provider.close().await;
-                    return Err(diagnostics
-                        .into_iter()
-                        .map(|d| Diagnostic::error(d.summary, d.detail))
-                        .collect());
-                }
-            }
+        let provider = self.in_place_of(address, self.start_spare(&address.provider).await?);
+        write(&self.running).insert(address.clone(), provider.clone());
+        write(&self.spare).remove(&address.provider);
+        Ok(provider)
+    }
+
+    /// The first start of a provider asks its schema.
+    async fn start_spare(
+        &self,
+        address: &ProviderAddress,
+    ) -> Result<Arc<dyn Provider>, Vec<Diagnostic>> {
+        if let Some(spare) = read(&self.spare).get(address) {
+            return Ok(spare.clone());
         }
-        let provider = match self.schema(&address.provider) {
-            Some(schemas) => self.doubles.of_provider(address, provider, schemas),
-            None => provider,
-        };
-        self.running
-            .write()
-            .unwrap_or_else(PoisonError::into_inner)
-            .insert(address.clone(), provider.clone());
+        let provider =
+            self.source.start(address).await.map_err(|e| vec![failed_to_start(address, &e)])?;
+        if let Err(errors) = self.learn_schema(address, &*provider).await {
+            provider.close().await;
+            return Err(errors);
+        }
+        write(&self.spare).insert(address.clone(), provider.clone());
         // Evaluation goes on for a moment after its operation was given up.
         if self.closed.load(Ordering::SeqCst) {
             provider.close().await;
-            return Err(vec![Diagnostic::error(
-                "Operation interrupted",
-                format!("The provider {} is not started any more.", address.provider),
-            )]);
+            let detail = format!("The provider {address} is not started any more.");
+            return Err(vec![Diagnostic::error("Operation interrupted", detail)]);
         }
         Ok(provider)
     }
 
+    async fn learn_schema(
+        &self,
+        address: &ProviderAddress,
+        provider: &dyn Provider,
+    ) -> Result<(), Vec<Diagnostic>> {
+        if self.schema(address).is_none() {
+            let answer = provider.schema().await.map_err(|e| vec![failed_to_start(address, &e)])?;
+            let (schema, _) = answer.into_result().map_err(|said| {
+                said.into_iter().map(|d| Diagnostic::error(d.summary, d.detail)).collect::<Vec<_>>()
+            })?;
+            write(&self.schemas).insert(address.clone(), schema);
+        }
+        Ok(())
+    }
+
+    /// The provider, or what stands in for it as this configuration.
+    fn in_place_of(
+        &self,
+        address: &ProviderConfigAddress,
+        real: Arc<dyn Provider>,
+    ) -> Arc<dyn Provider> {
+        match self.schema(&address.provider) {
+            Some(schemas) => self.doubles.of_provider(address, real, schemas),
+            None => real,
+        }
+    }
+
     pub(crate) fn running(&self, address: &ProviderConfigAddress) -> Option<Arc<dyn Provider>> {
-        self.running.read().unwrap_or_else(PoisonError::into_inner).get(address).cloned()
+        read(&self.running).get(address).cloned()
+    }
+
+    /// Who answers for a configuration where nothing is configured, once [one was started](Self::unconfigured).
+    pub(crate) fn shared(&self, address: &ProviderConfigAddress) -> Option<Arc<dyn Provider>> {
+        Some(self.in_place_of(address, self.any(&address.provider)?))
+    }
+
+    fn any(&self, address: &ProviderAddress) -> Option<Arc<dyn Provider>> {
+        let spare = read(&self.spare).get(address).cloned();
+        spare.or_else(|| {
+            let running = read(&self.running);
+            running
+                .iter()
+                .find(|(config, _)| config.provider == *address)
+                .map(|(_, provider)| provider.clone())
+        })
+    }
+
+    /// Ends the provider of a configuration that nothing needs any more.
+    pub(crate) async fn retire(&self, address: &ProviderConfigAddress) {
+        let _unborrowed = self.borrowed.write().await;
+        // It stays in the pool until it has ended: whoever gives the operation up meanwhile ends it, too.
+        if let Some(provider) = self.running(address) {
+            provider.close().await;
+            write(&self.running).remove(address);
+        }
     }
 
     /// A running provider as one instance meets it.
@@ -114,31 +154,30 @@ impl ProviderPool {
         }
     }
 
-    /// A running provider, of whatever configuration; started unconfigured if there is none. For functions, which
-    /// need no configuration.
+    /// A running provider, of whatever configuration; started unconfigured if there is none. For validation and
+    /// functions. It is not retired while the guard is held.
     pub(crate) async fn unconfigured(
         &self,
         address: &ProviderAddress,
-    ) -> Result<Arc<dyn Provider>, Vec<Diagnostic>> {
-        let running = || {
-            let running = self.running.read().unwrap_or_else(PoisonError::into_inner);
-            let mut found = running.iter().filter(|(config, _)| config.provider == *address);
-            found.next().map(|(_, provider)| provider.clone())
-        };
-        if let Some(provider) = running() {
-            return Ok(provider);
+    ) -> Result<(Arc<dyn Provider>, RwLockReadGuard<'_, ()>), Vec<Diagnostic>> {
+        let guard = self.borrowed.read().await;
+        if let Some(provider) = self.any(address) {
+            return Ok((provider, guard));
         }
-        let module = ModulePath::root();
-        self.start(&ProviderConfigAddress { module, provider: address.clone(), alias: None }).await
+        let _starting = self.starting.lock().await;
+        match self.any(address) {
+            Some(provider) => Ok((provider, guard)),
+            None => Ok((self.start_spare(address).await?, guard)),
+        }
     }
 
     /// The schema of a provider of which a configuration was started.
     pub(crate) fn schema(&self, address: &ProviderAddress) -> Option<Arc<ProviderSchema>> {
-        self.schemas.read().unwrap_or_else(PoisonError::into_inner).get(address).cloned()
+        read(&self.schemas).get(address).cloned()
     }
 
     fn all(&self) -> Vec<Arc<dyn Provider>> {
-        self.running.read().unwrap_or_else(PoisonError::into_inner).values().cloned().collect()
+        read(&self.spare).values().chain(read(&self.running).values()).cloned().collect()
     }
 
     /// Asks every running provider to finish early.
@@ -155,7 +194,8 @@ impl ProviderPool {
         for provider in self.all() {
             provider.close().await;
         }
-        self.running.write().unwrap_or_else(PoisonError::into_inner).clear();
+        write(&self.running).clear();
+        write(&self.spare).clear();
     }
 }
 

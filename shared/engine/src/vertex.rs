@@ -2,7 +2,7 @@
 
 use crate::declared::is_there;
 use crate::evaluation::written_key;
-use crate::graph::{Graph, VertexId};
+use crate::graph::{Graph, Role, VertexId};
 use crate::object::DeposedKey;
 use language::module::{Configuration, ModuleNode, ProvisionerWhen};
 use language::reference::{Reference, Subject, references_in};
@@ -31,6 +31,8 @@ pub(crate) enum Vertex {
     Settled,
     /// Configuring a provider.
     Provider(ProviderConfigAddress),
+    /// A provider is not needed any more: its process ends.
+    Retire(ProviderConfigAddress),
     /// Planning: all instances of a resource. Applying: their values together, once all are there. An ephemeral
     /// resource is opened in both.
     Resource(ConfigResource),
@@ -78,9 +80,14 @@ impl Vertex {
         matches!(self, Vertex::Resource(own) | Vertex::Keyed(own, _) if own == resource)
     }
 
-    /// Whether it is visited even if what it waits for has failed.
-    pub(crate) fn is_always_visited(&self) -> bool {
-        matches!(self, Vertex::Close(_))
+    /// When it is visited.
+    pub(crate) fn role(&self) -> Role {
+        match self {
+            Vertex::Provider(address) if !address.provider.is_builtin() => Role::TakesSlot,
+            Vertex::Retire(_) => Role::FreesSlot,
+            Vertex::Close(_) => Role::CleansUp,
+            _ => Role::Works,
+        }
     }
 }
 
@@ -120,6 +127,7 @@ impl fmt::Display for Vertex {
             }
             Vertex::Settled => write!(f, "changes (done)"),
             Vertex::Provider(address) => write!(f, "{address}"),
+            Vertex::Retire(address) => write!(f, "{address} (close)"),
             Vertex::Resource(resource) => write!(f, "{resource}"),
             Vertex::Close(resource) => write!(f, "{resource} (close)"),
             Vertex::Action(action) => write!(f, "{action} (expand)"),

@@ -31,6 +31,7 @@ use crate::ephemeral;
 use crate::evaluation::{EvalContext, evaluating, named_values};
 use crate::graph::{Walked, walk};
 use crate::hashing::HashMap;
+use crate::lifetimes::end_after_use;
 use crate::object::{DeposedKey, Object};
 use crate::plan::{Plan, PlanMode};
 use crate::planning::{has_cycles, named_value};
@@ -324,15 +325,9 @@ pub(crate) async fn apply(
         in_doubt: options.in_doubt,
     });
     if !has_cycles(&walk_state.context, &graph) {
-        ephemeral::close_after_use(&mut graph);
-        walk(
-            &graph,
-            &walk_state,
-            walk_state.context.environment.parallelism,
-            visit,
-            Vertex::is_always_visited,
-        )
-        .await;
+        end_after_use(&mut graph, walk_state.context.environment.parallelism);
+        walk(&graph, &walk_state, walk_state.context.environment.parallelism, visit, Vertex::role)
+            .await;
     }
     walk_state.tell_of_failures_and_doubts();
     let left = walk_state.left.load(Ordering::SeqCst);
@@ -384,6 +379,10 @@ fn incomplete() -> Diagnostic {
 async fn visit(walk: Arc<ApplyWalk>, vertex: Vertex) -> Walked {
     match vertex {
         Vertex::Done(..) | Vertex::Keyed(..) | Vertex::Settled => Walked::Done,
+        Vertex::Retire(address) => {
+            walk.context.pool.retire(&address).await;
+            Walked::Done
+        }
         Vertex::Close(resource) => ephemeral::close(&walk.context, &resource).await,
         _ if !walk.may_begin() => Walked::Failed,
         Vertex::Change(address) | Vertex::Destroy(address, _) if walk.is_unmoved(&address) => {

@@ -14,11 +14,12 @@ use language::module::{Configuration, ModuleNode, Variable};
 use language::reads::PartReads;
 use language::source::Span;
 use language::variables::{InputValue, check_variable};
+use providers::Provider;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use values::Value;
-use values::address::{ModuleInstance, ModulePath};
+use values::address::{ModuleInstance, ModulePath, ProviderConfigAddress};
 
 /// Levels of nesting that a record holds: the type of a value is written beside it and takes two
 /// levels for each, and readers take 10 000.
@@ -79,6 +80,14 @@ impl EvalContext {
             conditions_warn: false,
             permits,
             diagnostics: Mutex::new(Diagnostics::new()),
+        }
+    }
+
+    /// The provider of a configuration, once its vertex was visited. Validation configures none, so that one will do for all.
+    pub(crate) fn provider(&self, address: &ProviderConfigAddress) -> Option<Arc<dyn Provider>> {
+        match self.operation {
+            Operation::Validate => self.pool.shared(address),
+            _ => self.pool.running(address),
         }
     }
 

@@ -288,7 +288,13 @@ pub(crate) fn module(context: &EvalContext, path: &ModulePath) -> Walked {
 
 /// Decodes a provider's configuration, and configures it unless validating.
 pub(crate) async fn provider(context: &EvalContext, address: &ProviderConfigAddress) -> Walked {
-    let provider = match context.pool.start(address).await {
+    let started = match context.operation {
+        Operation::Validate => {
+            context.pool.unconfigured(&address.provider).await.map(|(shared, _)| shared)
+        }
+        _ => context.pool.start(address).await,
+    };
+    let provider = match started {
         Ok(provider) => provider,
         Err(diagnostics) => {
             context.report(diagnostics);

@@ -45,7 +45,7 @@ pub(super) fn call(
     let request = CallFunctionRequest { name: name.function.into(), arguments };
     let answer = wait(async {
         let running = context.pool.unconfigured(provider).await;
-        let running = running.map_err(|errors| first(errors).detail)?;
+        let (running, _borrowed) = running.map_err(|errors| first(errors).detail)?;
         running.call_function(request).await.map_err(|error| error.to_string())
     });
     match answer.unwrap_or_else(|| Err(NO_THREAD.into())).map_err(other)? {

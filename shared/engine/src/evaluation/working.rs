@@ -3,8 +3,9 @@
 
 use super::expansion::{Expansion, RepetitionData};
 use crate::hashing::HashMap;
+use crate::locking::{read, write};
 use std::collections::BTreeMap;
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, RwLock};
 use values::Value;
 use values::address::{
     AbsoluteAction, AbsoluteResource, InstanceKey, ModuleInstance, ModulePath, ResourceInstance,
@@ -32,14 +33,6 @@ pub(crate) enum Named {
     Variable(Arc<str>),
     Local(Arc<str>),
     Output(Arc<str>),
-}
-
-// A poisoned lock means that another vertex panicked, which ends the walk anyway.
-fn read<T>(lock: &RwLock<T>) -> RwLockReadGuard<'_, T> {
-    lock.read().unwrap_or_else(PoisonError::into_inner)
-}
-fn write<T>(lock: &RwLock<T>) -> RwLockWriteGuard<'_, T> {
-    lock.write().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Working {

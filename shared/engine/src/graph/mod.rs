@@ -2,7 +2,7 @@
 
 mod walk;
 
-pub(crate) use walk::{Walked, walk};
+pub(crate) use walk::{Role, Walked, walk};
 
 use crate::hashing::HashMap;
 use std::collections::BTreeSet;

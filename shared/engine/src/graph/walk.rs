@@ -16,13 +16,27 @@ pub(crate) enum Walked {
     Failed,
 }
 
+/// What decides when a vertex is visited, beside its edges.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Role {
+    /// Nothing.
+    Works,
+    /// It is visited whatever became of what it waits for.
+    CleansUp,
+    /// In a graph that frees slots, it waits until one is free and another vertex waits for it alone. Where nothing else
+    /// can go on, it goes without.
+    TakesSlot,
+    /// It cleans up after one that has taken a slot.
+    FreesSlot,
+}
+
 /// Visits that need no permit, or wait for one: enough to keep those busy that have one. Each costs memory, and more would
 /// only wait.
 const WAITING: usize = 64;
 
 /// Visits all vertices, each after what it depends on; `shared` is what all visits have. What bounds the work in flight
-/// to `parallelism` is inside `visit`. Dependents of a failed vertex are not visited, but for those that `always` are,
-/// whatever became of what they wait for.
+/// to `parallelism` is inside `visit`. There are as many slots. Dependents of a failed vertex are not visited, but
+/// for those that clean up.
 ///
 /// The graph must have no cycles. Returns when nothing is left to visit or in flight.
 pub(crate) async fn walk<V, S, F>(
@@ -30,33 +44,24 @@ pub(crate) async fn walk<V, S, F>(
     shared: &Arc<S>,
     parallelism: usize,
     visit: impl Fn(Arc<S>, V) -> F,
-    always: impl Fn(&V) -> bool,
+    role: impl Fn(&V) -> Role,
 ) where
     V: Clone + Eq + Hash,
     F: Future<Output = Walked> + Send + 'static,
 {
-    let dependents = graph.dependents();
-    let mut waiting: Vec<usize> = graph.ids().map(|id| graph.dependencies(id).count()).collect();
-    let mut failed = vec![false; graph.len()];
-    let mut ready: VecDeque<VertexId> = graph.ids().filter(|id| waiting[id.index()] == 0).collect();
+    let mut schedule = Schedule::new(graph, parallelism, role);
     let mut running: JoinSet<(VertexId, Walked)> = JoinSet::new();
     let at_once = parallelism.saturating_add(WAITING);
     loop {
         while running.len() < at_once
-            && let Some(id) = ready.pop_front()
+            && let Some(id) = schedule.next(running.is_empty())
         {
-            if failed[id.index()] && !always(graph.vertex(id)) {
-                release(id, Walked::Failed, &dependents, &mut waiting, &mut failed, &mut ready);
-                continue;
-            }
             let visited = visit(shared.clone(), graph.vertex(id).clone());
             running.spawn(async move { (id, visited.await) });
         }
         match running.join_next().await {
             None => return,
-            Some(Ok((id, outcome))) => {
-                release(id, outcome, &dependents, &mut waiting, &mut failed, &mut ready);
-            }
+            Some(Ok((id, outcome))) => schedule.release(id, outcome),
             // A panic in a vertex is a bug of ours: it must not pass for a finished walk.
             Some(Err(e)) => match e.try_into_panic() {
                 Ok(panic) => std::panic::resume_unwind(panic),
@@ -66,21 +71,90 @@ pub(crate) async fn walk<V, S, F>(
     }
 }
 
-fn release(
-    id: VertexId,
-    outcome: Walked,
-    dependents: &[Vec<VertexId>],
-    waiting: &mut [usize],
-    failed: &mut [bool],
-    ready: &mut VecDeque<VertexId>,
-) {
-    for dependent in &dependents[id.index()] {
-        let d = dependent.index();
-        failed[d] |= outcome == Walked::Failed;
-        waiting[d] -= 1;
-        if waiting[d] == 0 {
-            ready.push_back(*dependent);
+/// Which vertex is next.
+struct Schedule<'g, V> {
+    graph: &'g Graph<V>,
+    roles: Vec<Role>,
+    dependents: Vec<Vec<VertexId>>,
+    /// For how many vertices each still waits.
+    waiting: Vec<usize>,
+    failed: Vec<bool>,
+    ready: VecDeque<VertexId>,
+    slots: Option<Slots>,
+}
+
+struct Slots {
+    limit: usize,
+    taken: usize,
+    /// Ready but for a slot.
+    queued: VecDeque<VertexId>,
+    /// Of each vertex that is not over, whether another one waits for it alone.
+    needed: Vec<bool>,
+}
+
+impl<'g, V: Clone + Eq + Hash> Schedule<'g, V> {
+    fn new(graph: &'g Graph<V>, limit: usize, role: impl Fn(&V) -> Role) -> Self {
+        let roles: Vec<Role> = graph.ids().map(|id| role(graph.vertex(id))).collect();
+        let slots =
+            || Slots { limit, taken: 0, queued: VecDeque::new(), needed: vec![false; graph.len()] };
+        let mut schedule = Schedule {
+            graph,
+            dependents: graph.dependents(),
+            waiting: graph.ids().map(|id| graph.dependencies(id).count()).collect(),
+            failed: vec![false; graph.len()],
+            ready: VecDeque::new(),
+            slots: roles.contains(&Role::FreesSlot).then(slots),
+            roles,
+        };
+        graph.ids().for_each(|id| schedule.consider(id));
+        schedule
+    }
+
+    /// Looks at a vertex whenever it waits for fewer than before.
+    fn consider(&mut self, id: VertexId) {
+        match (self.waiting[id.index()], self.roles[id.index()], &mut self.slots) {
+            (0, Role::TakesSlot, Some(slots)) => slots.queued.push_back(id),
+            (0, ..) => self.ready.push_back(id),
+            (1, _, Some(slots)) => {
+                self.graph.dependencies(id).for_each(|on| slots.needed[on.index()] = true)
+            }
+            _ => {}
         }
+    }
+
+    /// `idle` where no visit is in flight.
+    fn next(&mut self, idle: bool) -> Option<VertexId> {
+        loop {
+            let id = self.ready.pop_front().or_else(|| self.slots.as_mut()?.take(idle))?;
+            let cleans_up = matches!(self.roles[id.index()], Role::CleansUp | Role::FreesSlot);
+            if cleans_up || !self.failed[id.index()] {
+                return Some(id);
+            }
+            self.release(id, Walked::Failed);
+        }
+    }
+
+    fn release(&mut self, id: VertexId, outcome: Walked) {
+        if let (Role::FreesSlot, Some(slots)) = (self.roles[id.index()], &mut self.slots) {
+            slots.taken = slots.taken.saturating_sub(1);
+        }
+        for dependent in std::mem::take(&mut self.dependents[id.index()]) {
+            self.failed[dependent.index()] |= outcome == Walked::Failed;
+            self.waiting[dependent.index()] -= 1;
+            self.consider(dependent);
+        }
+    }
+}
+
+impl Slots {
+    fn take(&mut self, idle: bool) -> Option<VertexId> {
+        if self.taken >= self.limit && !idle {
+            return None;
+        }
+        let needed = self.queued.iter().position(|id| self.needed[id.index()]);
+        let id = self.queued.remove(needed.or(idle.then_some(0))?)?;
+        self.taken += 1;
+        Some(id)
     }
 }
 
@@ -103,7 +177,8 @@ mod tests {
             seen.lock().unwrap().push(v);
             if v == "b" { Walked::Failed } else { Walked::Done }
         };
-        walk(&g, &seen, 10, visit, |v| *v == "close").await;
+        walk(&g, &seen, 10, visit, |v| if *v == "close" { Role::CleansUp } else { Role::Works })
+            .await;
         let mut seen = seen.lock().unwrap().clone();
         assert_eq!(seen[0], "a");
         seen.sort();

@@ -60,7 +60,7 @@ pub(crate) async fn generate(
     options: PlanOptions,
     previous: Arc<State>,
 ) -> (Vec<GeneratedResource>, Diagnostics) {
-    let walk = walked(context, options, previous, Rehearsed::default(), |_| {}).await.walk;
+    let walk = walked(context, options, previous, Rehearsed::default(), |_, _| {}).await.walk;
     let mut generated = BTreeMap::new();
     let imports: Vec<Import> = without_resource(&walk.context.configuration).cloned().collect();
     for import in imports {

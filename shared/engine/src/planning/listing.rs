@@ -3,9 +3,9 @@
 use super::generated_text::{import_block, resource_block};
 use super::{PlanOptions, PlanWalk, Rehearsed, Target, walked};
 use crate::declared::Declared;
-use crate::ephemeral;
 use crate::evaluation::{EvalContext, RepetitionData, evaluating};
 use crate::graph::Walked;
+use crate::lifetimes::end_after_use;
 use crate::object_codec::{mark_by_configuration, mark_by_schema};
 use crate::provider_diagnostics::{failed_call, in_body};
 use crate::query::{GeneratedImport, ListRequested, ListResult, Listing, QueryOptions};
@@ -40,8 +40,7 @@ pub(crate) async fn query(
     let lists = declared.filter(|resource| resource.mode == ResourceMode::List);
     let targets = lists.map(|list| Target::Resource(list.absolute(&root))).collect();
     let options = PlanOptions { targets, query: Some(query), ..PlanOptions::default() };
-    let close = ephemeral::close_after_use;
-    let walk = walked(context, options, previous, Rehearsed::default(), close).await.walk;
+    let walk = walked(context, options, previous, Rehearsed::default(), end_after_use).await.walk;
     let diagnostics = walk.context.take_diagnostics();
     (walk.outcome.take_listings(), diagnostics)
 }

@@ -31,7 +31,7 @@ pub(crate) use import::without_configuration as imported_but_not_declared;
 pub(crate) use import_targets::impossible as impossible_imports;
 pub(crate) use listing::query;
 pub use targeting::Target;
-pub(crate) use world::{read_world, with_providers};
+pub(crate) use world::{by_providers, read_world, with_providers};
 
 use crate::changes::{Action, Changes, OutputChange};
 use crate::ephemeral;
@@ -39,6 +39,7 @@ use crate::evaluation::{
     EvalContext, Named, Operation, check, evaluating, named_values, planned_checks,
 };
 use crate::graph::{Graph, Walked, walk};
+use crate::lifetimes::end_after_use;
 use crate::moving::{Moves, moved_state};
 use crate::plan::{Plan, PlanMode, RefreshedInstance, Schemas, Seen};
 use crate::query::QueryOptions;
@@ -180,9 +181,8 @@ pub(crate) async fn plan(
     let variables =
         context.variables.iter().map(|(name, v)| (name.clone(), v.value.clone())).collect();
     let mode = options.mode;
-    let close = ephemeral::close_after_use;
     let Planning { walk: walk_state, mut errored } =
-        walked(context, options, previous.clone(), rehearsed, close).await;
+        walked(context, options, previous.clone(), rehearsed, end_after_use).await;
     let targeted = !walk_state.options.targets.is_empty();
     let prior = walk_state.prior.clone();
     let context = &walk_state.context;
@@ -238,7 +238,7 @@ async fn walked(
     options: PlanOptions,
     previous: Arc<State>,
     rehearsed: Rehearsed,
-    close: impl FnOnce(&mut Graph<Vertex>),
+    close: impl FnOnce(&mut Graph<Vertex>, usize),
 ) -> Planning {
     let mode = options.mode;
     let moves = match context.operation {
@@ -271,15 +271,9 @@ async fn walked(
     let errored = walk_state.context.report(excluded.into_iter().chain(undeclared))
         || has_cycles(&walk_state.context, &graph);
     if !errored {
-        close(&mut graph);
-        walk(
-            &graph,
-            &walk_state,
-            walk_state.context.environment.parallelism,
-            visit,
-            Vertex::is_always_visited,
-        )
-        .await;
+        close(&mut graph, walk_state.context.environment.parallelism);
+        walk(&graph, &walk_state, walk_state.context.environment.parallelism, visit, Vertex::role)
+            .await;
     }
     Planning { walk: walk_state, errored }
 }
@@ -299,6 +293,10 @@ fn with_moves(walk: &PlanWalk, mut diagnostics: Diagnostics) -> Diagnostics {
 
 async fn visit(walk: Arc<PlanWalk>, vertex: Vertex) -> Walked {
     match vertex {
+        Vertex::Retire(address) => {
+            walk.context.pool.retire(&address).await;
+            Walked::Done
+        }
         Vertex::Close(resource) => ephemeral::close(&walk.context, &resource).await,
         _ if walk.context.stop.is_stopping() => Walked::Failed,
         // The largest by far, so that the others need not have room for it.

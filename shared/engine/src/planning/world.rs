@@ -32,6 +32,25 @@ pub(crate) struct Reading {
     found: Mutex<Found>,
 }
 
+/// The instances that the plan has seen, in batches of which each needs no more than so many providers.
+pub(crate) fn by_providers(
+    plan: &Plan,
+    addresses: &BTreeSet<ResourceInstance>,
+    at_once: usize,
+) -> Vec<BTreeSet<ResourceInstance>> {
+    let mut by_provider = BTreeMap::<_, Vec<_>>::new();
+    for (address, seen) in
+        addresses.iter().filter_map(|address| plan.refreshed.get_key_value(address))
+    {
+        by_provider.entry(&seen.provider).or_default().push(address);
+    }
+    let groups: Vec<_> = by_provider.into_values().collect();
+    groups
+        .chunks(at_once.max(1))
+        .map(|batch| batch.iter().flatten().copied().cloned().collect())
+        .collect()
+}
+
 /// Reads the recorded objects of these instances as planning did.
 ///
 /// Providers are configured with what the plan knew of managed resources. Data sources that flow into their
@@ -104,8 +123,14 @@ pub(crate) async fn with_providers(
     }
     walk_state.context.working.finish_instances(needed.iter().map(|(address, ..)| *address));
     let reading = Arc::new(Reading { walk: walk_state, configuring, found: Mutex::default() });
-    walk(&graph, &reading, reading.walk.context.environment.parallelism, Reading::visit, |_| false)
-        .await;
+    walk(
+        &graph,
+        &reading,
+        reading.walk.context.environment.parallelism,
+        Reading::visit,
+        Vertex::role,
+    )
+    .await;
     reading
 }
 
