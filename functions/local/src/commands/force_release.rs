@@ -26,7 +26,7 @@ async fn release(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             "Do you really want to release what the run {} of {} has claimed?",
             found.run, found.principal
         );
-        let description = "Other runs will be able to change these records at once, although that run may still be at work.\nOnly 'yes' will be accepted to confirm.";
+        let description = "Other runs will be able to change these records, although that run may still be at work.\nUpdates and deletes that it has in flight are waited for first, for as long as the margin.\nOnly 'yes' will be accepted to confirm.";
         let answer = prompt::ask(&session.stop, title, description.to_owned()).await;
         let answer = answer.map_err(|error| {
             let detail = format!("No answer came: {error}. Nothing was changed.");

@@ -5,6 +5,7 @@
 
 use super::settling::{InFlight, Settled, Settler};
 use super::{Holder, Transaction, TransactionError, lease};
+use crate::clock::moment;
 use crate::estate::{
     EstateError, EstateHeader, EstateReading, RecordFacts, Swapped, swap, swap_instance,
 };
@@ -17,6 +18,7 @@ use crate::state::InstanceState;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use records::{Key, Version};
 use std::collections::BTreeSet;
+use std::time::Duration;
 use values::address::ResourceInstance;
 
 /// How often all records of a dead transaction are gone through, since others may write them meanwhile.
@@ -98,7 +100,7 @@ impl Transaction {
     /// Takes over a transaction of which a person says that nobody works on it any more, before its lease is over. Should
     /// somebody do all the same, it begins no further call, and results that come late are kept beside their records. No
     /// provider is asked: what was in flight is in doubt where it was a create, and makes plans stale that rest on it
-    /// where it was not. Answers the instances whose creates are in doubt.
+    /// where it was not, once the margin has passed. Answers the instances whose creates are in doubt.
     ///
     /// # Errors
     /// Where it has ended, its process lives on this machine, or the store fails.
@@ -143,6 +145,7 @@ impl Transaction {
             return Err(EstateError::Contended { key, attempts: ROUNDS }.into());
         };
         self.cut_off.note(&body);
+        self.outlast_calls(&body).await?;
         self.give_all_back(&key, &body, None).await?;
         let reading = estate.read().await?;
         let ours = |facts: &RecordFacts| {
@@ -150,6 +153,19 @@ impl Transaction {
         };
         let doubted = reading.records.iter().filter(|(_, facts)| ours(facts));
         Ok(doubted.map(|(address, _)| address.clone()).collect())
+    }
+
+    /// Waits until no update or delete that a fenced transaction had in flight can reach the world any more.
+    async fn outlast_calls(&self, fenced: &TransactionBody) -> Result<(), TransactionError> {
+        let (reading, clock) = (self.estate.read().await?, &self.estate.clock);
+        let claims = reading.records.values().filter_map(|facts| facts.claim.as_ref());
+        let claims =
+            claims.filter(|claim| claim.transaction == fenced.plan && may_change_an_object(claim));
+        let quiet = claims.filter_map(|claim| fenced.quiet_from.get(&claim.attempt)).max();
+        if let Some(seconds) = quiet.and_then(|quiet| u64::try_from(quiet - clock.seconds()).ok()) {
+            clock.sleep(Duration::from_secs(seconds)).await;
+        }
+        Ok(())
     }
 
     /// Takes a transaction of which nothing is open off the estate's list.
@@ -263,6 +279,15 @@ impl Transaction {
                         Settled::Known(Box::new(in_flight.recorded.clone()))
                     }
                     (_, Some(settler)) => settler.settle(&in_flight).await,
+                    (_, None)
+                        if may_change_an_object(claim)
+                            && self.estate.clock.seconds() < in_flight.quiet =>
+                    {
+                        Settled::NotNow(format!(
+                            "it may still come to pass until {}",
+                            moment(in_flight.quiet)
+                        ))
+                    }
                     (_, None) => Settled::InDoubt,
                 };
                 if let Settled::NotNow(reason) = settled {
@@ -335,6 +360,11 @@ impl Transaction {
             swap_instance(&*self.estate.store, key, encode(key, &body)?, expected).await?;
         Ok(matches!(written, Swapped::Written(_)))
     }
+}
+
+/// Whether an update or a delete is in flight. Unlike a create, it leaves no doubt behind that would keep others away.
+fn may_change_an_object(claim: &Claim) -> bool {
+    claim.state == ClaimState::Applying && claim.action != ClaimedAction::Create
 }
 
 /// Results stay as they are: the claim on them ends with its transaction.
