@@ -1,6 +1,7 @@
 //! What a plan proposes to change.
 
 use crate::actions::ActionInvocations;
+use crate::deferral::DeferredChanges;
 use crate::object::DeposedKey;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -160,6 +161,8 @@ pub struct Changes {
     pub outputs: BTreeMap<Arc<str>, OutputChange>,
     /// Actions that are invoked.
     pub actions: ActionInvocations,
+    /// What is left to a later plan.
+    pub deferred: DeferredChanges,
 }
 
 /// How many objects are added, changed and destroyed: Terraform's summary line.

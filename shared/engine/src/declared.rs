@@ -1,11 +1,9 @@
 //! A declared resource with its provider and schema: what all its instances have in common.
 
-use crate::evaluation::{
-    EvalContext, Expansion, Operation, Reader, RepetitionData, evaluate_expansion_in_parts,
-    evaluating,
-};
+use crate::evaluation::{EvalContext, Expansion, Reader, evaluating};
 use crate::object_codec::resource_schema;
 use crate::provider_meta::running_for;
+use crate::vertex::Vertex;
 use language::diagnostics::Diagnostic;
 use language::module::{Configuration, ModuleNode, ResourceBlock};
 use language::source::Span;
@@ -85,14 +83,13 @@ impl Declared {
         let (declared, context, module) = (self.clone(), context.clone(), module.clone());
         evaluating(move || {
             let block = declared.block()?;
-            let data = RepetitionData::default();
-            let validating = context.operation == Operation::Validate;
-            let (expansion, reads) = context.evaluate(&module, &data, None, |e| {
-                evaluate_expansion_in_parts(e, &block.repetition, validating)
-            })?;
-            let resource = declared.resource.resource.absolute(&module);
-            context.keep_reads(Reader::Expansion(resource), reads);
-            expansion.map(|expansion| if validating { expansion.forget_keys() } else { expansion })
+            let reader = Reader::Expansion(declared.resource.resource.absolute(&module));
+            context.expand(
+                Vertex::Resource(declared.resource.clone()),
+                reader,
+                &module,
+                &block.repetition,
+            )
         })
         .await
     }

@@ -8,6 +8,7 @@ pub mod clock;
 mod context;
 mod declared;
 mod declared_action;
+pub mod deferral;
 pub mod doubles;
 pub mod editing;
 mod environment;

@@ -62,6 +62,11 @@ pub struct Plan {
 }
 
 impl Plan {
+    /// Whether something is left out: by targets, or by deferral. All that is stays as it is recorded.
+    pub fn is_partial(&self) -> bool {
+        self.targeted || !self.changes.deferred.is_empty()
+    }
+
     /// The record of an instance as the estate has it, under whatever address.
     pub fn recorded(&self, address: &ResourceInstance) -> Option<&Arc<InstanceState>> {
         match self.moves.get(address) {

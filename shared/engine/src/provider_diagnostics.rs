@@ -3,7 +3,7 @@
 use language::diagnostics::Diagnostic;
 use language::source::Span;
 use language::syntax::ast::Body;
-use providers::{Provider, ProviderDiagnostic, ProviderError, Response};
+use providers::{Deferred, Provider, ProviderDiagnostic, ProviderError, Response};
 use values::{Path, PathStep};
 
 /// A provider's diagnostics, at the attributes of the body that they name.
@@ -39,6 +39,8 @@ pub(crate) enum CallFailure {
     Call(ProviderError),
     /// The provider says why.
     Refused(Vec<ProviderDiagnostic>),
+    /// The provider cannot answer before other changes are applied.
+    Deferred(Deferred),
 }
 
 impl CallFailure {
@@ -54,6 +56,7 @@ impl CallFailure {
     /// One line for hooks.
     pub(crate) fn summary(&self) -> String {
         match self {
+            CallFailure::Deferred(_) => "deferred".into(),
             CallFailure::Call(_) => "the provider could not be asked".into(),
             CallFailure::Refused(errors) => {
                 errors.first().map_or_else(String::new, |error| error.summary.clone())
@@ -69,6 +72,13 @@ impl CallFailure {
         address: &str,
     ) -> Vec<Diagnostic> {
         match self {
+            CallFailure::Deferred(_) => {
+                let error = ProviderDiagnostic::error(
+                    "Provider deferred changes when Terraform did not allow deferrals",
+                    "The provider put this off to a later plan, though it was told not to. Where planning fails so, \"plumb plan -allow-deferral\" plans the rest.",
+                );
+                in_body([error], body, block, address)
+            }
             CallFailure::Call(error) => vec![failed_call(&error, block, address)],
             CallFailure::Refused(errors) => in_body(errors, body, block, address),
         }
@@ -80,6 +90,11 @@ pub(crate) fn accepted<T>(
     answer: Result<Response<T>, ProviderError>,
 ) -> Result<(T, Vec<ProviderDiagnostic>), CallFailure> {
     answer.map_err(CallFailure::Call)?.into_result().map_err(CallFailure::Refused)
+}
+
+/// An answer that is deferred says nothing about the object.
+pub(crate) fn not_deferred(deferred: Option<Deferred>) -> Result<(), CallFailure> {
+    deferred.map_or(Ok(()), |reason| Err(CallFailure::Deferred(reason)))
 }
 
 /// A call that failed as a whole.

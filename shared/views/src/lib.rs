@@ -26,6 +26,7 @@ pub mod comment;
 pub mod configuration_json;
 pub mod contract;
 pub mod declared_modules;
+mod deferred;
 pub mod dependency_graph;
 pub mod diagnostics;
 mod diff;

@@ -65,11 +65,11 @@ impl ShownState {
         // What a plan of some resources has not looked at is as it is recorded.
         let left = plan.prior.instances.iter();
         let left =
-            left.filter(|(address, _)| plan.targeted && !plan.refreshed.contains_key(*address));
+            left.filter(|(address, _)| plan.is_partial() && !plan.refreshed.contains_key(*address));
         let left = left.filter_map(|(address, instance)| recorded(address, instance, plan));
         let previous = plan.previous.outputs.iter().map(|(k, o)| (k.clone(), o.value.clone()));
         let mut outputs: BTreeMap<Arc<str>, Value> = previous.collect();
-        if plan.mode == PlanMode::Destroy && !plan.targeted {
+        if plan.mode == PlanMode::Destroy && !plan.is_partial() {
             // One that is null by now is not there to be destroyed.
             outputs.retain(|name, _| plan.changes.outputs.contains_key(name));
         }

@@ -60,7 +60,7 @@ const WORK: &[FlagEntry] = &[
     NO_COLOR,
     PARALLELISM,
     TARGET,
-    FlagEntry::hidden(Flag::Unsupported("allow-deferral")),
+    FlagEntry::switch("allow-deferral", "Leave what cannot be planned yet to a later plan."),
     STATE_FILE,
     FlagEntry::hidden(Flag::Unsupported("state-out")),
     FlagEntry::hidden(Flag::Unsupported("backup")),

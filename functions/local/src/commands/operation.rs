@@ -7,6 +7,7 @@ use crate::former_store;
 use crate::reporter::Voice;
 use crate::session::{PARALLELISM, Session};
 use crate::variables;
+use engine::deferral::Deferral;
 use engine::existing_state::NewEstate;
 use engine::plan::PlanMode;
 use engine::verdict::{Outcome, RejectCode, Verdict};
@@ -85,6 +86,11 @@ impl Operation {
                 replace: replaced(flags)?,
                 targets: targets(flags)?,
                 invoke,
+                deferral: if flags.switch("allow-deferral", false) {
+                    Deferral::Allowed
+                } else {
+                    Deferral::Refused
+                },
                 ..PlanOptions::default()
             },
             new_estate,

@@ -50,7 +50,8 @@ async fn plan(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         let generated = generate.filter(|_| generated);
         session.reporter.write(|to| write_next_step(out, generated, options, to));
     }
-    Ok(match flags.switch("detailed-exitcode", false) && applyable {
+    let left_to_do = applyable || !view.plan.changes.deferred.is_empty();
+    Ok(match flags.switch("detailed-exitcode", false) && left_to_do {
         true => CHANGES,
         false => 0,
     })

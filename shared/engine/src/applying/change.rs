@@ -5,6 +5,7 @@ use super::settling::{Outcome, Settling, import_identity};
 use super::target::{Basis, FinalPlan, Target};
 use super::{ApplyWalk, request_token};
 use crate::changes::{Action, ResourceInstanceChange};
+use crate::deferral::Deferral;
 use crate::evaluation::report_unread_data;
 use crate::graph::Walked;
 use crate::hooks::HookObject;
@@ -67,7 +68,14 @@ impl Target {
         let Some(config) = this.configuration().await else { return false };
         let environment = &this.walk.context.environment;
         environment.hook(|h| h.pre_read(&this.address));
-        let answer = read_data_source(&*this.provider, &this.schema, &this.address, &config).await;
+        let answer = read_data_source(
+            &*this.provider,
+            &this.schema,
+            &this.address,
+            &config,
+            Deferral::Refused,
+        )
+        .await;
         let value = match answer {
             Ok((value, warnings)) => {
                 this.report(warnings);
@@ -177,7 +185,7 @@ impl Target {
     ) -> Option<Work> {
         let context = &self.walk.context;
         let settling = Settling {
-            environment: &context.environment,
+            context,
             provider: &*self.provider,
             schema: &self.schema,
             configured: &change.provider,

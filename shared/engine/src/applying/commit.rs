@@ -21,7 +21,7 @@ pub(crate) async fn commit(
 
 async fn write_refreshed(walk: &ApplyWalk) {
     let recorded_data = walk.plan.prior.instances.keys().filter(|a| {
-        let read = walk.plan.targeted || walk.plan.refreshed.contains_key(a);
+        let read = walk.plan.is_partial() || walk.plan.refreshed.contains_key(a);
         a.resource.mode == ResourceMode::Data && !read
     });
     // A data source that nothing reads any more leaves nothing behind in the world.

@@ -167,8 +167,8 @@ impl Deletion<'_> {
         {
             return Subject::Nothing;
         }
-        let environment = &self.walk.context.environment;
-        let now = match read_object(environment, provider, schema, &self.hooked(), &object).await {
+        let context = &self.walk.context;
+        let now = match read_object(context, provider, schema, &self.hooked(), &object).await {
             Ok((now, _)) => now,
             Err(failure) => {
                 let shown = self.address.to_string();

@@ -51,7 +51,7 @@ fn assemble(
     edges.add_named_values();
     let unchecked = unchecked(plan);
     // Also what nothing uses is checked, as in Terraform.
-    let checks_all = !destroying && !plan.targeted;
+    let checks_all = !destroying && !plan.is_partial();
     let changed: BTreeSet<ConfigResource> = plan
         .changes
         .resources
@@ -89,7 +89,7 @@ fn assemble(
             | Vertex::Invoked(_) => true,
             // A plan of some resources says nothing about the outputs of others.
             Vertex::Output(module, name) => {
-                let planned = !plan.targeted || plan.changes.outputs.contains_key(name);
+                let planned = !plan.is_partial() || plan.changes.outputs.contains_key(name);
                 let output = configuration.get(module).and_then(|n| n.module.outputs.get(name));
                 let checked = output.is_some_and(|output| !output.preconditions.is_empty());
                 match module.is_root() {
@@ -97,10 +97,10 @@ fn assemble(
                     false => checked && checks_all,
                 }
             }
-            Vertex::Check(..) => !destroying && !plan.targeted,
+            Vertex::Check(..) => !destroying && !plan.is_partial(),
             // As in Terraform, also what nothing uses: its conditions may say something.
             Vertex::Resource(resource) if resource.resource.mode == ResourceMode::Ephemeral => {
-                !destroying && !plan.targeted
+                !destroying && !plan.is_partial()
             }
             Vertex::Resource(resource) => unchecked.contains_key(resource),
             Vertex::Variable(path, name) => {

@@ -344,6 +344,10 @@ pub(crate) async fn apply(
     if walk_state.plan.targeted {
         diagnostics.push(incomplete());
     }
+    if !walk_state.plan.changes.deferred.is_empty() {
+        let detail = "The plan left out what could not be planned yet, and outputs that depend on it are as they were. Plan and apply again until nothing is deferred.";
+        diagnostics.push(Diagnostic::warning("Some changes were deferred", detail));
+    }
     let summary = *walk_state.summary.lock().unwrap_or_else(PoisonError::into_inner);
     let checks = check_results::results(&walk_state);
     if ending != Ending::Continue {

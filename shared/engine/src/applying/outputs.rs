@@ -90,7 +90,7 @@ fn left_alone(
 fn collect(walk: &ApplyWalk, working: &Working, ending: Ending) -> Option<Outputs> {
     let root = &walk.context.configuration.root.module;
     let mut outputs = Outputs::new();
-    if walk.plan.targeted {
+    if walk.plan.is_partial() {
         // Outputs that were not planned are as they were.
         let recorded = walk.plan.previous.outputs.iter();
         outputs.extend(recorded.map(|(name, output)| (name.clone(), output.value.clone())));
@@ -225,7 +225,7 @@ fn graph(walk: &ApplyWalk) -> Graph<Vertex> {
         .ids()
         .filter(|id| match graph.vertex(*id) {
             Vertex::Output(module, name) => {
-                module.is_root() && (!walk.plan.targeted || planned.contains_key(name))
+                module.is_root() && (!walk.plan.is_partial() || planned.contains_key(name))
             }
             _ => false,
         })

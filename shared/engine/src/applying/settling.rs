@@ -2,12 +2,12 @@
 //! for what it may have made.
 
 use super::request_token;
-use crate::environment::Environment;
+use crate::evaluation::EvalContext;
 use crate::hooks::HookObject;
 use crate::object::{Object, StoredObject};
 use crate::object_codec::{self, decode};
 use crate::object_read::read_object;
-use crate::provider_diagnostics::{CallFailure, in_body};
+use crate::provider_diagnostics::{CallFailure, accepted, not_deferred};
 use crate::record::body::{Claim, ClaimedAction};
 use language::diagnostics::Diagnostic;
 use providers::{ImportResourceRequest, Provider, ProviderDiagnostic, TypedSchema};
@@ -29,7 +29,7 @@ pub(crate) enum Outcome {
 
 /// Who is asked about a call.
 pub(crate) struct Settling<'a> {
-    pub(crate) environment: &'a Environment,
+    pub(crate) context: &'a EvalContext,
     pub(crate) provider: &'a dyn Provider,
     pub(crate) schema: &'a TypedSchema,
     /// The provider configuration.
@@ -56,7 +56,7 @@ impl Settling<'_> {
 
     async fn read(&self, known: &Object) -> Outcome {
         let object = HookObject { address: self.address, deposed: None };
-        let read = read_object(self.environment, self.provider, self.schema, &object, known);
+        let read = read_object(self.context, self.provider, self.schema, &object, known);
         match read.await {
             Ok((Some(now), _)) => Outcome::There(Box::new(now)),
             Ok((None, _)) => Outcome::NotThere,
@@ -100,8 +100,8 @@ impl Settling<'_> {
             identity,
             deferral_allowed: false,
         };
-        let response = self.provider.import_resource(request).await.map_err(CallFailure::Call)?;
-        let (answer, _) = response.into_result().map_err(CallFailure::Refused)?;
+        let (answer, _) = accepted(self.provider.import_resource(request).await)?;
+        not_deferred(answer.deferred)?;
         match <[_; 1]>::try_from(answer.imported) {
             Ok([imported]) if imported.ty == self.address.resource.ty => {
                 Ok((!imported.state.is_null())
@@ -116,11 +116,7 @@ impl Settling<'_> {
     }
 
     fn diagnostics(&self, failure: CallFailure) -> Vec<Diagnostic> {
-        let shown = self.address.to_string();
-        match failure {
-            CallFailure::Refused(said) => in_body(said, None, None, &shown),
-            failure => failure.into_diagnostics(None, None, &shown),
-        }
+        failure.into_diagnostics(None, None, &self.address.to_string())
     }
 }
 

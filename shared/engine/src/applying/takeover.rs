@@ -111,13 +111,8 @@ pub(crate) async fn settle(
     let (Some(provider), Some(schema)) = (provider, schema) else {
         return not_now(&mut errors.into_iter());
     };
-    let settling = Settling {
-        environment: &context.environment,
-        provider: &*provider,
-        schema,
-        configured: provider_address,
-        address,
-    };
+    let settling =
+        Settling { context, provider: &*provider, schema, configured: provider_address, address };
     match settling.settle(claim, object).await {
         Outcome::InDoubt(_) => Settled::InDoubt,
         Outcome::NotNow(errors) => not_now(&mut errors.into_iter()),

@@ -3,6 +3,7 @@
 
 use super::ApplyWalk;
 use crate::changes::{Action, ResourceInstanceChange};
+use crate::deferral::Deferral;
 use crate::evaluation::{CheckedObject, RepetitionData, check_rules, evaluating};
 use crate::hooks::HookObject;
 use crate::object::Object;
@@ -202,7 +203,7 @@ Some(config)
             private,
             identity: identity.clone(),
         };
-        let answer = match request.ask().await {
+        let answer = match request.ask(Deferral::Refused).await {
             Ok(answer) => answer,
             Err(failure) => {
                 self.report_failure(failure);
@@ -281,8 +282,7 @@ Some(config)
     /// What the world has where `known` was.
     pub(super) async fn read_world(&self, known: &Object) -> Result<Option<Object>, CallFailure> {
         let object = HookObject { address: &self.address, deposed: None };
-        let environment = &self.walk.context.environment;
-        let read = read_object(environment, &*self.provider, &self.schema, &object, known);
+        let read = read_object(&self.walk.context, &*self.provider, &self.schema, &object, known);
         let (now, warnings) = read.await?;
         self.report(warnings);
         Ok(now)

@@ -7,7 +7,7 @@ use crate::evaluation::{
 use crate::graph::Walked;
 use crate::hooks::EphemeralStep;
 use crate::object_change::planned_unknown;
-use crate::provider_diagnostics::{CallFailure, in_body};
+use crate::provider_diagnostics::{CallFailure, accepted, in_body, not_deferred};
 use futures::stream::{self, StreamExt};
 use language::diagnostics::Diagnostic;
 use providers::{OpenEphemeralRequest, OpenEphemeralResponse, ProviderDiagnostic};
@@ -79,6 +79,7 @@ impl Opening {
                 self.report(warnings);
                 answer
             }
+            Err(failure) if context.deferrals.grant(&self.address, &failure) => return false,
             Err(failure) => {
                 let (body, place) = self.declared.place();
                 context.report(failure.into_diagnostics(body, place, &self.address.to_string()));
@@ -119,14 +120,16 @@ impl Opening {
         config: Value,
     ) -> Result<(OpenEphemeralResponse, Vec<ProviderDiagnostic>), CallFailure> {
         let (provider, ty) = (&self.declared.provider, self.address.resource.ty.clone());
-        let validated = provider.validate_ephemeral_config(&ty, &config).await;
-        let validated = validated.map_err(CallFailure::Call)?.into_result();
-        let ((), mut warnings) = validated.map_err(CallFailure::Refused)?;
+        let ((), mut warnings) = accepted(provider.validate_ephemeral_config(&ty, &config).await)?;
         let (environment, step) = (&self.context.environment, EphemeralStep::Open);
         environment.hook(|h| h.pre_ephemeral(&self.address, step));
-        let request = OpenEphemeralRequest { ty, config, deferral_allowed: false };
-        let answer = provider.open_ephemeral(request).await.map_err(CallFailure::Call);
-        let answer = answer.and_then(|a| a.into_result().map_err(CallFailure::Refused));
+        let request = OpenEphemeralRequest {
+            ty,
+            config,
+            deferral_allowed: self.context.deferrals.are_allowed(),
+        };
+        let answer = accepted(provider.open_ephemeral(request).await);
+        let answer = answer.and_then(|answer| not_deferred(answer.0.deferred).map(|()| answer));
         let said = answer.as_ref().err().map(CallFailure::summary);
         environment.hook(|h| h.post_ephemeral(&self.address, step, said.as_deref()));
         let (answer, more) = answer?;
@@ -137,7 +140,6 @@ impl Opening {
     /// Whether an answer keeps to the protocol's rules; else it is reported.
     fn is_valid(&self, answer: &OpenEphemeralResponse) -> bool {
         let complaint = match answer {
-            answer if answer.deferred.is_some() => "put opening off, which nobody allowed,",
             answer if answer.result.is_null() => "produced a null object",
             answer if !answer.result.is_wholly_known() => {
                 "produced a value that is not wholly known"

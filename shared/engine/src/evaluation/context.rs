@@ -2,15 +2,17 @@
 
 use super::read_logs::{ReadLogs, Reader};
 use super::scope::ModuleScope;
-use super::{RepetitionData, Working};
+use super::{Expansion, RepetitionData, Working, evaluate_expansion_in_parts};
 use crate::checks::{CheckStatus, Collected, Rule};
+use crate::deferral::{DeferralReason, Deferrals, Obstacle};
 use crate::environment::Environment;
 use crate::provider_pool::ProviderPool;
 use crate::stop::Stop;
+use crate::vertex::Vertex;
 use jiff::Timestamp;
 use language::diagnostics::{Checkable, Diagnostic, Diagnostics};
 use language::evaluate::Evaluation;
-use language::module::{Configuration, ModuleNode, Variable};
+use language::module::{Configuration, ModuleNode, Repetition, Variable};
 use language::reads::PartReads;
 use language::source::Span;
 use language::variables::{InputValue, check_variable};
@@ -43,6 +45,7 @@ pub(crate) struct EvalContext {
     pub(crate) working: Working,
     pub(crate) checks: Collected,
     pub(crate) logs: ReadLogs,
+    pub(crate) deferrals: Deferrals,
     pub(crate) pool: Arc<ProviderPool>,
     pub(crate) stop: Stop,
     /// Values of root variables as given.
@@ -73,6 +76,7 @@ impl EvalContext {
             working: Working::new(),
             checks: Collected::default(),
             logs: ReadLogs::default(),
+            deferrals: Deferrals::default(),
             pool,
             stop,
             variables,
@@ -168,6 +172,31 @@ impl EvalContext {
         evaluate: impl FnOnce(&mut Evaluation<'_>) -> T,
     ) -> Option<T> {
         self.evaluate_reading(None, module, data, this, evaluate)
+    }
+
+    /// The instances of a block in one instance of its module; `None` after an error, and where they are not known yet and
+    /// its vertex is put off. While validating, their keys are not known.
+    pub(crate) fn expand(
+        &self,
+        vertex: Vertex,
+        reader: Reader,
+        module: &ModuleInstance,
+        repetition: &Repetition,
+    ) -> Option<Expansion> {
+        let validating = self.operation == Operation::Validate;
+        let (expansion, reads) = self.evaluate(module, &RepetitionData::default(), None, |e| {
+            evaluate_expansion_in_parts(e, repetition, validating || self.deferrals.are_allowed())
+        })?;
+        self.keep_reads(reader, reads);
+        match expansion? {
+            expansion if validating => Some(expansion.forget_keys()),
+            Expansion::Unknown(_) => {
+                self.deferrals
+                    .put_off(Obstacle::Vertex(vertex), DeferralReason::InstanceCountUnknown);
+                None
+            }
+            expansion => Some(expansion),
+        }
     }
 
     /// Evaluates what stands in a `check` block, which alone may look at the data source in it.

@@ -19,11 +19,11 @@ pub(crate) enum Expansion {
     Count(u64),
     /// One for each key, with its value.
     ForEach(BTreeMap<Arc<str>, Value>),
-    /// Not to be known while validating.
+    /// Not known yet.
     Unknown(UnknownExpansion),
 }
 
-/// What is known of an expansion while validating.
+/// What is known of an expansion whose keys are not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum UnknownExpansion {
     Count,
@@ -154,20 +154,20 @@ pub(crate) fn written_key(step: &TraversalStep) -> Option<InstanceKey> {
 }
 
 /// Evaluates the repetition of a block. `None` after an error, which is among the evaluation's
-/// diagnostics. While validating, unknown values are allowed.
+/// diagnostics.
 pub(crate) fn evaluate_expansion(
     evaluation: &mut Evaluation<'_>,
     repetition: &Repetition,
-    validating: bool,
+    may_be_unknown: bool,
 ) -> Option<Expansion> {
-    evaluate_expansion_in_parts(evaluation, repetition, validating).0
+    evaluate_expansion_in_parts(evaluation, repetition, may_be_unknown).0
 }
 
 /// The same, with what was looked at by the parts of the collection.
 pub(crate) fn evaluate_expansion_in_parts(
     evaluation: &mut Evaluation<'_>,
     repetition: &Repetition,
-    validating: bool,
+    may_be_unknown: bool,
 ) -> (Option<Expansion>, PartReads) {
     let expression = match repetition {
         Repetition::Single => return (Some(Expansion::Single), PartReads::default()),
@@ -179,8 +179,8 @@ pub(crate) fn evaluate_expansion_in_parts(
         return (None, reads);
     }
     let expansion = match repetition {
-        Repetition::ForEach(_) => for_each(evaluation, expression, value, validating),
-        _ => count(evaluation, expression, &value, validating),
+        Repetition::ForEach(_) => for_each(evaluation, expression, value, may_be_unknown),
+        _ => count(evaluation, expression, &value, may_be_unknown),
     };
     (expansion, reads)
 }
@@ -229,7 +229,7 @@ fn count(
     evaluation: &mut Evaluation<'_>,
     expression: &Expression,
     raw: &Value,
-    validating: bool,
+    may_be_unknown: bool,
 ) -> Option<Expansion> {
     const SUMMARY: &str = "Invalid count argument";
     if raw.marks().is_ephemeral() {
@@ -262,7 +262,7 @@ fn count(
         return None;
     }
     let Kind::Number(n) = value.kind() else {
-        if validating {
+        if may_be_unknown {
             return Some(Expansion::Unknown(UnknownExpansion::Count));
         }
         refuse(evaluation, expression, Some(Cause::Unknown), SUMMARY, "The \"count\" value depends on resource attributes that cannot be determined until apply, so Terraform cannot predict how many instances will be created. To work around this, use the -target argument to first apply only the resources that the count depends on.".into());
@@ -299,7 +299,7 @@ fn for_each(
     evaluation: &mut Evaluation<'_>,
     expression: &Expression,
     value: Value,
-    validating: bool,
+    may_be_unknown: bool,
 ) -> Option<Expansion> {
     const SUMMARY: &str = "Invalid for_each argument";
     if value.marks().is_sensitive() {
@@ -318,7 +318,7 @@ fn for_each(
     const UNKNOWN_MAP: &str = "The \"for_each\" map includes keys derived from resource attributes that cannot be determined until apply, and so Terraform cannot determine the full set of keys that will identify the instances of this resource.\n\nWhen working with unknown values in for_each, it's better to define the map keys statically in your configuration and place apply-time results only in the map values.\n\nAlternatively, you could use the -target planning option to first apply only the resources that the for_each value depends on, and then apply a second time to fully converge.";
     const UNKNOWN_SET: &str = "The \"for_each\" set includes values derived from resource attributes that cannot be determined until apply, and so Terraform cannot determine the full set of keys that will identify the instances of this resource.\n\nWhen working with unknown values in for_each, it's better to use a map value where the keys are defined statically in your configuration and where only the values contain apply-time results.\n\nAlternatively, you could use the -target planning option to first apply only the resources that the for_each value depends on, and then apply a second time to fully converge.";
     if !value.is_known() {
-        if validating {
+        if may_be_unknown {
             return Some(Expansion::Unknown(UnknownExpansion::ForEach));
         }
         let detail = if matches!(ty, Type::Set(_)) { UNKNOWN_SET } else { UNKNOWN_MAP };
@@ -329,7 +329,7 @@ fn for_each(
         Kind::Map(_, items) | Kind::Object(items) => Some(Expansion::ForEach((**items).clone())),
         Kind::Set(element, items) => {
             if !value.is_wholly_known() {
-                if validating {
+                if may_be_unknown {
                     return Some(Expansion::Unknown(UnknownExpansion::ForEach));
                 }
                 refuse(evaluation, expression, Some(Cause::Unknown), SUMMARY, UNKNOWN_SET.into());

@@ -2,11 +2,9 @@
 //! applying and validating have in common.
 
 use super::working::Named;
-use super::{
-    CheckedObject, EvalContext, Operation, Reader, RepetitionData, check_rules_for,
-    evaluate_expansion_in_parts,
-};
+use super::{CheckedObject, EvalContext, Operation, Reader, RepetitionData, check_rules_for};
 use crate::graph::Walked;
+use crate::vertex::Vertex;
 use language::diagnostics::Diagnostic;
 use language::module::{Output, Variable};
 use language::source::Span;
@@ -265,20 +263,16 @@ pub(crate) fn module(context: &EvalContext, path: &ModulePath) -> Walked {
     else {
         return Walked::Failed;
     };
-    let validating = context.operation == Operation::Validate;
     let mut instances = Vec::new();
     let mut ok = true;
     for parent in context.working.module_instances(&parent_path).iter() {
-        let data = RepetitionData::default();
-        let evaluated = context.evaluate(parent, &data, None, |e| {
-            evaluate_expansion_in_parts(e, &call.repetition, validating)
-        });
-        let Some((Some(expansion), reads)) = evaluated else {
+        let reader = Reader::Call(parent.clone(), name.clone());
+        let Some(expansion) =
+            context.expand(Vertex::Module(path.clone()), reader, parent, &call.repetition)
+        else {
             ok = false;
             continue;
         };
-        context.keep_reads(Reader::Call(parent.clone(), name.clone()), reads);
-        let expansion = if validating { expansion.forget_keys() } else { expansion };
         instances.extend(expansion.keys().into_iter().map(|key| parent.child(name.clone(), key)));
         context.working.set_call(parent, name, expansion);
     }
@@ -363,7 +357,7 @@ pub(crate) async fn provider(context: &EvalContext, address: &ProviderConfigAddr
     let request = ConfigureRequest {
         terraform_version: TERRAFORM_VERSION.into(),
         config,
-        deferral_allowed: false,
+        deferral_allowed: context.deferrals.are_allowed(),
         write_only_allowed: true,
     };
     match provider.configure(request).await {

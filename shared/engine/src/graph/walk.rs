@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 pub(crate) enum Walked {
     /// Go on with what depends on it.
     Done,
-    /// It failed, or something that it depends on did: nothing that depends on it is visited.
+    /// It failed or was deferred, or something that it depends on was: nothing that depends on it is visited.
     Failed,
 }
 

@@ -1,7 +1,8 @@
 //! Asking a provider what a change comes to: the same question while planning and while applying.
 
 use super::{assert_write_only_null, ignore_changes, proposed_new};
-use crate::provider_diagnostics::{CallFailure, accepted};
+use crate::deferral::Deferral;
+use crate::provider_diagnostics::{CallFailure, accepted, not_deferred};
 use providers::{
     PlanResourceRequest, PlanResourceResponse, Provider, ProviderDiagnostic, TypedSchema,
 };
@@ -35,7 +36,7 @@ pub(crate) struct PlanAnswer {
 
 impl PlanRequest<'_> {
     /// Asks. The answer is not checked, and carries no marks.
-    pub(crate) async fn ask(self) -> Result<PlanAnswer, CallFailure> {
+    pub(crate) async fn ask(self, deferral: Deferral) -> Result<PlanAnswer, CallFailure> {
         let effective = ignore_changes(self.prior, self.config, self.ignored);
         let (prior, config) = (self.prior.unmark_deep(), effective.unmark_deep());
         let request = PlanResourceRequest {
@@ -46,9 +47,10 @@ impl PlanRequest<'_> {
             prior_private: self.private,
             provider_meta: None,
             prior_identity: self.identity,
-            deferral_allowed: false,
+            deferral_allowed: deferral == Deferral::Allowed,
         };
         let (mut response, warnings) = accepted(self.provider.plan_resource(request).await)?;
+        not_deferred(response.deferred)?;
         // The legacy SDK is not exempt from this.
         if let Some(violation) =
             assert_write_only_null(&self.schema.block, &response.planned_state).first()

@@ -4,9 +4,11 @@ use super::PlanWalk;
 use crate::actions::{ActionEvent, ActionInvocation, InvocationTrigger, LifecycleTrigger};
 use crate::changes::{Action, ResourceInstanceChange};
 use crate::declared_action::{DeclaredAction, expand};
+use crate::deferral::Obstacle;
 use crate::evaluation::{Operation, Reader, RepetitionData, evaluating};
 use crate::graph::{VertexId, Walked};
 use crate::plan::PlanMode;
+use crate::provider_diagnostics::CallFailure;
 use crate::vertex::{ConfigurationEdges, Vertex};
 use language::diagnostics::Diagnostic;
 use language::module::{ActionTrigger, TriggeredAction, TriggeredKey};
@@ -331,7 +333,7 @@ async fn plan(
     let request = PlanActionRequest {
         ty: address.action.ty.clone(),
         config: config.unmark_deep(),
-        deferral_allowed: false,
+        deferral_allowed: context.deferrals.are_allowed(),
     };
     let (answer, said) = match declared.provider.plan_action(request).await {
         Ok(response) => (response.value, response.diagnostics),
@@ -353,14 +355,19 @@ async fn plan(
     if context.report(errors.collect::<Vec<_>>()) {
         return false;
     }
-    if answer.is_some_and(|answer| answer.deferred.is_some()) {
-        let said = ProviderDiagnostic::error(
-            "Provider deferred changes when it was not allowed to",
-            format!(
-                "The provider put the action {address} off to a later plan, which is not supported for actions."
-            ),
-        );
-        declared.report(context, &address, vec![said]);
+    if let Some(reason) = answer.and_then(|answer| answer.deferred) {
+        let put_off = |trigger: &LifecycleTrigger| {
+            context
+                .deferrals
+                .put_off(Obstacle::Vertex(Vertex::Triggers(trigger.resource.config())), reason)
+        };
+        if !matches!(&trigger, InvocationTrigger::Lifecycle(trigger) if put_off(trigger)) {
+            context.report(CallFailure::Deferred(reason).into_diagnostics(
+                None,
+                place,
+                &address.to_string(),
+            ));
+        }
         return false;
     }
     let invocation = ActionInvocation {

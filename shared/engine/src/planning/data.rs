@@ -5,6 +5,7 @@ use super::refresh::report;
 use super::resource::{configuration, validate_configuration};
 use crate::changes::{Action, ActionReason, ResourceInstanceChange};
 use crate::declared::Declared;
+use crate::deferral::Deferral;
 use crate::evaluation::{
     CheckedObject, Reader, RepetitionData, check_rules_for, evaluating, report_unread_data,
 };
@@ -12,7 +13,7 @@ use crate::object::Object;
 use crate::object_change::{planned_unknown, without_unknowns};
 use crate::object_codec::{check_storable, mark_by_configuration};
 use crate::plan::{PlanMode, RefreshedInstance, Seen};
-use crate::provider_diagnostics::{CallFailure, accepted};
+use crate::provider_diagnostics::{CallFailure, accepted, not_deferred};
 use providers::{Provider, ReadDataSourceRequest, TypedSchema};
 use std::sync::Arc;
 use values::Value;
@@ -143,14 +144,19 @@ async fn read_now(
     let place = declared.block().map(|b| b.span);
     let body = declared.block().map(|b| &*b.config);
     let provider = declared.provider_of(&walk.context, address);
-    let answer = read(&*provider, &declared.schema, address, config).await;
+    let answer =
+        read(&*provider, &declared.schema, address, config, walk.context.deferrals.permission)
+            .await;
     let value = match answer {
         Ok((value, warnings)) => {
-            report(walk, declared, address, warnings);
+            report(walk, address, warnings);
             value
         }
         Err(failure) => {
             hooks.hook(|h| h.post_read(address, Err(&failure.summary())));
+            if walk.context.deferrals.grant(address, &failure) {
+                return false;
+            }
             let diagnostics = failure.into_diagnostics(body, place, &address.to_string());
             let Some(check) = declared.block().and_then(|b| b.check.as_ref()) else {
                 walk.context.report(diagnostics);
@@ -191,14 +197,16 @@ pub(crate) async fn read(
     schema: &TypedSchema,
     address: &ResourceInstance,
     config: &Value,
+    deferral: Deferral,
 ) -> Result<(Value, Vec<providers::ProviderDiagnostic>), CallFailure> {
     let request = ReadDataSourceRequest {
         ty: address.resource.ty.clone(),
         config: config.unmark_deep(),
         provider_meta: None,
-        deferral_allowed: false,
+        deferral_allowed: deferral == Deferral::Allowed,
     };
     let (answer, warnings) = accepted(provider.read_data_source(request).await)?;
+    not_deferred(answer.deferred)?;
     if answer.state.is_null() {
         let what = format!("produced a null object for {address}");
         return Err(CallFailure::invalid("Provider produced null object", provider, &what));

@@ -4,11 +4,12 @@ use super::managed::DeposedObjects;
 use super::refresh::{self, Refreshed, note_drift, refresh};
 use super::{PlanWalk, removal, type_change};
 use crate::changes::{Action, ActionReason, ResourceInstanceChange};
-use crate::declared::{Declared, provider_is_configured};
+use crate::declared::provider_is_configured;
 use crate::hooks::HookObject;
 use crate::object::{DeposedKey, Object, StoredObject};
 use crate::object_codec::resource_schema;
 use crate::plan::{PlanMode, RefreshedInstance, Seen};
+use crate::provider_diagnostics::{CallFailure, accepted, not_deferred};
 use crate::provider_meta::running_at;
 use crate::state::InstanceState;
 use language::diagnostics::Diagnostic;
@@ -21,7 +22,6 @@ use values::address::{ProviderConfigAddress, ResourceInstance, ResourceMode};
 /// Plans the deletion of a recorded instance, deposed objects included; whether that worked.
 pub(crate) async fn plan(
     walk: &PlanWalk,
-    declared: Option<&Declared>,
     address: &ResourceInstance,
     reason: Option<ActionReason>,
 ) -> bool {
@@ -37,12 +37,12 @@ pub(crate) async fn plan(
         tracing::debug!(%origin, %address, "moved to another type that nothing declares");
         return false;
     }
-    let Some(deposed) = plan_deposed(walk, declared, address, &stored).await else { return false };
+    let Some(deposed) = plan_deposed(walk, address, &stored).await else { return false };
     let mut now = None;
     let mut provider = None;
     if let Some(object) = &stored.current {
         let Some(target) = Target::of(walk, object, address) else { return false };
-        let Some(found) = target.find(walk, declared, address, None, object).await else {
+        let Some(found) = target.find(walk, address, None, object).await else {
             return false;
         };
         note_drift(walk, &object.provider, &target.schema, address, &found);
@@ -53,7 +53,7 @@ pub(crate) async fn plan(
                 walk.context.working.set_instance(address, object.value.clone());
             }
         } else if let Some(object) = &now
-            && !target.plan(walk, declared, address, None, object, reason).await
+            && !target.plan(walk, address, None, object, reason).await
         {
             return false;
         }
@@ -82,17 +82,16 @@ pub(crate) async fn plan(
 /// an error.
 pub(crate) async fn plan_deposed(
     walk: &PlanWalk,
-    declared: Option<&Declared>,
     address: &ResourceInstance,
     stored: &InstanceState,
 ) -> Option<DeposedObjects> {
     let mut found = DeposedObjects::new();
     for (key, object) in &stored.deposed {
         let target = Target::of(walk, object, address)?;
-        let refreshed = target.find(walk, declared, address, Some(key), object).await?;
+        let refreshed = target.find(walk, address, Some(key), object).await?;
         let Some(now) = refreshed.now else { continue };
         if walk.options.mode != PlanMode::RefreshOnly
-            && !target.plan(walk, declared, address, Some(key), &now, None).await
+            && !target.plan(walk, address, Some(key), &now, None).await
         {
             return None;
         }
@@ -144,14 +143,13 @@ impl Target {
     async fn find(
         &self,
         walk: &PlanWalk,
-        declared: Option<&Declared>,
         address: &ResourceInstance,
         deposed: Option<&DeposedKey>,
         stored: &StoredObject,
     ) -> Option<Refreshed> {
         let (provider, schema) = (&*self.provider, &self.schema);
         if removal::action(walk, address) != Action::Forget {
-            return refresh(walk, declared, provider, schema, address, deposed, stored).await;
+            return refresh(walk, provider, schema, address, deposed, stored).await;
         }
         let recorded = refresh::recorded(walk, provider, schema, address, stored).await?;
         Some(Refreshed { now: Some(recorded.clone()), recorded })
@@ -160,7 +158,6 @@ impl Target {
     async fn plan(
         &self,
         walk: &PlanWalk,
-        declared: Option<&Declared>,
         address: &ResourceInstance,
         deposed: Option<&DeposedKey>,
         object: &Object,
@@ -186,33 +183,24 @@ impl Target {
                 prior_private: private.clone(),
                 provider_meta: None,
                 prior_identity: object.identity_value(&self.schema),
-                deferral_allowed: false,
+                deferral_allowed: walk.context.deferrals.are_allowed(),
             };
-            match self.provider.plan_resource(request).await {
-                Err(e) => {
-                    refresh::report_failure(walk, declared, address, &e);
-                    return false;
-                }
-                Ok(response) => match response.into_result() {
-                    Err(errors) => {
-                        walk.context.report(crate::provider_diagnostics::in_body(
-                            errors,
-                            None,
-                            block.map(|b| b.span),
-                            &address.to_string(),
-                        ));
-                        return false;
-                    }
-                    Ok((answer, _)) if !answer.planned_state.is_null() => {
-                        walk.fail(address, Diagnostic::error(
+            let answer = accepted(self.provider.plan_resource(request).await).and_then(
+                |(answer, warnings)| {
+                    not_deferred(answer.deferred)?;
+                    if !answer.planned_state.is_null() {
+                        let what = format!("planned a non-null destroy value for {address}");
+                        return Err(CallFailure::invalid(
                             "Provider produced invalid plan",
-                            format!("Provider {:?} planned a non-null destroy value for {address}.\n\nThis is a bug in the provider, which should be reported in the provider's own issue tracker.", self.address.provider.to_string()),
+                            &*self.provider,
+                            &what,
                         ));
-                        return false;
                     }
-                    Ok((answer, _)) => private = answer.planned_private,
+                    Ok((answer.planned_private, warnings))
                 },
-            }
+            );
+            let Some(planned) = refresh::answered(walk, address, answer) else { return false };
+            private = planned;
         }
         let change = ResourceInstanceChange {
             address: address.clone(),

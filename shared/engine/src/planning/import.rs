@@ -9,6 +9,7 @@ use crate::evaluation::{
 };
 use crate::object_codec;
 use crate::plan::{ImportKey, PlanMode};
+use crate::provider_diagnostics::{accepted, not_deferred};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::evaluate::Evaluation;
 use language::module::{Configuration, Import};
@@ -257,12 +258,14 @@ pub(super) async fn read(
         ty: address.resource.ty.clone(),
         id,
         identity,
-        deferral_allowed: false,
+        deferral_allowed: walk.context.deferrals.are_allowed(),
     };
     walk.context.environment.hook(|h| h.pre_import(address, key));
     let provider = declared.provider_of(&walk.context, address);
     let answer = provider.import_resource(request).await;
-    let answer = answered(walk, declared, address, answer)?;
+    let answer =
+        accepted(answer).and_then(|answer| not_deferred(answer.0.deferred).map(|()| answer));
+    let answer = answered(walk, address, answer)?;
     let attempt = format!("While attempting to import {key}, the provider returned");
     let imported: ImportedResource = match <[_; 1]>::try_from(answer.imported) {
         Ok([imported]) => imported,
@@ -286,9 +289,7 @@ pub(super) async fn read(
     }
     let object = object_codec::imported(&declared.schema, imported);
     let schema = &declared.schema;
-    let found =
-        refresh::read_object(walk, Some(declared), &*provider, schema, address, None, object)
-            .await?;
+    let found = refresh::read_object(walk, &*provider, schema, address, None, object).await?;
     let Some(now) = found.now else {
         return fail(
             "Cannot import non-existent remote object",

@@ -40,7 +40,6 @@ pub(crate) async fn plan(
     if let Some(stored) = &stored.current {
         let found = refresh(
             walk,
-            Some(declared),
             &*declared.provider_of(&walk.context, address),
             &declared.schema,
             address,
@@ -56,7 +55,7 @@ pub(crate) async fn plan(
         walk.outcome.imported(address.clone(), key.clone());
         current = Some(found);
     }
-    let Some(deposed) = deletion::plan_deposed(walk, Some(declared), address, &stored).await else {
+    let Some(deposed) = deletion::plan_deposed(walk, address, &stored).await else {
         return false;
     };
     let now = current.as_ref().and_then(|c| c.now.clone());
@@ -284,17 +283,11 @@ impl Request<'_> {
         let provider = &*self.declared.provider_of(&self.walk.context, self.address);
         let request =
             PlanRequest { provider, schema, ty, prior, config, ignored, private, identity };
-        let answer = match request.ask().await {
-            Ok(answer) => answer,
-            Err(failure) => {
-                let block = self.declared.block();
-                let (body, place) = (block.map(|b| &*b.config), block.map(|b| b.span));
-                let errors = failure.into_diagnostics(body, place, &self.address.to_string());
-                self.walk.context.report(errors);
-                return None;
-            }
-        };
-        refresh::report(self.walk, self.declared, self.address, answer.warnings);
+        let answer = request.ask(self.walk.context.deferrals.permission).await;
+        let answer = answer
+            .map_err(|failure| refresh::report_failure(self.walk, self.address, failure))
+            .ok()?;
+        refresh::report(self.walk, self.address, answer.warnings);
         let (response, effective) = (answer.response, answer.effective);
         let (plain_prior, plain_config) = (prior.unmark_deep(), effective.unmark_deep());
         let planned = &response.planned_state;

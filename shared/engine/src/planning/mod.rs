@@ -2,6 +2,7 @@
 
 mod actions;
 mod data;
+mod deferring;
 mod deletion;
 mod generated;
 mod generated_text;
@@ -34,6 +35,7 @@ pub use targeting::Target;
 pub(crate) use world::{by_providers, read_world, with_providers};
 
 use crate::changes::{Action, Changes, OutputChange};
+use crate::deferral::Deferral;
 use crate::ephemeral;
 use crate::evaluation::{
     EvalContext, Named, Operation, check, evaluating, named_values, planned_checks,
@@ -46,6 +48,7 @@ use crate::query::QueryOptions;
 use crate::reads::Reads;
 use crate::state::State;
 use crate::vertex::Vertex;
+use deferring::Behind;
 use graph::PlanGraph;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
@@ -78,6 +81,8 @@ pub struct PlanOptions {
     pub invoke: Option<ActionInstance>,
     /// What conditions come to that do not hold.
     pub conditions: UnmetConditions,
+    /// Whether what cannot be planned yet is left to a later plan.
+    pub deferral: Deferral,
 }
 
 /// What conditions come to that do not hold.
@@ -93,6 +98,10 @@ pub enum UnmetConditions {
 impl PlanOptions {
     /// What is wrong with options together.
     pub(crate) fn contradiction(&self) -> Option<Diagnostic> {
+        if self.invoke.is_some() && self.deferral == Deferral::Allowed {
+            let detail = "An action that is asked for is invoked or refused: leave -allow-deferral out beside -invoke.";
+            return Some(Diagnostic::error("Invalid arguments", detail));
+        }
         // Other modes plan neither no-ops nor updates, which alone can become replacements.
         (self.mode != PlanMode::Normal && !self.replace.is_empty()).then(|| {
             Diagnostic::error(
@@ -125,6 +134,7 @@ impl Default for PlanOptions {
             query: None,
             invoke: None,
             conditions: UnmetConditions::default(),
+            deferral: Deferral::Refused,
         }
     }
 }
@@ -181,7 +191,7 @@ pub(crate) async fn plan(
     let variables =
         context.variables.iter().map(|(name, v)| (name.clone(), v.value.clone())).collect();
     let mode = options.mode;
-    let Planning { walk: walk_state, mut errored } =
+    let Planning { walk: walk_state, errored, behind } =
         walked(context, options, previous.clone(), rehearsed, end_after_use).await;
     let targeted = !walk_state.options.targets.is_empty();
     let prior = walk_state.prior.clone();
@@ -195,32 +205,36 @@ pub(crate) async fn plan(
     if !errored && !walk_state.validating() {
         diagnostics = with_moves(&walk_state, diagnostics);
     }
-    errored |= diagnostics.has_errors();
     let found = walk_state.outcome.take();
-    if !errored {
-        diagnostics.extend(removal::warning(&found.changes));
-    }
-    let reads = match errored {
-        true => Reads::default(),
-        false => read_set::reads(&walk_state, &found.changes, &found.actions.all),
-    };
-    let plan = Plan {
+    let mut plan = Plan {
         mode,
         timestamp: started.as_second(),
         variables,
-        changes: Changes { resources: found.changes, outputs, actions: found.actions },
+        changes: Changes {
+            resources: found.changes,
+            outputs,
+            actions: found.actions,
+            ..Changes::default()
+        },
         drift: found.drift,
         imports: found.imports,
         checks: planned_checks(context, mode),
-        reads,
+        reads: Reads::default(),
         previous,
         targeted,
         moves: walk_state.moves.instances.clone(),
         prior,
         refreshed: found.refreshed,
         schemas: Schemas(found.schemas),
-        complete: !errored && !context.stop.is_stopping(),
+        complete: false,
     };
+    diagnostics.extend(behind.leave_out(&mut plan));
+    if !errored && !diagnostics.has_errors() {
+        let changes = &plan.changes;
+        diagnostics.extend(removal::warning(&changes.resources));
+        plan.reads = read_set::reads(&walk_state, &changes.resources, &changes.actions.all);
+        plan.complete = !context.stop.is_stopping();
+    }
     (plan, diagnostics)
 }
 
@@ -229,6 +243,7 @@ struct Planning {
     walk: Arc<PlanWalk>,
     /// Whether it could not be made as a whole.
     errored: bool,
+    behind: Behind,
 }
 
 /// Walks through the configuration: afterwards all that is named has its value. Diagnostics are in the context. `close`
@@ -249,6 +264,7 @@ async fn walked(
     let prior = moved_state(&previous, &moves.instances);
     context.conditions_warn = mode == PlanMode::RefreshOnly
         && options.conditions == UnmetConditions::WarnWhereNothingChanges;
+    context.deferrals.permission = options.deferral;
     let (plan_graph, mut graph) = graph::build(&context, &options, &prior);
     let walk_state = Arc::new(PlanWalk {
         context: Arc::new(context),
@@ -275,7 +291,7 @@ async fn walked(
         walk(&graph, &walk_state, walk_state.context.environment.parallelism, visit, Vertex::role)
             .await;
     }
-    Planning { walk: walk_state, errored }
+    Planning { behind: Behind::find(&walk_state, &graph), walk: walk_state, errored }
 }
 
 /// Adds what is wrong with moves. Such mistakes stand alone, since they may be the cause of others.

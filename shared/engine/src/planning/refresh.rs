@@ -2,14 +2,15 @@
 
 use super::PlanWalk;
 use crate::changes::{Action, ResourceInstanceChange};
-use crate::declared::Declared;
 use crate::hooks::HookObject;
 use crate::object::{DeposedKey, Object, ObjectStatus, StoredObject};
 use crate::object_codec::decode;
 use crate::object_read;
 use crate::plan::PlanMode;
-use crate::provider_diagnostics::{failed_call, in_body};
-use providers::{Provider, ProviderDiagnostic, ProviderError, Response, TypedSchema};
+use crate::provider_diagnostics::{CallFailure, in_body};
+use language::source::Span;
+use language::syntax::ast::Body;
+use providers::{Provider, ProviderDiagnostic, TypedSchema};
 use values::address::{ProviderConfigAddress, ResourceInstance};
 
 /// An object as recorded, and as it is now (`None` where it is gone).
@@ -18,55 +19,53 @@ pub(crate) struct Refreshed {
     pub(crate) now: Option<Object>,
 }
 
-/// Reports what a provider said; whether an error is among it.
+/// Where what a provider says of an instance belongs, if it is still declared.
+fn place_of<'w>(
+    walk: &'w PlanWalk,
+    address: &ResourceInstance,
+) -> (Option<&'w Body>, Option<Span>) {
+    walk.context
+        .configuration
+        .resource(&address.config())
+        .map(|block| (&*block.config, block.span))
+        .unzip()
+}
+
+/// Reports a provider's warnings.
 pub(crate) fn report(
     walk: &PlanWalk,
-    declared: &Declared,
     address: &ResourceInstance,
-    diagnostics: Vec<ProviderDiagnostic>,
-) -> bool {
-    let block = declared.block();
-    let body = block.map(|b| &*b.config);
-    let placed = in_body(diagnostics, body, block.map(|b| b.span), &address.to_string());
-    walk.context.report(placed)
-}
-
-pub(crate) fn report_failure(
-    walk: &PlanWalk,
-    declared: Option<&Declared>,
-    address: &ResourceInstance,
-    error: &ProviderError,
+    warnings: Vec<ProviderDiagnostic>,
 ) {
-    let place = declared.and_then(|d| d.block()).map(|b| b.span);
-    walk.context.report([failed_call(error, place, &address.to_string())]);
+    if !warnings.is_empty() {
+        let (body, place) = place_of(walk, address);
+        walk.context.report(in_body(warnings, body, place, &address.to_string()));
+    }
 }
 
-/// What a provider answered, once what it says beside it is reported; `None` after an error.
+/// Reports why a call came to nothing, unless that is a deferral that is allowed.
+pub(crate) fn report_failure(walk: &PlanWalk, address: &ResourceInstance, failure: CallFailure) {
+    if !walk.context.deferrals.grant(address, &failure) {
+        let (body, place) = place_of(walk, address);
+        walk.context.report(failure.into_diagnostics(body, place, &address.to_string()));
+    }
+}
+
+/// What a provider answered, once its warnings are reported; `None` where that was [nothing](report_failure).
 pub(crate) fn answered<T>(
     walk: &PlanWalk,
-    declared: &Declared,
     address: &ResourceInstance,
-    answer: Result<Response<T>, ProviderError>,
+    answer: Result<(T, Vec<ProviderDiagnostic>), CallFailure>,
 ) -> Option<T> {
-    let response = match answer {
-        Ok(response) => response,
-        Err(error) => {
-            report_failure(walk, Some(declared), address, &error);
-            return None;
-        }
-    };
-    let (answer, said) = match response.into_result() {
-        Ok((answer, warnings)) => (Some(answer), warnings),
-        Err(errors) => (None, errors),
-    };
-    report(walk, declared, address, said);
-    answer
+    let (answer, warnings) =
+        answer.map_err(|failure| report_failure(walk, address, failure)).ok()?;
+    report(walk, address, warnings);
+    Some(answer)
 }
 
 /// Decodes a recorded object and, where the plan refreshes, reads it from the world.
 pub(crate) async fn refresh(
     walk: &PlanWalk,
-    declared: Option<&Declared>,
     provider: &dyn Provider,
     schema: &TypedSchema,
     address: &ResourceInstance,
@@ -88,7 +87,7 @@ pub(crate) async fn refresh(
         hooks.hook(|h| h.post_refresh(&object, &recorded.value, &after));
         return Some(Refreshed { recorded, now });
     }
-    read_object(walk, declared, provider, schema, address, deposed, recorded).await
+    read_object(walk, provider, schema, address, deposed, recorded).await
 }
 
 /// Decodes a recorded object; `None` after an error.
@@ -114,7 +113,6 @@ pub(crate) async fn recorded(
 /// Reads an object from the world.
 pub(crate) async fn read_object(
     walk: &PlanWalk,
-    declared: Option<&Declared>,
     provider: &dyn Provider,
     schema: &TypedSchema,
     address: &ResourceInstance,
@@ -122,22 +120,8 @@ pub(crate) async fn read_object(
     recorded: Object,
 ) -> Option<Refreshed> {
     let object = HookObject { address, deposed };
-    let environment = &walk.context.environment;
-    let read = object_read::read_object(environment, provider, schema, &object, &recorded).await;
-    let block = declared.and_then(|d| d.block());
-    let (body, place) = (block.map(|b| &*b.config), block.map(|b| b.span));
-    let shown = address.to_string();
-    let now = match read {
-        Ok((now, warnings)) => {
-            walk.context.report(in_body(warnings, body, place, &shown));
-            now
-        }
-        Err(failure) => {
-            walk.context.report(failure.into_diagnostics(body, place, &shown));
-            return None;
-        }
-    };
-    Some(Refreshed { recorded, now })
+    let read = object_read::read_object(&walk.context, provider, schema, &object, &recorded).await;
+    Some(Refreshed { now: answered(walk, address, read)?, recorded })
 }
 
 /// Notes that an object is not as recorded any more, if so.

@@ -10,6 +10,7 @@ use crate::evaluation::{Expansion, Reader, RepetitionData, evaluating};
 use crate::graph::Walked;
 use crate::object_codec::{decode, mark_by_schema};
 use crate::plan::{PlanMode, RefreshedInstance, Seen};
+use crate::provider_diagnostics::accepted;
 use crate::provider_meta;
 use crate::provisioning;
 use futures::stream::{self, StreamExt};
@@ -27,10 +28,10 @@ pub(crate) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
     let (recorded, left_alone): (Vec<_>, Vec<_>) =
         recorded.into_iter().partition(|address| targeting.includes(address));
     let Some(declared) = walk.context.configuration.resource(&resource) else {
-        return delete_all(&walk, recorded, None).await;
+        return delete_all(&walk, recorded).await;
     };
     if walk.options.mode == PlanMode::Destroy && declared.address.mode == ResourceMode::Managed {
-        let mut walked = delete_all(&walk, recorded.clone(), None).await;
+        let mut walked = delete_all(&walk, recorded.clone()).await;
         if !left_alone.is_empty() {
             let Some(declared) = declared_resource(&walk, &resource) else { return Walked::Failed };
             if !keep_recorded(&walk, &declared, &left_alone).await {
@@ -78,7 +79,7 @@ pub(crate) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
         } else {
             ok = plan_instances(&walk, &declared, wanted, imports).await;
             let gone = recorded.into_iter().filter(|a| !is_wanted(&walk, a)).collect();
-            ok &= delete_all(&walk, gone, Some(&declared)).await == Walked::Done;
+            ok &= delete_all(&walk, gone).await == Walked::Done;
             ok &= keep_recorded(&walk, &declared, &left_alone).await;
         }
     }
@@ -237,17 +238,13 @@ async fn plan_instance(
 }
 
 /// Plans the deletion of instances that nothing wants any more.
-async fn delete_all(
-    walk: &Arc<PlanWalk>,
-    addresses: Vec<ResourceInstance>,
-    declared: Option<&Arc<Declared>>,
-) -> Walked {
+async fn delete_all(walk: &Arc<PlanWalk>, addresses: Vec<ResourceInstance>) -> Walked {
     let addresses = &addresses;
     let delete = |at: usize| async move {
         let Some(_permit) = walk.context.permit().await else { return false };
-        let (address, declared) = (&addresses[at], declared.map(|d| &**d));
+        let address = &addresses[at];
         !walk.context.stop.is_stopping()
-            && deletion::plan(walk, declared, address, reason_for_deletion(walk, address)).await
+            && deletion::plan(walk, address, reason_for_deletion(walk, address)).await
     };
     let ok = addresses.is_empty() || all_succeed(walk, addresses.len(), delete).await;
     if ok { Walked::Done } else { Walked::Failed }
@@ -380,11 +377,5 @@ pub(crate) async fn validate_configuration(
         // These are validated with their limits, where they are listed.
         ResourceMode::List => return true,
     };
-    match response {
-        Ok(response) => !refresh::report(walk, declared, address, response.diagnostics),
-        Err(e) => {
-            refresh::report_failure(walk, Some(declared), address, &e);
-            false
-        }
-    }
+    refresh::answered(walk, address, accepted(response)).is_some()
 }

@@ -6,6 +6,7 @@ use super::refresh::answered;
 use crate::declared::Declared;
 use crate::object::{Object, ObjectStatus, StoredIdentity, StoredObject};
 use crate::object_codec::{encode, mark_by_schema};
+use crate::provider_diagnostics::accepted;
 use crate::state::InstanceState;
 use language::diagnostics::Diagnostic;
 use providers::MoveResourceRequest;
@@ -80,7 +81,7 @@ async fn converted(
         target_type: address.resource.ty.clone(),
     };
     let answer = declared.provider.move_resource(request).await;
-    let answer = answered(walk, declared, address, answer)?;
+    let answer = answered(walk, address, accepted(answer))?;
     if answer.state.is_null() {
         walk.fail(address, Diagnostic::error(
             "Provider returned invalid value",

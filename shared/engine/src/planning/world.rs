@@ -3,6 +3,7 @@
 use super::graph;
 use super::refresh::{read_object, refresh};
 use super::{Forgotten, Outcome, PlanOptions, PlanWalk, Rehearsed, data, named_value};
+use crate::deferral::Deferral;
 use crate::ephemeral;
 use crate::evaluation::{EvalContext, evaluating, named_values};
 use crate::graph::{Walked, walk};
@@ -181,7 +182,7 @@ impl Reading {
         let schemas = context.pool.schema(&planned.provider.provider)?;
         let schema = resource_schema(&schemas, address.resource.mode, &address.resource.ty)?;
         let (object, config) = (planned.current.as_ref()?, planned.configuration.as_ref()?);
-        match data::read(&*provider, schema, address, config).await {
+        match data::read(&*provider, schema, address, config, Deferral::Refused).await {
             Ok((value, _)) => {
                 let current = Some(Object { value, ..object.clone() });
                 Some(RefreshedInstance { current, ..planned.clone() })
@@ -213,19 +214,18 @@ impl Reading {
             // No record has the object in this form: what planning found is read again.
             if let Some(object) = &planned.current {
                 let object = object.clone();
-                let found =
-                    read_object(walk, None, &*provider, schema, address, None, object).await?;
+                let found = read_object(walk, &*provider, schema, address, None, object).await?;
                 instance.current = found.now;
             }
             return Some(instance);
         }
         let recorded = plan.prior.instances.get(address)?;
         if let Some(stored) = &recorded.current {
-            let found = refresh(walk, None, &*provider, schema, address, None, stored).await?;
+            let found = refresh(walk, &*provider, schema, address, None, stored).await?;
             instance.current = found.now;
         }
         for (key, stored) in &recorded.deposed {
-            let found = refresh(walk, None, &*provider, schema, address, Some(key), stored).await?;
+            let found = refresh(walk, &*provider, schema, address, Some(key), stored).await?;
             if let Some(object) = found.now {
                 instance.deposed.insert(key.clone(), object);
             }

@@ -4,6 +4,7 @@ use super::ExplainedAttribute;
 use super::origins::{Scope, fates, repetition_expression};
 use super::scene::Scene;
 use engine::changes::{Action, ActionReason, ResourceInstanceChange};
+use engine::deferral::reason_of;
 use engine::plan::PlanMode;
 use engine::reads::LookedAt;
 use engine::verdict::Stage;
@@ -93,7 +94,9 @@ fn not_planned(scene: &Scene<'_>, address: &ResourceInstance, said: &mut Vec<Str
     let plan = &scene.saved.plan;
     let block = scene.block(&address.config());
     let recorded = plan.prior.instances.contains_key(address);
-    if plan.mode == PlanMode::RefreshOnly {
+    if let Some(reason) = reason_of(&plan.changes.deferred, address) {
+        said.push(format!("it is deferred, because {}", crate::deferred::because(reason)));
+    } else if plan.mode == PlanMode::RefreshOnly {
         said.push(
             "the plan is only to bring the records up to the world, and it is as recorded".into(),
         );

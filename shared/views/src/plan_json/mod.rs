@@ -4,6 +4,7 @@ mod change;
 mod planned_values;
 
 use crate::actions;
+use crate::deferred;
 use crate::json::{Escape, Fields, Json, write_array, write_string};
 use crate::plan_view::PlanView;
 use crate::product::TERRAFORM_VERSION;
@@ -62,6 +63,12 @@ fn push_plan(view: &PlanView<'_>, document: &PlanDocument, out: &mut String) {
     if !changes.is_empty() {
         write_array(changes, fields.key("resource_changes"), |c, out| change::push(view, c, out));
     }
+    let deferred =
+        plan.changes.deferred.iter().filter_map(|(what, why)| deferred::json(what, *why));
+    let deferred: Vec<Json> = deferred.collect();
+    if !deferred.is_empty() {
+        fields.json("deferred_changes", &Json::array(deferred));
+    }
     push_output_changes(&plan.changes.outputs, &mut fields);
     let invocations = &plan.changes.actions.all;
     if !invocations.is_empty() {
@@ -84,7 +91,7 @@ fn push_plan(view: &PlanView<'_>, document: &PlanDocument, out: &mut String) {
     }
     fields.string("timestamp", &timestamp(plan.timestamp));
     fields.bool("applyable", view.is_applyable());
-    fields.bool("complete", plan.complete && !view.targeted);
+    fields.bool("complete", plan.complete && !view.targeted && !plan.is_partial());
     fields.bool("errored", !plan.complete);
     fields.end();
 }

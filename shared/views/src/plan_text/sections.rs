@@ -3,6 +3,7 @@
 use super::TextOptions;
 use super::header::{Cause, comment};
 use crate::actions::{around, text, to_invoke};
+use crate::deferred;
 use crate::diff::{Diff, Paths, Style, action_symbol, attribute_name, of_block, of_dynamic};
 use crate::layout::{rule, wrap};
 use crate::plan_view::{PlanView, is_moved, output_difference};
@@ -49,6 +50,7 @@ impl Sections<'_, '_> {
         let commanded = self.commanded();
         let nothing = changes.is_empty() && outputs.is_empty() && commanded.is_empty();
         let drift = self.write_drift(nothing, out)?;
+        deferred::write_text(&self.view.plan.changes.deferred, self.options.colour, out)?;
         if nothing {
             return self.write_no_changes(drift, out);
         }
@@ -270,6 +272,10 @@ impl Sections<'_, '_> {
         let (headline, text) = match plan.mode {
             // What applying does was said above.
             PlanMode::RefreshOnly if drift => return Ok(()),
+            _ if !plan.changes.deferred.is_empty() => (
+                "Nothing can be done yet.",
+                "Nothing in this plan provides what the deferred changes wait for.".to_owned(),
+            ),
             PlanMode::RefreshOnly => (
                 "Your infrastructure still matches the configuration.",
                 format!(

@@ -55,7 +55,7 @@ impl PlanReport {
             made: view.plan.timestamp,
             expires: None,
             complete: view.plan.complete,
-            targeted: view.targeted,
+            targeted: view.targeted || view.plan.is_partial(),
             changes: changes.iter().map(change).collect(),
             counts,
             drift: drift.collect(),

@@ -9,6 +9,7 @@ mod resource;
 
 use crate::actions::to_invoke;
 use crate::activity::{Activity, Clock};
+use crate::deferred;
 use crate::json::{Escape, Fields, Json};
 use crate::plan_view::{PlanView, is_moved};
 use crate::product::{NAME, TERRAFORM_VERSION};
@@ -137,6 +138,15 @@ impl Stream {
         }
         for invocation in &view.plan.changes.actions.all {
             self.planned_invocation(invocation);
+        }
+        for (what, why) in &view.plan.changes.deferred {
+            if let Some(change) = deferred::json(what, *why) {
+                let text = format!("{what}: Deferred, because {}", deferred::because(*why));
+                self.write(
+                    Message::new(text, "deferred_change")
+                        .with_text("change", change.to_text(Escape::Minimal)),
+                );
+            }
         }
         summary.invoke = view.plan.changes.actions.all.len();
         self.change_summary(summary, Operation::Plan);

@@ -49,6 +49,7 @@ pub(crate) fn read_plan(plan: &Json, schemas: &Json) -> Plan {
             .as_second(),
         variables: read_variables(&plan["variables"]),
         changes: Changes {
+            deferred: Default::default(),
             resources: changes("resource_changes"),
             outputs: outputs.iter().map(|(k, o)| (k.as_str().into(), read_output(k, o))).collect(),
             ..Changes::default()

@@ -1,6 +1,7 @@
 use super::value::{PathForm, ValueForm};
 use super::{damaged, instance};
 use crate::changes::{Action, ActionReason, OutputChange, ResourceInstanceChange};
+use crate::deferral::Deferred;
 use crate::object::DeposedKey;
 use crate::plan::ImportKey;
 use crate::record::body::SharedAddresses;
@@ -8,7 +9,7 @@ use crate::saved_plan::SavedPlanError;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use std::sync::Arc;
-use values::address::ResourceInstance;
+use values::address::{ModulePath, ResourceInstance};
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct ChangeForm {
@@ -126,6 +127,33 @@ impl ImportForm {
         Ok(match self {
             ImportForm::Id(id) => ImportKey::Id(id),
             ImportForm::Identity(identity) => ImportKey::Identity(identity.into_value()?),
+        })
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) enum DeferredForm {
+    Module(Vec<Arc<str>>),
+    Resource(String),
+    Instance(String),
+}
+
+impl From<&Deferred> for DeferredForm {
+    fn from(deferred: &Deferred) -> DeferredForm {
+        match deferred {
+            Deferred::Module(path) => DeferredForm::Module(path.0.to_vec()),
+            Deferred::Resource(resource) => DeferredForm::Resource(resource.to_string()),
+            Deferred::Instance(address) => DeferredForm::Instance(address.to_string()),
+        }
+    }
+}
+
+impl DeferredForm {
+    pub(super) fn into_deferred(self) -> Result<Deferred, SavedPlanError> {
+        Ok(match self {
+            DeferredForm::Module(names) => Deferred::Module(ModulePath(names.into())),
+            DeferredForm::Resource(text) => Deferred::Resource(instance(&text)?.config()),
+            DeferredForm::Instance(text) => Deferred::Instance(instance(&text)?),
         })
     }
 }

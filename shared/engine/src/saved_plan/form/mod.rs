@@ -9,6 +9,7 @@ mod value;
 
 use super::{Bundle, LockedProvider, RecordedOptions, SavedPlan, SavedPlanError};
 use crate::checks::{CheckForm, from_forms, to_forms};
+use crate::deferral::DeferralReason;
 use crate::identifiers::PlanId;
 use crate::moving::moved_state;
 use crate::plan::{Plan, PlanMode};
@@ -19,7 +20,7 @@ use crate::state::Lineage;
 use crate::verdict::Verdict;
 use action::ActionsForm;
 use bytes::Bytes;
-use change::{ChangeForm, ImportForm, OutputChangeForm};
+use change::{ChangeForm, DeferredForm, ImportForm, OutputChangeForm};
 use schema::SchemaForm;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
@@ -89,6 +90,7 @@ pub(super) struct PlanForm {
     schemas: Vec<(String, ResourceModeForm, Arc<str>, SchemaForm)>,
     complete: bool,
     actions: Option<ActionsForm>,
+    deferred: Vec<(DeferredForm, DeferralReason)>,
 }
 
 impl PlanForm {
@@ -177,6 +179,7 @@ impl PlanForm {
             schemas: schemas.collect(),
             complete: plan.complete,
             actions: ActionsForm::from_invocations(&plan.changes.actions)?,
+            deferred: plan.changes.deferred.iter().map(|(what, why)| (what.into(), *why)).collect(),
         })
     }
 
@@ -233,6 +236,10 @@ impl PlanForm {
             .map(|(now, was)| Ok::<_, SavedPlanError>((instance(&now)?, instance(&was)?)));
         let moves = Arc::new(moves.collect::<Result<_, _>>()?);
         let previous = Arc::new(self.previous.into_state(&mut shared)?);
+        let deferred = self
+            .deferred
+            .into_iter()
+            .map(|(what, why)| Ok::<_, SavedPlanError>((what.into_deferred()?, why)));
         let plan = Plan {
             mode: match self.mode {
                 ModeForm::Normal => PlanMode::Normal,
@@ -248,6 +255,7 @@ impl PlanForm {
                     Some(actions) => actions.into_invocations(&mut shared)?,
                     None => Default::default(),
                 },
+                deferred: deferred.collect::<Result<_, _>>()?,
             },
             drift,
             prior: moved_state(&previous, &moves),

@@ -1,0 +1,75 @@
+//! What a plan leaves to a later one, for people and for programs.
+
+use crate::colour::Colour;
+use crate::json::Json;
+use crate::value_json::index_json;
+use engine::deferral::{DeferralReason, Deferred, DeferredChanges};
+use std::io::{self, Write};
+
+/// Why, in words that follow "because".
+pub(crate) fn because(reason: DeferralReason) -> &'static str {
+    match reason {
+        DeferralReason::InstanceCountUnknown => "its instances are not known yet",
+        DeferralReason::ResourceConfigUnknown => "its provider needs values that are not known yet",
+        DeferralReason::ProviderConfigUnknown => "its provider's configuration is not known yet",
+        DeferralReason::AbsentPrerequisite => "something that it needs does not exist yet",
+        DeferralReason::DeferredPrerequisite => "it waits for something else that is deferred",
+        DeferralReason::Unknown => "its provider asked for that",
+    }
+}
+
+/// The word in Terraform's plan JSON.
+fn word(reason: DeferralReason) -> &'static str {
+    match reason {
+        DeferralReason::InstanceCountUnknown => "instance_count_unknown",
+        DeferralReason::ResourceConfigUnknown => "resource_config_unknown",
+        DeferralReason::ProviderConfigUnknown => "provider_config_unknown",
+        DeferralReason::AbsentPrerequisite => "absent_prereq",
+        DeferralReason::DeferredPrerequisite => "deferred_prereq",
+        DeferralReason::Unknown => "unknown",
+    }
+}
+
+/// The section of a plan's text; nothing where nothing is deferred.
+pub(crate) fn write_text(
+    deferred: &DeferredChanges,
+    colour: Colour,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    if deferred.is_empty() {
+        return Ok(());
+    }
+    let note = "\n[bold][cyan]Note:[reset][bold] This is a partial plan. These are left to a later one:[reset]\n";
+    writeln!(out, "{}", colour.paint(note, &[]))?;
+    for (what, why) in deferred {
+        let template = "[bold]  # {}[reset] was deferred\n  # (because {})";
+        writeln!(out, "{}", colour.paint(template, &[&what.to_string(), because(*why)]))?;
+    }
+    Ok(())
+}
+
+/// An element of `deferred_changes`, which has resources alone. Its change is what this plan does: nothing.
+pub(crate) fn json(what: &Deferred, why: DeferralReason) -> Option<Json> {
+    let (resource, module, index) = match what {
+        Deferred::Module(_) => return None,
+        Deferred::Resource(all) => (&all.resource, all.module.to_string(), None),
+        Deferred::Instance(one) => (&one.resource, one.module.to_string(), index_json(&one.key)),
+    };
+    let change = [
+        ("actions", Json::array(vec![Json::string("no-op")])),
+        ("after_unknown", Json::Bool(true)),
+    ];
+    let mut fields = vec![
+        ("address", Json::string(what.to_string())),
+        ("mode", Json::string(resource.mode.as_str())),
+        ("type", Json::string(&resource.ty)),
+        ("name", Json::string(&resource.name)),
+        ("change", Json::object(change)),
+    ];
+    fields.extend((!module.is_empty()).then(|| ("module_address", Json::string(module))));
+    fields.extend(index.map(|index| ("index", index)));
+    Some(Json::object([
+        ("reason", Json::string(word(why))),
+        ("resource_change", Json::object(fields)),
+    ]))
+}
