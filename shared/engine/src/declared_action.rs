@@ -1,20 +1,19 @@
 //! A declared action with its provider and schema: what all its instances have in common.
 
 use crate::declared::provider_is_configured;
-use crate::evaluation::{
-    EvalContext, Expansion, Operation, Reader, RepetitionData, evaluate_expansion_in_parts,
-    evaluating,
-};
+use crate::evaluation::{EvalContext, Expansion, Reader, RepetitionData, evaluating};
 use crate::graph::Walked;
+use crate::object_change::without_write_only;
 use crate::provider_diagnostics::{failed_call, in_body, locate};
+use crate::vertex::Vertex;
 use language::diagnostics::Diagnostic;
 use language::module::{ActionBlock, ModuleNode};
 use language::syntax::suggest;
 use providers::{Provider, ProviderDiagnostic, ProviderError, TypedSchema};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use values::address::{ActionInstance, ConfigAction, ModuleInstance, ProviderConfigAddress};
-use values::{Path, PathStep, Value};
+use values::{PathStep, Value};
 
 /// What all instances of a declared action have in common.
 pub(crate) struct DeclaredAction {
@@ -61,14 +60,13 @@ impl DeclaredAction {
         let (declared, context, module) = (self.clone(), context.clone(), module.clone());
         evaluating(move || {
             let block = declared.block()?;
-            let data = RepetitionData::default();
-            let validating = context.operation == Operation::Validate;
-            let (expansion, reads) = context.evaluate(&module, &data, None, |e| {
-                evaluate_expansion_in_parts(e, &block.repetition, validating)
-            })?;
-            let action = declared.address.action.absolute(&module);
-            context.keep_reads(Reader::ActionExpansion(action), reads);
-            expansion.map(|expansion| if validating { expansion.forget_keys() } else { expansion })
+            let reader = Reader::ActionExpansion(declared.address.action.absolute(&module));
+            context.expand(
+                Vertex::Action(declared.address.clone()),
+                reader,
+                &module,
+                &block.repetition,
+            )
         })
         .await
     }
@@ -121,8 +119,7 @@ impl DeclaredAction {
 
     /// A configuration as a plan keeps it: without what is write-only.
     pub(crate) fn without_write_only(&self, config: &Value) -> Value {
-        let paths = self.schema.block.write_only_paths(&config.unmark_deep());
-        paths.iter().fold(config.clone(), |config, path| nulled(&config, path))
+        without_write_only(&self.schema.block, config)
     }
 
     /// Places what the provider said of an instance; whether an error is among it.
@@ -146,25 +143,6 @@ impl DeclaredAction {
         let place = self.block().map(|block| block.span);
         context.report([failed_call(error, place, &address.to_string())]);
     }
-}
-
-/// A value in which null stands where a path leads.
-fn nulled(value: &Value, path: &Path) -> Value {
-    let Some((first, rest)) = path.0.split_first() else { return Value::null(value.ty()) };
-    let (bare, marks) = (value.unmark(), value.marks());
-    let rest = Path(rest.to_vec());
-    let changed = match first {
-        PathStep::Attribute(name) => bare.as_map().map(|map| {
-            let mut map: BTreeMap<Arc<str>, Value> = map.clone();
-            if let Some(inner) = map.get_mut(name) {
-                *inner = nulled(inner, &rest);
-            }
-            Value::object(map)
-        }),
-        // What is write-only inside a collection is left out with the whole collection.
-        _ => Some(Value::null(bare.ty())),
-    };
-    changed.unwrap_or(bare).with_marks(marks)
 }
 
 /// Finds out which instances an action has. `None` after an error.

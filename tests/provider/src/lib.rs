@@ -6,7 +6,8 @@
 //! `TEST_PROVIDER_KILL_PARENT_AFTER`, whoever started the provider is killed once so many calls have ended.
 //! Where it has `TEST_PROVIDER_REQUEST_TOKENS`, the provider knows request tokens; where it has
 //! `TEST_PROVIDER_NAME_IDENTITY`, a thing is identified by its name; where it has `TEST_PROVIDER_GENERATES_CONFIGURATION`,
-//! the provider says what of a thing can be configured.
+//! the provider says what of a thing can be configured; where it has `TEST_PROVIDER_ALL_CAPABILITIES`, it plans deletions
+//! and takes over objects of other types.
 
 mod action;
 mod encoding;
@@ -14,12 +15,14 @@ mod ephemeral;
 mod functions;
 mod list;
 mod nested;
+mod offer;
 mod parricide;
 mod request_tokens;
 mod schemas;
 mod server;
 mod service;
 mod thing;
+mod unruly;
 mod world;
 
 pub use server::serve;

@@ -8,7 +8,9 @@ use crate::ephemeral::Token;
 use crate::parricide::Parricide;
 use crate::server::Provider;
 use crate::world::{LoggedCall, World};
-use crate::{action, ephemeral, functions, list, nested, request_tokens, schemas, thing};
+use crate::{
+    action, ephemeral, functions, list, nested, offer, request_tokens, schemas, thing, unruly,
+};
 use providers::protocol::tfplugin6 as wire;
 use std::io;
 use std::pin::Pin;
@@ -16,7 +18,6 @@ use std::sync::OnceLock;
 use std::time::Duration;
 use tokio::sync::watch;
 use tonic::{Request, Response, Status};
-use values::json::type_to_json;
 use values::{Path, Type, Value};
 
 /// A call that failed: why, and what there is all the same.
@@ -120,6 +121,7 @@ impl Service {
         match name {
             thing::TYPE => Ok(&self.thing),
             nested::TYPE => Ok(&self.nested),
+            unruly::TYPE => Ok(&unruly::OBJECT),
             _ => Err(Status::invalid_argument(format!("no resource type {name}"))),
         }
     }
@@ -189,53 +191,14 @@ impl Provider for Service {
         &self,
         _: Request<wire::get_provider_schema::Request>,
     ) -> Answer<wire::get_provider_schema::Response> {
-        let thing = (thing::TYPE.into(), schemas::to_wire(&thing::schema()));
-        // Protocol 5 has no nested attributes.
-        let nested = (nested::TYPE.into(), schemas::to_wire(&nested::schema()));
-        let nested = (self.protocol >= 6).then_some(nested);
-        answer(wire::get_provider_schema::Response {
-            provider: Some(schemas::to_wire(&schemas::provider())),
-            provider_meta: Some(schemas::to_wire(&schemas::provider_meta())),
-            resource_schemas: std::iter::once(thing).chain(nested).collect(),
-            data_source_schemas: [(thing::TYPE.into(), schemas::to_wire(&thing::data_schema()))]
-                .into(),
-            ephemeral_resource_schemas: [(
-                ephemeral::TYPE.into(),
-                schemas::to_wire(&ephemeral::schema()),
-            )]
-            .into(),
-            list_resource_schemas: [(thing::TYPE.into(), schemas::to_wire(&list::schema()))].into(),
-            functions: functions::signatures(),
-            action_schemas: [(
-                action::TYPE.into(),
-                wire::ActionSchema { schema: Some(schemas::to_wire(&action::schema())) },
-            )]
-            .into(),
-            server_capabilities: Some(wire::ServerCapabilities {
-                plan_destroy: false,
-                get_provider_schema_optional: true,
-                move_resource_state: false,
-                generate_resource_config: list::generates(),
-            }),
-            diagnostics: Vec::new(),
-        })
+        answer(offer::schemas(self.protocol))
     }
 
     async fn get_resource_identity_schemas(
         &self,
         _: Request<wire::get_resource_identity_schemas::Request>,
     ) -> Answer<wire::get_resource_identity_schemas::Response> {
-        let id = wire::resource_identity_schema::IdentityAttribute {
-            name: thing::identifying().into(),
-            r#type: type_to_json(&Type::String).into_bytes(),
-            required_for_import: true,
-            ..Default::default()
-        };
-        let schema = wire::ResourceIdentitySchema { version: 0, identity_attributes: vec![id] };
-        answer(wire::get_resource_identity_schemas::Response {
-            identity_schemas: [(thing::TYPE.into(), schema)].into(),
-            diagnostics: Vec::new(),
-        })
+        answer(offer::identities())
     }
 
     async fn validate_provider_config(
@@ -314,6 +277,9 @@ impl Provider for Service {
         &self,
         request: Request<wire::upgrade_resource_identity::Request>,
     ) -> Answer<wire::upgrade_resource_identity::Response> {
+        if request.get_ref().type_name == unruly::TYPE {
+            return answer(unruly::upgrade_identity(request.into_inner())?);
+        }
         let ty = thing::identity_type();
         let json = request.into_inner().raw_identity.unwrap_or_default().json;
         let identity = values::json::from_json(&json, &ty).map_err(internal)?;
@@ -330,6 +296,9 @@ impl Provider for Service {
         request: Request<wire::read_resource::Request>,
     ) -> Answer<wire::read_resource::Response> {
         let request = request.into_inner();
+        if request.type_name == unruly::TYPE {
+            return answer(unruly::read(request)?);
+        }
         let ty = self.resource_type(&request.type_name)?;
         let current = decode(request.current_state.as_ref(), ty)?;
         let mut logged = self.begin("read", &request.type_name, Service::name_of(&current))?;
@@ -365,6 +334,9 @@ impl Provider for Service {
         request: Request<wire::plan_resource_change::Request>,
     ) -> Answer<wire::plan_resource_change::Response> {
         let request = request.into_inner();
+        if request.type_name == unruly::TYPE {
+            return answer(unruly::plan(request)?);
+        }
         let ty = self.resource_type(&request.type_name)?;
         let prior = decode(request.prior_state.as_ref(), ty)?;
         let proposed = decode(request.proposed_new_state.as_ref(), ty)?;
@@ -395,6 +367,9 @@ impl Provider for Service {
         request: Request<wire::apply_resource_change::Request>,
     ) -> Answer<wire::apply_resource_change::Response> {
         let request = request.into_inner();
+        if request.type_name == unruly::TYPE {
+            return answer(unruly::apply(request)?);
+        }
         let ty = self.resource_type(&request.type_name)?;
         let prior = decode(request.prior_state.as_ref(), ty)?;
         let planned = decode(request.planned_state.as_ref(), ty)?;
@@ -482,9 +457,12 @@ impl Provider for Service {
 
     async fn move_resource_state(
         &self,
-        _: Request<wire::move_resource_state::Request>,
+        request: Request<wire::move_resource_state::Request>,
     ) -> Answer<wire::move_resource_state::Response> {
-        Err(Status::unimplemented("MoveResourceState"))
+        match &*request.get_ref().target_type_name {
+            unruly::TYPE => answer(unruly::take_over(request.into_inner())?),
+            _ => Err(Status::unimplemented("MoveResourceState")),
+        }
     }
 
     async fn validate_data_resource_config(

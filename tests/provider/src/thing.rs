@@ -76,7 +76,7 @@ pub(crate) fn identified(world: &World, identity: &Value, ty: &Type) -> io::Resu
     Ok(String::new())
 }
 
-fn text(object: &Value, name: &str) -> Option<Arc<str>> {
+pub(crate) fn text(object: &Value, name: &str) -> Option<Arc<str>> {
     object.attribute(name)?.as_str().map(Arc::from)
 }
 
@@ -84,7 +84,7 @@ fn fails(object: &Value, call: &str) -> bool {
     text(object, "fail_on").as_deref() == Some(call)
 }
 
-fn is_set(object: &Value, name: &str) -> bool {
+pub(crate) fn is_set(object: &Value, name: &str) -> bool {
     object.attribute(name).and_then(|v| v.as_bool()) == Some(true)
 }
 
@@ -110,7 +110,10 @@ fn unripe(object: &Value) -> Value {
     with(object, [("tags", Value::null(Type::map(Type::String)))])
 }
 
-fn with(object: &Value, changes: impl IntoIterator<Item = (&'static str, Value)>) -> Value {
+pub(crate) fn with(
+    object: &Value,
+    changes: impl IntoIterator<Item = (&'static str, Value)>,
+) -> Value {
     let mut map: BTreeMap<Arc<str>, Value> = object.as_map().cloned().unwrap_or_default();
     map.extend(changes.into_iter().map(|(k, v)| (Arc::from(k), v)));
     Value::object(map)

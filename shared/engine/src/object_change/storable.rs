@@ -2,23 +2,19 @@
 
 use super::Violation;
 use values::schema::{Block, Nesting};
-use values::{Path, PathStep, Type, Value};
+use values::{PathStep, Type, Value};
 
 /// The write-only attributes that have a value.
 pub(crate) fn assert_write_only_null(schema: &Block, object: &Value) -> Vec<Violation> {
-    let set = set_write_only(schema, object).into_iter();
+    let paths = schema.write_only_paths(object).into_iter();
+    let set = paths.filter(|path| path.get(object).is_some_and(|value| !value.is_null()));
     set.map(|path| Violation::new(&path, "a write-only attribute has a value")).collect()
-}
-
-fn set_write_only(schema: &Block, object: &Value) -> Vec<Path> {
-    let mut paths = schema.write_only_paths(object);
-    paths.retain(|path| path.get(object).is_some_and(|value| !value.is_null()));
-    paths
 }
 
 /// The object with null for what is write-only.
 pub(crate) fn without_write_only(schema: &Block, object: &Value) -> Value {
-    set_write_only(schema, object)
+    schema
+        .write_only_paths(object)
         .iter()
         .fold(object.clone(), |object, path| nulled(&object, &path.0))
 }

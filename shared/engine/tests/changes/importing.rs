@@ -1,6 +1,7 @@
 //! Objects that exist already and are taken over.
 
 use crate::harness::{TestEstate, actions};
+use engine::plan::ImportKey;
 use engine::plan::PlanMode;
 use values::Value;
 
@@ -17,9 +18,8 @@ async fn an_object_is_recorded_though_nothing_changes() {
     let estate = TestEstate::new();
     let plan = estate.plan(TEXT).await;
     assert!(actions(&plan).is_empty());
-    let imports: Vec<_> =
-        plan.imports.iter().map(|(a, id)| (a.to_string(), id.to_string())).collect();
-    assert_eq!(imports, [("terraform_data.a".to_owned(), "known")]);
+    let imports: Vec<_> = plan.imports.iter().map(|(a, id)| (a.to_string(), id.clone())).collect();
+    assert_eq!(imports, [("terraform_data.a".to_owned(), ImportKey::Id("known".into()))]);
     let applied = estate.apply(TEXT).await;
     assert_eq!((applied.summary.import, applied.summary.add), (1, 0));
     let state = estate.state();
@@ -54,7 +54,7 @@ async fn one_block_imports_many_objects_under_computed_keys() {
     "#;
     let plan = estate.plan(text).await;
     let imports: Vec<_> = plan.imports.iter().map(|(a, id)| format!("{a} {id}")).collect();
-    assert_eq!(imports, ["terraform_data.r[\"a\"] one", "terraform_data.r[\"b\"] two"]);
+    assert_eq!(imports, ["terraform_data.r[\"a\"] \"one\"", "terraform_data.r[\"b\"] \"two\""]);
 }
 
 #[tokio::test]

@@ -14,6 +14,7 @@ use engine::transaction::{
     Executing, InFlight, Settled, Settler, Terms, Transaction, TransactionError,
 };
 use engine::verdict::RejectCode;
+use futures::FutureExt;
 use records::MemoryStore;
 use records::testing::{Answer, ObservedStore, Write};
 use std::sync::atomic::Ordering;
@@ -337,6 +338,14 @@ async fn what_a_person_releases_is_free_before_its_lease_is_over() {
     scene.after(1);
     let next = undecided(&scene.ours, request("p2", "r2")).await;
     let plan = PlanId::from_stored("p1");
+    // An update is in flight, which may still reach the world: neither this nor another takeover frees it at once.
+    assert!(next.force_release(&plan).now_or_never().is_none());
+    assert_eq!(scene.phase().await, Phase::Fenced);
+    let mut other = undecided(&scene.ours, request("p4", "r4")).await;
+    let early = other.claim(members_now(&scene.ours, &[UPDATED]).await, None).await;
+    assert!(matches!(early, Err(TransactionError::Unsettled { .. })), "{early:?}");
+    other.put_off().await.unwrap();
+    scene.after(31);
     let doubted = next.force_release(&plan).await.unwrap();
     assert_eq!(doubted, [address(CREATED.0)]);
     assert_eq!(scene.phase().await, Phase::Fenced);

@@ -8,7 +8,7 @@ pub(crate) mod methods;
 pub(crate) mod schema;
 #[allow(missing_docs, unreachable_pub, dead_code, clippy::all)]
 #[rustfmt::skip]
-pub(crate) mod tfplugin5;
+pub mod tfplugin5;
 /// The messages of protocol 6, generated from `proto/tfplugin6.proto`.
 #[allow(missing_docs, unreachable_pub, dead_code, clippy::all)]
 #[rustfmt::skip]

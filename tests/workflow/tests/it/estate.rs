@@ -12,6 +12,8 @@ use test_provider::{LoggedCall, World};
 
 pub(crate) const THING: &str = "test_thing";
 
+pub(crate) const PROTOCOLS: [&str; 2] = ["5", "6"];
+
 /// More than anything here takes on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -79,14 +81,24 @@ impl Estate {
     /// An estate whose provider is taken from where it was built.
     pub(crate) fn new(configuration: &str) -> Estate {
         let estate = Estate { directory: directory() };
-        let built = programs::provider();
-        let overrides = format!(
-            "provider_installation {{\n  dev_overrides {{\n    \"plumbline/test\" = {:?}\n  }}\n  direct {{}}\n}}\n",
-            built.parent().unwrap()
-        );
-        estate.write("cli.tfrc", &overrides);
+        estate.take_provider_from(programs::provider().parent().unwrap());
         estate.configure(configuration);
         estate
+    }
+
+    pub(crate) fn take_provider_from(&self, folder: &Path) {
+        let overrides = format!(
+            "provider_installation {{\n  dev_overrides {{\n    \"plumbline/test\" = {folder:?}\n  }}\n  direct {{}}\n}}\n"
+        );
+        self.write("cli.tfrc", &overrides);
+    }
+
+    /// Runs what has to succeed, with a provider that speaks this version of the protocol.
+    #[track_caller]
+    pub(crate) fn succeed_in(&self, protocol: &str, arguments: &[&str]) -> Ran {
+        let ran = self.run_with(arguments, &[("TEST_PROVIDER_PROTOCOL", protocol)]);
+        assert_eq!(ran.status.code(), Some(0), "{arguments:?}\n{}", ran.said());
+        ran
     }
 
     /// Sets what `main.tf` has beside the provider.

@@ -3,13 +3,16 @@
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
 mod actions;
+mod aliases;
 mod concurrent;
 mod conformance;
 mod deaths;
+mod deferral;
 mod drift;
 mod edits;
 mod ephemeral;
 mod estate;
+mod identities;
 mod interrupted;
 mod killed;
 mod main_job;

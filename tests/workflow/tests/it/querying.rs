@@ -1,9 +1,7 @@
 //! `plumb query`: what a real plugin finds in its world, over both protocols.
 
-use crate::estate::{Estate, Ran};
+use crate::estate::{Estate, PROTOCOLS, Ran};
 use serde_json::{Value, json};
-
-const PROTOCOLS: [&str; 2] = ["5", "6"];
 
 /// A list block of the test provider.
 fn list(name: &str, more: &str, config: &str) -> String {

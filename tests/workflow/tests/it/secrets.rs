@@ -181,3 +181,21 @@ fn what_is_ephemeral_or_write_only_is_kept_nowhere() {
         assert!(!has(&content, EPHEMERAL), "{name} has the ephemeral variable");
     }
 }
+
+#[test]
+fn a_write_only_value_that_a_provider_hands_back_is_not_recorded_and_its_object_is() {
+    let estate = Estate::new(r#"resource "test_unruly" "a" { breaks = "apply_password" }"#);
+    estate.run(&["apply", "-auto-approve"]).assert_failed(&["a write-only attribute has a value"]);
+    let state = estate.succeed(&["state", "pull"]).stdout;
+    assert!(state.contains("tainted") && !state.contains("handed back"), "{state}");
+}
+
+#[test]
+fn what_is_sensitive_stays_so_where_its_deletion_fails() {
+    let estate = Estate::new(
+        "resource \"test_unruly\" \"a\" {\n breaks = \"delete_fails\"\n value = sensitive(\"hush\")\n}",
+    );
+    estate.succeed(&["apply", "-auto-approve"]);
+    estate.run(&["destroy", "-auto-approve"]).assert_failed(&["It fails"]);
+    assert!(!estate.succeed(&["show"]).stdout.contains("hush"));
+}

@@ -9,14 +9,14 @@ use std::path::Path;
 use transcript::{Case, Part, read};
 
 /// What a case has come to where it is not what was recorded.
-fn difference(common: &Case, case: &Case) -> Option<String> {
+fn difference(common: &Case, case: &Case, variables: &str) -> Option<String> {
     let mut scene = Scene::new();
     for part in common.parts.iter().chain(&case.parts) {
         match part {
             Part::File { name, text } => scene.write(name, text),
             Part::Deleted { name } => scene.delete(name),
             Part::Step { command, told } => {
-                let found = scene.step(command);
+                let found = scene.step(&format!("{variables}{command}"));
                 if found != *told {
                     let (told, found) = (told.join("\n    "), found.join("\n    "));
                     return Some(format!("  $ {command}\n    {told}\n  but\n    {found}\n"));
@@ -27,15 +27,15 @@ fn difference(common: &Case, case: &Case) -> Option<String> {
     None
 }
 
-/// Compares all cases of a file, half of them beside the other half.
-fn compare(group: &str) {
+/// Compares all cases of a file, half of them beside the other half. `variables` stand before each command.
+fn compare(group: &str, variables: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../conformance/configurations");
     let text = std::fs::read_to_string(path.join(format!("{group}.txt"))).unwrap();
     let (common, cases) = read(&text);
     let compared = |cases: &[Case]| -> String {
         let cases = cases.iter().filter(|case| !case.differs());
         let different = cases.filter_map(|case| {
-            Some(format!("{group}/{}\n{}", case.name, difference(&common, case)?))
+            Some(format!("{group}/{}\n{}", case.name, difference(&common, case, variables)?))
         });
         different.collect()
     };
@@ -51,7 +51,7 @@ macro_rules! groups {
     ($($group:ident),*) => {
         $(#[test]
         fn $group() {
-            compare(stringify!($group));
+            compare(stringify!($group), "");
         })*
 
         #[test]
@@ -69,5 +69,10 @@ macro_rules! groups {
 
 groups!(
     conditions, crossings, failures, files, keys, lifecycle, mixed, modules, moves, nested, orders,
-    provider, state, types, values
+    provider, rules, state, types, values
 );
+
+#[test]
+fn rules_in_protocol_5() {
+    compare("rules", "TEST_PROVIDER_PROTOCOL=5 ");
+}

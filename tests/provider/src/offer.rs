@@ -1,0 +1,74 @@
+//! What the provider says of itself.
+
+use crate::{action, ephemeral, functions, list, nested, schemas, thing, unruly};
+use prost::Message;
+use providers::protocol::{tfplugin5, tfplugin6 as wire};
+use values::Type;
+use values::json::type_to_json;
+
+pub(crate) fn schemas(protocol: u8) -> wire::get_provider_schema::Response {
+    let capable = std::env::var_os("TEST_PROVIDER_ALL_CAPABILITIES").is_some();
+    let unruly = (unruly::TYPE.into(), schemas::to_wire(&unruly::schema()));
+    let thing = (thing::TYPE.into(), schemas::to_wire(&thing::schema()));
+    // Protocol 5 has no nested attributes.
+    let nested = (nested::TYPE.into(), schemas::to_wire(&nested::schema()));
+    let nested = (protocol >= 6).then_some(nested);
+    wire::get_provider_schema::Response {
+        provider: Some(schemas::to_wire(&schemas::provider())),
+        provider_meta: Some(schemas::to_wire(&schemas::provider_meta())),
+        resource_schemas: [thing, unruly].into_iter().chain(nested).collect(),
+        data_source_schemas: [(thing::TYPE.into(), schemas::to_wire(&thing::data_schema()))].into(),
+        ephemeral_resource_schemas: [(
+            ephemeral::TYPE.into(),
+            schemas::to_wire(&ephemeral::schema()),
+        )]
+        .into(),
+        list_resource_schemas: [(thing::TYPE.into(), schemas::to_wire(&list::schema()))].into(),
+        functions: functions::signatures(),
+        action_schemas: [(
+            action::TYPE.into(),
+            wire::ActionSchema { schema: Some(schemas::to_wire(&action::schema())) },
+        )]
+        .into(),
+        server_capabilities: Some(wire::ServerCapabilities {
+            plan_destroy: capable,
+            get_provider_schema_optional: true,
+            move_resource_state: capable,
+            generate_resource_config: list::generates(),
+        }),
+        diagnostics: Vec::new(),
+    }
+}
+
+/// The same as protocol 5 has it, where `write_only` is another field.
+pub(crate) fn schemas_of_protocol_5()
+-> Result<tfplugin5::get_provider_schema::Response, prost::DecodeError> {
+    let given = schemas(5);
+    let mut all = tfplugin5::get_provider_schema::Response::decode(&*given.encode_to_vec())?;
+    for (ty, schema) in &mut all.resource_schemas {
+        let own = schema.block.iter_mut().flat_map(|block| &mut block.attributes);
+        let given = given.resource_schemas[ty].block.iter().flat_map(|block| &block.attributes);
+        own.zip(given).for_each(|(own, given)| own.write_only = given.write_only);
+    }
+    Ok(all)
+}
+
+pub(crate) fn identities() -> wire::get_resource_identity_schemas::Response {
+    let by = |name: &str, version| {
+        let attribute = wire::resource_identity_schema::IdentityAttribute {
+            name: name.into(),
+            r#type: type_to_json(&Type::String).into_bytes(),
+            required_for_import: true,
+            ..Default::default()
+        };
+        wire::ResourceIdentitySchema { version, identity_attributes: vec![attribute] }
+    };
+    let all = [
+        (thing::TYPE.into(), by(thing::identifying(), 0)),
+        (unruly::TYPE.into(), by("id", unruly::IDENTITY_VERSION)),
+    ];
+    wire::get_resource_identity_schemas::Response {
+        identity_schemas: all.into(),
+        diagnostics: Vec::new(),
+    }
+}

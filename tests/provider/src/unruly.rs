@@ -1,0 +1,184 @@
+//! `test_unruly`: an object that is nowhere but in its record, and whose provider breaks the rule that `breaks` names.
+//!
+//! - `legacy` makes it answer as the legacy SDK says that it does.
+//! - `needs` names a file: while that is not there, reads and plans are deferred, whether that is allowed or not. So is the
+//!   plan where it is not known which.
+//! - `handed` is what private data its last change was given. Every call adds a letter to them.
+//! - It is identified by `id`, which was `name` in version 0 of its identity. A call that is not given the identity of an
+//!   object with `identified` fails.
+
+use crate::encoding::{decode, encode, error, internal, path_to_wire};
+use crate::schemas::{attributes, plain};
+use crate::thing::{is_set, text, with};
+use providers::protocol::tfplugin6 as wire;
+use std::sync::LazyLock;
+use tonic::Status;
+use values::schema::{Attribute, Block, NestedBlock, Nesting, Schema};
+use values::{Path, Type, Value};
+use wire::deferred::Reason;
+
+pub(crate) const TYPE: &str = "test_unruly";
+pub(crate) const IDENTITY_VERSION: i64 = 1;
+pub(crate) static OBJECT: LazyLock<Type> = LazyLock::new(|| schema().block.implied_type());
+
+type Identity = Option<wire::ResourceIdentityData>;
+
+pub(crate) fn schema() -> Schema {
+    let text = || plain(Type::String);
+    let item = Block { attributes: attributes([("value", text().optional())]), ..Block::default() };
+    let item = NestedBlock { nesting: Nesting::List, min_items: 0, max_items: 0, block: item };
+    let attributes = attributes([
+        ("id", text().computed()),
+        ("handed", text().computed()),
+        ("name", text().optional()),
+        ("value", text().optional()),
+        ("password", Attribute { write_only: true, ..text().optional() }),
+        ("breaks", text().optional()),
+        ("legacy", plain(Type::Bool).optional()),
+        ("identified", plain(Type::Bool).optional()),
+        ("needs", text().optional()),
+    ]);
+    let block = Block { attributes, blocks: [("item".into(), item)].into(), ..Block::default() };
+    Schema { version: 0, block }
+}
+
+/// The rule that an object is to break at a call: `plan_null` is `null` at `plan`.
+fn broken(object: &Value, call: &str) -> String {
+    let rule = text(object, "breaks").unwrap_or_default();
+    rule.strip_prefix(call).unwrap_or_default().trim_start_matches('_').to_owned()
+}
+
+fn spoilt(object: Value, rule: &str) -> Value {
+    let items = object.attribute("item").map_or(Type::Dynamic, |items| items.ty());
+    match rule {
+        "null" => Value::null(OBJECT.clone()),
+        "value" => with(&object, [("value", Value::string("another"))]),
+        "unknown" => with(&object, [("value", Value::unknown(Type::String))]),
+        "password" => with(&object, [("password", Value::string("handed back"))]),
+        "null_blocks" => with(&object, [("item", Value::null(items))]),
+        "no_blocks" => {
+            with(&object, schema().block.empty_value().attribute("item").map(|none| ("item", none)))
+        }
+        _ => object,
+    }
+}
+
+fn identity(id: Option<Value>) -> Result<Identity, Status> {
+    let Some(id) = id.filter(|id| id.as_str().is_some()) else { return Ok(None) };
+    let identity = Value::object([("id", id)]);
+    Ok(Some(wire::ResourceIdentityData { identity_data: encode(&identity, &identity.ty())? }))
+}
+
+fn check_identity(object: &Value, given: &Identity) -> Result<Vec<wire::Diagnostic>, Status> {
+    let wrong = is_set(object, "identified") && *given != identity(object.attribute("id"))?;
+    Ok(wrong.then(|| error("Not given its identity")).into_iter().collect())
+}
+
+fn deferred(object: &Value) -> Option<wire::Deferred> {
+    let needs = object.attribute("needs")?;
+    let reason = match needs.as_str() {
+        None if !needs.is_known() => Reason::ResourceConfigUnknown,
+        Some(file) if !std::path::Path::new(file).exists() => Reason::AbsentPrereq,
+        _ => return None,
+    };
+    Some(wire::Deferred { reason: reason.into() })
+}
+
+pub(crate) fn read(
+    request: wire::read_resource::Request,
+) -> Result<wire::read_resource::Response, Status> {
+    let current = decode(request.current_state.as_ref(), &OBJECT)?;
+    Ok(wire::read_resource::Response {
+        new_state: encode(&spoilt(current.clone(), &broken(&current, "read")), &OBJECT)?,
+        diagnostics: check_identity(&current, &request.current_identity)?,
+        private: [&*request.private, b"r"].concat(),
+        deferred: deferred(&current),
+        new_identity: request.current_identity,
+    })
+}
+
+pub(crate) fn plan(
+    request: wire::plan_resource_change::Request,
+) -> Result<wire::plan_resource_change::Response, Status> {
+    let prior = decode(request.prior_state.as_ref(), &OBJECT)?;
+    let proposed = decode(request.proposed_new_state.as_ref(), &OBJECT)?;
+    let unknown = || Value::unknown(Type::String);
+    let mut planned = with(&proposed, [("password", Value::null(Type::String))]);
+    if proposed.is_null() {
+        planned = if broken(&prior, "plan") == "kept" { prior.clone() } else { proposed.clone() };
+    } else if prior.is_null() {
+        planned = with(&planned, [("id", unknown()), ("handed", unknown())]);
+    } else if planned != prior {
+        planned = with(&planned, [("handed", unknown())]);
+    }
+    // `final` rules are broken once the name is known, which it is not while planning.
+    let rule = broken(&proposed, if text(&proposed, "name").is_some() { "final" } else { "plan" });
+    let replace = match &*rule {
+        "replace" => vec![path_to_wire(&Path::attribute("name"))],
+        "replace_nothing" => vec![path_to_wire(&Path::attribute("nothing"))],
+        _ => Vec::new(),
+    };
+    Ok(wire::plan_resource_change::Response {
+        planned_state: encode(&spoilt(planned, &rule), &OBJECT)?,
+        requires_replace: replace,
+        planned_private: [&*request.prior_private, b"p"].concat(),
+        diagnostics: check_identity(&prior, &request.prior_identity)?,
+        legacy_type_system: is_set(&proposed, "legacy"),
+        deferred: deferred(&proposed),
+        planned_identity: request.prior_identity,
+    })
+}
+
+pub(crate) fn apply(
+    request: wire::apply_resource_change::Request,
+) -> Result<wire::apply_resource_change::Response, Status> {
+    let prior = decode(request.prior_state.as_ref(), &OBJECT)?;
+    let planned = decode(request.planned_state.as_ref(), &OBJECT)?;
+    let mut diagnostics = check_identity(&prior, &request.planned_identity)?;
+    let rule = if planned.is_null() { broken(&prior, "delete") } else { broken(&planned, "apply") };
+    diagnostics.extend(rule.starts_with("fails").then(|| error("It fails")));
+    let state = match &*rule {
+        "kept" | "fails" => prior,
+        "fails_with_null" => Value::null(OBJECT.clone()),
+        _ if planned.is_null() => planned.clone(),
+        rule => {
+            let id = Value::shared_string(text(&planned, "id").unwrap_or_else(|| "made".into()));
+            let handed = Value::string(String::from_utf8_lossy(&request.planned_private));
+            spoilt(with(&planned, [("id", id), ("handed", handed)]), rule)
+        }
+    };
+    Ok(wire::apply_resource_change::Response {
+        new_state: encode(&state, &OBJECT)?,
+        new_identity: identity(state.attribute("id"))?,
+        private: [&*request.planned_private, b"a"].concat(),
+        diagnostics,
+        legacy_type_system: is_set(&planned, "legacy"),
+    })
+}
+
+pub(crate) fn upgrade_identity(
+    request: wire::upgrade_resource_identity::Request,
+) -> Result<wire::upgrade_resource_identity::Response, Status> {
+    let stored =
+        values::json::decode(&request.raw_identity.unwrap_or_default().json).map_err(internal)?;
+    let id = stored.attribute(if request.version == 0 { "name" } else { "id" });
+    Ok(wire::upgrade_resource_identity::Response {
+        upgraded_identity: identity(id)?,
+        diagnostics: Vec::new(),
+    })
+}
+
+/// Takes over an object of any type, with its id and its name.
+pub(crate) fn take_over(
+    request: wire::move_resource_state::Request,
+) -> Result<wire::move_resource_state::Response, Status> {
+    let source =
+        values::json::decode(&request.source_state.unwrap_or_default().json).map_err(internal)?;
+    let kept = ["id", "name"].into_iter().filter_map(|name| Some((name, source.attribute(name)?)));
+    Ok(wire::move_resource_state::Response {
+        target_state: encode(&with(&schema().block.empty_value(), kept), &OBJECT)?,
+        target_private: b"m".to_vec(),
+        target_identity: identity(source.attribute("id"))?,
+        diagnostics: Vec::new(),
+    })
+}
