@@ -54,6 +54,7 @@ fn spoilt(object: Value, rule: &str) -> Value {
         "null" => Value::null(OBJECT.clone()),
         "value" => with(&object, [("value", Value::string("another"))]),
         "unknown" => with(&object, [("value", Value::unknown(Type::String))]),
+        "computed" => with(&object, [("handed", Value::unknown(Type::String))]),
         "password" => with(&object, [("password", Value::string("handed back"))]),
         "null_blocks" => with(&object, [("item", Value::null(items))]),
         "no_blocks" => {

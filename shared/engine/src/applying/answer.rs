@@ -22,6 +22,8 @@ pub(super) type Answer = Option<Result<Response<ApplyResourceResponse>, Provider
 /// What hooks are told of a call that we stopped.
 pub(super) const STOPPED: &str = "stopped before its end: the next part of this apply goes on";
 
+const INVALID_RESULT: &str = "Provider returned invalid result object after apply";
+
 /// What a change came to.
 pub(super) struct Taken {
     pub(super) ok: bool,
@@ -111,7 +113,7 @@ impl Target {
         }
         if !state.is_wholly_known() {
             self.fail(
-                "Provider returned invalid result object after apply",
+                INVALID_RESULT,
                 format!("After the apply operation, the provider still indicated an unknown value for {}. All values must be known after apply, so this is always a bug in the provider and should be reported in the provider's own repository. The other values are recorded all the same.", self.address),
             );
             state = without_unknowns(&state);
@@ -130,8 +132,7 @@ impl Target {
             state = without_write_only(&self.schema.block, &state);
             ok = false;
         }
-        // The legacy SDK may contradict its plan, but not lose the object.
-        if ok && (!legacy || state.is_null()) {
+        if ok && !legacy {
             let violations = assert_object_compatible(&self.schema.block, &plan.planned, &state);
             for violation in &violations {
                 self.fail(
@@ -145,6 +146,13 @@ impl Target {
             }
             ok = violations.is_empty();
         }
+        // The legacy SDK may contradict its plan, but not lose the object.
+        if ok && state.is_null() {
+            let what = format!("returned no object for {}, and no error", self.address);
+            self.report_failure(CallFailure::invalid(INVALID_RESULT, &*self.provider, &what));
+            ok = false;
+        }
+        let error = error.or_else(|| (!ok).then(|| INVALID_RESULT.to_owned()));
         if state.is_null() {
             self.restore(plan).await;
             return Taken { ok: false, value: state, error };

@@ -178,8 +178,7 @@ Some(config)
         };
         let (prior, private) = match known {
             Some(object) => (object.value.clone(), object.private.clone()),
-            None if change.action == Action::Create => (schema.null(), Arc::default()),
-            None => (schema.null(), change.private.clone()),
+            None => (schema.null(), Arc::default()),
         };
         let identity = known.and_then(|object| object.identity_value(schema));
         // What was not known while planning has not been validated yet. Warnings were told then.

@@ -13,7 +13,7 @@ pub(crate) fn assert_object_compatible(
 ) -> Vec<Violation> {
     let mut violations = Vec::new();
     object(schema, planned, actual, &Path::root(), &mut violations);
-    violations
+    violations.into_iter().map(|found| found.concealed(&[planned, actual])).collect()
 }
 
 fn object(schema: &Block, planned: &Value, actual: &Value, path: &Path, out: &mut Vec<Violation>) {

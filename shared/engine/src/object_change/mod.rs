@@ -32,6 +32,20 @@ impl Violation {
     fn new(path: &Path, message: impl Into<String>) -> Violation {
         Violation { path: path.clone(), message: message.into() }
     }
+
+    /// The same without values, where one of these objects has something marked at its place, within it or around it.
+    pub(crate) fn concealed(self, objects: &[&Value]) -> Violation {
+        let marked = objects.iter().flat_map(|object| object.marked_paths()).map(|(path, _)| path);
+        let mut near =
+            marked.filter(|path| self.path.starts_with(path) || path.starts_with(&self.path));
+        match near.next().filter(|_| !self.path.is_root()) {
+            // Keys and elements within what is sensitive are values, too.
+            Some(path) => {
+                Violation::new(&path.min(self.path), "inconsistent values for sensitive attribute")
+            }
+            None => self,
+        }
+    }
 }
 
 /// As Terraform names the place: `.attribute: what is wrong`.

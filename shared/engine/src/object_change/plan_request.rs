@@ -1,6 +1,6 @@
 //! Asking a provider what a change comes to: the same question while planning and while applying.
 
-use super::{assert_write_only_null, ignore_changes, proposed_new};
+use super::{all_configurable, assert_write_only_null, ignore_changes, proposed_new};
 use crate::deferral::Deferral;
 use crate::provider_diagnostics::{CallFailure, accepted, not_deferred};
 use providers::{
@@ -64,7 +64,14 @@ impl PlanRequest<'_> {
         }
         if response.legacy_type_system {
             // Such providers may bring ignored changes back.
-            response.planned_state = ignore_changes(&prior, &response.planned_state, self.ignored);
+            // Where all is ignored, that includes what they compute.
+            let all =
+                !self.ignored.is_empty() && self.ignored == all_configurable(&self.schema.block);
+            response.planned_state = if all {
+                prior
+            } else {
+                ignore_changes(&prior, &response.planned_state, self.ignored)
+            };
         }
         Ok(PlanAnswer { effective, response, warnings })
     }

@@ -2,6 +2,7 @@
 
 use super::PlanWalk;
 use super::import_key;
+use super::import_targets::impossible_with;
 use super::refresh::{self, Refreshed, answered};
 use crate::declared::Declared;
 use crate::evaluation::{
@@ -34,7 +35,10 @@ pub(super) async fn targets(
     resource: &ConfigResource,
 ) -> Option<ImportedObjects> {
     if walk.validating() {
-        return Some(ImportedObjects::new());
+        let mut imports = walk.plan_graph.imports(&walk.context.configuration, resource);
+        return imports
+            .try_for_each(|import| validate(walk, import))
+            .map(|()| ImportedObjects::new());
     }
     let asked = walk.options.imports.iter().filter(|(address, _)| {
         address.config() == *resource && !walk.prior.instances.contains_key(address)
@@ -78,6 +82,24 @@ pub(super) async fn targets(
         Some(found)
     })
     .await
+}
+
+/// Reports what is wrong with a block, as far as that is known without planning; `None` then.
+fn validate(walk: &PlanWalk, import: &Import) -> Option<()> {
+    let (context, root) = (&walk.context, ModuleInstance::root());
+    let mut data = RepetitionData::default();
+    if let Some(for_each) = &import.for_each {
+        if context.evaluate(&root, &data, None, |e| e.expression(for_each))?.is_wholly_known() {
+            let key = repetitions(walk, import)?.0.pop().and_then(|last| last.each_key);
+            if context
+                .report(key.and_then(|key| impossible_with(&context.configuration, import, &key)))
+            {
+                return None;
+            }
+        }
+        (data.each_key, data.each_value) = (Some(Value::dynamic()), Some(Value::dynamic()));
+    }
+    context.evaluate(&root, &data, None, |e| drop(e.expression(import.by.expression())))
 }
 
 /// The repetitions of an import block, and what they were made of.

@@ -3,6 +3,7 @@
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::{Configuration, Import, Repetition};
 use language::syntax::ast::{Expression, ExpressionKind, IndexKey, TraversalStep};
+use values::{Kind, Value};
 
 const MISSING: &str = "Configuration for import target does not exist";
 
@@ -21,10 +22,24 @@ enum LastKey {
 /// Addresses that nothing can be imported to, whatever their keys come to.
 pub(crate) fn impossible(configuration: &Configuration) -> Diagnostics {
     let imports = configuration.root.module.imports.iter();
-    imports.filter_map(|import| objection(configuration, import)).collect()
+    imports.filter_map(|import| objection(configuration, import, last_key(&import.to))).collect()
 }
 
-fn objection(configuration: &Configuration, import: &Import) -> Option<Diagnostic> {
+/// The same for an address that ends in `each.key`, once one such key is known.
+pub(super) fn impossible_with(
+    configuration: &Configuration,
+    import: &Import,
+    each_key: &Value,
+) -> Option<Diagnostic> {
+    let key = match (last_key(&import.to), each_key.kind()) {
+        (LastKey::EachKey, Kind::String(_)) => LastKey::Text,
+        (LastKey::EachKey, Kind::Number(_)) => LastKey::Number,
+        _ => return None,
+    };
+    objection(configuration, import, key)
+}
+
+fn objection(configuration: &Configuration, import: &Import, key: LastKey) -> Option<Diagnostic> {
     let target = &import.target;
     let block = configuration.resource(target);
     // What the root module lacks may be generated.
@@ -40,7 +55,7 @@ fn objection(configuration: &Configuration, import: &Import) -> Option<Diagnosti
         return Some(Diagnostic::error(MISSING, detail).at(import.to.span));
     }
     let repetition = block.map(|block| &block.repetition);
-    let detail = match (last_key(&import.to), repetition) {
+    let detail = match (key, repetition) {
         (LastKey::None, Some(Repetition::Count(_))) => "The target resource is using count.",
         (LastKey::None, Some(Repetition::ForEach(_))) => "The target resource is using for_each.",
         (LastKey::Number, Some(Repetition::Count(_)))

@@ -292,10 +292,12 @@ impl Request<'_> {
         let (plain_prior, plain_config) = (prior.unmark_deep(), effective.unmark_deep());
         let planned = &response.planned_state;
         let violations = assert_plan_valid(&schema.block, &plain_prior, &plain_config, planned);
+        let planned = mark_by_configuration(schema, &effective, planned);
+        let marked = [prior, &effective, &planned];
         if !violations.is_empty() {
             // Nothing at all is no plan of any provider: it would be applied as a deletion.
             if !response.legacy_type_system || planned.is_null() {
-                self.invalid_plan(&violations);
+                self.invalid_plan(violations.into_iter().map(|found| found.concealed(&marked)));
                 return None;
             }
             tracing::warn!(
@@ -305,11 +307,10 @@ impl Request<'_> {
                 "the provider's plan breaks the protocol's rules; tolerated, since it uses the legacy SDK"
             );
         }
-        let planned = mark_by_configuration(schema, &effective, planned);
         Some((response, planned))
     }
 
-    fn invalid_plan(&self, violations: &[Violation]) {
+    fn invalid_plan(&self, violations: impl Iterator<Item = Violation>) {
         for violation in violations {
             let detail = format!(
                 "Provider {:?} planned an invalid value for {}{}{}.\n\nThis is a bug in the provider, which should be reported in the provider's own issue tracker.",

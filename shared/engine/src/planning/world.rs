@@ -107,22 +107,32 @@ pub(crate) async fn with_providers(
         outcome: Outcome::default(),
         rehearsed: Rehearsed::default(),
     };
-    // What a provider's configuration refers to is as it was planned.
-    let needed: Vec<_> = plan
-        .refreshed
-        .iter()
-        .filter(|(address, _)| graph.id(&Vertex::Resource(address.config())).is_some())
-        .filter_map(|(address, instance)| Some((address, instance, instance.current.as_ref()?)))
-        .collect();
-    let mut configuring = HashMap::<_, Vec<_>>::default();
-    for (address, instance, object) in &needed {
-        walk_state.context.working.set_instance(address, object.value.clone());
+    // What a provider's configuration refers to is as it was planned: of what changes, that is its value afterwards.
+    let is_needed =
+        |address: &ResourceInstance| graph.id(&Vertex::Resource(address.config())).is_some();
+    let (mut values, mut configuring) = (BTreeMap::new(), HashMap::<_, Vec<_>>::default());
+    for (address, instance) in plan.refreshed.iter().filter(|(address, _)| is_needed(address)) {
+        let Some(object) = &instance.current else { continue };
+        values.insert(address, &object.value);
         if address.resource.mode == ResourceMode::Data {
-            let instance = ((*address).clone(), (*instance).clone());
-            configuring.entry(address.config()).or_default().push(instance);
+            configuring
+                .entry(address.config())
+                .or_default()
+                .push((address.clone(), instance.clone()));
         }
     }
-    walk_state.context.working.finish_instances(needed.iter().map(|(address, ..)| *address));
+    let changes = plan.changes.resources.iter().filter(|change| change.deposed.is_none());
+    for change in
+        changes.filter(|change| plan.mode == PlanMode::Normal && is_needed(&change.address))
+    {
+        match change.after.is_null() {
+            true => values.remove(&change.address),
+            false => values.insert(&change.address, &change.after),
+        };
+    }
+    let working = &walk_state.context.working;
+    values.iter().for_each(|(address, value)| working.set_instance(address, (*value).clone()));
+    working.finish_instances(values.into_keys());
     let reading = Arc::new(Reading { walk: walk_state, configuring, found: Mutex::default() });
     walk(
         &graph,

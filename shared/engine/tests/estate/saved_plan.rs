@@ -9,14 +9,13 @@ use engine::plan::{Plan, PlanMode, RefreshedInstance, Schemas, Seen};
 use engine::reads::{LookedAt, ReadPath};
 use engine::record::key::EstateName;
 use engine::saved_plan::{
-    Bundle, ENGINE_VERSION, HmacKey, LockedProvider, PlanVerifier, RecordedOptions, SavedPlan,
-    SavedPlanError, SetMember, UnverifiedPlan,
+    Bundle, ENGINE_VERSION, FORMAT, HmacKey, LockedProvider, PlanVerifier, RecordedOptions,
+    SavedPlan, SavedPlanError, SetMember, UnverifiedPlan,
 };
 use engine::state::{Lineage, OutputState, Revision, State};
 use proptest::prelude::*;
 use records::Version;
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::Read;
 use std::sync::Arc;
 use values::address::{ProviderAddress, ResourceMode};
 use values::schema::{
@@ -352,24 +351,6 @@ fn actions_come_back_as_they_were() {
     assert_same(&plan, &back(&plan));
 }
 
-/// The file begins with a header as long as it says, then comes the content.
-fn content(file: &[u8]) -> Vec<u8> {
-    let length = u32::from_be_bytes(file[10..14].try_into().unwrap()) as usize;
-    let mut content = Vec::new();
-    let compressed = &file[14 + length..];
-    flate2::read::DeflateDecoder::new(compressed).read_to_end(&mut content).unwrap();
-    content
-}
-
-#[tokio::test]
-async fn a_plan_without_actions_says_nothing_of_them() {
-    // An array of 30 fields in MessagePack: what plans consisted of before there were actions.
-    assert_eq!(content(&file(&plan()).await)[..3], [0xdc, 0, 30]);
-    let mut plan = plan();
-    plan.plan.changes.actions.all = vec![invocation(InvocationTrigger::Command)];
-    assert_eq!(content(&file(&plan).await)[..3], [0xdc, 0, 31]);
-}
-
 #[test]
 fn what_is_no_plan_is_said_to_be_none() {
     for other in [&b""[..], b"PK\x03\x04 a zip file", b"{\"format_version\":\"1.2\"}", &[0xff; 100]]
@@ -379,7 +360,7 @@ fn what_is_no_plan_is_said_to_be_none() {
     let future = [&b"PLUMBPLN"[..], &[0, 9], &[0; 40]].concat();
     let error = UnverifiedPlan::parse(&future).unwrap_err();
     assert!(matches!(error, SavedPlanError::UnknownFormat { found: 9 }), "{error}");
-    let long_header = [&b"PLUMBPLN"[..], &[0, 1], &[0xff; 4]].concat();
+    let long_header = [&b"PLUMBPLN"[..], &FORMAT.to_be_bytes(), &[0xff; 4]].concat();
     assert!(UnverifiedPlan::parse(&long_header).is_err());
 }
 
@@ -391,7 +372,8 @@ fn a_bomb_is_not_unpacked() {
     });
     let header = header.to_string();
     let length = u32::try_from(header.len()).unwrap().to_be_bytes();
-    let bomb = [&b"PLUMBPLN"[..], &[0, 1], &length, header.as_bytes(), &[0; 4]].concat();
+    let bomb =
+        [&b"PLUMBPLN"[..], &FORMAT.to_be_bytes(), &length, header.as_bytes(), &[0; 4]].concat();
     let error = UnverifiedPlan::parse(&bomb).unwrap_err();
     assert!(matches!(error, SavedPlanError::TooLarge { .. }), "{error}");
 }

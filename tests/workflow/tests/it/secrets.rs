@@ -199,3 +199,15 @@ fn what_is_sensitive_stays_so_where_its_deletion_fails() {
     estate.run(&["destroy", "-auto-approve"]).assert_failed(&["It fails"]);
     assert!(!estate.succeed(&["show"]).stdout.contains("hush"));
 }
+
+#[test]
+fn a_broken_rule_is_told_without_the_sensitive_value() {
+    for rule in ["plan_value", "apply_value"] {
+        let estate = Estate::new(&format!(
+            "variable \"v\" {{ sensitive = true }}\nresource \"test_unruly\" \"a\" {{\n breaks = {rule:?}\n value = var.v\n}}"
+        ));
+        let ran = estate.run(&["apply", "-auto-approve", "-var=v=hush"]);
+        ran.assert_failed(&[".value: inconsistent values for sensitive attribute"]);
+        assert!(!ran.said().contains("hush"), "{}", ran.said());
+    }
+}
