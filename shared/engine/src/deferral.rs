@@ -31,6 +31,8 @@ pub enum Deferred {
     Resource(ConfigResource),
     /// One instance.
     Instance(ResourceInstance),
+    /// The deletion of the deposed objects of an instance, also of the one that this plan deposes.
+    Deposed(ResourceInstance),
 }
 
 impl fmt::Display for Deferred {
@@ -38,7 +40,7 @@ impl fmt::Display for Deferred {
         match self {
             Deferred::Module(path) => path.fmt(f),
             Deferred::Resource(resource) => resource.fmt(f),
-            Deferred::Instance(address) => address.fmt(f),
+            Deferred::Instance(address) | Deferred::Deposed(address) => address.fmt(f),
         }
     }
 }

@@ -42,7 +42,12 @@ pub(crate) fn write_text(
     let note = "\n[bold][cyan]Note:[reset][bold] This is a partial plan. These are left to a later one:[reset]\n";
     writeln!(out, "{}", colour.paint(note, &[]))?;
     for (what, why) in deferred {
-        let template = "[bold]  # {}[reset] was deferred\n  # (because {})";
+        let template = match what {
+            Deferred::Deposed(_) => {
+                "[bold]  # {}[reset] keeps its old object, deposed\n  # (because {})"
+            }
+            _ => "[bold]  # {}[reset] was deferred\n  # (because {})",
+        };
         writeln!(out, "{}", colour.paint(template, &[&what.to_string(), because(*why)]))?;
     }
     Ok(())
@@ -53,7 +58,9 @@ pub(crate) fn json(what: &Deferred, why: DeferralReason) -> Option<Json> {
     let (resource, module, index) = match what {
         Deferred::Module(_) => return None,
         Deferred::Resource(all) => (&all.resource, all.module.to_string(), None),
-        Deferred::Instance(one) => (&one.resource, one.module.to_string(), index_json(&one.key)),
+        Deferred::Instance(one) | Deferred::Deposed(one) => {
+            (&one.resource, one.module.to_string(), index_json(&one.key))
+        }
     };
     let change = [
         ("actions", Json::array(vec![Json::string("no-op")])),

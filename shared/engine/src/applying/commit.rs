@@ -16,7 +16,28 @@ pub(crate) async fn commit(
     ending: Ending,
 ) -> Option<BTreeMap<Arc<str>, Value>> {
     write_refreshed(walk).await;
+    follow_moves(walk).await;
     outputs::write(walk, ending).await
+}
+
+/// What a plan left out knows what has moved by its old address, and would not keep it from being deleted.
+async fn follow_moves(walk: &ApplyWalk) {
+    let plan = &walk.plan;
+    if !plan.is_partial()
+        || plan.moves.is_empty()
+        || plan.moves.keys().any(|now| walk.is_unmoved(now))
+    {
+        return;
+    }
+    for (address, renamed) in &plan.prior.instances {
+        let left_out = !plan.refreshed.contains_key(address) && !walk.records.is_touched(address);
+        let differs = |recorded: &Arc<InstanceState>| {
+            recorded.current != renamed.current || recorded.deposed != renamed.deposed
+        };
+        if left_out && plan.recorded(address).is_some_and(differs) {
+            refresh(walk, address, (**renamed).clone()).await;
+        }
+    }
 }
 
 async fn write_refreshed(walk: &ApplyWalk) {

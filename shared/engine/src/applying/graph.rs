@@ -6,13 +6,14 @@ use super::check_results::unchecked;
 use super::deletion_order::{self, Part};
 use super::members::put_aside;
 use crate::changes::{Action, ResourceInstanceChange};
+use crate::deferral::Deferred;
 use crate::evaluation::EvalContext;
 use crate::graph::{Graph, VertexId};
 use crate::hashing::{HashMap, HashSet};
 use crate::object::DeposedKey;
 use crate::plan::{Plan, PlanMode};
 use crate::transaction::Progress;
-use crate::vertex::{ConfigurationEdges, Replaced, Vertex, Work};
+use crate::vertex::{ConfigurationEdges, Replaced, Vertex, Work, direct_resources};
 use language::module::Configuration;
 use std::collections::BTreeSet;
 use values::address::{ConfigResource, InstanceKey, ResourceInstance, ResourceMode};
@@ -72,7 +73,7 @@ fn assemble(
             .and_then(|member| put_aside(&member.standing));
         let key =
             (change.action == Action::CreateThenDelete).then(|| aside.unwrap_or_else(&new_key));
-        add_change(&mut edges, change, key.clone(), &mut parts);
+        add_change(&mut edges, plan, change, key.clone(), &mut parts);
         if let Some(key) = key {
             deposed.insert(change.address.clone(), key);
         }
@@ -80,6 +81,9 @@ fn assemble(
     add_invocations(&mut edges, plan);
     deletion_order::order(&mut graph, &plan.prior, &parts);
     settle_before_checks(configuration, &mut graph);
+    if !changed.is_empty() {
+        order_through_unchanged(configuration, &mut graph, &changed);
+    }
     let wanted: Vec<VertexId> = graph
         .ids()
         .filter(|id| match graph.vertex(*id) {
@@ -165,6 +169,36 @@ pub(super) fn add_resources(
     }
 }
 
+/// What depends on a resource that does not change still waits for what that depends on. Nothing is evaluated, started or
+/// opened for it, and the order around deletions goes first.
+fn order_through_unchanged(
+    configuration: &Configuration,
+    graph: &mut Graph<Vertex>,
+    changed: &BTreeSet<ConfigResource>,
+) {
+    let mut references = Graph::new();
+    let mut edges = ConfigurationEdges { configuration, graph: &mut references };
+    edges.add_named_values();
+    let mut unchanged = Vec::new();
+    for id in graph.ids() {
+        if let Vertex::Resource(resource) = graph.vertex(id)
+            && !changed.contains(resource)
+        {
+            let referring = edges.graph.add(Vertex::Resource(resource.clone()));
+            edges.add_resource_edges(referring, resource);
+            unchanged.extend(
+                (resource.resource.mode != ResourceMode::Ephemeral).then_some((id, referring)),
+            );
+        }
+    }
+    let mut waits = Vec::new();
+    for (id, referring) in unchanged {
+        let dependencies = direct_resources(&references, referring).into_iter();
+        waits.extend(dependencies.filter_map(|on| Some((id, graph.id(&Vertex::Resource(on))?))));
+    }
+    graph.connect_where_acyclic(&waits);
+}
+
 /// What check blocks read is read after all changes, so that it is what came of them.
 fn settle_before_checks(configuration: &Configuration, graph: &mut Graph<Vertex>) {
     let in_check = |address: &ResourceInstance| {
@@ -193,6 +227,7 @@ fn is_change(action: Action) -> bool {
 
 fn add_change<'a>(
     edges: &mut ConfigurationEdges<'_>,
+    plan: &Plan,
     change: &'a ResourceInstanceChange,
     key: Option<DeposedKey>,
     parts: &mut Vec<Part<'a>>,
@@ -208,6 +243,9 @@ fn add_change<'a>(
         id
     });
     if matches!(change.action, Action::Create | Action::Update | Action::Read | Action::NoOp) {
+        return;
+    }
+    if key.is_some() && plan.changes.deferred.contains_key(&Deferred::Deposed(address.clone())) {
         return;
     }
     let object = key.or_else(|| change.deposed.clone());

@@ -22,6 +22,8 @@ use std::sync::Arc;
 use values::address::ResourceInstance;
 use values::{Path, Value};
 
+const NOT_MADE: &str = "It refers to something that this plan has not made, so that its provider is not asked. Plan again, without -target if that was given.";
+
 /// One planned change with all that making it needs.
 pub(super) struct Target {
     pub(super) walk: Arc<ApplyWalk>,
@@ -138,13 +140,14 @@ impl Target {
             if !check_rules(context, module, &this.data, None, object, rules) {
                 return None;
             }
-            let config = context.evaluate(module, &this.data, None, |e| e.body(&block.config, &this.schema.block))?;
-if !config.is_wholly_known() {
-let detail = format!("The configuration of {} refers to something that this plan has not made, so that its provider is not asked. Plan again, without -target if that was given.", this.address);
-this.fail("Configuration contains unknown value", detail);
-return None;
-}
-Some(config)
+            let schema = &this.schema.block;
+            let config =
+                context.evaluate(module, &this.data, None, |e| e.body(&block.config, schema))?;
+            if !config.is_wholly_known() {
+                this.fail("Configuration contains unknown value", NOT_MADE.into());
+                return None;
+            }
+            Some(config)
         })
         .await
     }

@@ -1,11 +1,13 @@
 //! What follows from the places where a planning walk could not go on.
 
-use super::PlanWalk;
+use super::{PlanWalk, replace_triggers};
 use crate::changes::Action;
 use crate::deferral::{DeferralReason, Deferred, DeferredChanges, Obstacle, reason_of};
+use crate::evaluation::RepetitionData;
 use crate::graph::Graph;
 use crate::hashing::{HashMap, HashSet};
-use crate::plan::Plan;
+use crate::object::ObjectStatus;
+use crate::plan::{Plan, PlanMode};
 use crate::vertex::Vertex;
 use language::diagnostics::Diagnostic;
 use std::collections::BTreeSet;
@@ -75,7 +77,30 @@ impl Behind {
                 _ => {}
             }
         }
+        behind.refuse_forgotten_replacements(walk);
         behind
+    }
+
+    /// The next plan would not know that this one was asked for a replacement, or changed what triggers one.
+    fn refuse_forgotten_replacements(&self, walk: &PlanWalk) {
+        for (address, recorded) in &walk.prior.instances {
+            let untainted = recorded
+                .current
+                .as_ref()
+                .is_some_and(|object| object.status != ObjectStatus::Tainted);
+            let triggered = || {
+                replace_triggers::triggered(walk, address, &RepetitionData::of_key(&address.key))
+            };
+            if untainted
+                && reason_of(&self.deferred, address).is_some()
+                && (walk.options.replace.contains(address) || triggered() == Some(true))
+            {
+                let detail = format!(
+                    "{address} is to be replaced, by -replace or replace_triggered_by, and cannot be planned yet. A later plan would not know of that. Mark it for replacement, then plan again:\n  plumb taint '{address}'"
+                );
+                walk.fail(address, Diagnostic::error("Replacement cannot be deferred", detail));
+            }
+        }
     }
 
     /// Takes all of it out of a plan. The errors, where that cannot be done.
@@ -85,22 +110,30 @@ impl Behind {
             return Vec::new();
         }
         let still_used = still_used(plan, &deferred);
-        let deletions = plan
+        let planned = plan
             .changes
             .resources
             .iter()
-            .filter(|change| change.action == Action::Delete && change.deposed.is_none());
-        for change in deletions.filter(|change| still_used.contains(&change.address.config())) {
-            if reason_of(&deferred, &change.address).is_none() {
-                deferred.insert(
-                    Deferred::Instance(change.address.clone()),
-                    DeferralReason::DeferredPrerequisite,
-                );
-            }
-        }
+            .filter(|change| reason_of(&deferred, &change.address).is_none());
+        let held_back = planned
+            .filter(|change| still_used.contains(&change.address.config()))
+            .filter_map(|change| match (change.action, &change.deposed) {
+                (Action::Delete, None) => Some(Deferred::Instance(change.address.clone())),
+                (Action::Delete | Action::CreateThenDelete, _) => {
+                    Some(Deferred::Deposed(change.address.clone()))
+                }
+                _ => None,
+            });
+        let held_back: Vec<Deferred> = held_back.collect();
+        deferred
+            .extend(held_back.into_iter().map(|what| (what, DeferralReason::DeferredPrerequisite)));
+        let keeps_deposed =
+            |address: &ResourceInstance| deferred.contains_key(&Deferred::Deposed(address.clone()));
         let stays = |address: &ResourceInstance| reason_of(&deferred, address).is_none();
         let changes = &mut plan.changes;
-        changes.resources.retain(|change| stays(&change.address));
+        changes.resources.retain(|change| {
+            stays(&change.address) && !(change.deposed.is_some() && keeps_deposed(&change.address))
+        });
         changes
             .actions
             .all
@@ -109,7 +142,8 @@ impl Behind {
             .outputs
             .retain(|name, change| change.action != Action::Delete && !outputs.contains(name));
         plan.drift.retain(|change| stays(&change.address));
-        plan.refreshed.retain(|address, _| stays(address));
+        // While destroying, providers may be configured with what is not deleted yet.
+        plan.refreshed.retain(|address, _| stays(address) || plan.mode == PlanMode::Destroy);
         plan.imports.retain(|address, _| stays(address));
         let unmovable = plan.moves.iter().filter(|(now, _)| !stays(now)).map(|(now, was)| {
             let detail = format!(
@@ -124,7 +158,7 @@ impl Behind {
 }
 
 /// What recorded objects of deferred instances depend on, directly or not: they stay as they are, so it is not deleted yet.
-/// It may be replaced, since that is often what they wait for.
+/// Its replacement is made, since that is often what they wait for.
 fn still_used(plan: &Plan, deferred: &DeferredChanges) -> HashSet<ConfigResource> {
     let mut direct = HashMap::<ConfigResource, BTreeSet<&ConfigResource>>::default();
     let mut pending = Vec::new();

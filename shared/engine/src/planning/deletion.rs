@@ -214,7 +214,9 @@ impl Target {
             requires_replace: Vec::new(),
             private,
             dependencies: object.dependencies.clone(),
-            create_before_destroy: object.create_before_destroy,
+            create_before_destroy: object.create_before_destroy
+                || deposed.is_some()
+                    && walk.plan_graph.create_before_destroy.contains(&address.config()),
         };
         walk.context.environment.hook(|h| h.post_diff(&change));
         walk.outcome.change(change);

@@ -196,9 +196,8 @@ async fn plan_change(
         request.ask(&prior, &config, private, identity, &ignored).await?;
     let requires_replace = request.requires_replace(&prior, &planned, &answer)?;
     let triggered = (!prior.is_null() || tainted.is_some()) && {
-        let (walk, declared, address, data) =
-            (walk.clone(), declared.clone(), address.clone(), data.clone());
-        evaluating(move || replace_triggers::triggered(&walk, &declared, &address, &data)).await?
+        let (walk, address, data) = (walk.clone(), address.clone(), data.clone());
+        evaluating(move || replace_triggers::triggered(&walk, &address, &data)).await?
     };
     let create_before_destroy = walk.plan_graph.create_before_destroy.contains(&declared.resource);
     let replace = match create_before_destroy {

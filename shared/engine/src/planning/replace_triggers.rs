@@ -39,12 +39,12 @@ pub(super) fn check(context: &EvalContext, declared: &Declared) -> bool {
 /// `None` after an error.
 pub(crate) fn triggered(
     walk: &PlanWalk,
-    declared: &Declared,
     address: &ResourceInstance,
     data: &RepetitionData,
 ) -> Option<bool> {
     let mut any = false;
-    for expression in &declared.block()?.lifecycle.replace_triggered_by {
+    let block = walk.context.configuration.resource(&address.config())?;
+    for expression in &block.lifecycle.replace_triggered_by {
         any |= triggered_by(walk, address, data, expression)?;
     }
     Some(any)
@@ -73,7 +73,10 @@ fn triggered_by(
     let instances: Vec<ResourceInstance> = match key {
         Some(key) => vec![resource.instance(key)],
         None => {
-            let expansion = walk.context.working.expansion(&resource)?;
+            // What is deferred has no instances yet, and no changes.
+            let Some(expansion) = walk.context.working.expansion(&resource) else {
+                return Some(false);
+            };
             expansion.keys().into_iter().map(|key| resource.instance(key)).collect()
         }
     };

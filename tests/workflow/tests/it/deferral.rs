@@ -144,3 +144,73 @@ fn what_moves_is_not_deferred() {
         .run(&["plan", "-allow-deferral"])
         .assert_failed(&["plumb state mv 'test_thing.many' 'test_thing.many[0]'"]);
 }
+
+/// `user` is deferred until there is a file `ready`; all is made, and the file is gone again.
+fn with_deferred_user(rest: &str, user: &str) -> Estate {
+    let estate = Estate::new(&format!(
+        "{rest}\nresource \"test_unruly\" \"user\" {{\n needs = \"ready\"\n {user}\n}}"
+    ));
+    estate.write("ready", "");
+    estate.succeed(&["apply", "-auto-approve"]);
+    std::fs::remove_file(estate.path().join("ready")).unwrap();
+    estate
+}
+
+const BASE: &str = r#"
+resource "test_thing" "base" {
+  name = "world"
+  lifecycle { create_before_destroy = true }
+}
+"#;
+
+#[test]
+fn an_old_object_stays_until_what_is_deferred_has_moved_over() {
+    let estate = with_deferred_user(BASE, "value = test_thing.base.id");
+    for flags in [&["-replace=test_thing.base"][..], &[]] {
+        round(&estate, "6", flags);
+        assert_eq!(estate.things().len(), 2);
+    }
+    estate.write("ready", "");
+    assert!(round(&estate, "6", &[]).is_empty());
+    assert_eq!(estate.things().len(), 1);
+}
+
+#[test]
+fn a_replacement_is_not_forgotten_by_being_deferred() {
+    let estate = with_deferred_user(BASE, "lifecycle { replace_triggered_by = [test_thing.base] }");
+    for replace in ["-replace=test_thing.base", "-replace=test_unruly.user"] {
+        estate
+            .run(&["plan", "-allow-deferral", replace])
+            .assert_failed(&["plumb taint 'test_unruly.user'"]);
+    }
+    estate.succeed(&["taint", "test_unruly.user"]);
+    round(&estate, "6", &["-replace=test_thing.base"]);
+}
+
+#[test]
+fn what_is_deferred_still_protects_what_has_moved() {
+    let estate = with_deferred_user(BASE, "value = test_thing.base.id");
+    let text = std::fs::read_to_string(estate.path().join("main.tf")).unwrap();
+    estate.write("main.tf", &text.replace("base", "renamed"));
+    estate.write("moved.tf", "moved {\n from = test_thing.base\n to = test_thing.renamed\n}");
+    round(&estate, "6", &[]);
+    round(&estate, "6", &["-destroy"]);
+    assert_eq!(estate.things().len(), 1);
+}
+
+#[test]
+fn a_provider_is_configured_with_what_is_not_destroyed_yet() {
+    let inner = r#"
+provider "test" {
+  alias = "inner"
+  world = test_thing.base.name
+}
+resource "test_thing" "other" {
+  provider = test.inner
+  name     = "other"
+}
+"#;
+    let estate = with_deferred_user(&format!("{BASE}{inner}"), "provider = test.inner");
+    round(&estate, "6", &["-destroy"]);
+    assert_eq!(estate.names(), ["world"]);
+}

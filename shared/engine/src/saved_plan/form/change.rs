@@ -136,6 +136,7 @@ pub(super) enum DeferredForm {
     Module(Vec<Arc<str>>),
     Resource(String),
     Instance(String),
+    Deposed(String),
 }
 
 impl From<&Deferred> for DeferredForm {
@@ -143,6 +144,7 @@ impl From<&Deferred> for DeferredForm {
         match deferred {
             Deferred::Module(path) => DeferredForm::Module(path.0.to_vec()),
             Deferred::Resource(resource) => DeferredForm::Resource(resource.to_string()),
+            Deferred::Deposed(address) => DeferredForm::Deposed(address.to_string()),
             Deferred::Instance(address) => DeferredForm::Instance(address.to_string()),
         }
     }
@@ -153,6 +155,7 @@ impl DeferredForm {
         Ok(match self {
             DeferredForm::Module(names) => Deferred::Module(ModulePath(names.into())),
             DeferredForm::Resource(text) => Deferred::Resource(instance(&text)?.config()),
+            DeferredForm::Deposed(text) => Deferred::Deposed(instance(&text)?),
             DeferredForm::Instance(text) => Deferred::Instance(instance(&text)?),
         })
     }
