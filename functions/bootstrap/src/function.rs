@@ -9,6 +9,7 @@ use providers::plugin::watchdog::WatchdogCommand;
 use records::kubernetes::{ClusterAccess, ManagedCluster};
 use runs::function_environment::FunctionEnvironment;
 use runs::local_deployment::Handover;
+use runs::provider_mirror::UnpackedChecksums;
 use runs::stores::StoreSurroundings;
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -53,6 +54,7 @@ impl Function {
             watchdog: WatchdogCommand { program, args: vec![WATCHDOG.into()] },
             scratch,
             package_room: room.map_or(PACKAGE_ROOM, |megabytes| megabytes << 20),
+            package_checksums: UnpackedChecksums::default(),
             surroundings: surroundings.clone(),
             clock: Arc::new(WallClock),
             random: Arc::new(SystemRandom),

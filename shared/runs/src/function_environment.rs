@@ -10,7 +10,7 @@ use crate::kms_key::KmsKey;
 use crate::local_deployment::{Handover, LocalDeployment};
 use crate::plan_key::PlanKey;
 use crate::project::{self, EstateTable, Project, ProjectError, StoreTable};
-use crate::provider_mirror::{self, MirrorError, PackageFolder};
+use crate::provider_mirror::{self, MirrorError, PackageFolder, UnpackedChecksums};
 use crate::remote_state::{KnownEstates, StateFiles};
 use crate::run_state::RunStates;
 use crate::stores::{Places, StoreSurroundings, Stores, StoresError};
@@ -56,6 +56,8 @@ pub struct FunctionEnvironment {
     pub scratch: PathBuf,
     /// Bytes that packages of providers may take there.
     pub package_room: u64,
+    /// What earlier invocations have verified of those packages.
+    pub package_checksums: UnpackedChecksums,
     /// Clients of clouds and clusters.
     pub surroundings: Arc<dyn StoreSurroundings>,
     /// The clock.
@@ -272,8 +274,11 @@ impl FunctionEnvironment {
         hooks: Vec<Arc<dyn Hook>>,
     ) -> Result<Workplace, FunctionEnvironmentError> {
         let project = self.project()?;
-        let folder =
-            PackageFolder { root: self.scratch.join("providers"), room: self.package_room };
+        let folder = PackageFolder {
+            root: self.scratch.join("providers"),
+            room: self.package_room,
+            checksums: self.package_checksums.clone(),
+        };
         let mirror: Arc<dyn ArtifactStore> = match &self.local {
             Some(local) => Arc::new(local.providers()),
             None => self.deployment_stores(&project).providers().await?,

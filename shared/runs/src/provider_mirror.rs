@@ -2,12 +2,14 @@
 
 use providers::install::{
     CliConfig, InstallError, InstallMode, InstallRequest, InstallationKind, InstallationMethod,
-    Installer, Locks, PackageLimits, Platform, ProviderLock, ProviderPackages, VersionConstraints,
+    Installer, Locks, PackageHash, PackageLimits, Platform, ProviderLock, ProviderPackages,
+    VersionConstraints,
 };
 use records::{ArtifactStore, Key, StoreError};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
 use values::address::ProviderAddress;
 
 /// How many times its archive a package takes once it is unpacked, beside the archive: Go programs shrink to a quarter.
@@ -20,6 +22,46 @@ pub struct PackageFolder {
     pub root: PathBuf,
     /// Bytes that may be in it.
     pub room: u64,
+    /// What is known of the packages in it.
+    pub checksums: UnpackedChecksums,
+}
+
+type Checksums = BTreeSet<PackageHash>;
+
+/// Checksums of unpacked packages, by the locks that their archives have matched. A lock file from another platform knows only the
+/// archive of ours (`zh:`), and what is run is verified by its files (`h1:`). They stay in memory, where no provider writes.
+#[derive(Clone, Debug, Default)]
+pub struct UnpackedChecksums(Arc<Mutex<BTreeMap<(String, Checksums), Checksums>>>);
+
+impl UnpackedChecksums {
+    fn key(provider: &ProviderAddress, lock: &ProviderLock) -> (String, Checksums) {
+        (format!("{provider} {}", lock.version), lock.hashes.clone())
+    }
+
+    fn of(&self, provider: &ProviderAddress, lock: &ProviderLock) -> Option<Checksums> {
+        let known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        known.get(&Self::key(provider, lock)).cloned()
+    }
+
+    fn learn(&self, locks: &Locks, installed: &Locks) {
+        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        // A lock without checksums vouches for nothing.
+        for (provider, lock) in locks.0.iter().filter(|(_, lock)| !lock.hashes.is_empty()) {
+            if let Some(installed) = installed.0.get(provider) {
+                known.insert(Self::key(provider, lock), installed.hashes.clone());
+            }
+        }
+    }
+
+    /// The locks, with the checksums that they have vouched for.
+    fn added_to(&self, locks: &Locks) -> Locks {
+        let mut locks = locks.clone();
+        for (provider, lock) in &mut locks.0 {
+            let vouched = self.of(provider, lock);
+            lock.hashes.extend(vouched.into_iter().flatten());
+        }
+        locks
+    }
 }
 
 /// A provider that is locked cannot be had.
@@ -83,12 +125,14 @@ pub async fn install(
     let packages = ProviderPackages {
         directory: folder.root.join("packages"),
         platform: platform.clone(),
-        locks: locks.clone(),
+        locks: folder.checksums.added_to(locks),
         dev_overrides: BTreeMap::new(),
         running: BTreeMap::new(),
     };
-    let mut missing: Vec<_> =
-        locks.0.iter().filter(|(provider, _)| !packages.is_present(provider)).collect();
+    let missing = locks.0.iter().filter(|(provider, lock)| {
+        !packages.is_present(provider) || folder.checksums.of(provider, lock).is_none()
+    });
+    let mut missing: Vec<_> = missing.collect();
     if missing.is_empty() {
         return Ok(packages);
     }
@@ -120,13 +164,18 @@ pub async fn install(
             .and_then(|()| std::fs::write(&path, &archive));
         written.map_err(|source| files(&path, source))?;
     }
-    let installed = unpack(locks, archives.clone(), packages.directory.clone()).await;
+    let installed = unpack(&packages.locks, archives.clone(), packages.directory.clone()).await;
     // Whatever came of it, the archives are no longer needed.
     let _ = std::fs::remove_dir_all(&archives);
-    installed.map(|()| packages)
+    folder.checksums.learn(locks, &installed?);
+    Ok(ProviderPackages { locks: folder.checksums.added_to(locks), ..packages })
 }
 
-async fn unpack(locks: &Locks, archives: PathBuf, directory: PathBuf) -> Result<(), MirrorError> {
+async fn unpack(
+    locks: &Locks,
+    archives: PathBuf,
+    directory: PathBuf,
+) -> Result<Locks, MirrorError> {
     let mirror = InstallationMethod {
         kind: InstallationKind::FilesystemMirror(archives),
         include: Vec::new(),
@@ -147,7 +196,7 @@ async fn unpack(locks: &Locks, archives: PathBuf, directory: PathBuf) -> Result<
     let requirements = locks.0.iter().map(exactly).collect();
     let request = InstallRequest { requirements: &requirements, locks, mode: InstallMode::Locked };
     match installer.install(request, &mut |_: providers::install::InstallEvent<'_>| {}).await {
-        Ok(_) => Ok(()),
+        Ok(installed) => Ok(installed),
         Err(mut errors) => Err(match errors.is_empty() {
             true => files(&installer.directory, io::Error::other("nothing was installed")),
             false => Box::new(errors.swap_remove(0)).into(),

@@ -17,6 +17,7 @@ use runs::deployment::Deployment;
 use runs::function_environment::FunctionEnvironment;
 use runs::local_deployment::{AccessTokens, Handover, LocalDeployment, NewToken};
 use runs::project::{DirectoryTable, FILE, Project, StoreTable};
+use runs::provider_mirror::UnpackedChecksums;
 use runs::schedule::Schedule;
 use runs::state_machine::{Definition, LocalExecutions};
 use std::collections::BTreeMap;
@@ -277,6 +278,7 @@ fn environments(
         },
         scratch: local.scratch().join(scratch),
         package_room: u64::MAX,
+        package_checksums: UnpackedChecksums::default(),
         surroundings: surroundings.clone(),
         clock: clock.clone(),
         random: random.clone(),

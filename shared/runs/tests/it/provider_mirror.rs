@@ -2,7 +2,7 @@
 
 use providers::install::{Locks, PackageHash, Platform, ProviderLock};
 use records::{ArtifactStore, Key, MemoryArtifacts, PutMode};
-use runs::provider_mirror::{self, MirrorError, PackageFolder, package_key};
+use runs::provider_mirror::{self, MirrorError, PackageFolder, UnpackedChecksums, package_key};
 use std::io::{Cursor, Write};
 use tempfile::TempDir;
 use values::address::ProviderAddress;
@@ -15,12 +15,18 @@ struct Scene {
     mirror: MemoryArtifacts,
     directory: TempDir,
     locks: Locks,
+    checksums: UnpackedChecksums,
 }
 
 impl Scene {
     fn new() -> Scene {
         let directory = tempfile::tempdir().unwrap();
-        Scene { mirror: MemoryArtifacts::new(), directory, locks: Locks::default() }
+        Scene {
+            mirror: MemoryArtifacts::new(),
+            directory,
+            locks: Locks::default(),
+            checksums: UnpackedChecksums::default(),
+        }
     }
 
     /// Has the mirror offer a provider, and locks it.
@@ -45,7 +51,11 @@ impl Scene {
     }
 
     async fn install(&self, room: u64) -> Result<Vec<bool>, MirrorError> {
-        let folder = PackageFolder { root: self.directory.path().join("folder"), room };
+        let folder = PackageFolder {
+            root: self.directory.path().join("folder"),
+            room,
+            checksums: self.checksums.clone(),
+        };
         let packages = provider_mirror::install(&self.mirror, &self.locks, &folder).await?;
         let verified = |provider| packages.verified(provider).is_ok();
         Ok(self.locks.0.keys().map(verified).collect())
@@ -76,4 +86,28 @@ async fn all_that_is_locked_has_to_fit_together() {
     // The second one fits, were the first not needed too.
     let refused = scene.install(room).await;
     assert!(matches!(refused, Err(MirrorError::NoRoom { .. })), "{refused:?}");
+}
+
+#[tokio::test]
+async fn a_lock_file_from_another_platform_vouches_by_the_archive() {
+    let mut scene = Scene::new();
+    scene.lock("a").await;
+    let provider = ProviderAddress::implied("a");
+    let archive = PackageHash::of_archive_bytes(&scene.directory.path().join("a")).unwrap();
+    let elsewhere: PackageHash = "h1:b2YgYW5vdGhlciBwbGF0Zm9ybQ==".parse().unwrap();
+    scene.locks.0.get_mut(&provider).unwrap().hashes = [archive, elsewhere.clone()].into();
+    assert_eq!(scene.install(u64::MAX).await.unwrap(), [true]);
+
+    // Lambda keeps the folder of a process that has died.
+    scene.checksums = UnpackedChecksums::default();
+    assert_eq!(scene.install(u64::MAX).await.unwrap(), [true]);
+    let mirror = std::mem::replace(&mut scene.mirror, MemoryArtifacts::new());
+    assert_eq!(scene.install(u64::MAX).await.unwrap(), [true], "nothing is fetched again");
+    scene.mirror = mirror;
+
+    scene.locks.0.get_mut(&provider).unwrap().hashes.clear();
+    assert_eq!(scene.install(u64::MAX).await.unwrap(), [false], "no checksum vouches for it");
+    scene.locks.0.get_mut(&provider).unwrap().hashes = [elsewhere].into();
+    let refused = scene.install(u64::MAX).await;
+    assert!(matches!(refused, Err(MirrorError::Install(_))), "{refused:?}");
 }

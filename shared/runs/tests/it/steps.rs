@@ -19,6 +19,7 @@ use runs::bundle::BundleFiles;
 use runs::function_environment::FunctionEnvironment;
 use runs::local_deployment::Handover;
 use runs::modules::Reach;
+use runs::provider_mirror::UnpackedChecksums;
 use runs::report::{Notifier, NotifyError, Report, SweepReport, comment, status_line};
 use runs::run_reference::{
     Answer, EstateReference, Invocation, Mode, Outcome, ReportInvocation, RunReference,
@@ -83,6 +84,7 @@ pub(crate) fn scene(deployment: &str) -> Scene {
         watchdog: WatchdogCommand { program: PathBuf::from("none"), args: Vec::new() },
         scratch: root.join("scratch"),
         package_room: 1 << 20,
+        package_checksums: UnpackedChecksums::default(),
         surroundings: Arc::new(Nowhere),
         clock: Arc::new(SetClock::at(1_000_000)),
         random: Arc::new(Counter::default()),

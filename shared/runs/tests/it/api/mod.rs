@@ -21,6 +21,7 @@ use runs::deployment_stores::DeploymentStores;
 use runs::executions::{ExecutionError, Executions};
 use runs::function_environment::FunctionEnvironment;
 use runs::local_deployment::Handover;
+use runs::provider_mirror::UnpackedChecksums;
 use runs::run_reference::{EstateReference, PlanReference};
 use runs::run_state::{RunState, Status};
 use runs::secrets::{Secret, SecretError, Secrets};
@@ -117,6 +118,7 @@ async fn scene() -> Scene {
         watchdog: WatchdogCommand { program: PathBuf::from("none"), args: Vec::new() },
         scratch: folder.path().join("scratch"),
         package_room: 0,
+        package_checksums: UnpackedChecksums::default(),
         surroundings: Arc::new(Nowhere),
         clock: clock.clone(),
         random: Arc::new(Counter::default()),
