@@ -4,7 +4,7 @@ use crate::contract;
 use crate::error::RunError;
 use crate::plan::in_doubt;
 use crate::source::{self, Source};
-use crate::validate::read_world;
+use crate::validate::{read_world, with_ephemeral};
 use crate::workplace::Workplace;
 use engine::clock::moment;
 use engine::estate::{EstateHeader, EstateReading, Spill};
@@ -127,11 +127,7 @@ pub async fn apply(
         deadline,
         terms: workplace.terms,
     };
-    let given = ephemeral.into_iter();
-    let given = given.filter(|(name, _)| saved.ephemeral_variables.contains(name));
-    let mut plan = saved.plan.clone();
-    plan.variables.extend(given.map(|(name, given)| (name, given.value)));
-    let plan = Arc::new(plan);
+    let plan = Arc::new(with_ephemeral(&saved, ephemeral).into_owned());
     let mut options =
         ApplyOptions { deadline, waivers: waivers.to_vec(), ..ApplyOptions::default() };
     let executing = match Transaction::begin(estate, request).await? {
@@ -148,7 +144,7 @@ pub async fn apply(
         Begun::Undecided(mut transaction) => {
             transaction.waive(waivers.iter().map(ToString::to_string));
             let settler = settler(workplace, &source, &plan, deadline);
-            let check = Check { workplace, saved: &saved, reread, waivers, settler };
+            let check = Check { workplace, saved: &saved, plan: &plan, reread, waivers, settler };
             let checked = match check.run(&mut transaction).await {
                 Ok(checked) => checked,
                 Err(error) => {
@@ -283,6 +279,8 @@ async fn admit(
 struct Check<'a> {
     workplace: &'a Workplace,
     saved: &'a SavedPlan,
+    /// With the values of its ephemeral variables.
+    plan: &'a Plan,
     reread: bool,
     waivers: &'a [Waiver],
     settler: ProviderSettler,
@@ -309,7 +307,7 @@ impl Check<'_> {
         // Where the records reject, the world is not asked.
         let reread = self.reread && !records.iter().any(Verdict::is_reject);
         let world = match reread {
-            true => Some(read_world(workplace, saved).await),
+            true => Some(read_world(workplace, saved, self.plan).await),
             false => None,
         };
         let read = world.as_ref().map_or(World::NotRead, |(world, _)| World::Read(world));

@@ -3,13 +3,15 @@
 use crate::error::RunError;
 use crate::source;
 use crate::workplace::Workplace;
+use engine::Variables;
 use engine::identifiers::PlanId;
-use engine::plan::RefreshedInstance;
+use engine::plan::{Plan, RefreshedInstance};
 use engine::saved_plan::{ENGINE_VERSION, PlanVerifier, SavedPlan, UnverifiedPlan};
 use engine::stages::{AuthenticityFacts, Facts, Waiver, World, validate_saved_plan};
 use engine::transaction::{Others, Transaction, TransactionError};
 use engine::verdict::Verdict;
 use language::diagnostics::Diagnostics;
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use values::address::ResourceInstance;
 
@@ -26,7 +28,7 @@ pub struct ValidateOutcome {
     pub passes: bool,
 }
 
-/// Runs every stage on a saved plan.
+/// Runs every stage on a saved plan. Of `ephemeral` those values are taken that the plan does not carry.
 ///
 /// # Errors
 /// Where the plan, the records or the key cannot be read.
@@ -34,6 +36,7 @@ pub async fn validate(
     workplace: &Workplace,
     bytes: &[u8],
     verifier: &dyn PlanVerifier,
+    ephemeral: Variables,
     waivers: &[Waiver],
 ) -> Result<ValidateOutcome, RunError> {
     let plan = UnverifiedPlan::parse(bytes)?;
@@ -53,7 +56,10 @@ pub async fn validate(
     let genuine = verifier.verify(plan.digest(), plan.signature()).await?;
     // Providers are never started with the configuration of a plan that is not ours.
     let world = match genuine {
-        true => Some(read_world(workplace, plan.contents_for_showing()).await),
+        true => {
+            let saved = plan.contents_for_showing();
+            Some(read_world(workplace, saved, &with_ephemeral(saved, ephemeral)).await)
+        }
         false => None,
     };
     let facts = Facts {
@@ -81,8 +87,19 @@ pub async fn validate(
 
 pub(crate) type ReadWorld = (BTreeMap<ResourceInstance, RefreshedInstance>, Diagnostics);
 
-/// Reads what a plan rests on from the world.
-pub(crate) async fn read_world(workplace: &Workplace, saved: &SavedPlan) -> ReadWorld {
+/// A plan with the values of its ephemeral variables, which providers may be configured with.
+pub(crate) fn with_ephemeral(saved: &SavedPlan, given: Variables) -> Cow<'_, Plan> {
+    let mut plan = Cow::Borrowed(&saved.plan);
+    for (name, given) in given {
+        if saved.ephemeral_variables.contains(&name) {
+            plan.to_mut().variables.insert(name, given.value);
+        }
+    }
+    plan
+}
+
+/// Reads what a plan rests on from the world; `plan` is that of `saved`, [`with_ephemeral`] values.
+pub(crate) async fn read_world(workplace: &Workplace, saved: &SavedPlan, plan: &Plan) -> ReadWorld {
     let (source, mut diagnostics) = source::from_bundle(&saved.bundle);
     if diagnostics.has_errors() {
         return (BTreeMap::new(), diagnostics);
@@ -92,7 +109,7 @@ pub(crate) async fn read_world(workplace: &Workplace, saved: &SavedPlan) -> Read
         return (BTreeMap::new(), diagnostics);
     }
     let context = workplace.unobserved();
-    let (world, found) = context.read_world(&source.configuration, &saved.plan, &addresses).await;
+    let (world, found) = context.read_world(&source.configuration, plan, &addresses).await;
     diagnostics.extend(found);
     (world, diagnostics)
 }

@@ -8,13 +8,14 @@ use crate::invocation::Invocation;
 use crate::plan_file;
 use crate::required_providers;
 use crate::session::{PARALLELISM, Session};
-use engine::saved_plan::UnverifiedPlan;
+use crate::variables;
+use engine::saved_plan::{SavedPlan, UnverifiedPlan};
 use engine::verdict::{RejectCode, Verdict};
-use engine::{Context, Stop};
+use engine::{Context, Stop, Variables};
 use language::diagnostics::Diagnostics;
 use language::module::test_file::{self, DEFAULT_DIRECTORY};
 use language::source::Sources;
-use runs::RunError;
+use runs::{RunError, source};
 use std::sync::Arc;
 use views::diagnostics::write_validation;
 use views::verdicts::PlanVerdicts;
@@ -81,17 +82,28 @@ async fn check(session: &Session, flags: &Flags) -> Result<(Diagnostics, Arc<Sou
     Ok((diagnostics, sources))
 }
 
+/// The values that are given, where a plan does not carry all: providers may need them to read the world.
+fn ephemeral(session: &Session, plan: &SavedPlan) -> Result<Variables, Failure> {
+    if plan.ephemeral_variables.is_empty() {
+        return Ok(Variables::new());
+    }
+    let (source, _) = source::from_bundle(&plan.bundle);
+    Ok(variables::given(session, &source, Vec::new())?.0)
+}
+
 async fn stages(session: &Session, path: &str, flags: &Flags) -> Result<u8, Failure> {
     let json = flags.switch("json", false);
     let waivers = super::waivers::parse(session, flags)?;
     let bytes = plan_file::read(path)?;
     let workplace = session.workplace(PARALLELISM).await?;
     let key = session.key().await?;
-    let mut outcome = runs::validate::validate(&workplace, &bytes, &key, &waivers).await?;
+    let plan = UnverifiedPlan::parse(&bytes).map_err(RunError::from)?;
+    let ephemeral = ephemeral(session, plan.contents_for_showing())?;
+    let mut outcome =
+        runs::validate::validate(&workplace, &bytes, &key, ephemeral, &waivers).await?;
     let ours = |verdict: &Verdict| verdict.code != Some(RejectCode::Unauthentic);
     if outcome.verdicts.iter().all(ours) {
         // The policy as it is now, of a plan that is ours.
-        let plan = UnverifiedPlan::parse(&bytes).map_err(RunError::from)?;
         let verdicts =
             policy::evaluate(session, &session.project()?, plan.contents_for_showing()).await;
         outcome.passes &= !verdicts.iter().any(Verdict::is_reject);

@@ -36,7 +36,7 @@ async fn work(mut step: Step<'_>) -> Result<Answer, StepError> {
     let (source, _) = source::from_fetched(&*bundle.files());
     let (values, _) = variables::values(&bundle, &source, &environment.variables);
     step.discretion.of_variables(&source.configuration.root.module, &values);
-    let outcome = crate::validate::validate(&workplace, &bytes, &key, &[]).await?;
+    let outcome = crate::validate::validate(&workplace, &bytes, &key, values, &[]).await?;
     let told = match step.run.mode {
         // Another run made the plan, and this one's report has to show it.
         Mode::Apply => {

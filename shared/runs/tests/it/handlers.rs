@@ -115,8 +115,15 @@ fn rejecting(verdicts: &[Verdict]) -> Vec<Stage> {
 async fn a_saved_plan_is_validated_and_applied_once() {
     let scene = scene(CONFIGURATION);
     let bytes = scene.saved().await;
-    let validated =
-        runs::validate::validate(&scene.workplace, &bytes, &scene.key, &[]).await.unwrap();
+    let validated = runs::validate::validate(
+        &scene.workplace,
+        &bytes,
+        &scene.key,
+        engine::Variables::new(),
+        &[],
+    )
+    .await
+    .unwrap();
     assert!(validated.passes, "{:?}", validated.verdicts);
     assert_eq!(scene.keys("default/r/").await, 0, "validating wrote");
 

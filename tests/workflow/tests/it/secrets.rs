@@ -181,3 +181,36 @@ fn what_is_ephemeral_or_write_only_is_kept_nowhere() {
         assert!(!has(&content, EPHEMERAL), "{name} has the ephemeral variable");
     }
 }
+
+#[test]
+fn the_world_is_read_again_by_a_provider_that_an_ephemeral_variable_configures() {
+    let estate = Estate::new(
+        r#"
+variable "world" {
+  ephemeral = true
+}
+variable "size" {
+  default = 1
+}
+provider "test" {
+  alias = "secret"
+  world = var.world
+}
+resource "test_thing" "a" {
+  provider = test.secret
+  name     = "a"
+  size     = var.size
+}
+"#,
+    );
+    for arguments in [
+        &["apply", "-auto-approve"][..],
+        &["plan", "-var=size=2", "-out=plan"],
+        &["validate", "-plan=plan"],
+        &["apply", "plan"],
+    ] {
+        let ran = estate.run_with(arguments, &[("TF_VAR_world", "world")]);
+        assert_eq!(ran.code, Some(0), "{arguments:?}: {}", ran.said());
+    }
+    assert_eq!(estate.thing("a")["size"], 2);
+}
