@@ -61,6 +61,13 @@ struct PullRequestEvent {
     pull_request: PullRequest,
     /// There where a push brought commits.
     before: Option<String>,
+    changes: Option<Changes>,
+}
+
+/// What an edit has changed.
+#[derive(Deserialize)]
+struct Changes {
+    base: Option<IgnoredAny>,
 }
 
 #[derive(Deserialize)]
@@ -183,7 +190,9 @@ impl<'a> GitHubWebhook<'a> {
     fn pull_request(&self) -> Result<Asked, WebhookError> {
         let event: PullRequestEvent =
             serde_json::from_slice(self.delivery.body).map_err(|e| WebhookError::malformed(&e))?;
-        if !matches!(event.action.as_str(), "opened" | "synchronize" | "reopened") {
+        // Another branch has other estates.
+        let retargeted = event.changes.is_some_and(|changes| changes.base.is_some());
+        if !retargeted && !matches!(event.action.as_str(), "opened" | "synchronize" | "reopened") {
             return Ok(Asked::Nothing("a pull request without new commits"));
         }
         let PullRequest { user, head, base } = event.pull_request;

@@ -10,6 +10,7 @@ use crate::run_state::Commit;
 use crate::secrets::Secret;
 use hmac::{Hmac, Mac};
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use sha2::Sha256;
 use std::collections::BTreeSet;
 
@@ -51,6 +52,13 @@ struct Push {
 struct MergeRequestEvent {
     user: User,
     object_attributes: MergeRequest,
+    changes: Option<Changes>,
+}
+
+/// What an update has changed.
+#[derive(Deserialize)]
+struct Changes {
+    target_branch: Option<IgnoredAny>,
 }
 
 #[derive(Deserialize)]
@@ -180,12 +188,14 @@ impl<'a> GitLabWebhook<'a> {
         let event: MergeRequestEvent =
             serde_json::from_slice(self.delivery.body).map_err(|e| WebhookError::malformed(&e))?;
         let request = event.object_attributes;
-        let commits = match request.action.as_str() {
+        // Another branch has other estates.
+        let retargeted = event.changes.is_some_and(|changes| changes.target_branch.is_some());
+        let is_new = match request.action.as_str() {
             "open" | "reopen" => true,
-            "update" => request.oldrev.is_some(),
+            "update" => request.oldrev.is_some() || retargeted,
             _ => false,
         };
-        if !commits {
+        if !is_new {
             return Ok(Asked::Nothing("a merge request without new commits"));
         }
         // Whoever may fork would run providers with the account's credentials.

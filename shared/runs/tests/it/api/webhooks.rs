@@ -299,6 +299,28 @@ async fn gitlab_likewise() {
     };
     let own = answer(gitlab_delivery("Merge Request Hook", Some(SECRET), &request(1))).await;
     assert_eq!(runs(&own).len(), 1);
+    for (changed, planned) in [("title", 0), ("target_branch", 1)] {
+        let mut edited = request(1);
+        edited["object_attributes"]["oldrev"] = Value::Null;
+        edited["changes"] = json!({changed: {"previous": "next", "current": "main"}});
+        let edited = answer(gitlab_delivery("Merge Request Hook", Some(SECRET), &edited)).await;
+        assert_eq!(runs(&edited).len(), planned, "{changed}");
+    }
     let fork = answer(gitlab_delivery("Merge Request Hook", Some(SECRET), &request(2))).await;
     assert!(runs(&fork).is_empty());
+}
+
+#[tokio::test]
+async fn a_pull_request_is_planned_for_the_branch_that_it_is_retargeted_to() {
+    let scene = scene().await;
+    let base = json!({"base": {"ref": {"from": "next"}, "sha": {"from": "d".repeat(40)}}});
+    let title = json!({"title": {"from": "Before"}});
+    for (head, changes, planned) in
+        [("acme/infra", &title, 0), ("eve/infra", &base, 0), ("acme/infra", &base, 2)]
+    {
+        let mut edited = pull_request(head);
+        edited["action"] = json!("edited");
+        edited["changes"] = changes.clone();
+        assert_eq!(runs(&github(&scene, "pull_request", &edited).await).len(), planned);
+    }
 }
