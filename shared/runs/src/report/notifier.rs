@@ -1,7 +1,7 @@
 //! Who is told of a run.
 
 use super::{Report, SweepReport, comment, comment::marker, status_line};
-use crate::repository_host::RepositoryHost;
+use crate::repository_host::{HostErrorKind, RepositoryHost};
 use crate::run_reference::Mode;
 use crate::run_state::Status;
 use async_trait::async_trait;
@@ -73,7 +73,11 @@ impl Notifier for HostNotifier {
         // What a pull request has brought is approved and applied by a later run, of which its readers hear in the same place.
         let number = match commit.pull_request {
             None if report.mode == Mode::Plan => None,
-            None => self.0.pull_request_of(commit).await.map_err(|error| failed(&error))?,
+            None => match self.0.pull_request_of(commit).await {
+                // Who gives a token for statuses alone wants no comments.
+                Err(error) if error.kind == HostErrorKind::Forbidden => None,
+                found => found.map_err(|error| failed(&error))?,
+            },
             number => number,
         };
         if let Some(number) = number {

@@ -1,9 +1,10 @@
 //! Requests to a host's REST API.
 
 use super::HostError;
+use super::HostErrorKind::{self, Forbidden, Permanent, Transient};
 use crate::secrets::Secret;
 use bytes::Bytes;
-use http::header::{ACCEPT, CONTENT_TYPE, USER_AGENT};
+use http::header::{ACCEPT, CONTENT_TYPE, RETRY_AFTER, USER_AGENT};
 use http::{HeaderName, HeaderValue, Method, Request, StatusCode};
 use providers::https::Https;
 use serde::Deserialize;
@@ -40,7 +41,7 @@ impl Api {
     pub(super) async fn get<A: DeserializeOwned>(&self, path: &str) -> Result<A, HostError> {
         let answer = self.send(Method::GET, path, Bytes::new(), ANSWER).await?;
         serde_json::from_slice(&answer).map_err(|error| {
-            self.failed(format!("answers {path} with something else: {error}"), false)
+            self.failed(format!("answers {path} with something else: {error}"), Permanent)
         })
     }
 
@@ -73,7 +74,7 @@ impl Api {
             let mut value = HeaderValue::from_str(token.expose()).map_err(|_| {
                 self.failed(
                     "needs a token, and the configured one is no header's value".into(),
-                    false,
+                    Permanent,
                 )
             })?;
             value.set_sensitive(true);
@@ -84,24 +85,30 @@ impl Api {
         }
         let request = request
             .body(body)
-            .map_err(|e| self.failed(format!("has no such address: {e}"), false))?;
+            .map_err(|e| self.failed(format!("has no such address: {e}"), Permanent))?;
         let answer = self.https.send(request, limit).await;
-        let answer =
-            answer.map_err(|e| self.failed(format!("gave no answer: {e}"), e.may_pass()))?;
+        let answer = answer.map_err(|error| {
+            let kind = if error.may_pass() { Transient } else { Permanent };
+            self.failed(format!("gave no answer: {error}"), kind)
+        })?;
         let status = answer.status();
         if status.is_success() {
             return Ok(answer.into_body());
         }
-        let why = match status {
-            StatusCode::UNAUTHORIZED => "; the token is wrong or expired",
-            StatusCode::FORBIDDEN => {
-                "; the token's permissions do not suffice, or its requests are used up"
+        let used_up = answer.headers().contains_key(RETRY_AFTER)
+            || answer.headers().get("x-ratelimit-remaining").is_some_and(|left| left == "0");
+        let (why, kind) = match status {
+            StatusCode::UNAUTHORIZED => ("; the token is wrong or expired", Permanent),
+            StatusCode::FORBIDDEN if used_up => ("; the token's requests are used up", Transient),
+            StatusCode::FORBIDDEN => ("; the token's permissions do not suffice", Forbidden),
+            StatusCode::NOT_FOUND => {
+                ("; it does not exist, or the token may not see it", Permanent)
             }
-            StatusCode::NOT_FOUND => "; it does not exist, or the token may not see it",
-            _ => "",
+            StatusCode::TOO_MANY_REQUESTS => ("", Transient),
+            _ if status.is_server_error() => ("", Transient),
+            _ => ("", Permanent),
         };
-        let may_pass = status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS;
-        Err(self.failed(format!("refuses {method} {path} with {status}{why}"), may_pass))
+        Err(self.failed(format!("refuses {method} {path} with {status}{why}"), kind))
     }
 
     /// The number of the comment that begins with a marker, of those that are listed at a path; the newest pages are not looked
@@ -123,8 +130,8 @@ impl Api {
         Ok(None)
     }
 
-    pub(super) fn failed(&self, problem: String, may_pass: bool) -> HostError {
-        HostError { host: self.root.clone(), problem, may_pass }
+    pub(super) fn failed(&self, problem: String, kind: HostErrorKind) -> HostError {
+        HostError { host: self.root.clone(), problem, kind }
     }
 }
 

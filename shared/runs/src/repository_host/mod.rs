@@ -25,8 +25,26 @@ pub struct HostError {
     pub host: String,
     /// What it answers, and what mends it.
     pub problem: String,
+    /// What follows from it.
+    pub kind: HostErrorKind,
+}
+
+/// Why a host did not do it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HostErrorKind {
+    /// The same request may succeed in a moment.
+    Transient,
+    /// The token lacks the permission.
+    Forbidden,
+    /// Anything else.
+    Permanent,
+}
+
+impl HostError {
     /// Whether the same request may succeed in a moment.
-    pub may_pass: bool,
+    pub fn may_pass(&self) -> bool {
+        self.kind == HostErrorKind::Transient
+    }
 }
 
 /// A host as one repository is reached there.
@@ -147,6 +165,6 @@ impl SourceArchives for RepositoryHosts {
         let host =
             self.of(&commit.repository).await.map_err(|error| failed(error.to_string(), false))?;
         let archive = host.archive(commit, limit).await;
-        archive.map_err(|error| failed(error.to_string(), error.may_pass))
+        archive.map_err(|error| failed(error.to_string(), error.may_pass()))
     }
 }

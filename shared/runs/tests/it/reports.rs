@@ -14,6 +14,7 @@ use runs::run_state::{ChangeCounts, Commit, Status};
 use runs::secrets::Secret;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
+use test_servers::{Page, Site};
 use views::drift_report::{DriftLook, DriftOutcome};
 
 fn commit(repository: &str) -> Commit {
@@ -262,4 +263,20 @@ async fn the_notified_address_is_told_of_a_sweep_and_the_host_is_not() {
     let github = GitHub::new(host.clone(), "github.com/acme/infra", None, Some(Secret::new("t")));
     HostNotifier(Arc::new(github)).notify_of_sweep(&sweep(3)).await.unwrap();
     assert!(host.requests().is_empty());
+}
+
+#[tokio::test]
+async fn a_token_that_may_not_read_pull_requests_tells_of_a_push_by_its_status() {
+    let site = Site::start_plain();
+    site.put("/repos/acme/infra/statuses/1a2b3c", Page::json("{}"));
+    let https = Arc::new(HttpsClient::new(Duration::from_secs(60)));
+    let github = GitHub::new(https, "github.com/acme/infra", Some(&site.url("")), None);
+    let notifier = HostNotifier(Arc::new(github));
+    let commit = Some(Commit { pull_request: None, ..commit("github.com/acme/infra") });
+    let pushed = Report { mode: Mode::Deploy, commit, ..report(Status::Applied, "") };
+    for (requests_left, told) in [("4999", true), ("0", false)] {
+        let refusal = Page::status(403).with_header("x-ratelimit-remaining", requests_left);
+        site.put("/repos/acme/infra/commits/1a2b3c/pulls", refusal);
+        assert_eq!(notifier.notify(&pushed).await.is_ok(), told);
+    }
 }
