@@ -12,7 +12,7 @@ Parameters:
     Description: "Secrets of Secrets Manager that webhooks are signed with, as deployment.toml names them"
   TokenSecretArns:
     Type: CommaDelimitedList
-    Description: "Secrets that hold tokens of repository hosts and sign notifications, as deployment.toml names them"
+    Description: "Secrets that hold credentials for hosts of repositories and modules, and sign notifications, as deployment.toml names them"
   PlanPolicyArn:
     Type: String
     Default: ""
@@ -21,6 +21,26 @@ Parameters:
     Type: String
     Default: ""
     Description: "A managed policy that lets apply change it"
+  PlanRoleArns:
+    Type: CommaDelimitedList
+    Default: ""
+    Description: "Roles that plan and validate may assume, as deployment.toml names them"
+  ApplyRoleArns:
+    Type: CommaDelimitedList
+    Default: ""
+    Description: "Roles that apply may assume, and plan and validate may not"
+  EstateSecretArns:
+    Type: CommaDelimitedList
+    Default: ""
+    Description: "Secrets and SSM parameters of estates' variables and environments, which plan, validate and apply may read"
+  ApplySecretArns:
+    Type: CommaDelimitedList
+    Default: ""
+    Description: "Those that apply may read, and plan and validate may not"
+  GitLayerArn:
+    Type: String
+    Default: ""
+    Description: "A layer with bin/git, for modules in git repositories"
   PolicyLayerArn:
     Type: String
     Default: ""
@@ -69,6 +89,16 @@ Conditions:
     Fn::Not: [{Fn::Equals: [{Ref: PlanPolicyArn}, ""]}]
   HasApplyPolicyArn:
     Fn::Not: [{Fn::Equals: [{Ref: ApplyPolicyArn}, ""]}]
+  HasPlanRoleArns:
+    Fn::Not: [{Fn::Equals: [{Fn::Join: ["", {Ref: PlanRoleArns}]}, ""]}]
+  HasApplyRoleArns:
+    Fn::Not: [{Fn::Equals: [{Fn::Join: ["", {Ref: ApplyRoleArns}]}, ""]}]
+  HasEstateSecretArns:
+    Fn::Not: [{Fn::Equals: [{Fn::Join: ["", {Ref: EstateSecretArns}]}, ""]}]
+  HasApplySecretArns:
+    Fn::Not: [{Fn::Equals: [{Fn::Join: ["", {Ref: ApplySecretArns}]}, ""]}]
+  HasGitLayerArn:
+    Fn::Not: [{Fn::Equals: [{Ref: GitLayerArn}, ""]}]
   HasPolicyLayer:
     Fn::Not: [{Fn::Equals: [{Ref: PolicyLayerArn}, ""]}]
   HasDriftSchedule:
@@ -354,6 +384,7 @@ Resources:
           PLUMB__STORE__S3__BUCKET: {Ref: Bucket}
           PLUMB__STORE__S3__REGION: {Ref: AWS::Region}
           PLUMB__STORE__S3__BUCKET_OWNER: {Ref: AWS::AccountId}
+      Layers: {Fn::If: [HasGitLayerArn, [{Ref: GitLayerArn}], {Ref: AWS::NoValue}]}
 
   PlanRole:
     Type: AWS::IAM::Role
@@ -505,6 +536,7 @@ Resources:
                 Resource:
                   - {Fn::Sub: "${Bucket.Arn}/records/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
+                  - {Fn::Sub: "${Bucket.Arn}/settings/deployment.toml"}
                   - {Fn::Sub: "${Bucket.Arn}/providers/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/bundles/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/*/plans/*"}
@@ -686,6 +718,85 @@ Resources:
           PLUMB_PROVIDER_STORAGE_MB: {Ref: ProviderStorage}
       EphemeralStorage: {Size: {Fn::FindInMap: [Storage, {Ref: ProviderStorage}, Whole]}}
       ReservedConcurrentExecutions: {Fn::If: [ReservesConcurrency, {Ref: ApplyConcurrency}, {Ref: AWS::NoValue}]}
+
+  EstateSecretsPolicy:
+    Type: AWS::IAM::Policy
+    Condition: HasEstateSecretArns
+    Properties:
+      PolicyName: EstateSecrets
+      Roles: [{Ref: PlanRole}, {Ref: ValidateRole}, {Ref: ApplyRole}]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Allow
+            Action: [secretsmanager:GetSecretValue, ssm:GetParameter]
+            Resource: {Ref: EstateSecretArns}
+
+  ApplySecretsPolicy:
+    Type: AWS::IAM::Policy
+    Condition: HasApplySecretArns
+    Properties:
+      PolicyName: ApplySecrets
+      Roles: [{Ref: ApplyRole}]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Allow
+            Action: [secretsmanager:GetSecretValue, ssm:GetParameter]
+            Resource: {Ref: ApplySecretArns}
+
+  # Whoever may push runs code in plan, before anybody approves it.
+  NoApplySecretsPolicy:
+    Type: AWS::IAM::Policy
+    Condition: HasApplySecretArns
+    Properties:
+      PolicyName: NoApplySecrets
+      Roles: [{Ref: PlanRole}, {Ref: ValidateRole}]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Deny
+            Action: [secretsmanager:GetSecretValue, ssm:GetParameter, ssm:GetParameters, ssm:GetParameterHistory]
+            Resource: {Ref: ApplySecretArns}
+
+  PlanRolesPolicy:
+    Type: AWS::IAM::Policy
+    Condition: HasPlanRoleArns
+    Properties:
+      PolicyName: PlanRoles
+      Roles: [{Ref: PlanRole}, {Ref: ValidateRole}]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Allow
+            Action: [sts:AssumeRole]
+            Resource: {Ref: PlanRoleArns}
+
+  ApplyRolesPolicy:
+    Type: AWS::IAM::Policy
+    Condition: HasApplyRoleArns
+    Properties:
+      PolicyName: ApplyRoles
+      Roles: [{Ref: ApplyRole}]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Allow
+            Action: [sts:AssumeRole]
+            Resource: {Ref: ApplyRoleArns}
+
+  NoApplyRolesPolicy:
+    Type: AWS::IAM::Policy
+    Condition: HasApplyRoleArns
+    Properties:
+      PolicyName: NoApplyRoles
+      Roles: [{Ref: PlanRole}, {Ref: ValidateRole}]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Deny
+            Action: [sts:AssumeRole]
+            Resource: {Ref: ApplyRoleArns}
 
   ReportRole:
     Type: AWS::IAM::Role
@@ -1148,3 +1259,9 @@ Outputs:
   PlanKey:
     Description: "The HMAC key that authenticates plans"
     Value: {Fn::GetAtt: [PlanKey, Arn]}
+  PlanPrincipals:
+    Description: "The roles of plan and validate, which those of PlanRoleArns have to trust"
+    Value: {Fn::Sub: "${PlanRole.Arn},${ValidateRole.Arn}"}
+  ApplyPrincipal:
+    Description: "The role of apply, which those of ApplyRoleArns have to trust"
+    Value: {Fn::GetAtt: [ApplyRole, Arn]}

@@ -2,21 +2,18 @@
 
 use crate::Function;
 use providers::https::{Https, HttpsClient};
-use runs::modules::PackageSources;
 use runs::repository_host::RepositoryHosts;
 use runs::secrets::SecretsManager;
-use runs::steps::StepError;
+use runs::steps::{ModuleNetwork, StepError};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// How long a host may take for one answer: archives take a while.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Where the modules of bundles come from. Whoever may push chooses the addresses, so that nothing is reached in the clear: the
-/// API that the function itself is served by listens there.
-pub fn module_packages(function: &Function) -> PackageSources<'static> {
-    let client = HttpsClient::new(PATIENCE).https_only();
-    function.environment.module_packages(Arc::new(client))
+/// The way to the hosts of modules.
+pub fn module_network() -> ModuleNetwork {
+    ModuleNetwork::remote(HttpsClient::new(PATIENCE))
 }
 
 /// The hosts as the deployment's settings have them, and the way to them.

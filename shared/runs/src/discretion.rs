@@ -1,6 +1,7 @@
 //! What must not be told. Views mask sensitive values where they stand; a provider may repeat one in its own words, and those are
 //! searched here.
 
+use crate::secrets::Secret;
 use engine::Variables;
 use engine::changes::ResourceInstanceChange;
 use engine::plan::Plan;
@@ -33,6 +34,19 @@ impl Discretion {
                 }
             }
         }
+    }
+
+    /// Learns the values that sensitive variables had when a plan was made: a secret may have been rotated since.
+    pub(crate) fn of_planned_variables(&mut self, module: &Module, plan: &Plan) {
+        let sensitive = module.variables.values().filter(|variable| variable.sensitive);
+        for value in sensitive.filter_map(|variable| plan.variables.get(&variable.name)) {
+            self.learn(value.clone(), true);
+        }
+    }
+
+    /// Learns a secret of the deployment.
+    pub(crate) fn of_secret(&mut self, secret: &Secret) {
+        self.learn(Value::string(secret.expose()), true);
     }
 
     /// Learns what is sensitive in a plan, by its origin or by a schema.

@@ -2,9 +2,11 @@
 //! bundle. The only such path, so that functions cannot differ in it.
 
 use crate::artifact::{self, ArtifactError, ArtifactReference};
+use crate::assumed_role::RoleError;
 use crate::bundle::{ArchiveLayout, Bounds, BundleError, BundleFiles, BundleFolder};
 use crate::deployment::{self, Deployment, DeploymentError};
 use crate::deployment_stores::DeploymentStores;
+use crate::estate_inputs::EstateInputs;
 use crate::key_file::{self, KeyFileError};
 use crate::kms_key::KmsKey;
 use crate::local_deployment::{Handover, LocalDeployment};
@@ -13,6 +15,7 @@ use crate::project::{self, EstateTable, Project, ProjectError, StoreTable};
 use crate::provider_mirror::{self, MirrorError, PackageFolder, UnpackedChecksums};
 use crate::remote_state::{KnownEstates, StateFiles};
 use crate::run_state::RunStates;
+use crate::secrets::SecretError;
 use crate::stores::{Places, StoreSurroundings, Stores, StoresError};
 use crate::terraform_backend::BackendReader;
 use crate::workplace::{Workplace, locked_providers};
@@ -128,6 +131,12 @@ pub enum FunctionEnvironmentError {
     /// Providers cannot be had.
     #[error(transparent)]
     Mirror(#[from] MirrorError),
+    /// A secret of the estate cannot be read.
+    #[error(transparent)]
+    Secret(#[from] SecretError),
+    /// The estate's role cannot be assumed.
+    #[error(transparent)]
+    Role(#[from] RoleError),
     /// The lock file cannot be read.
     #[error("the dependency lock file: {0}")]
     Locks(String),
@@ -271,6 +280,7 @@ impl FunctionEnvironment {
         estate: &EstateName,
         stores: &Stores,
         bundle: &OpenBundle,
+        inputs: &EstateInputs,
         hooks: Vec<Arc<dyn Hook>>,
     ) -> Result<Workplace, FunctionEnvironmentError> {
         let project = self.project()?;
@@ -285,7 +295,8 @@ impl FunctionEnvironment {
         };
         let packages = provider_mirror::install(&*mirror, &bundle.locks, &folder).await?;
         let timeouts = PluginTimeouts::default();
-        let host = PluginHost::new(self.watchdog.clone(), self.inherited.clone(), timeouts);
+        let host =
+            PluginHost::new(self.watchdog.clone(), inputs.environment(&self.inherited), timeouts);
         let files = bundle.files();
         let estates = KnownEstates {
             working_directory: bundle.directory.clone(),
@@ -298,7 +309,7 @@ impl FunctionEnvironment {
         };
         let https = Arc::new(HttpsClient::new(BackendReader::PATIENCE));
         let directory = bundle.directory.clone();
-        let surroundings = self.surroundings.clone();
+        let surroundings = inputs.surroundings.clone();
         let backends = BackendReader { directory, surroundings, https };
         let remote = StateFiles::new(files.clone()).with_estates(estates).with_backends(backends);
         let remote = Arc::new(remote);

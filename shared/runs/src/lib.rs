@@ -4,6 +4,7 @@
 //! - [`plan`], [`validate`], [`apply`]: the three handlers; what they work in is a [`Workplace`].
 //! - [`adopt`], [`dismiss`]: what a person decides about results that could not be recorded and creates in doubt.
 //! - [`edit`]: records changed without a provider: moved, forgotten, marked.
+//! - [`estate_inputs`], [`assumed_role`]: the variables, environment and role that a deployment gives to an estate.
 //! - [`force_release`]: a transaction ended of which a person knows that it is dead.
 //! - [`history`]: who did what, and when.
 //! - [`contract`]: what a store has to guarantee, asserted.
@@ -30,6 +31,8 @@ pub mod api;
 pub mod apply;
 pub mod approval;
 pub mod artifact;
+pub mod assumed_role;
+mod aws_request;
 pub mod bundle;
 pub mod contract;
 pub mod deployment;
@@ -38,6 +41,7 @@ mod discretion;
 pub mod dismiss;
 pub mod edit;
 mod error;
+pub mod estate_inputs;
 pub mod executions;
 pub mod force_release;
 pub mod function_environment;

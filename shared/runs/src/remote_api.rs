@@ -1,13 +1,12 @@
 //! The API of a deployed bundle, asked from elsewhere: requests are signed with AWS credentials, or carry a token.
 
+use crate::aws_request::{AwsRequestError, AwsService};
 use crate::secrets::Secret;
 use aws_config::SdkConfig;
-use aws_credential_types::provider::ProvideCredentials;
-use aws_sigv4::http_request::{SignableBody, SignableRequest, SigningSettings, sign};
-use aws_sigv4::sign::v4::SigningParams;
+use aws_sigv4::http_request::SigningSettings;
 use bytes::Bytes;
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
-use http::{HeaderName, HeaderValue, Method, Request, StatusCode, Uri};
+use http::{HeaderValue, Method, Request, StatusCode, Uri};
 use providers::https::{Https, HttpsError};
 use serde_json::Value;
 use std::sync::Arc;
@@ -130,20 +129,22 @@ impl RemoteApi {
         let wrong = || RemoteApiError::Address(self.address.clone());
         let uri: Uri = format!("{}{path}", self.address).parse().map_err(|_| wrong())?;
         let host = uri.authority().ok_or_else(wrong)?.to_string();
-        let headers = match &self.authorization {
-            Authorization::Token(token) => {
-                vec![(AUTHORIZATION.to_string(), format!("Bearer {}", token.expose()))]
-            }
-            Authorization::Signature(sdk) => signature(sdk, &method, &uri, &host, &body).await?,
-        };
         let mut request =
             Request::builder().method(method).uri(uri).body(body).map_err(|_| wrong())?;
-        for (name, value) in headers {
-            let name = HeaderName::try_from(name).map_err(|_| wrong())?;
-            let mut value = HeaderValue::try_from(value)
-                .map_err(|_| RemoteApiError::Unsigned("the token is no header's value".into()))?;
-            value.set_sensitive(true);
-            request.headers_mut().insert(name, value);
+        match &self.authorization {
+            Authorization::Token(token) => {
+                let mut value = HeaderValue::try_from(format!("Bearer {}", token.expose()))
+                    .map_err(|_| {
+                        RemoteApiError::Unsigned("the token is no header's value".into())
+                    })?;
+                value.set_sensitive(true);
+                request.headers_mut().insert(AUTHORIZATION, value);
+            }
+            Authorization::Signature(sdk) => {
+                let unsigned = |error: AwsRequestError| RemoteApiError::Unsigned(error.to_string());
+                let service = AwsService::new(sdk, SERVICE, region_of(&host)).map_err(unsigned)?;
+                service.sign(&mut request, SigningSettings::default()).await.map_err(unsigned)?;
+            }
         }
         let json = HeaderValue::from_static("application/json");
         request.headers_mut().insert(CONTENT_TYPE, json);
@@ -163,42 +164,6 @@ impl RemoteApi {
             }
         }
     }
-}
-
-/// The headers of a signature.
-async fn signature(
-    sdk: &SdkConfig,
-    method: &Method,
-    uri: &Uri,
-    host: &str,
-    body: &Bytes,
-) -> Result<Vec<(String, String)>, RemoteApiError> {
-    let none =
-        |what: &str| RemoteApiError::Unsigned(format!("the AWS configuration has no {what}"));
-    let failed = |error: &dyn std::fmt::Display| RemoteApiError::Unsigned(error.to_string());
-    let provider = sdk.credentials_provider().ok_or_else(|| none("credentials"))?;
-    let credentials = provider.provide_credentials().await;
-    let identity = credentials.map_err(|_| none("credentials that can be used"))?.into();
-    let configured = || sdk.region().map(ToString::to_string);
-    let region = region_of(host).map(str::to_owned).or_else(configured);
-    let region = region.ok_or_else(|| none("region"))?;
-    let time = sdk.time_source().ok_or_else(|| none("time"))?.now();
-    let params = SigningParams::builder()
-        .identity(&identity)
-        .region(&region)
-        .name(SERVICE)
-        .time(time)
-        .settings(SigningSettings::default())
-        .build()
-        .map_err(|error| failed(&error))?
-        .into();
-    let url = uri.to_string();
-    let headers = [("host", host)];
-    let body = SignableBody::Bytes(body);
-    let request = SignableRequest::new(method.as_str(), url, headers.into_iter(), body);
-    let signed = request.and_then(|request| sign(request, &params)).map_err(|e| failed(&e))?;
-    let (headers, _) = signed.into_parts().0.into_parts();
-    Ok(headers.iter().map(|it| (it.name().to_owned(), it.value().to_owned())).collect())
 }
 
 /// A text as a value in a query.

@@ -16,7 +16,7 @@ use runs::repository_host::RepositoryHosts;
 use runs::run_reference::{Answer, Invocation, Outcome, ReportInvocation};
 use runs::run_state::RunStateError;
 use runs::state_machine::{Resources, TaskError, TaskRequest};
-use runs::steps::{self, StepError};
+use runs::steps::{self, ModuleNetwork, StepError};
 use runs::stores::StoreSurroundings;
 use runs::sweep::{ReportEvent, SweepAnswer, SweepInvocation};
 use serde::de::DeserializeOwned;
@@ -211,10 +211,8 @@ impl Steps {
             environment: environment.inherited.clone(),
             hosts: &hosts,
         };
-        // Whoever may push chooses the addresses of modules: nothing that listens here is reached by them.
-        let client = HttpsClient::new(PATIENCE).https_only();
-        let packages = environment.module_packages(Arc::new(client));
-        steps::fetch(environment, &archives, &packages, invocation).await
+        let network = ModuleNetwork::remote(HttpsClient::new(PATIENCE));
+        steps::fetch(environment, &archives, &network, invocation).await
     }
 
     async fn report(

@@ -4,8 +4,11 @@
 //! functions take the stores, the key and the policies from here and from their own environment, and from the
 //! `plumb.toml` of a commit only where its estates are.
 
+mod inputs;
 mod principals;
 
+pub(crate) use inputs::ACCESS_KEY;
+pub use inputs::{AccessTable, GitLoginTable, Input, ModulesTable};
 pub use principals::{Action, PrincipalTable};
 
 use crate::project::{Approvals, PolicyTable};
@@ -62,6 +65,21 @@ pub struct DeployedEstate {
     pub approvals: Option<Approvals>,
     /// What looks at its plans before anybody is asked to approve them.
     pub policy: Option<PolicyTable>,
+    /// Values of root variables, before those of the repository's files.
+    #[serde(default)]
+    pub variables: BTreeMap<String, Input>,
+    /// The environment of providers and provisioners.
+    #[serde(default)]
+    pub environment: BTreeMap<String, Input>,
+    /// What they get in `plan` and `validate`.
+    #[serde(default)]
+    pub plan: AccessTable,
+    /// What they get in `apply`.
+    #[serde(default)]
+    pub apply: AccessTable,
+    /// What `fetch` gets.
+    #[serde(default)]
+    pub modules: ModulesTable,
 }
 
 fn main() -> String {
@@ -145,6 +163,7 @@ impl Deployment {
             if let Some(path) = estate.paths.iter().find(outside) {
                 return Err(wrong(format!("the path {path:?} is not below the repository's top")));
             }
+            estate.check_inputs().map_err(wrong)?;
             let policy = estate.policy.as_ref();
             policy.map_or(Ok(()), PolicyTable::check_absolute).map_err(wrong)?;
         }
@@ -160,6 +179,17 @@ impl Deployment {
             }
         }
         Ok(())
+    }
+
+    /// The entry of an estate.
+    ///
+    /// # Errors
+    /// Where it has none any more: nothing is done to it with other credentials than were meant.
+    pub fn estate(&self, estate: &EstateName) -> Result<&DeployedEstate, DeploymentError> {
+        self.estates.get(estate.as_str()).ok_or_else(|| DeploymentError::Entry {
+            table: format!("estates.{estate}"),
+            problem: "it is gone, so that the estate's credentials are not known; put it back, and start a new run".to_owned(),
+        })
     }
 
     /// Who has to agree to changes of an estate.

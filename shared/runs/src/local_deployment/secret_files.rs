@@ -22,7 +22,8 @@ impl SecretFiles {
 #[async_trait]
 impl Secrets for SecretFiles {
     async fn read(&self, name: &str) -> Result<Secret, SecretError> {
-        let refused = |problem: String| SecretError { name: name.to_owned(), problem };
+        let refused =
+            |problem: String| SecretError { name: name.to_owned(), problem, may_pass: false };
         // A name with parts that lead elsewhere is no key.
         let key = Key::new(name).map_err(|error| refused(error.to_string()))?;
         let path = self.folder.join(key.as_str());

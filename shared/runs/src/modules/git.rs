@@ -3,6 +3,7 @@
 use super::address::PackageUrl;
 use super::error::PackageError;
 use super::packages::Reach;
+use crate::secrets::Secret;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use std::ffi::{OsStr, OsString};
@@ -26,6 +27,18 @@ pub struct GitProgram {
     program: PathBuf,
     environment: Vec<(OsString, OsString)>,
     questions: bool,
+    logins: Vec<GitLogin>,
+}
+
+/// What git answers to a host that asks who it is, over HTTPS.
+#[derive(Clone, Debug)]
+pub struct GitLogin {
+    /// The host, with its port where that is not the usual one.
+    pub host: String,
+    /// The user.
+    pub username: String,
+    /// Its password or token.
+    pub password: Secret,
 }
 
 /// Users of HTTPS that are this long are taken for tokens.
@@ -41,7 +54,26 @@ impl GitProgram {
                 fs::metadata(git)
                     .is_ok_and(|git| git.is_file() && git.permissions().mode() & 0o111 != 0)
             })?;
-        Some(GitProgram { program, environment, questions })
+        Some(GitProgram { program, environment, questions, logins: Vec::new() })
+    }
+
+    /// Logs in at these hosts.
+    #[must_use]
+    pub fn with_logins(self, logins: Vec<GitLogin>) -> GitProgram {
+        GitProgram { logins, ..self }
+    }
+
+    /// A credential helper for each host: unlike a header it follows no redirection, and unlike an address it is written nowhere.
+    fn log_in(&self, command: &mut Command) {
+        for (at, login) in self.logins.iter().enumerate() {
+            let (username, password) = (&login.username, login.password.expose().trim());
+            let variable = format!("PLUMB_GIT_LOGIN_{at}");
+            command.env(&variable, format!("username={username}\npassword={password}\n"));
+            let key = format!("credential.https://{}.helper", login.host);
+            // The empty one puts the machine's own helpers aside, which would store the password.
+            command.arg("-c").arg(format!("{key}="));
+            command.arg("-c").arg(format!("{key}=!f() {{ printf %s \"${variable}\"; }}; f"));
+        }
     }
 
     fn command(&self, key: Option<&Path>) -> Command {
@@ -51,6 +83,7 @@ impl GitProgram {
         for name in ["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_OBJECT_DIRECTORY"] {
             command.env_remove(name);
         }
+        self.log_in(&mut command);
         if !self.questions {
             command.env("GIT_TERMINAL_PROMPT", "0");
         }

@@ -16,7 +16,7 @@ mod registry;
 mod walk;
 
 pub use error::PackageError;
-pub use git::GitProgram;
+pub use git::{GitLogin, GitProgram};
 pub use objects::{ModuleObjects, ObjectLocation, S3ModuleObjects};
 pub use packages::{PackageClients, PackageSources, Reach, ReadyClients};
 pub use registry::RegistryError;

@@ -38,12 +38,18 @@ async fn work(mut step: Step<'_>, deadline: Deadline) -> Result<Answer, StepErro
         approval::require(&step.states, policy, &estate, &step.run.run, &plan).await?;
     let bytes = artifact::get(&*step.stores.artifacts, &plan.artifact).await?;
     let bundle = step.bundle().await?;
-    let workplace = environment.workplace(&estate.0, &step.stores, &bundle, Vec::new()).await?;
+    let settings = step.settings(&deployment)?;
+    let inputs = step.inputs(settings, &settings.apply).await?;
+    let workplace =
+        environment.workplace(&estate.0, &step.stores, &bundle, &inputs, Vec::new()).await?;
     let key = environment.key().await?;
     // Only what the plan does not carry is taken of these.
     let (source, _) = source::from_fetched(&*bundle.files());
-    let (ephemeral, _) = variables::values(&bundle, &source, &environment.variables);
-    step.discretion.of_variables(&source.configuration.root.module, &ephemeral);
+    let (given, found) = variables::values(&bundle, &source, &environment.variables, &inputs);
+    step.discretion.of_variables(&source.configuration.root.module, &given.values);
+    if found.has_errors() {
+        return step.misconfigured(&found, &source).await;
+    }
     step.note(Told::default(), |state| {
         // It may have been stopped since this step began. From this write on nobody stops it any more.
         if !state.is_stopped() {
@@ -58,7 +64,7 @@ async fn work(mut step: Step<'_>, deadline: Deadline) -> Result<Answer, StepErro
         principal: step.state.author.principal(),
         approved_by,
         deadline: Some(deadline),
-        ephemeral,
+        ephemeral: given.values,
         waivers: &[],
         spill: None,
     };
@@ -69,6 +75,7 @@ async fn work(mut step: Step<'_>, deadline: Deadline) -> Result<Answer, StepErro
         }
         Err(error) => return Err(error.into()),
     };
+    step.discretion.of_planned_variables(&source.configuration.root.module, &outcome.plan.plan);
     conclude(step, outcome).await
 }
 

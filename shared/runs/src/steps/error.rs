@@ -90,6 +90,8 @@ impl StepError {
                 FunctionEnvironmentError::Stores(StoresError::Store(error)) => passes(error),
                 FunctionEnvironmentError::Artifact(ArtifactError::Store(error)) => passes(error),
                 FunctionEnvironmentError::Estate(EstateError::Store(error)) => passes(error),
+                FunctionEnvironmentError::Secret(error) => error.may_pass,
+                FunctionEnvironmentError::Role(error) => error.may_pass,
                 _ => false,
             },
             StepError::State(RunStateError::Store(error)) => passes(error),
@@ -119,6 +121,9 @@ impl StepError {
                 FunctionEnvironmentError::Project(_)
                 | FunctionEnvironmentError::NoEstate { .. }
                 | FunctionEnvironmentError::Locks(_) => "configuration",
+                FunctionEnvironmentError::Secret(_) | FunctionEnvironmentError::Role(_) => {
+                    "credentials"
+                }
                 FunctionEnvironmentError::Mirror(_) => "providers",
                 FunctionEnvironmentError::Bundle(_) => "bundle",
                 FunctionEnvironmentError::Artifact(_) => "artifact",

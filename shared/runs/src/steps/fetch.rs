@@ -1,11 +1,10 @@
 //! Fetching: a commit in, a bundle out.
 
 use super::tell::Told;
-use super::{Step, StepError, modules, step};
+use super::{ModuleNetwork, Step, StepError, modules, step};
 use crate::artifact;
 use crate::bundle::{ArchiveLayout, Bounds, BundleFiles};
 use crate::function_environment::{FunctionEnvironment, OpenBundle};
-use crate::modules::PackageSources;
 use crate::run_reference::{Answer, Invocation};
 use crate::run_state::{Commit, RunSource, Status};
 use crate::source;
@@ -50,16 +49,16 @@ const LARGEST_ARCHIVE: u64 = 128 << 20;
 pub async fn fetch(
     environment: &FunctionEnvironment,
     archives: &dyn SourceArchives,
-    packages: &PackageSources<'_>,
+    network: &ModuleNetwork,
     invocation: Invocation,
 ) -> Result<Answer, StepError> {
-    step(environment, invocation, |step| work(step, archives, packages)).await
+    step(environment, invocation, |step| work(step, archives, network)).await
 }
 
 async fn work(
     mut step: Step<'_>,
     archives: &dyn SourceArchives,
-    packages: &PackageSources<'_>,
+    network: &ModuleNetwork,
 ) -> Result<Answer, StepError> {
     let (archive, layout) = match &step.state.source {
         RunSource::Commit(commit) => {
@@ -70,8 +69,7 @@ async fn work(
         }
     };
     let mut files = BundleFiles::from_archive(&*archive, layout, Bounds::default())?;
-    let estate = step.run.estate.0.clone();
-    let said = modules::install(step.environment, packages, &estate, &mut files).await?;
+    let said = modules::install(&mut step, network, &mut files).await?;
     let mut told =
         Told::default().diagnostics(&said.diagnostics, &said.sources, &step.discretion)?;
     if said.diagnostics.has_errors() {

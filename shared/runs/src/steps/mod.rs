@@ -17,6 +17,7 @@ mod variables;
 pub use apply::apply;
 pub use error::StepError;
 pub use fetch::{ArchiveError, SourceArchives, fetch};
+pub use modules::ModuleNetwork;
 pub use plan::plan;
 pub use report::{Reported, report};
 pub(crate) use report::{decided, details, parts, told};
@@ -25,13 +26,17 @@ pub use sweep::{SweepReported, report_sweep};
 pub use validate::validate;
 
 use crate::artifact::{self, ArtifactReference};
+use crate::deployment::{AccessTable, DeployedEstate, Deployment};
 use crate::discretion::Discretion;
+use crate::estate_inputs::EstateInputs;
 use crate::function_environment::{FunctionEnvironment, FunctionEnvironmentError, OpenBundle};
 use crate::run_reference::{Answer, Invocation, PlanReference, RunReference};
 use crate::run_state::{RunState, RunStateError, RunStates, Status};
+use crate::source::Source;
 use crate::stores::Stores;
 use engine::clock::Clock;
 use jiff::Timestamp;
+use language::diagnostics::Diagnostics;
 use std::future::Future;
 use tell::Told;
 
@@ -61,6 +66,25 @@ impl Step<'_> {
         let reference = bundle.ok_or(StepError::MissingReference { what: "bundle" })?;
         let (artifacts, estate) = (&*self.stores.artifacts, &self.run.estate.0);
         Ok(self.environment.open_bundle(artifacts, reference, estate).await?)
+    }
+
+    /// What a deployment says of the run's estate.
+    fn settings<'d>(
+        &self,
+        deployment: &'d Deployment,
+    ) -> Result<&'d DeployedEstate, FunctionEnvironmentError> {
+        Ok(deployment.estate(&self.run.estate.0)?)
+    }
+
+    /// Reads what the deployment gives to the estate. From here on its secrets are concealed.
+    async fn inputs(
+        &mut self,
+        settings: &DeployedEstate,
+        access: &AccessTable,
+    ) -> Result<EstateInputs, StepError> {
+        let inputs = EstateInputs::read(self.environment, settings, access, &self.run.run).await?;
+        inputs.secrets().for_each(|secret| self.discretion.of_secret(secret));
+        Ok(inputs)
     }
 
     /// The plan that the run has made.
@@ -113,6 +137,17 @@ impl Step<'_> {
     async fn kept(&self, text: &str) -> Result<ArtifactReference, StepError> {
         let text = self.discretion.conceal(text).into_bytes().into();
         Ok(artifact::put_by_digest(&*self.stores.artifacts, "notes", text).await?)
+    }
+
+    /// Ends the run with what is wrong with its configuration or its variables.
+    async fn misconfigured(
+        &mut self,
+        diagnostics: &Diagnostics,
+        source: &Source,
+    ) -> Result<Answer, StepError> {
+        let sources = &source.configuration.sources;
+        let told = Told::default().diagnostics(diagnostics, sources, &self.discretion)?;
+        self.failed("configuration", told).await
     }
 
     /// An answer that ends the run, with what a person is told.

@@ -1,20 +1,20 @@
 //! Modules from elsewhere, installed into the bundle of a run.
 
-use super::StepError;
+use super::{Step, StepError};
 use crate::bundle::{Bounds, BundleFile, BundleFiles, folder_files};
-use crate::function_environment::{FunctionEnvironment, find_estate};
+use crate::estate_inputs::InputReader;
+use crate::function_environment::{FunctionEnvironmentError, find_estate};
 use crate::modules::{
-    GitProgram, ModuleInstallObserver, ModuleInstaller, PackageSources, Reach, ReadyClients,
-    S3ModuleObjects,
+    GitLogin, GitProgram, ModuleInstallObserver, ModuleInstaller, PackageSources, Reach,
+    ReadyClients, S3ModuleObjects,
 };
-use engine::record::key::EstateName;
 use language::diagnostics::Diagnostics;
 use language::files::{Disk, FileSystem};
 use language::module::{LoadOptions, ModuleManifest, ModuleSource, load, read_module};
 use language::source::Sources;
 use language::version::Version;
-use providers::https::Https;
-use providers::services::{Credentials, Services};
+use providers::https::{Https, HttpsClient};
+use providers::services::{Credentials, Services, Token};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -25,26 +25,61 @@ const FOLDER: &str = ".terraform/modules";
 const GIT_VARIABLES: [&str; 6] =
     ["PATH", "HOME", "LANG", "LD_LIBRARY_PATH", "SSL_CERT_FILE", "GIT_EXEC_PATH"];
 
-impl FunctionEnvironment {
-    /// Where the modules of bundles come from: networks, with the tokens of registries that the environment's `TF_TOKEN_*` are.
-    pub fn module_packages(&self, https: Arc<dyn Https>) -> PackageSources<'static> {
-        let variables = self.variables.iter().map(|(name, value)| (&**name, &**value));
-        let credentials = Credentials::of_environment(variables);
-        let inherited = self
-            .inherited
-            .iter()
-            .filter(|(name, _)| GIT_VARIABLES.iter().any(|known| name == known));
-        PackageSources {
-            clients: Box::new(ReadyClients {
-                services: Arc::new(Services::new(https.clone(), credentials)),
-                https,
-            }),
-            objects: Arc::new(S3ModuleObjects(self.surroundings.clone())),
-            git: GitProgram::find(inherited.cloned().collect(), false),
-            reach: Reach::Networks,
-            bounds: Bounds::default(),
+/// The way to the hosts of modules.
+pub struct ModuleNetwork {
+    /// The client.
+    pub https: Arc<dyn Https>,
+    /// What addresses may lead to.
+    pub reach: Reach,
+}
+
+impl ModuleNetwork {
+    /// Whoever may push chooses the addresses, so that nothing is reached in the clear or on this machine: the API that a function
+    /// is served by listens there.
+    pub fn remote(client: HttpsClient) -> ModuleNetwork {
+        ModuleNetwork { https: Arc::new(client.https_only()), reach: Reach::Networks }
+    }
+}
+
+/// Where the modules of a run come from, with the environment's `TF_TOKEN_*` and the estate's own credentials.
+async fn package_sources(
+    step: &mut Step<'_>,
+    network: &ModuleNetwork,
+) -> Result<PackageSources<'static>, FunctionEnvironmentError> {
+    let environment = step.environment;
+    let deployment = environment.deployment().await?;
+    let table = &step.settings(&deployment)?.modules;
+    let mut reader = InputReader::new(environment);
+    let variables = environment.variables.iter().map(|(name, value)| (&**name, &**value));
+    let mut credentials = Credentials::of_environment(variables);
+    for (host, name) in &table.registries {
+        let token = reader.secret(name).await?;
+        step.discretion.of_secret(&token);
+        // Settings with a host that is none were refused.
+        if let Ok(host) = host.parse() {
+            credentials.insert(host, Token::new(token.expose().trim()));
         }
     }
+    let mut logins = Vec::new();
+    for (host, login) in &table.git {
+        let password = reader.secret(&login.token).await?;
+        step.discretion.of_secret(&password);
+        logins.push(GitLogin { host: host.clone(), username: login.username.clone(), password });
+    }
+    let inherited = environment.inherited.iter();
+    let inherited = inherited.filter(|(name, _)| GIT_VARIABLES.iter().any(|known| name == known));
+    let https = network.https.clone();
+    Ok(PackageSources {
+        clients: Box::new(ReadyClients {
+            services: Arc::new(Services::new(https.clone(), credentials)),
+            https,
+        }),
+        objects: Arc::new(S3ModuleObjects(environment.surroundings.clone())),
+        git: GitProgram::find(inherited.cloned().collect(), false)
+            .map(|git| git.with_logins(logins)),
+        reach: network.reach,
+        bounds: Bounds::default(),
+    })
 }
 
 /// What installing had to say.
@@ -59,27 +94,26 @@ pub(super) struct Said {
 /// # Errors
 /// Where files cannot be written or read, and where hosts do not answer, but may in a moment.
 pub(super) async fn install(
-    environment: &FunctionEnvironment,
-    packages: &PackageSources<'_>,
-    estate: &EstateName,
+    step: &mut Step<'_>,
+    network: &ModuleNetwork,
     files: &mut BundleFiles,
 ) -> Result<Said, StepError> {
-    let root = environment.scratch.join("installing");
+    let root = step.environment.scratch.join("installing");
     let machine = |source: io::Error| StepError::Machine { what: "the modules' folder", source };
     let remove = || match std::fs::remove_dir_all(&root) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(machine(error)),
         _ => Ok(()),
     };
     remove()?;
-    let done = install_in(&root, packages, estate, files).await;
+    let done = install_in(&root, step, network, files).await;
     remove()?;
     done
 }
 
 async fn install_in(
     root: &Path,
-    packages: &PackageSources<'_>,
-    estate: &EstateName,
+    step: &mut Step<'_>,
+    network: &ModuleNetwork,
     files: &mut BundleFiles,
 ) -> Result<Said, StepError> {
     let sources = Arc::new(Sources::new());
@@ -88,7 +122,7 @@ async fn install_in(
         return Ok(said);
     }
     files.write_to(root)?;
-    let estate = find_estate(root.to_owned(), estate)?;
+    let estate = find_estate(root.to_owned(), &step.run.estate.0)?;
     let disk = Disk::new(estate.directory.clone());
     if !calls_elsewhere(&disk) {
         return Ok(said);
@@ -98,11 +132,12 @@ async fn install_in(
         // Whoever reads the bundle next says so.
         return Ok(said);
     }
+    let packages = package_sources(step, network).await?;
     let installer = ModuleInstaller {
         files: &disk,
         root: &estate.directory,
         directory: Path::new(FOLDER),
-        packages,
+        packages: &packages,
         upgrade: false,
     };
     let manifest = ModuleManifest::default();
@@ -111,7 +146,9 @@ async fn install_in(
     if installed.may_pass {
         let errors = said.diagnostics.iter().filter(|said| said.is_error());
         let texts = errors.map(|error| format!("{}: {}", error.summary, error.detail));
-        return Err(StepError::Modules(texts.collect::<Vec<_>>().join("\n")));
+        return Err(StepError::Modules(
+            step.discretion.conceal(&texts.collect::<Vec<_>>().join("\n")),
+        ));
     }
     if said.diagnostics.has_errors() {
         return Ok(said);

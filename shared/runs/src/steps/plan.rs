@@ -4,7 +4,6 @@ use super::tell::Told;
 use super::variables;
 use super::{Step, StepError, step};
 use crate::artifact;
-use crate::deployment::Deployment;
 use crate::error::RunError;
 use crate::function_environment::FunctionEnvironment;
 use crate::plan::PlanRequest;
@@ -33,23 +32,27 @@ pub async fn plan(
 async fn work(mut step: Step<'_>) -> Result<Answer, StepError> {
     let (environment, estate) = (step.environment, step.run.estate.0.clone());
     let bundle = step.bundle().await?;
+    let deployment = environment.deployment().await?;
+    let settings = step.settings(&deployment)?;
+    let inputs = step.inputs(settings, &settings.plan).await?;
     let (source, mut diagnostics) = source::from_fetched(&*bundle.files());
     let sources = source.configuration.sources.clone();
-    let (values, found) = variables::values(&bundle, &source, &environment.variables);
+    let (given, found) = variables::values(&bundle, &source, &environment.variables, &inputs);
     diagnostics.extend(found);
-    step.discretion.of_variables(&source.configuration.root.module, &values);
+    diagnostics.extend(given.refuse_missing(&source.configuration.root.module));
+    step.discretion.of_variables(&source.configuration.root.module, &given.values);
     if diagnostics.has_errors() {
-        let told = Told::default().diagnostics(&diagnostics, &sources, &step.discretion)?;
-        return step.failed("configuration", told).await;
+        return step.misconfigured(&diagnostics, &source).await;
     }
-    let workplace = environment.workplace(&estate, &step.stores, &bundle, Vec::new()).await?;
+    let workplace =
+        environment.workplace(&estate, &step.stores, &bundle, &inputs, Vec::new()).await?;
     let mode = match step.run.mode {
         Mode::Drift => PlanMode::RefreshOnly,
         Mode::Plan | Mode::Deploy | Mode::Apply => PlanMode::Normal,
     };
     let request = PlanRequest {
         source,
-        variables: values,
+        variables: given.values,
         options: PlanOptions { mode, ..PlanOptions::default() },
         new_estate: NewEstate::NotDeclared,
         expiry: workplace.terms.plan_expiry,
@@ -62,12 +65,8 @@ async fn work(mut step: Step<'_>) -> Result<Answer, StepError> {
         Told::default().plan(&view)?.diagnostics(&diagnostics, &sources, &step.discretion)?;
     let (changes, applyable) = (counts(&view), view.is_applyable());
     let asked = applyable && step.run.mode != Mode::Drift && !diagnostics.has_errors();
-    let deployment = match asked {
-        true => Some(environment.deployment().await?),
-        false => None,
-    };
     let mut verdicts = outcome.verdicts.clone();
-    if let Some(table) = deployment.as_ref().and_then(|deployment| deployment.policy(&estate)) {
+    if let Some(table) = deployment.policy(&estate).filter(|_| asked) {
         let gate = PolicyGate {
             table: table.clone(),
             directory: environment.scratch.clone(),
@@ -118,8 +117,7 @@ async fn work(mut step: Step<'_>) -> Result<Answer, StepError> {
         state.plan = Some(plan.clone());
     })
     .await?;
-    let required = |deployment: &Deployment| deployment.approvals(&estate).required;
-    Ok(match deployment.as_ref().is_none_or(required) {
+    Ok(match deployment.approvals(&estate).required {
         true => Answer::ApprovalRequired { run: step.run },
         false => Answer::Success { run: step.run },
     })

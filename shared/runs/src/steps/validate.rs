@@ -31,22 +31,31 @@ async fn work(mut step: Step<'_>) -> Result<Answer, StepError> {
     let plan = step.plan()?.clone();
     let bytes = artifact::get(&*step.stores.artifacts, &plan.artifact).await?;
     let bundle = step.bundle().await?;
-    let workplace = environment.workplace(&estate, &step.stores, &bundle, Vec::new()).await?;
+    let deployment = environment.deployment().await?;
+    let settings = step.settings(&deployment)?;
+    let inputs = step.inputs(settings, &settings.plan).await?;
+    let workplace =
+        environment.workplace(&estate, &step.stores, &bundle, &inputs, Vec::new()).await?;
     let key = environment.key().await?;
     let (source, _) = source::from_fetched(&*bundle.files());
-    let (values, _) = variables::values(&bundle, &source, &environment.variables);
-    step.discretion.of_variables(&source.configuration.root.module, &values);
-    let outcome = crate::validate::validate(&workplace, &bytes, &key, values, &[]).await?;
-    let told = match step.run.mode {
-        // Another run made the plan, and this one's report has to show it.
-        Mode::Apply => {
-            let plan = UnverifiedPlan::parse(&bytes).map_err(RunError::from)?;
-            let saved = plan.contents_for_showing();
-            step.discretion.of_plan(&saved.plan);
-            Told::default().earlier(saved)
+    let (given, found) = variables::values(&bundle, &source, &environment.variables, &inputs);
+    step.discretion.of_variables(&source.configuration.root.module, &given.values);
+    if found.has_errors() {
+        return step.misconfigured(&found, &source).await;
+    }
+    let outcome = crate::validate::validate(&workplace, &bytes, &key, given.values, &[]).await?;
+    let mut told = Told::default();
+    // Where another run made the plan, this one's report has to show it; and what providers say may repeat its secrets.
+    let shown = step.run.mode == Mode::Apply;
+    if shown || !outcome.diagnostics.is_empty() {
+        let plan = UnverifiedPlan::parse(&bytes).map_err(RunError::from)?;
+        let saved = plan.contents_for_showing();
+        step.discretion.of_plan(&saved.plan);
+        step.discretion.of_planned_variables(&source.configuration.root.module, &saved.plan);
+        if shown {
+            told = told.earlier(saved);
         }
-        Mode::Plan | Mode::Deploy | Mode::Drift => Told::default(),
-    };
+    }
     let told = told.verdicts(plan.id.as_str(), &outcome.verdicts)?.diagnostics(
         &outcome.diagnostics,
         &Sources::new(),

@@ -1,29 +1,68 @@
 //! Values of root variables where nobody can be asked.
 
+use crate::estate_inputs::{EstateInputs, InputText};
 use crate::function_environment::OpenBundle;
+use crate::secrets::Secret;
 use crate::source::Source;
-use engine::Variables;
-use language::diagnostics::Diagnostics;
-use language::variables::{VariableInputs, given_values};
+use language::diagnostics::{Diagnostic, Diagnostics};
+use language::module::{Module, Variable};
+use language::source::Sources;
+use language::variables::{Resolved, RootValues, ValueSource, VariableInputs, given_values};
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// The values that the function's environment and the bundle's files give; with errors where one is missing.
+/// The values that the function's environment, the bundle's files and the deployment give; the last of these counts.
 pub(super) fn values(
     bundle: &OpenBundle,
     source: &Source,
     environment: &BTreeMap<String, String>,
-) -> (Variables, Diagnostics) {
+    deployed: &EstateInputs,
+) -> (Resolved, Diagnostics) {
     let sources = &source.configuration.sources;
     let module = &source.configuration.root.module;
     let files = bundle.settings.var_files.clone();
     let inputs = VariableInputs { environment: environment.clone(), files, arguments: Vec::new() };
-    let (given, mut diagnostics) = given_values(&*bundle.files(), Path::new(""), &inputs, sources);
+    let (mut given, mut diagnostics) =
+        given_values(&*bundle.files(), Path::new(""), &inputs, sources);
+    for (name, text) in &deployed.variables {
+        let Some(variable) = module.variables.get(name.as_str()) else {
+            let detail = format!(
+                "deployment.toml gives a value to \"{name}\", and the root module declares no such variable."
+            );
+            diagnostics.push(Diagnostic::warning("Value for undeclared variable", detail));
+            continue;
+        };
+        if let InputText::Secret(secret) = text {
+            diagnostics.extend(refusal(module, variable, secret));
+        }
+        given.insert_text(name.as_str(), text.expose().to_owned(), ValueSource::Caller);
+    }
     if diagnostics.has_errors() {
-        return (Variables::new(), diagnostics);
+        return (Resolved::default(), diagnostics);
     }
     let (resolved, found) = given.resolve(module, sources);
     diagnostics.extend(found);
-    diagnostics.extend(resolved.refuse_missing(module));
-    (resolved.values, diagnostics)
+    (resolved, diagnostics)
+}
+
+/// Why a variable is not given a secret.
+fn refusal(module: &Module, variable: &Variable, secret: &Secret) -> Option<Diagnostic> {
+    let name = &variable.name;
+    if !variable.sensitive && !variable.ephemeral {
+        let detail = format!(
+            "deployment.toml gives a secret to \"{name}\", and plans would show what is made of it. Declare the variable with ephemeral = true, which keeps it out of plans and records, or with sensitive = true."
+        );
+        return Some(
+            Diagnostic::error("Secret for a variable that is shown", detail).at(variable.span),
+        );
+    }
+    // What the parser says of a text quotes it.
+    let mut alone = RootValues::default();
+    alone.insert_text(name.clone(), secret.expose().to_owned(), ValueSource::Caller);
+    alone.resolve(module, &Sources::new()).1.has_errors().then(|| {
+        let detail = format!(
+            "The type of \"{name}\" needs a constant expression, as -var takes it, and the secret that deployment.toml gives to it is none. Correct the secret, or the type."
+        );
+        Diagnostic::error("Secret that is no value", detail).at(variable.span)
+    })
 }

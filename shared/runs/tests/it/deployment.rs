@@ -90,3 +90,21 @@ fn mistakes_are_named() {
     let misspelt = Deployment::parse("[approvals]\nrequierd = false\n");
     assert!(matches!(misspelt, Err(DeploymentError::Invalid(_))));
 }
+
+#[test]
+fn what_an_estate_cannot_be_given_is_refused() {
+    for (entry, says) in [
+        ("plan.role = 'arn:aws:iam::1:role/a'", "name both"),
+        ("environment.TF_VAR_a = 'b'", "set variables.a"),
+        ("apply.environment.'A=B' = 'c'", "cannot be the name"),
+        ("plan.role = 'a'\napply.role = 'b'\nenvironment.AWS_ACCESS_KEY_ID = 'c'", "both roles"),
+        ("variables.a = { secret = 'b', parameter = 'c' }", "{ secret = NAME }"),
+        ("variables.a = { secret = 'b', kye = 'c' }", "{ secret = NAME }"),
+        ("modules.registries.'https://a' = 'b'", "not the name of a host"),
+    ] {
+        let text =
+            format!("{DEPLOYMENT}[estates.a]\nrepository = 'github.com/acme/infra'\n{entry}");
+        let error = Deployment::parse(&text).unwrap_err().to_string();
+        assert!(error.contains(says), "{entry}: {error}");
+    }
+}

@@ -1,5 +1,6 @@
 //! The steps of a run, in one process on a directory: references in, references out.
 
+mod inputs;
 mod sweeps;
 
 use crate::surroundings::{Counter, Nowhere, SetClock};
@@ -25,7 +26,7 @@ use runs::run_reference::{
     Answer, EstateReference, Invocation, Mode, Outcome, ReportInvocation, RunReference,
 };
 use runs::run_state::{Author, Commit, NewRun, RunSource, RunState, RunStates, Status};
-use runs::steps::{self, ArchiveError, SourceArchives, StepError};
+use runs::steps::{self, ArchiveError, ModuleNetwork, SourceArchives, StepError};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -152,10 +153,9 @@ impl Scene {
         let archive = Archive(files.collect());
         let invocation = Invocation { run: run.clone() };
         let https = Arc::new(HttpsClient::new(Duration::from_secs(5)));
-        let mut packages = self.environment.module_packages(https);
         // The servers that tests fetch from are on this machine.
-        packages.reach = Reach::Everything;
-        steps::fetch(&self.environment, &archive, &packages, invocation).await
+        let network = ModuleNetwork { https, reach: Reach::Everything };
+        steps::fetch(&self.environment, &archive, &network, invocation).await
     }
 
     pub(crate) async fn plan(&self, run: &RunReference) -> Answer {

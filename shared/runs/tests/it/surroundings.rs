@@ -1,9 +1,11 @@
 //! A clock that stands still, randomness that counts, and no cloud.
 
 use async_trait::async_trait;
-use aws_config::{BehaviorVersion, SdkConfig};
+use aws_config::retry::RetryConfig;
+use aws_config::{BehaviorVersion, Region, SdkConfig};
 use aws_credential_types::Credentials;
 use aws_credential_types::provider::SharedCredentialsProvider;
+use aws_types::sdk_config::SharedTimeSource;
 use engine::clock::Clock;
 use engine::random::Random;
 use jiff::Timestamp;
@@ -68,6 +70,24 @@ impl StoreSurroundings for OneBucket {
     }
     fn provider_token(&self, _cluster: &ManagedCluster) -> Option<String> {
         panic!("no provider of clusters is asked")
+    }
+}
+
+/// All services of AWS at one address of this machine.
+pub(crate) struct AwsAt(pub(crate) String);
+
+#[async_trait]
+impl StoreSurroundings for AwsAt {
+    async fn aws(&self, profile: Option<&str>) -> SdkConfig {
+        let sdk = OneBucket.aws(profile).await.into_builder().endpoint_url(&self.0);
+        let sdk = sdk.region(Region::new("eu-west-1")).retry_config(RetryConfig::disabled());
+        sdk.time_source(SharedTimeSource::default()).build()
+    }
+    fn cluster(&self, context: Option<&str>) -> ClusterAccess {
+        Nowhere.cluster(context)
+    }
+    fn provider_token(&self, cluster: &ManagedCluster) -> Option<String> {
+        Nowhere.provider_token(cluster)
     }
 }
 

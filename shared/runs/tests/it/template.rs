@@ -148,8 +148,37 @@ fn artifacts_are_written_by_who_makes_them_and_settings_by_no_function() {
     for key in ["settings/deployment.toml", "providers/registry.terraform.io/x"] {
         assert_eq!(who(|role| role.may("s3:PutObject", key)), "", "{key}");
     }
-    assert_eq!(who(|role| role.acts("secretsmanager:GetSecretValue")), "Api Fetch Report");
     assert_eq!(who(|role| role.acts("sns:Publish")), "Report");
+}
+
+#[test]
+fn secrets_and_roles_are_for_who_needs_them_and_those_of_apply_are_refused_to_plan() {
+    let template = template();
+    let (secret, parameter, assume) =
+        ("secretsmanager:GetSecretValue", "ssm:GetParameter", "sts:AssumeRole");
+    let grants = [
+        (secret, "WebhookSecretArns", "Api"),
+        (secret, "TokenSecretArns", "Fetch Report"),
+        (secret, "EstateSecretArns", "Plan Validate Apply"),
+        (parameter, "EstateSecretArns", "Plan Validate Apply"),
+        (secret, "ApplySecretArns", "Apply"),
+        (parameter, "ApplySecretArns", "Apply"),
+        (assume, "PlanRoleArns", "Plan Validate"),
+        (assume, "ApplyRoleArns", "Apply"),
+    ];
+    for (action, resource, functions) in grants {
+        let grant = (action.to_owned(), resource.to_owned());
+        assert_eq!(who(|role| role.0.contains(&grant)), functions, "{grant:?}");
+        for name in ["Plan", "Validate"] {
+            let is_refused = refused(&template, name).0.contains(&grant);
+            assert_eq!(is_refused, !functions.contains(name), "{name}: {grant:?}");
+        }
+    }
+    let is_other = |(action, resource): &(String, String)| {
+        [secret, parameter, assume].contains(&action.as_str())
+            && !grants.iter().any(|grant| grant.0 == action && grant.1 == resource)
+    };
+    assert_eq!(who(|role| role.0.iter().any(is_other)), "");
 }
 
 #[test]
@@ -208,6 +237,7 @@ fn policies_of_the_account_open_nothing_of_the_deployment() {
             .iter()
             .filter(|(action, _)| action == "secretsmanager:GetSecretValue")
             .map(|(_, secrets)| &**secrets)
+            .filter(|secrets| *secrets != "ApplySecretArns")
             .collect();
         assert_eq!(secrets, ["WebhookSecretArns", "TokenSecretArns"], "{name}");
         // What it needs itself is not among that.

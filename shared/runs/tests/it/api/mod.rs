@@ -96,7 +96,11 @@ impl Secrets for Vault {
         match name {
             "github" | "gitlab" => Ok(Secret::new(SECRET)),
             "none" => Ok(Secret::new("")),
-            name => Err(SecretError { name: name.to_owned(), problem: "is not there".to_owned() }),
+            name => Err(SecretError {
+                name: name.to_owned(),
+                problem: "is not there".to_owned(),
+                may_pass: false,
+            }),
         }
     }
 }

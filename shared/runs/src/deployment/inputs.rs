@@ -1,0 +1,93 @@
+//! What a deployment gives to an estate: values, secrets by reference, and roles.
+
+use super::DeployedEstate;
+use providers::services::HostName;
+use serde::Deserialize;
+use std::collections::BTreeMap;
+
+/// The variable with which an environment brings credentials for AWS.
+pub(crate) const ACCESS_KEY: &str = "AWS_ACCESS_KEY_ID";
+
+/// The value of a variable, or where it is read.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(
+    untagged,
+    deny_unknown_fields,
+    expecting = "expected a string, { secret = NAME }, { secret = NAME, key = KEY } or { parameter = NAME }"
+)]
+pub enum Input {
+    /// The value itself, which is no secret.
+    Plain(String),
+    /// A secret of Secrets Manager.
+    Secret {
+        /// Its name or ARN.
+        secret: String,
+        /// The key of the value, where the secret is a JSON object.
+        key: Option<String>,
+    },
+    /// A parameter of Systems Manager.
+    Parameter {
+        /// Its name or ARN.
+        parameter: String,
+    },
+}
+
+/// What providers get either to read the world or to change it.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct AccessTable {
+    /// The ARN of a role that is assumed for them.
+    pub role: Option<String>,
+    /// Their environment, before that of the estate.
+    pub environment: BTreeMap<String, Input>,
+}
+
+/// Credentials for the modules that an estate calls, by host.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct ModulesTable {
+    /// Tokens of registries: names or ARNs of Secrets Manager.
+    pub registries: BTreeMap<String, String>,
+    /// What git logs in with over HTTPS.
+    pub git: BTreeMap<String, GitLoginTable>,
+}
+
+/// A login at a host of git repositories.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct GitLoginTable {
+    /// The user.
+    pub username: String,
+    /// Its token or password: a name or ARN of Secrets Manager.
+    pub token: String,
+}
+
+impl DeployedEstate {
+    pub(super) fn check_inputs(&self) -> Result<(), String> {
+        if self.plan.role.is_some() != self.apply.role.is_some() {
+            let problem = "it has one of plan.role and apply.role, so that it could be planned in one account and applied \
+                           in another; name both";
+            return Err(problem.to_owned());
+        }
+        let environments = [&self.environment, &self.plan.environment, &self.apply.environment];
+        for name in environments.into_iter().flat_map(BTreeMap::keys) {
+            if name.is_empty() || name.contains(['=', '\0']) {
+                return Err(format!("{name:?} cannot be the name of an environment's variable"));
+            }
+            if let Some(variable) = name.strip_prefix("TF_VAR_") {
+                return Err(format!(
+                    "{name} would reach providers alone; set variables.{variable}"
+                ));
+            }
+            if name == ACCESS_KEY && self.plan.role.is_some() {
+                return Err(format!(
+                    "it has both roles and {ACCESS_KEY}; keep what providers are to use"
+                ));
+            }
+        }
+        for host in self.modules.registries.keys().chain(self.modules.git.keys()) {
+            host.parse::<HostName>().map_err(|error| format!("modules: {error}"))?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,174 @@
+//! What a deployment gives to an estate: it is used, and told to nobody.
+
+use super::{Archive, DEPLOYMENT, PLUMB, Scene, scene, success};
+use crate::surroundings::AwsAt;
+use async_trait::async_trait;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
+use http::{Request, Response};
+use providers::https::{Https, HttpsClient, HttpsError};
+use runs::modules::Reach;
+use runs::run_reference::{Answer, Invocation, Mode, Outcome, RunReference};
+use runs::steps::{self, ModuleNetwork};
+use serde_json::json;
+use std::sync::Arc;
+use std::time::Duration;
+use test_servers::{Page, Site};
+
+/// A deployment that says this of its estate, and an AWS at which every secret and parameter is `secret`.
+fn given(entries: &str, secret: &str) -> (Scene, Site) {
+    let aws = Site::start_plain();
+    let answer = json!({"SecretString": secret, "Parameter": {"Value": secret}});
+    aws.put("/", Page::json(answer.to_string()));
+    let mut scene = scene(&format!("{DEPLOYMENT}{entries}"));
+    scene.environment.surroundings = Arc::new(AwsAt(aws.url("")));
+    (scene, aws)
+}
+
+async fn fetched(scene: &Scene, main: &str) -> RunReference {
+    let run = scene.begin("r1", Mode::Deploy).await;
+    let values = ("network/terraform.tfvars", "region = \"of the commit\"");
+    success(scene.fetch(&run, &[("plumb.toml", PLUMB), ("network/main.tf", main), values]).await)
+}
+
+/// The code and the text of a run that failed, which tells no secret.
+async fn failure(scene: &Scene, answer: Answer) -> (String, String) {
+    let Answer::Failed { code, run } = answer else { panic!("{answer:?}") };
+    let report = scene.report(&run, Outcome::Failed, Some(&code)).await;
+    assert!(!format!("{report:?}").contains("canary"), "{report:?}");
+    (code, report.text)
+}
+
+#[tokio::test]
+async fn variables_are_the_deployments_and_a_secret_is_read_once_for_its_keys() {
+    let entries = "variables.region = 'north'\nvariables.key = { secret = 'a', key = 'key' }\n\
+                   variables.ports = { secret = 'a', key = 'ports' }";
+    let (scene, aws) = given(entries, r#"{"key": "canary-key\n", "ports": [80, 443]}"#);
+    let main = r#"
+variable "region" {}
+variable "key" { sensitive = true }
+variable "ports" {
+  type      = list(number)
+  sensitive = true
+}
+resource "terraform_data" "a" {
+  triggers_replace = "${var.region} ${var.key} ${var.ports[1]}"
+}
+"#;
+    let run = fetched(&scene, main).await;
+    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
+    assert_eq!(aws.take_visits().len(), 1);
+    scene.approve(&run).await;
+    let run = success(scene.apply(&success(scene.validate(&run).await)).await);
+    let report = scene.report(&run, Outcome::Applied, None).await;
+    assert!(!format!("{report:?}").contains("canary"), "{report:?}");
+    let stores = scene.environment.stores(&run.estate.0).await.unwrap();
+    let records = stores.records.get_all("network/r/i/").await.unwrap();
+    let record = String::from_utf8_lossy(&records[0].1.body);
+    assert!(record.contains(r"north canary-key\n 443"), "{record}");
+}
+
+#[tokio::test]
+async fn a_secret_that_cannot_be_used_is_refused_without_a_word_of_it() {
+    let list = "type = list(string)\nsensitive = true";
+    for (input, declared, code, says) in [
+        ("{ secret = 'a' }", "", "configuration", "Secret for a variable that is shown"),
+        ("{ parameter = '/a' }", list, "configuration", "Secret that is no value"),
+        ("{ secret = 'a', key = 'b' }", list, "credentials", "no JSON object with the key"),
+    ] {
+        let (scene, _aws) = given(&format!("variables.a = {input}"), "[canary(1), 2]");
+        let run = fetched(&scene, &format!("variable \"a\" {{\n{declared}\n}}\n")).await;
+        let (found, text) = failure(&scene, scene.plan(&run).await).await;
+        assert!(found == code && text.contains(says), "{found}: {text}");
+    }
+}
+
+#[tokio::test]
+async fn a_service_that_does_not_answer_is_asked_again_and_one_that_refuses_ends_the_run() {
+    let denied = r#"{"__type": "com.amazonaws#AccessDeniedException"}"#;
+    let distrusted = "<ErrorResponse><Error><Code>AccessDenied</Code></Error></ErrorResponse>";
+    for (entries, refusal, remedy) in [
+        ("environment.A = { secret = 'a' }", denied, "EstateSecretArns"),
+        ("plan.environment.A = { parameter = '/a' }", denied, "EstateSecretArns"),
+        ("plan.role = 'reader'\napply.role = 'writer'", distrusted, "PlanRoleArns"),
+    ] {
+        let (scene, aws) = given(entries, "");
+        let run = fetched(&scene, "").await;
+        aws.put("/", Page::status(503));
+        let error = steps::plan(&scene.environment, Invocation { run: run.clone() }).await;
+        assert!(error.unwrap_err().may_pass(), "{entries}");
+        aws.put("/", Page { status: 400, ..Page::file(refusal) });
+        let (code, text) = failure(&scene, scene.plan(&run).await).await;
+        assert!(code == "credentials" && text.contains(remedy), "{code}: {text}");
+    }
+}
+
+#[tokio::test]
+async fn an_arn_is_read_in_its_own_region() {
+    let entries = "environment.A = { secret = 'arn:aws:secretsmanager:us-west-2:1:secret:a' }\n\
+                   environment.B = { parameter = 'arn:aws:ssm:us-west-2:1:parameter/b' }\n\
+                   apply.environment.C = { secret = 'not for plan' }";
+    let (scene, aws) = given(entries, "canary");
+    scene.plan(&fetched(&scene, "").await).await;
+    let visits = aws.take_visits();
+    assert_eq!(visits.len(), 2);
+    assert!(visits.into_iter().all(|visit| visit.authorization.unwrap().contains("/us-west-2/")));
+}
+
+/// Takes requests for every host to one site.
+struct Everywhere(String);
+
+#[async_trait]
+impl Https for Everywhere {
+    async fn send(
+        &self,
+        mut request: Request<Bytes>,
+        limit: u64,
+    ) -> Result<Response<Bytes>, HttpsError> {
+        *request.uri_mut() = format!("{}{}", self.0, request.uri().path()).parse().unwrap();
+        let mut answer = HttpsClient::new(Duration::from_secs(60)).send(request, limit).await?;
+        answer.extensions_mut().clear();
+        Ok(answer)
+    }
+}
+
+/// What a site that refuses everybody is shown while a module is fetched.
+async fn shown(entries: &str, site: &Site, source: &str) -> Vec<String> {
+    site.put("/", Page::status(401).with_header("www-authenticate", "Basic realm=\"a\""));
+    let (mut scene, _aws) = given(entries, "canary-token\n");
+    let home = scene.folder.path();
+    std::fs::write(home.join("site.pem"), site.certificate()).unwrap();
+    std::fs::write(home.join(".gitconfig"), "[http]\nsslCAInfo = ~/site.pem\n").unwrap();
+    let path = std::env::var_os("PATH").unwrap();
+    scene.environment.inherited = vec![("HOME".into(), home.into()), ("PATH".into(), path)];
+    let main = format!("module \"a\" {{\n  source = \"{source}\"\n}}\n");
+    let files = [("plumb.toml", PLUMB.to_owned()), ("network/main.tf", main)];
+    let network =
+        ModuleNetwork { https: Arc::new(Everywhere(site.url(""))), reach: Reach::Everything };
+    let invocation = Invocation { run: scene.begin("r1", Mode::Plan).await };
+    let archive = Archive(files.into_iter().collect());
+    let answer = steps::fetch(&scene.environment, &archive, &network, invocation).await;
+    failure(&scene, answer.unwrap()).await;
+    let visits = site.take_visits();
+    assert!(!visits.is_empty(), "{source} is not asked");
+    let mut shown: Vec<_> = visits.into_iter().filter_map(|visit| visit.authorization).collect();
+    shown.dedup();
+    shown
+}
+
+#[tokio::test]
+async fn credentials_for_modules_go_to_their_hosts_alone() {
+    let registry = Site::start_plain();
+    registry.put("/.well-known/terraform.json", Page::json(r#"{"modules.v1": "/v1/"}"#));
+    let entries = "modules.registries.'ours.example' = 'a'";
+    assert_eq!(shown(entries, &registry, "ours.example/a/b/c").await, ["Bearer canary-token"]);
+    assert!(shown(entries, &registry, "theirs.example/a/b/c").await.is_empty());
+
+    let (ours, theirs) = (Site::start(), Site::start());
+    let entries = format!("modules.git.'{}' = {{ username = 'ci', token = 'a' }}", ours.host());
+    let source = |site: &Site| format!("git::{}", site.url("/a.git"));
+    let basic = format!("Basic {}", STANDARD.encode("ci:canary-token"));
+    assert_eq!(shown(&entries, &ours, &source(&ours)).await, [basic]);
+    assert!(shown(&entries, &theirs, &source(&theirs)).await.is_empty());
+}
