@@ -62,7 +62,7 @@ impl MirrorTable {
 pub enum MirrorError {
     /// What is there is not ours.
     #[error(
-        "{place} holds {what}, which is not overwritten. Name another place in plumb.toml, or move what is there away if nobody needs it"
+        "{place} holds {what}, which is not overwritten. Name another place as the mirror, or move what is there away if nobody needs it"
     )]
     Foreign {
         /// The mirror.

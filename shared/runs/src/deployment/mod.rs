@@ -12,6 +12,7 @@ pub use inputs::{AccessTable, GitLoginTable, Input, ModulesTable};
 pub use principals::{Action, PrincipalTable};
 
 use crate::project::{Approvals, PolicyTable};
+use crate::state_mirror::MirrorTable;
 use engine::record::key::EstateName;
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -80,6 +81,8 @@ pub struct DeployedEstate {
     /// What `fetch` gets.
     #[serde(default)]
     pub modules: ModulesTable,
+    /// Where its state is kept as a file of Terraform, too. No commit says so: the file holds every secret of the records.
+    pub mirror: Option<MirrorTable>,
 }
 
 fn main() -> String {
@@ -164,6 +167,12 @@ impl Deployment {
                 return Err(wrong(format!("the path {path:?} is not below the repository's top")));
             }
             estate.check_inputs().map_err(wrong)?;
+            let is_object = |mirror: &MirrorTable| mirror.s3.is_some() && mirror.path.is_none();
+            if !estate.mirror.as_ref().is_none_or(is_object) {
+                return Err(wrong(
+                    "a function keeps no files; write mirror = { s3 = { bucket, key } }".to_owned(),
+                ));
+            }
             let policy = estate.policy.as_ref();
             policy.map_or(Ok(()), PolicyTable::check_absolute).map_err(wrong)?;
         }

@@ -1,8 +1,8 @@
 //! Applying: an approved plan in, changes out; what one invocation does not finish another goes on with.
 
 use super::tell::Told;
-use super::variables;
 use super::{Step, StepError, instant, refuse_stopped, retry_at, step};
+use super::{state_mirror, variables};
 use crate::apply::{ApplyOutcome, ApplyRequest, PlanToApply};
 use crate::approval;
 use crate::artifact;
@@ -68,7 +68,7 @@ async fn work(mut step: Step<'_>, deadline: Deadline) -> Result<Answer, StepErro
         waivers: &[],
         spill: None,
     };
-    let outcome = match crate::apply::apply(&workplace, request).await {
+    let mut outcome = match crate::apply::apply(&workplace, request).await {
         Ok(outcome) => outcome,
         Err(RunError::Transaction(TransactionError::Busy { until, .. })) => {
             return Ok(Answer::Busy { run: step.run, until: instant(until) });
@@ -76,6 +76,10 @@ async fn work(mut step: Step<'_>, deadline: Deadline) -> Result<Answer, StepErro
         Err(error) => return Err(error.into()),
     };
     step.discretion.of_planned_variables(&source.configuration.root.module, &outcome.plan.plan);
+    if outcome.header.is_some() {
+        let warning = state_mirror::keep(&workplace, settings, &bundle, &inputs, deadline).await;
+        outcome.diagnostics.extend(warning);
+    }
     conclude(step, outcome).await
 }
 

@@ -9,6 +9,7 @@ mod fetch;
 mod modules;
 mod plan;
 mod report;
+mod state_mirror;
 mod sweep;
 mod tell;
 mod validate;

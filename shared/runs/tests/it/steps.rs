@@ -1,6 +1,7 @@
 //! The steps of a run, in one process on a directory: references in, references out.
 
 mod inputs;
+mod state_mirror;
 mod sweeps;
 
 use crate::surroundings::{Counter, Nowhere, SetClock};

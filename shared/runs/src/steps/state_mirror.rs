@@ -1,0 +1,41 @@
+//! The mirror of an estate's state, written when an apply has ended.
+
+use crate::deployment::DeployedEstate;
+use crate::estate_inputs::EstateInputs;
+use crate::function_environment::OpenBundle;
+use crate::state_mirror::{self, MirrorObject};
+use crate::workplace::Workplace;
+use engine::Deadline;
+use language::diagnostics::Diagnostic;
+use std::time::Duration;
+use views::product::TERRAFORM_VERSION;
+
+/// Brings the mirror up to date. What goes wrong is a warning: the changes are made and recorded.
+pub(super) async fn keep(
+    workplace: &Workplace,
+    settings: &DeployedEstate,
+    bundle: &OpenBundle,
+    inputs: &EstateInputs,
+    deadline: Deadline,
+) -> Option<Diagnostic> {
+    let warning = |problem: &str| {
+        let detail = format!(
+            "{problem}. The records are as they should be, and who reads the mirror may see what was before."
+        );
+        Diagnostic::warning("The mirror of the state is not up to date", detail)
+    };
+    let Some(object) = settings.mirror.as_ref().and_then(|mirror| mirror.s3.as_ref()) else {
+        let problem = "Functions write the state to no place that a commit names: name the mirror in deployment.toml too";
+        return bundle.settings.mirror.as_ref().map(|_| warning(problem));
+    };
+    let kept = async {
+        let place = MirrorObject::connect(object, None, &*inputs.surroundings).await?;
+        state_mirror::keep(&workplace.estate, &place, TERRAFORM_VERSION).await
+    };
+    // The other half is for saying what was applied.
+    let left = deadline.end.duration_since(workplace.environment.clock.now());
+    match tokio::time::timeout(Duration::try_from(left).unwrap_or_default() / 2, kept).await {
+        Ok(kept) => kept.err().map(|error| warning(&error.to_string())),
+        Err(_) => Some(warning("No time was left to write it; the next apply does")),
+    }
+}

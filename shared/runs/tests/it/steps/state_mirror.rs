@@ -1,0 +1,32 @@
+//! The mirror of a state, as functions keep it.
+
+use super::{CONFIGURATION, DEPLOYMENT, PLUMB, scene, success};
+use crate::surroundings::OneBucket;
+use runs::run_reference::{Answer, Mode, Outcome};
+use std::sync::Arc;
+use test_servers::BucketServer;
+
+#[tokio::test]
+async fn the_state_goes_where_the_deployment_says_and_nowhere_that_a_commit_says() {
+    let server = BucketServer::start();
+    server.put("taken", "something else");
+    let mirror = |key: &str| {
+        let (bucket, endpoint) = (BucketServer::BUCKET, server.endpoint());
+        format!(
+            "mirror.s3 = {{ bucket = '{bucket}', key = '{key}', endpoint = '{endpoint}', path_style = true }}"
+        )
+    };
+    let plumb = format!("{PLUMB}{}", mirror("of-the-commit"));
+    for (entry, warns) in [(String::new(), true), (mirror("taken"), true), (mirror("state"), false)]
+    {
+        let mut scene = scene(&format!("{DEPLOYMENT}approvals.required = false\n{entry}"));
+        scene.environment.surroundings = Arc::new(OneBucket);
+        let run = scene.begin("r1", Mode::Deploy).await;
+        let files = [("plumb.toml", plumb.as_str()), ("network/main.tf", CONFIGURATION)];
+        let run = success(scene.plan(&success(scene.fetch(&run, &files).await)).await);
+        assert!(matches!(scene.apply(&run).await, Answer::Success { .. }));
+        let text = scene.report(&run, Outcome::Applied, None).await.text;
+        assert_eq!(text.contains("The mirror of the state is not up to date"), warns, "{text}");
+    }
+    assert_eq!(server.keys(), ["state", "taken"]);
+}
