@@ -24,5 +24,6 @@ pub async fn hosts(function: &Function) -> Result<(RepositoryHosts, Arc<dyn Http
     let https: Arc<dyn Https> = Arc::new(HttpsClient::new(PATIENCE));
     let deployment = function.environment.deployment().await?;
     let secrets = Arc::new(SecretsManager::of(&function.aws().await));
-    Ok((RepositoryHosts { deployment, secrets, https: https.clone() }, https))
+    let clock = function.environment.clock.clone();
+    Ok((RepositoryHosts { deployment, secrets, https: https.clone(), clock }, https))
 }

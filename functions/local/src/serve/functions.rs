@@ -197,6 +197,7 @@ impl Steps {
             deployment: environment.deployment().await?,
             secrets: Arc::new(self.secrets.clone()),
             https: self.https.clone(),
+            clock: self.clock.clone(),
         })
     }
 

@@ -12,6 +12,7 @@ pub use inputs::{AccessTable, GitLoginTable, Input, ModulesTable};
 pub use principals::{Action, PrincipalTable};
 
 use crate::project::{Approvals, PolicyTable};
+use crate::repository_host::HostKind;
 use crate::state_mirror::MirrorTable;
 use engine::record::key::EstateName;
 use serde::Deserialize;
@@ -46,8 +47,20 @@ pub struct RepositoryTable {
     /// The token that reads its commits and writes their statuses, likewise; none for public repositories that
     /// are not told anything.
     pub token: Option<String>,
+    /// The GitHub App that does so, in place of a token.
+    pub app: Option<GitHubAppTable>,
     /// The host's API, where it is not the usual one of `github.com` and `gitlab.com`.
     pub api: Option<String>,
+}
+
+/// A GitHub App that is installed for a repository.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct GitHubAppTable {
+    /// Its App ID.
+    pub id: u64,
+    /// Its private key in PEM: a name or ARN of Secrets Manager.
+    pub private_key: String,
 }
 
 /// An estate that functions plan and apply.
@@ -138,11 +151,19 @@ impl Deployment {
     }
 
     fn check(&self) -> Result<(), DeploymentError> {
-        for name in self.repositories.keys() {
+        for (name, repository) in &self.repositories {
             let wrong = |problem: &str| DeploymentError::Entry {
                 table: format!("repositories.{name:?}"),
                 problem: problem.to_owned(),
             };
+            if repository.app.is_some() && repository.token.is_some() {
+                return Err(wrong(
+                    "it has both an app and a token; keep the one that is to be used",
+                ));
+            }
+            if repository.app.is_some() && HostKind::of(name) != HostKind::GitHub {
+                return Err(wrong("only GitHub has apps; name a token"));
+            }
             if name.split('/').filter(|part| !part.is_empty()).count() < 3 || name.contains("://") {
                 return Err(wrong(
                     "a repository is written with its host, as \"github.com/acme/infrastructure\"",

@@ -33,7 +33,12 @@ async fn host_of(
     repository: &str,
 ) -> Option<Result<Box<dyn Notifier>, NotifyError>> {
     // Whoever gave us no token to write with is told nothing.
-    if hosts.deployment.repositories.get(repository).is_some_and(|r| r.token.is_none()) {
+    if hosts
+        .deployment
+        .repositories
+        .get(repository)
+        .is_some_and(|r| r.token.is_none() && r.app.is_none())
+    {
         return None;
     }
     Some(match hosts.of(repository).await {

@@ -40,7 +40,20 @@ pub(super) struct Api {
 impl Api {
     pub(super) async fn get<A: DeserializeOwned>(&self, path: &str) -> Result<A, HostError> {
         let answer = self.send(Method::GET, path, Bytes::new(), ANSWER).await?;
-        serde_json::from_slice(&answer).map_err(|error| {
+        self.understood(path, &answer)
+    }
+
+    pub(super) async fn post<A: DeserializeOwned>(
+        &self,
+        path: &str,
+        body: &serde_json::Value,
+    ) -> Result<A, HostError> {
+        let answer = self.send(Method::POST, path, body.to_string().into(), ANSWER).await?;
+        self.understood(path, &answer)
+    }
+
+    fn understood<A: DeserializeOwned>(&self, path: &str, answer: &[u8]) -> Result<A, HostError> {
+        serde_json::from_slice(answer).map_err(|error| {
             self.failed(format!("answers {path} with something else: {error}"), Permanent)
         })
     }

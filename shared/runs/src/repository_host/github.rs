@@ -35,6 +35,16 @@ struct Base {
     branch: String,
 }
 
+#[derive(Deserialize)]
+struct Installation {
+    id: u64,
+}
+
+#[derive(Deserialize)]
+struct InstallationToken {
+    token: String,
+}
+
 impl GitHub {
     /// The repository `HOST/OWNER/NAME`, by the API at `api` or the host's usual one.
     pub fn new(
@@ -57,6 +67,16 @@ impl GitHub {
             api: Api { https, root, token, accept },
             repository: format!("/repos/{}", path.join("/")),
         }
+    }
+
+    /// Exchanges the web token of an app, with which this was made, for a token that reaches this repository alone.
+    pub(super) async fn installation_token(&self) -> Result<Secret, HostError> {
+        let installation: Installation =
+            self.api.get(&format!("{}/installation", self.repository)).await?;
+        let path = format!("/app/installations/{}/access_tokens", installation.id);
+        let body = json!({"repositories": [self.repository.rsplit('/').next()]});
+        let given: InstallationToken = self.api.post(&path, &body).await?;
+        Ok(Secret::new(given.token))
     }
 }
 

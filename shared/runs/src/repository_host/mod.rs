@@ -2,6 +2,7 @@
 
 mod api;
 mod github;
+mod github_app;
 mod gitlab;
 
 pub use github::GitHub;
@@ -14,6 +15,7 @@ use crate::secrets::{SecretError, Secrets};
 use crate::steps::{ArchiveError, SourceArchives};
 use async_trait::async_trait;
 use bytes::Bytes;
+use engine::clock::Clock;
 use providers::https::Https;
 use std::sync::Arc;
 
@@ -116,6 +118,8 @@ pub struct RepositoryHosts {
     pub secrets: Arc<dyn Secrets>,
     /// The way to them.
     pub https: Arc<dyn Https>,
+    /// What dates the tokens of apps.
+    pub clock: Arc<dyn Clock>,
 }
 
 /// A repository cannot be reached.
@@ -130,6 +134,26 @@ pub enum RepositoryError {
     /// Its token cannot be read.
     #[error(transparent)]
     Secret(#[from] SecretError),
+    /// The key of its app is none.
+    #[error(
+        "the secret {0} is no private RSA key in PEM; put the file into it that GitHub generates for the app"
+    )]
+    AppKey(String),
+    /// Its app gets no token.
+    #[error(
+        "the GitHub App gets no token: {0}. It has to be installed for the repository, and its id and key have to match"
+    )]
+    App(#[source] HostError),
+}
+
+impl RepositoryError {
+    fn may_pass(&self) -> bool {
+        match self {
+            RepositoryError::Unknown(_) | RepositoryError::AppKey(_) => false,
+            RepositoryError::Secret(error) => error.may_pass,
+            RepositoryError::App(error) => error.may_pass(),
+        }
+    }
 }
 
 impl RepositoryHosts {
@@ -141,11 +165,19 @@ impl RepositoryHosts {
         let unknown = || RepositoryError::Unknown(repository.to_owned());
         let table: &RepositoryTable =
             self.deployment.repositories.get(repository).ok_or_else(unknown)?;
-        let token = match &table.token {
-            Some(name) => Some(self.secrets.read(name).await?),
-            None => None,
-        };
         let (https, api) = (self.https.clone(), table.api.as_deref());
+        let token = match (&table.token, &table.app) {
+            (Some(name), _) => Some(self.secrets.read(name).await?),
+            (None, Some(app)) => {
+                let key = self.secrets.read(&app.private_key).await?;
+                let proof = github_app::web_token(app.id, &key, self.clock.seconds());
+                let proof =
+                    proof.ok_or_else(|| RepositoryError::AppKey(app.private_key.clone()))?;
+                let as_app = GitHub::new(https.clone(), repository, api, Some(proof));
+                Some(as_app.installation_token().await.map_err(RepositoryError::App)?)
+            }
+            (None, None) => None,
+        };
         Ok(match HostKind::of(repository) {
             HostKind::GitHub => Arc::new(GitHub::new(https, repository, api, token)),
             HostKind::GitLab => Arc::new(GitLab::new(https, repository, api, token)),
@@ -162,8 +194,10 @@ impl SourceArchives for RepositoryHosts {
             problem,
             may_pass,
         };
-        let host =
-            self.of(&commit.repository).await.map_err(|error| failed(error.to_string(), false))?;
+        let host = self
+            .of(&commit.repository)
+            .await
+            .map_err(|error| failed(error.to_string(), error.may_pass()))?;
         let archive = host.archive(commit, limit).await;
         archive.map_err(|error| failed(error.to_string(), error.may_pass()))
     }
