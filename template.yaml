@@ -274,6 +274,10 @@ Resources:
                   - Fn::Sub: "${Bucket.Arn}/runs/*/recent/*"
                   - Fn::Sub: "${Bucket.Arn}/runs/*/approval"
                   - Fn::Sub: "${Bucket.Arn}/runs/~drift/*"
+              - Sid: KeepUploads
+                Effect: Allow
+                Action: [s3:PutObject]
+                Resource: [{Fn::Sub: "${Bucket.Arn}/artifacts/~uploads/*"}]
               - Sid: StartRuns
                 Effect: Allow
                 Action: [states:StartExecution]
@@ -355,6 +359,10 @@ Resources:
                 Effect: Allow
                 Action: [s3:PutObject]
                 Resource: [{Fn::Sub: "${Bucket.Arn}/runs/*/state"}]
+              - Sid: ReadUploads
+                Effect: Allow
+                Action: [s3:GetObject]
+                Resource: [{Fn::Sub: "${Bucket.Arn}/artifacts/~uploads/*"}]
               - Sid: WriteBundlesAndNotes
                 Effect: Allow
                 Action: [s3:GetObject, s3:PutObject]
@@ -463,6 +471,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/providers/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/approval"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/bundles/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/artifacts/~uploads/*"}
                   - {Fn::Sub: "${Bucket.Arn}/records/*"}
               - Sid: NoWebhookSecrets
                 Effect: Deny
@@ -561,6 +570,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/providers/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/approval"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/bundles/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/artifacts/~uploads/*"}
                   - {Fn::Sub: "${Bucket.Arn}/records/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/*/plans/*"}
               - Sid: NoWebhookSecrets
@@ -679,6 +689,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/providers/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/approval"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/bundles/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/artifacts/~uploads/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/*/plans/*"}
               - Sid: NoWebhookSecrets
                 Effect: Deny

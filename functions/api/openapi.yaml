@@ -60,7 +60,7 @@ paths:
   /runs:
     post:
       operationId: startRun
-      summary: Plan an estate at a commit
+      summary: Plan an estate at a commit, or from a bundle
       security:
         - sigv4: []
       requestBody:
@@ -80,6 +80,8 @@ paths:
           description: Not permitted
         "409":
           description: A request of this name was about something else
+        "413":
+          description: The bundle is too large
         "503":
           description: The deployment cannot answer now
     get:
@@ -317,10 +319,20 @@ components:
     StartRun:
       type: object
       additionalProperties: false
-      required: [estate, commit]
+      required: [estate]
+      oneOf: [{required: [commit]}, {required: [bundle]}]
       properties:
         estate: {type: string}
         commit: {type: string, description: "The full hash of a commit in the estate's repository"}
+        bundle:
+          type: string
+          contentEncoding: base64
+          description: A .tar.gz of at most 4 MiB with plumb.toml at its top; it needs the action upload
+        authors:
+          type: array
+          maxItems: 100
+          items: {type: string, maxLength: 128}
+          description: Logins or addresses of who wrote the change, who then do not approve it
         apply: {type: boolean, default: false, description: Whether to go on to an approval}
         request:
           type: string

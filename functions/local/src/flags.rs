@@ -186,6 +186,11 @@ impl Flags {
         self.given.iter().rev().find(|(n, _)| *n == name).map(|(_, value)| value.as_str())
     }
 
+    /// The flags that were given.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &'static str> {
+        self.given.iter().map(|(name, _)| *name)
+    }
+
     /// Every value of these flags, in the order of the command line.
     pub(crate) fn all<'f>(
         &'f self,

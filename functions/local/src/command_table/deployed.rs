@@ -36,6 +36,27 @@ const DECISION: &[FlagEntry] = &[
     NO_INPUT,
 ];
 
+/// Of `apply`.
+pub(super) const REMOTE_APPLY: &[FlagEntry] = &[
+    FlagEntry::value(
+        "remote",
+        "URL",
+        "Have this deployment apply the plan of the run that stands for PLAN, and follow it.",
+        Candidates::None,
+    ),
+    FlagEntry::value(
+        "digest",
+        "DIGEST",
+        "With -remote, ask nobody: apply the plan with this digest, and no other.",
+        Candidates::None,
+    ),
+];
+
+const FOLLOW: FlagEntry = FlagEntry::switch(
+    "follow",
+    "Show what the run says until it ends; exit with 1 unless it ends well.",
+);
+
 pub(super) const COMMANDS: &[Command] = &[
     Command {
         name: "drift",
@@ -67,10 +88,36 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "submit",
-        does: "Have a deployed bundle plan a commit",
-        usage: "[options] COMMIT",
-        about: "Has a deployed bundle plan the estate at a commit that was pushed: its full hash.",
-        flags: &[REMOTE, &[FlagEntry::switch("apply", "Go on to an approval, and apply.")]],
+        does: "Have a deployed bundle plan a commit, or an archive",
+        usage: "[options] [COMMIT]",
+        about: "Has a deployed bundle plan the estate at a commit that was pushed, named by its full hash, or from the files of -bundle.",
+        flags: &[
+            REMOTE,
+            &[
+                FlagEntry::switch("apply", "Go on to an approval, and apply."),
+                FlagEntry::value(
+                    "author",
+                    "LOGIN",
+                    "Who wrote the change, and so does not approve it. May be given often.",
+                    Candidates::None,
+                ),
+                FlagEntry::value(
+                    "bundle",
+                    "FILE",
+                    "Upload this .tar.gz with plumb.toml at its top, as git archive makes it.",
+                    Candidates::Files,
+                ),
+                FOLLOW,
+            ],
+        ],
+        arguments: &[Candidates::None],
+    },
+    Command {
+        name: "logs",
+        does: "Show what the steps of a deployed bundle's run have said",
+        usage: "[options] RUN",
+        about: "Shows the plan, the verdicts and the errors of a run, with sensitive values masked.",
+        flags: &[REMOTE, &[FOLLOW]],
         arguments: &[Candidates::None],
     },
     Command {

@@ -1,5 +1,6 @@
 //! Planning and applying.
 
+use super::deployed::REMOTE_APPLY;
 use super::entry::{Candidates, Command, FlagEntry};
 use crate::flags::Flag;
 
@@ -297,6 +298,7 @@ pub(super) const COMMANDS: &[Command] = &[
             AUTO_APPROVE,
             DEADLINE,
             VERDICTS,
+            REMOTE_APPLY,
         ],
         arguments: &[Candidates::Files],
     },

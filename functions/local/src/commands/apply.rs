@@ -50,6 +50,9 @@ pub(super) async fn run(
     kind: Kind,
 ) -> u8 {
     match super::begin(invocation, environment) {
+        Ok((session, flags)) if flags.value("remote").is_some() => {
+            session.conclude(super::remote::apply(&session, &flags).await, &invocation.name())
+        }
         Ok((session, flags)) => {
             let result = apply(&session, &flags, kind).await;
             let name = invocation.name();
@@ -63,6 +66,10 @@ pub(super) async fn run(
 
 pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Result<u8, Failure> {
     flags.at_most(1, "Expected at most one positional argument.")?;
+    if flags.value("digest").is_some() {
+        let detail = "It names a plan that a deployment has made: add -remote=URL.";
+        return Err(UsageError::other("-digest without -remote", detail).into());
+    }
     let mut operation = Operation::parse(session, flags)?;
     signals::listen(session.stop.clone(), session.reporter.clone(), signals::CHANGES);
     session.reporter.keep_ticking();

@@ -114,6 +114,7 @@ pub(crate) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u
             ["dismiss"] => dismiss::run(invocation, environment).await,
             ["serve"] => serve::run(invocation, environment).await,
             ["submit"] => remote::submit(invocation, environment).await,
+            ["logs"] => remote::logs(invocation, environment).await,
             ["approve"] => remote::decide(invocation, environment, remote::Deed::Approve).await,
             ["reject"] => remote::decide(invocation, environment, remote::Deed::Reject).await,
             ["drift"] => remote::drift(invocation, environment).await,

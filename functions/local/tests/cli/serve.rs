@@ -1,5 +1,7 @@
 //! `plumb serve`: pushes, approvals and applies on a laptop, whoever ends the process meanwhile.
 
+mod from_ci;
+
 use crate::scene::Scene;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -67,7 +69,7 @@ actions = ["read", "plan", "approve", "apply", "cancel"]
 git_logins = ["grace"]
 [principals.ada]
 estates = ["*"]
-actions = ["read", "plan", "approve"]
+actions = ["read", "plan", "upload", "approve"]
 git_logins = ["ada"]
 "#,
             github.url("")

@@ -1,5 +1,6 @@
-use super::{ApiRequest, ApiResponse};
+use super::{ApiRequest, ApiResponse, LARGEST_UPLOAD};
 use crate::approval::ApprovalError;
+use crate::artifact::ArtifactError;
 use crate::deployment::Action;
 use crate::executions::ExecutionError;
 use crate::function_environment::FunctionEnvironmentError;
@@ -41,6 +42,18 @@ pub enum ApiError {
     /// The body or the query says something else.
     #[error("the request is not understood: {0}")]
     Body(String),
+    /// A bundle does not fit into a request.
+    #[error(
+        "the bundle has {bytes} bytes, and a request takes {LARGEST_UPLOAD}; pack only plumb.toml and the folders that the \
+         estate uses, or name a commit"
+    )]
+    UploadTooLarge {
+        /// Its size.
+        bytes: usize,
+    },
+    /// A bundle cannot be kept.
+    #[error(transparent)]
+    Artifact(#[from] ArtifactError),
     /// No estate is named.
     #[error("the query names no estate; add ?estate=NAME")]
     NoEstate,
@@ -99,6 +112,7 @@ impl ApiError {
     pub fn status(&self) -> u16 {
         match self {
             ApiError::NoRoute => 404,
+            ApiError::UploadTooLarge { .. } => 413,
             ApiError::Nobody | ApiError::Webhook(WebhookError::Unauthentic(_)) => 401,
             ApiError::ForeignPage
             | ApiError::Forbidden { .. }
@@ -121,6 +135,7 @@ impl ApiError {
                 | ApprovalError::Decided(_),
             ) => 409,
             ApiError::Approval(_)
+            | ApiError::Artifact(_)
             | ApiError::State(_)
             | ApiError::Execution(_)
             | ApiError::Secret(_)

@@ -10,10 +10,12 @@ mod reading;
 mod routes;
 mod starting;
 mod triggers;
+mod uploads;
 
 pub use browser::Authentication;
 pub use error::ApiError;
 pub use routes::{ROUTES, Route};
+pub use uploads::LARGEST_UPLOAD;
 
 use crate::deployment::{Action, Deployment};
 use crate::executions::Executions;

@@ -23,7 +23,7 @@ impl Api<'_> {
         for (name, settings) in &self.deployment.estates {
             let estate = named(name)?;
             let may = self.deployment.permits_login(&asked.login, Action::Plan, &estate.0);
-            if may && settings.repository == asked.repository {
+            if may && settings.repository.as_ref() == Some(&asked.repository) {
                 estates.push(estate);
             }
         }

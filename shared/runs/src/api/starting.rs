@@ -13,6 +13,8 @@ use std::collections::BTreeSet;
 
 /// Characters of a request's name.
 const LONGEST_NAME: usize = 128;
+/// Authors of one request: the state of its run holds them.
+const MOST_AUTHORS: usize = 100;
 
 /// The body of `POST /runs`.
 #[derive(Deserialize)]
@@ -20,7 +22,12 @@ const LONGEST_NAME: usize = 128;
 struct StartRun {
     estate: String,
     /// A commit of the estate's repository.
-    commit: String,
+    commit: Option<String>,
+    /// Or its files: a `.tar.gz`, in base64.
+    bundle: Option<String>,
+    /// Logins of who wrote it, so that they do not approve it.
+    #[serde(default)]
+    authors: BTreeSet<String>,
     /// Whether to go on to an approval.
     #[serde(default)]
     apply: bool,
@@ -43,34 +50,32 @@ impl Api<'_> {
         let body: StartRun = request.parsed()?;
         let estate = named(&body.estate)?;
         let principal = self.permitted(request, Action::Plan, &estate)?;
-        let whole = matches!(body.commit.len(), 40 | 64)
-            && body.commit.bytes().all(|byte| byte.is_ascii_hexdigit());
-        if !whole {
-            let problem = "commit is no full hash, so that it could come to mean another one";
-            return Err(ApiError::Body(problem.to_owned()));
-        }
-        let settings = self.deployment.estates.get(&body.estate);
-        let settings = settings
-            .ok_or(ApiError::Forbidden { action: Action::Plan, estate: body.estate.clone() })?;
-        let commit = Commit {
-            repository: settings.repository.clone(),
-            sha: body.commit.to_ascii_lowercase(),
-            branch: settings.branch.clone(),
-            pull_request: None,
-        };
         let run = match &body.request {
             Some(request) => run_of_request(principal, &estate, request)?,
             None => RunId::new(&*self.environment.random),
         };
-        let (mode, source) =
-            (if body.apply { Mode::Deploy } else { Mode::Plan }, RunSource::Commit(commit));
+        let too_long = |author: &String| author.len() > LONGEST_NAME;
+        if body.authors.len() > MOST_AUTHORS || body.authors.iter().any(too_long) {
+            let problem =
+                format!("authors are {MOST_AUTHORS} at most, of {LONGEST_NAME} characters each");
+            return Err(ApiError::Body(problem));
+        }
+        let source = match (&body.commit, &body.bundle) {
+            (Some(commit), None) => RunSource::Commit(self.commit_of(&estate, commit)?),
+            (None, Some(bundle)) => {
+                self.permitted(request, Action::Upload, &estate)?;
+                RunSource::Bundle(self.keep_upload(&estate, bundle).await?)
+            }
+            _ => return Err(ApiError::Body("it has to have one of commit and bundle".to_owned())),
+        };
+        let mode = if body.apply { Mode::Deploy } else { Mode::Plan };
         let new = NewRun {
             run,
             estate,
             mode,
             source: source.clone(),
             author: by(principal),
-            authors: BTreeSet::new(),
+            authors: body.authors,
             bundle: None,
             plan: None,
         };
@@ -82,6 +87,24 @@ impl Api<'_> {
         // This one has begun, whatever is left of others: the next request tries that again.
         let _ = self.finish(&state.estate).await;
         Ok(ApiResponse::json(202, &json!({"run": state.run.as_str()})))
+    }
+
+    /// A commit of an estate's repository.
+    fn commit_of(&self, estate: &EstateReference, sha: &str) -> Result<Commit, ApiError> {
+        if !matches!(sha.len(), 40 | 64) || !sha.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+            let problem = "commit is no full hash, so that it could come to mean another one";
+            return Err(ApiError::Body(problem.to_owned()));
+        }
+        let commit = self.deployment.estates.get(estate.0.as_str()).and_then(|settings| {
+            Some(Commit {
+                repository: settings.repository.clone()?,
+                sha: sha.to_ascii_lowercase(),
+                branch: settings.branch.clone(),
+                pull_request: None,
+            })
+        });
+        commit
+            .ok_or_else(|| ApiError::Body("the estate has no repository; send a bundle".to_owned()))
     }
 
     /// Applies a plan that an earlier run made. Whoever asks for it agrees to it, and has to be somebody who may.

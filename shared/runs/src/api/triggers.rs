@@ -2,7 +2,6 @@
 
 use super::finishing::TornOff;
 use super::{Api, ApiError, ApiRequest, ApiResponse};
-use crate::deployment::DeployedEstate;
 use crate::run_reference::{EstateReference, Mode};
 use crate::run_state::{Author, Commit, NewRun, RunSource, RunState, RunStateError};
 use crate::secrets::Secret;
@@ -79,7 +78,7 @@ impl Api<'_> {
         Ok(ApiResponse::json(202, &json!({"runs": runs})))
     }
 
-    /// Begins looking for drift in every estate, or in those that are named: what a schedule asks for at `time`. They are one sweep,
+    /// Begins looking for drift in every estate that has a repository, or in those that are named: what a schedule asks for at `time`. They are one sweep,
     /// whose execution looks at a few of them at a time and reports once. The same time again begins nothing.
     ///
     /// # Errors
@@ -92,7 +91,9 @@ impl Api<'_> {
         let asked = self.deployment.estates.iter();
         let asked = asked.filter(|(name, _)| estates.is_none_or(|e| e.contains(&name.as_str())));
         let looks: Vec<NewRun> = asked
-            .map(|(name, settings)| new_look(name, settings, time))
+            .filter_map(|(name, settings)| {
+                Some(new_look(name, settings.repository.as_ref()?, &settings.branch, time))
+            })
             .collect::<Result<_, ApiError>>()?;
         let references = looks.iter().map(NewRun::reference).collect();
         let named = [&["sweep", time][..], estates.unwrap_or_default()].concat();
@@ -118,11 +119,11 @@ impl Api<'_> {
 }
 
 /// A look for drift at an estate, at the branch's commit as its host knows it then.
-fn new_look(name: &str, settings: &DeployedEstate, time: &str) -> Result<NewRun, ApiError> {
+fn new_look(name: &str, repository: &str, branch: &str, time: &str) -> Result<NewRun, ApiError> {
     let commit = Commit {
-        repository: settings.repository.clone(),
-        sha: settings.branch.clone(),
-        branch: settings.branch.clone(),
+        repository: repository.to_owned(),
+        sha: branch.to_owned(),
+        branch: branch.to_owned(),
         pull_request: None,
     };
     Ok(NewRun {

@@ -67,8 +67,8 @@ pub struct GitHubAppTable {
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DeployedEstate {
-    /// The repository that its configuration is in.
-    pub repository: String,
+    /// The repository that its configuration is in; none where bundles are uploaded.
+    pub repository: Option<String>,
     /// The branch whose pushes are planned and, once approved, applied.
     #[serde(default = "main")]
     pub branch: String,
@@ -175,9 +175,15 @@ impl Deployment {
                 table: format!("estates.{name}"),
                 problem,
             };
-            EstateName::new(name).map_err(|error| wrong(error.to_string()))?;
-            if !self.repositories.contains_key(&estate.repository) {
-                let repository = &estate.repository;
+            let estate_name = EstateName::new(name).map_err(|error| wrong(error.to_string()))?;
+            let uploads = |table: &PrincipalTable| table.may(Action::Upload, &estate_name);
+            if estate.repository.is_none() && !self.principals.values().any(uploads) {
+                let problem = "nothing could be planned; name its repository, or let a principal \"upload\" bundles";
+                return Err(wrong(problem.to_owned()));
+            }
+            if let Some(repository) = &estate.repository
+                && !self.repositories.contains_key(repository)
+            {
                 return Err(wrong(format!(
                     "its repository {repository:?} has no entry; add [repositories.{repository:?}]"
                 )));
@@ -242,7 +248,7 @@ impl Deployment {
         files: Option<&[String]>,
     ) -> Vec<&'a str> {
         let touched = self.estates.iter().filter(|(_, estate)| {
-            estate.repository == repository
+            estate.repository.as_deref() == Some(repository)
                 && estate.branch == branch
                 && files.is_none_or(|files| files.iter().any(|file| estate.is_touched_by(file)))
         });

@@ -18,6 +18,8 @@ pub enum Action {
     Read,
     /// Start runs that plan.
     Plan,
+    /// Have them plan a bundle of its own, which no repository has seen.
+    Upload,
     /// Approve plans, or decline them.
     Approve,
     /// Apply plans that earlier runs made.
@@ -31,6 +33,7 @@ impl fmt::Display for Action {
         f.write_str(match self {
             Action::Read => "read",
             Action::Plan => "plan",
+            Action::Upload => "upload",
             Action::Approve => "approve",
             Action::Apply => "apply",
             Action::Cancel => "cancel",
@@ -53,7 +56,7 @@ pub struct PrincipalTable {
 }
 
 impl PrincipalTable {
-    fn may(&self, action: Action, estate: &EstateName) -> bool {
+    pub(super) fn may(&self, action: Action, estate: &EstateName) -> bool {
         let covered = self.estates.contains(EVERY_ESTATE) || self.estates.contains(estate.as_str());
         covered && self.actions.contains(&action)
     }

@@ -87,6 +87,9 @@ fn mistakes_are_named() {
         entry("[principals.p]\nestates = [\"nowhere\"]\nactions = []\n"),
         "principals.\"p\""
     );
+    assert_eq!(entry("[estates.a]\n"), "estates.a");
+    Deployment::parse("[estates.a]\n[principals.p]\nestates = ['a']\nactions = ['upload']")
+        .unwrap();
     let misspelt = Deployment::parse("[approvals]\nrequierd = false\n");
     assert!(matches!(misspelt, Err(DeploymentError::Invalid(_))));
 }

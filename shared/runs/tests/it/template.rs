@@ -135,6 +135,8 @@ fn only_api_approves_and_answers_those_that_wait() {
 #[test]
 fn artifacts_are_written_by_who_makes_them_and_settings_by_no_function() {
     assert_eq!(who(|role| role.may("s3:PutObject", "artifacts/bundles/d")), "Fetch");
+    assert_eq!(who(|role| role.may("s3:PutObject", "artifacts/~uploads/d")), "Api");
+    assert_eq!(who(|role| role.may("s3:GetObject", "artifacts/~uploads/d")), "Fetch");
     assert_eq!(who(|role| role.may("s3:PutObject", "artifacts/network/plans/p")), "Plan");
     assert_eq!(
         who(|role| role.may("s3:GetObject", "artifacts/network/plans/p")),
@@ -223,6 +225,7 @@ fn policies_of_the_account_open_nothing_of_the_deployment() {
             "providers/registry.terraform.io/x",
             "runs/network/r1/approval",
             "artifacts/bundles/d",
+            "artifacts/~uploads/d",
             "artifacts/network/plans/p",
             "records/network/r/i/a",
         ] {

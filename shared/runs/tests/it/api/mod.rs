@@ -5,6 +5,7 @@ mod comments;
 mod description;
 mod people;
 mod torn_off;
+mod uploads;
 mod webhooks;
 
 use crate::surroundings::{Counter, Nowhere, SetClock};
@@ -63,6 +64,9 @@ git_logins = ["grace"]
 [principals."arn:aws:iam::111122223333:user/reader"]
 estates = ["network"]
 actions = ["read"]
+[principals.ci]
+estates = ["network"]
+actions = ["plan", "upload"]
 "#;
 
 /// Notes what the state machine is asked.

@@ -1,4 +1,13 @@
-//! `plumb` as a client of a deployed bundle: `submit`, `approve`, `reject`, `cancel`, `drift`, and `runs list` and `runs show` with `-remote`
+//! `plumb` as a client of a deployed bundle: `submit`, `logs`, `approve`, `reject`, `cancel`, `drift`, and `apply`, `runs list` and
+//! `runs show` with `-remote`
+
+mod apply;
+mod logs;
+mod submit;
+
+pub(super) use apply::apply;
+pub(super) use logs::logs;
+pub(super) use submit::submit;
 
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
@@ -8,7 +17,6 @@ use crate::prompt::ask;
 use crate::session::Session;
 use crate::stores::ProcessSurroundings;
 use crate::whole_file::{self, Readers};
-use engine::identifiers::RunId;
 use runs::remote_api::{Authorization, RemoteApi, RemoteApiError, in_query};
 use runs::secrets::Secret;
 use runs::stores::StoreSurroundings;
@@ -25,9 +33,6 @@ const REMOTE_VARIABLE: &str = "PLUMB_REMOTE";
 const TOKEN_VARIABLE: &str = "PLUMB_TOKEN";
 /// API Gateway waits no longer for a function.
 const PATIENCE: Duration = Duration::from_secs(35);
-/// How often a request for a run is sent whose answer does not come, and how long after another.
-const ATTEMPTS: u32 = 3;
-const PAUSE: Duration = Duration::from_secs(1);
 
 /// What is done to a run.
 #[derive(Clone, Copy)]
@@ -45,51 +50,6 @@ impl Deed {
             Deed::Cancel => "cancel",
         }
     }
-}
-
-pub(super) async fn submit(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
-    super::carry_out(invocation, environment, begin_run).await
-}
-
-async fn begin_run(session: &Session, flags: &Flags) -> Result<u8, Failure> {
-    let [commit] = flags.positional.as_slice() else {
-        let detail =
-            "It is the full hash of a commit that was pushed: plumb submit $(git rev-parse HEAD).";
-        return Err(UsageError::other("Exactly one argument expected", detail).into());
-    };
-    let estate = session.deployed_estate()?;
-    let body = json!({
-        "estate": estate.as_str(),
-        "commit": commit,
-        "apply": flags.switch("apply", false),
-        // So that it begins one run, however often it is sent.
-        "request": RunId::new(&*session.random).as_str(),
-    });
-    let begun = sent(session, &api(session, flags).await?, &body).await?;
-    show(session, flags, &begun, |begun| {
-        let run = text(begun, "run");
-        format!("The run {run} has begun. What becomes of it: plumb runs show -remote=… {run}\n")
-    });
-    Ok(0)
-}
-
-/// Asks for a run, again where no answer came.
-async fn sent(session: &Session, api: &RemoteApi, body: &Value) -> Result<Value, Failure> {
-    for _ in 1..ATTEMPTS {
-        match api.post("/runs", body).await {
-            Err(error) if error.leaves_doubt() => session.clock.sleep(PAUSE).await,
-            answer => return answer.map_err(refused),
-        }
-    }
-    api.post("/runs", body).await.map_err(|error| match error.leaves_doubt() {
-        true => Failure::error(
-            "The deployment does not answer",
-            format!(
-                "{error}. Whether the run has begun is not known: plumb runs list -remote=… shows it if it has. Sent anew it would be another run."
-            ),
-        ),
-        false => refused(error),
-    })
 }
 
 pub(super) async fn decide(
@@ -111,7 +71,10 @@ async fn decided(session: &Session, flags: &Flags, deed: Deed) -> Result<u8, Fai
         Deed::Approve | Deed::Reject => {
             let digest = match flags.value("digest") {
                 Some(digest) => digest.to_owned(),
-                None => looked_at(session, flags, &api, &estate, &run, deed).await?,
+                None => {
+                    let found = api.get(&run_path(session, &run)?).await.map_err(refused)?;
+                    looked_at(session, flags, &found, deed.word()).await?
+                }
             };
             json!({"estate": estate, "plan_digest": digest})
         }
@@ -127,28 +90,24 @@ async fn decided(session: &Session, flags: &Flags, deed: Deed) -> Result<u8, Fai
 async fn looked_at(
     session: &Session,
     flags: &Flags,
-    api: &RemoteApi,
-    estate: &str,
-    run: &str,
-    deed: Deed,
+    found: &Value,
+    verb: &str,
 ) -> Result<String, Failure> {
-    let found =
-        api.get(&format!("/runs/{run}?estate={}", in_query(estate))).await.map_err(refused)?;
-    let digest = text(&found, "plan_digest").to_owned();
+    let run = text(found, "run");
+    let digest = text(found, "plan_digest").to_owned();
     if digest.is_empty() {
-        let status = text(&found, "status");
-        let detail = format!("The run {run} has no plan to {}: it is {status}.", deed.word());
+        let status = text(found, "status");
+        let detail = format!("The run {run} has no plan to {verb}: it is {status}.");
         return Err(Failure::error("Nothing to decide about", detail));
     }
     if !flags.switch("input", session.environment.input()) {
         let detail = format!(
-            "Nobody can be asked. Name the digest of the plan that you looked at: plumb {} -digest={digest} {run}",
-            deed.word()
+            "Nobody can be asked. Name the digest of the plan that you looked at: plumb {verb} -remote=… -digest={digest} {run}"
         );
         return Err(UsageError::other("No digest", detail).into());
     }
-    session.reporter.print(&format!("{}\n", text(&found, "text")));
-    let title = format!("Do you {} this plan?", deed.word());
+    session.reporter.print(&format!("{}\n", text(found, "text")));
+    let title = format!("Do you {verb} this plan?");
     let answer = ask(&session.stop, title, "Only 'yes' will be accepted.".to_owned()).await;
     match answer {
         Ok(answer) if answer == "yes" => Ok(digest),
@@ -171,8 +130,7 @@ pub(super) async fn list(session: &Session, flags: &Flags) -> Result<u8, Failure
 /// `runs show -remote`
 pub(super) async fn one(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let run = run_of(flags)?;
-    let estate = session.deployed_estate()?;
-    let path = format!("/runs/{run}?estate={}", in_query(estate.as_str()));
+    let path = run_path(session, &run)?;
     if flags.switch("html", false) {
         let page = api(session, flags).await?.page(&path).await.map_err(refused)?;
         write_out(session, flags, page.as_bytes())?;
@@ -257,6 +215,11 @@ fn run_of(flags: &Flags) -> Result<String, Failure> {
             Err(UsageError::other("Exactly one run expected", detail).into())
         }
     }
+}
+
+/// Where the API has a run of the session's estate.
+fn run_path(session: &Session, run: &str) -> Result<String, Failure> {
+    Ok(format!("/runs/{run}?estate={}", in_query(session.deployed_estate()?.as_str())))
 }
 
 /// The deployment that flags or the environment name.

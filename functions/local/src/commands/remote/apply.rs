@@ -1,0 +1,44 @@
+//! `plumb apply -remote=URL RUN`: the plan of a run, applied by the deployment that made it.
+
+use super::logs::follow;
+use super::{api, looked_at, refused, run_of, run_path, text};
+use crate::failure::Failure;
+use crate::flags::{Flags, UsageError};
+use crate::session::Session;
+use runs::remote_api::in_query;
+use runs::run_state::Status;
+use serde_json::json;
+
+/// The flags of `apply` that mean something here. To pass over `-target` would apply more than was asked for.
+const FLAGS: [&str; 4] = ["remote", "digest", "input", "no-color"];
+
+pub(in crate::commands) async fn apply(session: &Session, flags: &Flags) -> Result<u8, Failure> {
+    if let Some(other) = flags.names().find(|name| !FLAGS.contains(name)) {
+        let detail = format!(
+            "A deployment applies the plan of a run as it was made, so that -{other} cannot be followed. Leave it out; -digest=DIGEST agrees to a plan without a question."
+        );
+        return Err(UsageError::other("Not with -remote", detail).into());
+    }
+    let (run, api) = (run_of(flags)?, api(session, flags).await?);
+    let found = api.get(&run_path(session, &run)?).await.map_err(refused)?;
+    let Some(plan) = found["plan"].as_str() else {
+        let detail = format!(
+            "The run {run} has kept no plan. Those of pushes and of plumb submit -apply do."
+        );
+        return Err(Failure::error("Nothing to apply", detail));
+    };
+    let digest = match flags.value("digest") {
+        Some(digest) => digest.to_owned(),
+        None => looked_at(session, flags, &found, "apply").await?,
+    };
+    let mut body = json!({"estate": session.deployed_estate()?.as_str(), "plan_digest": digest});
+    // Beside a second run it would go on waiting, for a plan that is used.
+    if found["status"] == json!(Status::WaitingForApproval) {
+        api.post(&format!("/runs/{run}/approve"), &body).await.map_err(refused)?;
+        return follow(session, flags, &api, &run, text(&found, "text")).await;
+    }
+    body["run"] = json!(run);
+    let begun =
+        api.post(&format!("/plans/{}/apply", in_query(plan)), &body).await.map_err(refused)?;
+    follow(session, flags, &api, text(&begun, "run"), "").await
+}

@@ -1,0 +1,92 @@
+//! `plumb logs`: what the steps of a run say, as they say it.
+
+use super::{api, line, refused, run_of, run_path, show, text};
+use crate::environment::ProcessEnvironment;
+use crate::failure::Failure;
+use crate::flags::Flags;
+use crate::invocation::Invocation;
+use crate::session::Session;
+use runs::remote_api::RemoteApi;
+use runs::run_state::Status;
+use serde::Deserialize;
+use serde_json::Value;
+use std::time::Duration;
+
+/// Between two looks at a run: at first, and when nothing has happened for a while.
+const SHORTEST_PAUSE: Duration = Duration::from_millis(500);
+const LONGEST_PAUSE: Duration = Duration::from_secs(10);
+/// How many looks in a row may go unanswered.
+const UNANSWERED: u32 = 6;
+
+pub(in crate::commands) async fn logs(
+    invocation: &Invocation,
+    environment: ProcessEnvironment,
+) -> u8 {
+    crate::commands::carry_out(invocation, environment, print).await
+}
+
+async fn print(session: &Session, flags: &Flags) -> Result<u8, Failure> {
+    let (run, api) = (run_of(flags)?, api(session, flags).await?);
+    if flags.switch("follow", false) {
+        return follow(session, flags, &api, &run, "").await;
+    }
+    let found = api.get(&run_path(session, &run)?).await.map_err(refused)?;
+    show(session, flags, &found, |found| text(found, "text").to_owned());
+    Ok(0)
+}
+
+/// Prints what a run says beyond `shown` until it has ended; 1 where it did not end well.
+pub(super) async fn follow(
+    session: &Session,
+    flags: &Flags,
+    api: &RemoteApi,
+    run: &str,
+    shown: &str,
+) -> Result<u8, Failure> {
+    let path = run_path(session, run)?;
+    let (mut last, mut pause, mut unanswered) = (Value::Null, SHORTEST_PAUSE, 0);
+    loop {
+        match api.get(&path).await {
+            Err(error) if error.leaves_doubt() && unanswered < UNANSWERED => unanswered += 1,
+            Err(error) => {
+                let detail = format!(
+                    "{error}. That does not stop the run: plumb logs -follow -remote=… {run}"
+                );
+                return Err(Failure::error("The run cannot be followed", detail));
+            }
+            Ok(found) if found == last => unanswered = 0,
+            Ok(found) => {
+                let new = beyond(last["text"].as_str().unwrap_or(shown), text(&found, "text"));
+                show(session, flags, &found, |found| format!("{new}{}", line(found)));
+                let status = Status::deserialize(&found["status"]).map_err(|error| {
+                    Failure::error("The deployment is of another version", format!("{error}."))
+                })?;
+                if status.is_final() {
+                    return Ok(u8::from(!status.is_success()));
+                }
+                (last, pause, unanswered) = (found, SHORTEST_PAUSE, 0);
+            }
+        }
+        session.clock.sleep(pause).await;
+        pause = LONGEST_PAUSE.min(pause * 3 / 2);
+    }
+}
+
+/// A text from its first line that was not shown. What held a step up is gone from its end once that has passed.
+fn beyond<'t>(shown: &str, text: &'t str) -> &'t str {
+    let lines = shown.split_inclusive('\n').zip(text.split_inclusive('\n'));
+    let same: usize = lines.take_while(|(old, new)| old == new).map(|(old, _)| old.len()).sum();
+    &text[same..]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::beyond;
+
+    #[test]
+    fn nothing_is_shown_twice_or_left_out() {
+        assert_eq!(beyond("", "plan\n"), "plan\n");
+        assert_eq!(beyond("plan\n", "plan\n"), "");
+        assert_eq!(beyond("plan\nError: no answer\n", "plan\napplied\n"), "applied\n");
+    }
+}

@@ -1,0 +1,89 @@
+//! `plumb submit`
+
+use super::logs::follow;
+use super::{api, refused, show, text};
+use crate::environment::ProcessEnvironment;
+use crate::failure::Failure;
+use crate::flags::{Flags, UsageError};
+use crate::invocation::Invocation;
+use crate::session::Session;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use engine::identifiers::RunId;
+use runs::api::{ApiError, LARGEST_UPLOAD};
+use runs::remote_api::RemoteApi;
+use serde_json::{Value, json};
+use std::time::Duration;
+
+/// How often a request for a run is sent whose answer does not come, and how long after another.
+const ATTEMPTS: u32 = 3;
+const PAUSE: Duration = Duration::from_secs(1);
+
+pub(in crate::commands) async fn submit(
+    invocation: &Invocation,
+    environment: ProcessEnvironment,
+) -> u8 {
+    crate::commands::carry_out(invocation, environment, begin_run).await
+}
+
+async fn begin_run(session: &Session, flags: &Flags) -> Result<u8, Failure> {
+    let (kind, source) = match (flags.positional.as_slice(), flags.value("bundle")) {
+        ([commit], None) => ("commit", commit.clone()),
+        ([], Some(path)) => ("bundle", encoded_bundle(path)?),
+        _ => {
+            let detail = "Name the full hash of a commit that was pushed, plumb submit $(git rev-parse HEAD), or an archive with -bundle=FILE.";
+            return Err(UsageError::other("Exactly one commit or bundle expected", detail).into());
+        }
+    };
+    let authors: Vec<&str> = flags.all(&["author"]).map(|(_, author)| author).collect();
+    let body = json!({
+        "estate": session.deployed_estate()?.as_str(),
+        kind: source,
+        "authors": authors,
+        "apply": flags.switch("apply", false),
+        // So that it begins one run, however often it is sent.
+        "request": RunId::new(&*session.random).as_str(),
+    });
+    let api = api(session, flags).await?;
+    let begun = sent(session, &api, &body).await?;
+    let run = text(&begun, "run");
+    show(session, flags, &begun, |_| {
+        format!("The run {run} has begun. What becomes of it: plumb runs show -remote=… {run}\n")
+    });
+    match flags.switch("follow", false) {
+        true => follow(session, flags, &api, run, "").await,
+        false => Ok(0),
+    }
+}
+
+/// An archive as a request carries it.
+fn encoded_bundle(path: &str) -> Result<String, Failure> {
+    let failed = |problem: String| {
+        Failure::error("The bundle cannot be sent", format!("{path}: {problem}."))
+    };
+    let archive = std::fs::read(path).map_err(|error| failed(error.to_string()))?;
+    // API Gateway would refuse it without saying what to do.
+    if archive.len() > LARGEST_UPLOAD {
+        return Err(failed(ApiError::UploadTooLarge { bytes: archive.len() }.to_string()));
+    }
+    Ok(STANDARD.encode(archive))
+}
+
+/// Asks for a run, again where no answer came.
+async fn sent(session: &Session, api: &RemoteApi, body: &Value) -> Result<Value, Failure> {
+    for _ in 1..ATTEMPTS {
+        match api.post("/runs", body).await {
+            Err(error) if error.leaves_doubt() => session.clock.sleep(PAUSE).await,
+            answer => return answer.map_err(refused),
+        }
+    }
+    api.post("/runs", body).await.map_err(|error| match error.leaves_doubt() {
+        true => Failure::error(
+            "The deployment does not answer",
+            format!(
+                "{error}. Whether the run has begun is not known: plumb runs list -remote=… shows it if it has. Sent anew it would be another run."
+            ),
+        ),
+        false => refused(error),
+    })
+}

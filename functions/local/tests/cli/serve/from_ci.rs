@@ -1,0 +1,68 @@
+//! `plumb` in a pipeline: a bundle is uploaded, followed and applied.
+
+use super::{CONFIGURATION, Laptop};
+use serde_json::Value;
+use std::process::Command;
+
+/// Packs the project with this configuration into `network/bundle.tgz`.
+fn pack(laptop: &Laptop, configuration: &str) {
+    laptop.scene.write("network/main.tf", configuration.as_bytes());
+    let mut tar = Command::new("tar");
+    tar.args(["-czf", "network/bundle.tgz", "plumb.toml", "network/main.tf"]);
+    assert!(tar.current_dir(laptop.scene.path()).status().unwrap().success());
+}
+
+#[test]
+fn a_bundle_is_followed_and_the_exit_code_says_how_its_run_ended() {
+    let laptop = Laptop::new("");
+    let serving = laptop.serve();
+    let submit = ["submit", "-bundle=bundle.tgz", "-follow"];
+    for (configuration, code, says) in
+        [(CONFIGURATION, 0, "1 to add"), ("resource {", 1, "failed (configuration)")]
+    {
+        pack(&laptop, configuration);
+        let ran = laptop.client(&serving, "ada", &submit);
+        assert_eq!(
+            (ran.code, ran.stdout.matches(says).count()),
+            (code, 1),
+            "{}{}",
+            ran.stdout,
+            ran.stderr
+        );
+    }
+    assert!(laptop.github.take_visits().is_empty());
+    laptop.client(&serving, "grace", &submit).assert_refused("403");
+}
+
+#[test]
+fn apply_with_remote_applies_the_plan_of_a_run_whether_that_waits_or_has_ended() {
+    let laptop = Laptop::new("");
+    let serving = laptop.serve();
+    let (remote, token) = (format!("-remote=http://{}", serving.address), laptop.token("grace"));
+    let grace = |arguments: &[&str]| laptop.client(&serving, "grace", arguments);
+    for (input, ends) in [("first", "applied"), ("second", "cancelled")] {
+        pack(&laptop, &CONFIGURATION.replace('x', input));
+        let begun =
+            laptop.client(&serving, "ada", &["submit", "-bundle=bundle.tgz", "-apply", "-json"]);
+        let begun: Value = serde_json::from_str(&begun.stdout).unwrap();
+        let run = begun["run"].as_str().unwrap();
+        let waiting = serving.reaches(run, &token, "waiting_for_approval");
+        let digest = format!("-digest={}", waiting["plan_digest"].as_str().unwrap());
+        assert!(grace(&["logs", run]).stdout.contains(input));
+        if ends == "cancelled" {
+            grace(&["cancel", run]);
+            assert_eq!(grace(&["logs", "-follow", run]).code, 1);
+        }
+        grace(&["apply", &remote, &digest, "-target=a.b", run]).assert_refused("Not with -remote");
+        grace(&["apply", &digest, run]).assert_refused("-digest without -remote");
+        grace(&["apply", &remote, "-digest=0", run]).assert_refused("409");
+        let ran = grace(&["apply", &remote, &digest, run]);
+        assert!(
+            ran.code == 0 && ran.stdout.contains("Apply complete"),
+            "{}{}",
+            ran.stdout,
+            ran.stderr
+        );
+        assert_eq!(serving.look(run, &token)["status"], ends);
+    }
+}

@@ -1,0 +1,34 @@
+//! Bundles that come with a request. They are kept as they come: `fetch` unpacks them, and holds no right to approve.
+
+use super::{Api, ApiError};
+use crate::artifact::{self, ArtifactError, ArtifactReference};
+use crate::run_reference::EstateReference;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use records::{Key, PutMode};
+
+/// Bytes of an uploaded bundle: in base64 it has to fit into the 6 MB of a function's event.
+pub const LARGEST_UPLOAD: usize = 4 << 20;
+/// Where they are among the artifacts; no estate has this name.
+const FOLDER: &str = "~uploads";
+
+impl Api<'_> {
+    pub(super) async fn keep_upload(
+        &self,
+        estate: &EstateReference,
+        encoded: &str,
+    ) -> Result<ArtifactReference, ApiError> {
+        let archive = STANDARD.decode(encoded);
+        let archive = archive.map_err(|_| ApiError::Body("bundle is no base64".to_owned()))?;
+        if archive.len() > LARGEST_UPLOAD {
+            return Err(ApiError::UploadTooLarge { bytes: archive.len() });
+        }
+        let digest = artifact::digest(&archive);
+        let key = Key::new(format!("{FOLDER}/{digest}")).map_err(ArtifactError::from)?;
+        let stores = self.environment.stores(&estate.0).await?;
+        // The same bytes may be there, and about to expire.
+        let kept = stores.artifacts.put(&key, archive.into(), PutMode::Overwrite).await;
+        kept.map_err(ArtifactError::from)?;
+        Ok(ArtifactReference { key: key.to_string(), digest })
+    }
+}

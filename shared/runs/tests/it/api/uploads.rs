@@ -1,0 +1,50 @@
+//! Runs of bundles that come with their request.
+
+use super::{ADA, DIGEST, GRACE, body, scene};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use runs::api::LARGEST_UPLOAD;
+use runs::artifact;
+use runs::run_state::RunSource;
+use serde_json::json;
+
+#[tokio::test]
+async fn a_bundle_is_kept_for_its_run_and_its_authors_do_not_approve_it() {
+    let scene = scene().await;
+    let mut asked = json!({
+        "estate": "network", "bundle": STANDARD.encode("files"), "apply": true, "authors": ["ada"], "request": "a",
+    });
+    let begun = body(&scene.post("ci", "/runs", asked.clone()).await);
+    assert_eq!(body(&scene.post("ci", "/runs", asked.clone()).await), begun);
+    asked["bundle"] = json!(STANDARD.encode("others"));
+    assert_eq!(scene.post("ci", "/runs", asked).await.status, 409);
+
+    let run = begun["run"].as_str().unwrap();
+    let state = scene.state(run, "network").await;
+    let RunSource::Bundle(kept) = &state.source else { panic!("{state:?}") };
+    let stores = scene.environment.stores(&state.estate.0).await.unwrap();
+    assert_eq!(artifact::get(&*stores.artifacts, kept).await.unwrap(), "files");
+    scene.wait(run, "network").await;
+    for (who, status) in [(ADA, 403), (GRACE, 202)] {
+        let decision = json!({"estate": "network", "plan_digest": DIGEST});
+        assert_eq!(scene.post(who, &format!("/runs/{run}/approve"), decision).await.status, status);
+    }
+}
+
+#[tokio::test]
+async fn what_may_not_be_uploaded_begins_nothing() {
+    let scene = scene().await;
+    let large = STANDARD.encode(vec![0; LARGEST_UPLOAD + 1]);
+    for (who, asked, status) in [
+        (ADA, json!({"estate": "network", "bundle": "YQ=="}), 403),
+        ("ci", json!({"estate": "service", "bundle": "YQ=="}), 403),
+        ("ci", json!({"estate": "network", "bundle": "?"}), 400),
+        ("ci", json!({"estate": "network", "bundle": "YQ==", "commit": "a".repeat(40)}), 400),
+        ("ci", json!({"estate": "network"}), 400),
+        ("ci", json!({"estate": "network", "bundle": large}), 413),
+    ] {
+        let answer = scene.post(who, "/runs", asked).await;
+        assert_eq!(answer.status, status, "{}", answer.body);
+    }
+    assert!(scene.asked().is_empty());
+}
