@@ -132,7 +132,7 @@ pub(super) const COMMANDS: &[Command] = &[
         name: "providers mirror",
         does: "Copy the required providers into a directory",
         usage: "[options] DIRECTORY",
-        about: "Copies the packages of required providers from their origin registries into a directory, which can then be used as a filesystem mirror or, published by a web server, as a network mirror.",
+        about: "Copies the packages of required providers from their origin registries into a directory, which can then be used as a filesystem mirror or, published by a web server, as a network mirror. With s3://BUCKET/providers for DIRECTORY they go where the functions of a deployed bundle read them: name their platform, -platform=linux_arm64.",
         flags: &[&[
             FlagEntry::turned_off("lock-file", "Choose versions by the constraints alone."),
             NO_COLOR,

@@ -1,7 +1,7 @@
 //! Providers, from a registry on this machine.
 
 use crate::scene::{Ran, Scene};
-use test_servers::{Page, ProviderRegistry, ProxyServer, Release, Site};
+use test_servers::{BucketServer, Page, ProviderRegistry, ProxyServer, Release, Site};
 
 const PLATFORMS: [&str; 2] = ["linux_amd64", "darwin_arm64"];
 
@@ -235,6 +235,28 @@ fn a_mirror_is_filled_and_installed_from() {
     assert!(ran.stdout.contains("Incomplete lock file information"), "{}", ran.stdout);
     assert!(estate.registry.site.take_visits().is_empty());
     estate.run(&["providers", "mirror"]).assert_refused("requires an output directory");
+}
+
+#[test]
+fn a_mirror_in_a_bucket_is_filled_as_functions_read_it() {
+    let (estate, bucket) = (Estate::new("~> 1.0"), BucketServer::start());
+    let endpoint = bucket.endpoint();
+    let aws = [
+        ("AWS_ENDPOINT_URL", endpoint.as_str()),
+        ("AWS_REGION", "us-east-1"),
+        ("AWS_ACCESS_KEY_ID", "a"),
+        ("AWS_SECRET_ACCESS_KEY", "b"),
+    ];
+    let fill = |name: &str| {
+        let place = format!("s3://{name}/providers");
+        estate.run_with(&["providers", "mirror", "-platform=linux_amd64", &place], &aws)
+    };
+    let ran = fill(BucketServer::BUCKET);
+    assert_eq!(ran.code, 0, "{}", ran.stderr);
+    let host = estate.registry.site.host();
+    let key = format!("providers/{host}/acme/x/terraform-provider-x_1.2.0_linux_amd64.zip");
+    assert_eq!(bucket.keys(), [key]);
+    fill("absent").assert_refused("Failed to fill the mirror's bucket");
 }
 
 #[test]

@@ -1,5 +1,6 @@
-//! `plumb providers mirror`: the packages that a configuration needs, from the origin registries into a directory.
+//! `plumb providers mirror`: the packages that a configuration needs, from the origin registries into a directory or a bucket.
 
+use super::mirror_bucket::MirrorBucket;
 use super::{argument, configuration, platforms};
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
@@ -12,6 +13,7 @@ use providers::install::{
     Authentication, InstallationKind, Installer, Locks, Platform, Version, VersionConstraints,
     write_mirror_indexes,
 };
+use runs::provider_mirror::package_key;
 use std::path::Path;
 use std::sync::Arc;
 use values::address::ProviderAddress;
@@ -29,7 +31,14 @@ async fn fill(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         "No output directory specified",
         "The providers mirror command requires an output directory as a command-line argument.",
     )?;
-    let directory = session.directory.path.join(directory);
+    let bucket = match directory.strip_prefix("s3://") {
+        Some(place) => Some(MirrorBucket::connect(session, place).await?),
+        None => None,
+    };
+    let directory = match &bucket {
+        Some(bucket) => bucket.staging().to_owned(),
+        None => session.directory.path.join(directory),
+    };
     let platforms = platforms(flags)?;
     let requirements = match session.directory.has_configuration() {
         true => provider_installation::requirements(&configuration(session)?.configuration)?,
@@ -64,13 +73,24 @@ async fn fill(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             continue;
         }
         session.reporter.print(&format!("- Mirroring {}...\n", provider.for_display()));
-        let mirrored =
-            mirror_one(session, &installers, &locks, &directory, provider, constraints).await;
+        let mirrored = mirror_one(
+            session,
+            &installers,
+            &locks,
+            &directory,
+            bucket.as_ref(),
+            provider,
+            constraints,
+        )
+        .await;
         if let Err(error) = mirrored {
             errors.push(error);
         }
     }
-    if let Err((path, error)) = write_mirror_indexes(&directory).await {
+    // Indexes in a bucket would hide the versions that other estates have put there.
+    if bucket.is_none()
+        && let Err((path, error)) = write_mirror_indexes(&directory).await
+    {
         errors.push(Diagnostic::error(
             "Failed to update indexes",
             format!(
@@ -90,6 +110,7 @@ async fn mirror_one(
     installers: &[(Platform, Installer)],
     locks: &Locks,
     directory: &Path,
+    bucket: Option<&MirrorBucket>,
     provider: &ProviderAddress,
     constraints: &VersionConstraints,
 ) -> Result<(), Diagnostic> {
@@ -111,6 +132,10 @@ async fn mirror_one(
             )
         })?;
         session.reporter.print(&format!("  - Package authenticated: {authentication}\n"));
+        if let Some(bucket) = bucket {
+            bucket.upload(&package_key(provider, &version.to_string(), platform)).await?;
+            session.reporter.print("  - Package uploaded\n");
+        }
     }
     Ok(())
 }

@@ -2,6 +2,7 @@
 
 mod lock;
 mod mirror;
+mod mirror_bucket;
 mod schema;
 
 pub(super) use lock::lock;

@@ -1,0 +1,45 @@
+//! A filesystem mirror in a bucket, as functions read it.
+
+use crate::session::Session;
+use language::diagnostics::Diagnostic;
+use records::s3::{S3Artifacts, S3Connection, S3Settings};
+use records::{ArtifactStore, Key, PutMode};
+use std::fmt::Display;
+use std::path::Path;
+use tempfile::TempDir;
+
+/// The bucket, and a folder where packages are authenticated before they go there.
+pub(super) struct MirrorBucket {
+    store: S3Artifacts,
+    staging: TempDir,
+}
+
+impl MirrorBucket {
+    /// At `BUCKET/PREFIX`, with the AWS configuration of the environment.
+    pub(super) async fn connect(
+        session: &Session,
+        place: &str,
+    ) -> Result<MirrorBucket, Diagnostic> {
+        let folder = format!("{}/", place.trim_end_matches('/'));
+        let (bucket, prefix) = folder.split_once('/').unwrap_or_default();
+        let settings = S3Settings { prefix: prefix.to_owned(), ..S3Settings::new(bucket) };
+        let connection = S3Connection::new(settings, &session.surroundings().aws(None).await);
+        let store = connection.and_then(S3Artifacts::new).map_err(failed)?;
+        Ok(MirrorBucket { store, staging: tempfile::tempdir().map_err(failed)? })
+    }
+
+    pub(super) fn staging(&self) -> &Path {
+        self.staging.path()
+    }
+
+    /// Copies a package from the folder into the bucket.
+    pub(super) async fn upload(&self, key: &str) -> Result<(), Diagnostic> {
+        let package = tokio::fs::read(self.staging().join(key)).await.map_err(failed)?;
+        let key = Key::new(key).map_err(failed)?;
+        self.store.put(&key, package.into(), PutMode::Overwrite).await.map_err(failed)
+    }
+}
+
+fn failed(error: impl Display) -> Diagnostic {
+    Diagnostic::error("Failed to fill the mirror's bucket", runs::sentence(&error.to_string()))
+}
