@@ -45,6 +45,26 @@ Parameters:
     Type: String
     Default: ""
     Description: "A layer with the programs and bundles of policies, as deployment.toml names them below /opt"
+  SubnetIds:
+    Type: CommaDelimitedList
+    Default: ""
+    Description: "Private subnets for plan, validate and apply, with a way to the services of AWS; none for no VPC"
+  SecurityGroupIds:
+    Type: CommaDelimitedList
+    Default: ""
+    Description: "Their security groups in those subnets"
+  EksCluster:
+    Type: String
+    Default: ""
+    Description: "A cluster of EKS in this region that keeps the records in place of the bucket; move those that exist first"
+  EksNamespace:
+    Type: String
+    Default: plumbline
+    Description: "The namespace of the records there"
+  EksAllowInsecure:
+    Type: String
+    Default: "[]"
+    Description: "Findings of that cluster's contract that are accepted, as allow_insecure of plumb.toml lists them"
   ApplyConcurrency:
     Type: Number
     Default: 5
@@ -99,6 +119,10 @@ Conditions:
     Fn::Not: [{Fn::Equals: [{Fn::Join: ["", {Ref: ApplySecretArns}]}, ""]}]
   HasGitLayerArn:
     Fn::Not: [{Fn::Equals: [{Ref: GitLayerArn}, ""]}]
+  HasSubnetIds:
+    Fn::Not: [{Fn::Equals: [{Fn::Join: ["", {Ref: SubnetIds}]}, ""]}]
+  HasEksCluster:
+    Fn::Not: [{Fn::Equals: [{Ref: EksCluster}, ""]}]
   HasPolicyLayer:
     Fn::Not: [{Fn::Equals: [{Ref: PolicyLayerArn}, ""]}]
   HasDriftSchedule:
@@ -394,6 +418,25 @@ Resources:
           PLUMB__STORE__S3__BUCKET_OWNER: {Ref: AWS::AccountId}
       Layers: {Fn::If: [HasGitLayerArn, [{Ref: GitLayerArn}], {Ref: AWS::NoValue}]}
 
+  # Lambda joins a VPC with the function's role, and wants these for every resource. The condition keeps them from the function's code.
+  NetworkInterfacesPolicy:
+    Type: AWS::IAM::ManagedPolicy
+    Condition: HasSubnetIds
+    Properties:
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Allow
+            Action:
+              - ec2:CreateNetworkInterface
+              - ec2:DeleteNetworkInterface
+              - ec2:DescribeNetworkInterfaces
+              - ec2:DescribeSubnets
+              - ec2:AssignPrivateIpAddresses
+              - ec2:UnassignPrivateIpAddresses
+            Resource: "*"
+            Condition: {"Null": {lambda:SourceFunctionArn: "true"}}
+
   PlanRole:
     Type: AWS::IAM::Role
     Properties:
@@ -481,7 +524,9 @@ Resources:
                 Effect: Deny
                 Action: [secretsmanager:GetSecretValue]
                 Resource: {Ref: TokenSecretArns}
-      ManagedPolicyArns: {Fn::If: [HasPlanPolicyArn, [{Ref: PlanPolicyArn}], {Ref: AWS::NoValue}]}
+      ManagedPolicyArns:
+        - Fn::If: [HasPlanPolicyArn, {Ref: PlanPolicyArn}, {Ref: AWS::NoValue}]
+        - Fn::If: [HasSubnetIds, {Ref: NetworkInterfacesPolicy}, {Ref: AWS::NoValue}]
 
   PlanLog:
     Type: AWS::Logs::LogGroup
@@ -504,8 +549,14 @@ Resources:
           PLUMB__STORE__S3__REGION: {Ref: AWS::Region}
           PLUMB__STORE__S3__BUCKET_OWNER: {Ref: AWS::AccountId}
           PLUMB__PLANS__HMAC_KEY: {Fn::GetAtt: [PlanKey, Arn]}
+          PLUMB_RECORDS_IN_EKS:
+            Fn::If:
+              - HasEksCluster
+              - Fn::Sub: "{ managed_cluster = 'eks:${AWS::Region}/${EksCluster}', namespace = '${EksNamespace}', allow_insecure = ${EksAllowInsecure} }"
+              - ""
           PLUMB_PROVIDER_STORAGE_MB: {Ref: ProviderStorage}
       EphemeralStorage: {Size: {Fn::FindInMap: [Storage, {Ref: ProviderStorage}, Whole]}}
+      VpcConfig: {Fn::If: [HasSubnetIds, {SubnetIds: {Ref: SubnetIds}, SecurityGroupIds: {Ref: SecurityGroupIds}}, {Ref: AWS::NoValue}]}
       Layers: {Fn::If: [HasPolicyLayer, [{Ref: PolicyLayerArn}], {Ref: AWS::NoValue}]}
 
   ValidateRole:
@@ -585,7 +636,9 @@ Resources:
                 Effect: Deny
                 Action: [kms:GenerateMac]
                 Resource: {Fn::GetAtt: [PlanKey, Arn]}
-      ManagedPolicyArns: {Fn::If: [HasPlanPolicyArn, [{Ref: PlanPolicyArn}], {Ref: AWS::NoValue}]}
+      ManagedPolicyArns:
+        - Fn::If: [HasPlanPolicyArn, {Ref: PlanPolicyArn}, {Ref: AWS::NoValue}]
+        - Fn::If: [HasSubnetIds, {Ref: NetworkInterfacesPolicy}, {Ref: AWS::NoValue}]
 
   ValidateLog:
     Type: AWS::Logs::LogGroup
@@ -608,8 +661,14 @@ Resources:
           PLUMB__STORE__S3__REGION: {Ref: AWS::Region}
           PLUMB__STORE__S3__BUCKET_OWNER: {Ref: AWS::AccountId}
           PLUMB__PLANS__HMAC_KEY: {Fn::GetAtt: [PlanKey, Arn]}
+          PLUMB_RECORDS_IN_EKS:
+            Fn::If:
+              - HasEksCluster
+              - Fn::Sub: "{ managed_cluster = 'eks:${AWS::Region}/${EksCluster}', namespace = '${EksNamespace}', allow_insecure = ${EksAllowInsecure} }"
+              - ""
           PLUMB_PROVIDER_STORAGE_MB: {Ref: ProviderStorage}
       EphemeralStorage: {Size: {Fn::FindInMap: [Storage, {Ref: ProviderStorage}, Whole]}}
+      VpcConfig: {Fn::If: [HasSubnetIds, {SubnetIds: {Ref: SubnetIds}, SecurityGroupIds: {Ref: SecurityGroupIds}}, {Ref: AWS::NoValue}]}
 
   ApplyRole:
     Type: AWS::IAM::Role
@@ -703,7 +762,9 @@ Resources:
                 Effect: Deny
                 Action: [kms:GenerateMac]
                 Resource: {Fn::GetAtt: [PlanKey, Arn]}
-      ManagedPolicyArns: {Fn::If: [HasApplyPolicyArn, [{Ref: ApplyPolicyArn}], {Ref: AWS::NoValue}]}
+      ManagedPolicyArns:
+        - Fn::If: [HasApplyPolicyArn, {Ref: ApplyPolicyArn}, {Ref: AWS::NoValue}]
+        - Fn::If: [HasSubnetIds, {Ref: NetworkInterfacesPolicy}, {Ref: AWS::NoValue}]
 
   ApplyLog:
     Type: AWS::Logs::LogGroup
@@ -726,8 +787,14 @@ Resources:
           PLUMB__STORE__S3__REGION: {Ref: AWS::Region}
           PLUMB__STORE__S3__BUCKET_OWNER: {Ref: AWS::AccountId}
           PLUMB__PLANS__HMAC_KEY: {Fn::GetAtt: [PlanKey, Arn]}
+          PLUMB_RECORDS_IN_EKS:
+            Fn::If:
+              - HasEksCluster
+              - Fn::Sub: "{ managed_cluster = 'eks:${AWS::Region}/${EksCluster}', namespace = '${EksNamespace}', allow_insecure = ${EksAllowInsecure} }"
+              - ""
           PLUMB_PROVIDER_STORAGE_MB: {Ref: ProviderStorage}
       EphemeralStorage: {Size: {Fn::FindInMap: [Storage, {Ref: ProviderStorage}, Whole]}}
+      VpcConfig: {Fn::If: [HasSubnetIds, {SubnetIds: {Ref: SubnetIds}, SecurityGroupIds: {Ref: SecurityGroupIds}}, {Ref: AWS::NoValue}]}
       ReservedConcurrentExecutions: {Fn::If: [ReservesConcurrency, {Ref: ApplyConcurrency}, {Ref: AWS::NoValue}]}
 
   EstateSecretsPolicy:
@@ -808,6 +875,32 @@ Resources:
           - Effect: Deny
             Action: [sts:AssumeRole]
             Resource: {Ref: ApplyRoleArns}
+
+  FindClusterPolicy:
+    Type: AWS::IAM::Policy
+    Condition: HasEksCluster
+    Properties:
+      PolicyName: FindCluster
+      Roles: [{Ref: PlanRole}, {Ref: ValidateRole}, {Ref: ApplyRole}]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Allow
+            Action: [eks:DescribeCluster]
+            Resource: {Fn::Sub: "arn:${AWS::Partition}:eks:${AWS::Region}:${AWS::AccountId}:cluster/${EksCluster}"}
+
+  JournalsPolicy:
+    Type: AWS::IAM::Policy
+    Condition: HasEksCluster
+    Properties:
+      PolicyName: Journals
+      Roles: [{Ref: ApplyRole}]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Allow
+            Action: [s3:GetObject, s3:PutObject]
+            Resource: {Fn::Sub: "${Bucket.Arn}/artifacts/*/j/*"}
 
   ReportRole:
     Type: AWS::IAM::Role

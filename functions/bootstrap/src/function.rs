@@ -97,6 +97,10 @@ impl StoreSurroundings for Surroundings {
         ClusterAccess::InCluster { server: None }
     }
 
+    fn signs_in_to_eks(&self) -> bool {
+        true
+    }
+
     /// A function has no identity but its role, which other clouds do not know.
     fn provider_token(&self, _cluster: &ManagedCluster) -> Option<String> {
         None

@@ -11,7 +11,7 @@ use crate::key_file::{self, KeyFileError};
 use crate::kms_key::KmsKey;
 use crate::local_deployment::{Handover, LocalDeployment};
 use crate::plan_key::PlanKey;
-use crate::project::{self, EstateTable, Project, ProjectError, StoreTable};
+use crate::project::{self, ArtifactsTable, EstateTable, Project, ProjectError, StoreTable};
 use crate::provider_mirror::{self, MirrorError, PackageFolder, UnpackedChecksums};
 use crate::remote_state::{KnownEstates, StateFiles};
 use crate::run_state::RunStates;
@@ -44,6 +44,8 @@ const PARALLELISM: usize = 10;
 const BUNDLES: usize = 4;
 /// Where a directory keeps records by default. A bundle has none.
 const STORE: &str = ".plumb";
+/// `store.kubernetes` as an inline table, where the records are there and all else stays in the bucket.
+const EKS_VARIABLE: &str = "PLUMB_RECORDS_IN_EKS";
 /// The one workspace there is.
 const WORKSPACE: &str = "default";
 
@@ -170,6 +172,18 @@ impl FunctionEnvironment {
     /// # Errors
     /// Where the environment says something that cannot be.
     pub fn project(&self) -> Result<Project, FunctionEnvironmentError> {
+        let mut project = self.project_without_cluster()?;
+        if let Some(table) = self.variables.get(EKS_VARIABLE).filter(|table| !table.is_empty()) {
+            let named = Project::parse(&format!("store.kubernetes = {table}"), []);
+            let cluster = named.map_err(FunctionEnvironmentError::Environment)?.store;
+            if let StoreTable::S3(bucket) = std::mem::replace(&mut project.store, cluster) {
+                project.artifacts.get_or_insert(ArtifactsTable::S3(bucket));
+            }
+        }
+        Ok(project)
+    }
+
+    fn project_without_cluster(&self) -> Result<Project, FunctionEnvironmentError> {
         if let Some(local) = &self.local {
             return Ok(local.project.clone());
         }
@@ -230,10 +244,25 @@ impl FunctionEnvironment {
     /// # Errors
     /// Where they cannot be opened.
     pub async fn stores(&self, estate: &EstateName) -> Result<Stores, FunctionEnvironmentError> {
-        let project = self.project()?;
+        self.stores_of(&self.project()?, estate).await
+    }
+
+    /// The stores for who touches no record: that a cluster cannot be reached has to be noted, too.
+    pub(crate) async fn stores_for_notes(
+        &self,
+        estate: &EstateName,
+    ) -> Result<Stores, FunctionEnvironmentError> {
+        self.stores_of(&self.project_without_cluster()?, estate).await
+    }
+
+    async fn stores_of(
+        &self,
+        project: &Project,
+        estate: &EstateName,
+    ) -> Result<Stores, FunctionEnvironmentError> {
         let places = Places { root: &self.scratch, beside: &self.scratch };
         let surroundings = &*self.surroundings;
-        Ok(Stores::open(&project, estate, places, Opening::Create, surroundings).await?)
+        Ok(Stores::open(project, estate, places, Opening::Create, surroundings).await?)
     }
 
     /// The key that authenticates plans: of AWS KMS, or a file where the store is a directory.
@@ -321,7 +350,7 @@ impl FunctionEnvironment {
         let opened = Estate::open(records, "", estate.clone(), clock.clone(), random.clone())
             .map_err(EstateError::from)?;
         Ok(Workplace {
-            estate: opened.with_artifacts(stores.artifacts.clone()),
+            estate: opened.with_artifacts(stores.artifacts.clone()).with_journals(stores.journals),
             contract: stores.contract.clone(),
             environment: Environment {
                 files,

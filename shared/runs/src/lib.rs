@@ -40,6 +40,7 @@ pub mod deployment_stores;
 mod discretion;
 pub mod dismiss;
 pub mod edit;
+mod eks;
 mod error;
 pub mod estate_inputs;
 pub mod executions;

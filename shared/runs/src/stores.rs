@@ -53,6 +53,18 @@ pub enum StoresError {
     /// The cluster cannot be reached.
     #[error(transparent)]
     Cluster(#[from] ClusterError),
+    /// EKS does not say where the cluster is.
+    #[error(
+        "EKS does not say where the cluster {cluster} is: {problem}. It has to exist, and to allow eks:DescribeCluster"
+    )]
+    Eks {
+        /// Its name.
+        cluster: String,
+        /// What is wrong.
+        problem: String,
+        /// Whether it may in a moment.
+        may_pass: bool,
+    },
     /// What is waived cannot be.
     #[error("{0}. It stands in plumb.toml")]
     Waiver(#[from] WaiverError),
@@ -74,6 +86,10 @@ pub trait StoreSurroundings: Send + Sync {
     async fn aws(&self, profile: Option<&str>) -> SdkConfig;
     /// How a cluster is reached where no kubeconfig is named.
     fn cluster(&self, context: Option<&str>) -> ClusterAccess;
+    /// Whether a cluster of EKS is reached with the credentials for AWS instead, by a token that is not renewed.
+    fn signs_in_to_eks(&self) -> bool {
+        false
+    }
     /// A variable of the environment that Terraform's own backends read; none where nothing is said by variables.
     fn variable(&self, _name: &str) -> Option<String> {
         None
@@ -230,12 +246,16 @@ async fn cluster(
     table: &KubernetesTable,
     root: &Path,
     surroundings: &dyn StoreSurroundings,
-) -> Result<Cluster, ClusterError> {
+) -> Result<Cluster, StoresError> {
+    let named = table.managed_cluster.as_deref().filter(|_| surroundings.signs_in_to_eks());
+    if let Some(ManagedCluster::Eks { region, cluster }) = named.map(str::parse).transpose()? {
+        return crate::eks::connect(&surroundings.aws(None).await, &region, &cluster).await;
+    }
     let access = match &table.kubeconfig {
         Some(path) => {
             ClusterAccess::Kubeconfig { path: root.join(path), context: table.context.clone() }
         }
         None => surroundings.cluster(table.context.as_deref()),
     };
-    Cluster::connect(&access).await
+    Ok(Cluster::connect(&access).await?)
 }

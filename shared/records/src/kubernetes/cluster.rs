@@ -88,6 +88,17 @@ pub enum ClusterError {
         server: String,
     },
 
+    /// What a cluster's provider says of it cannot be used.
+    #[error(
+        "{server:?} cannot be reached as its provider describes it: {problem}. Look whether the cluster is active"
+    )]
+    Description {
+        /// The API server.
+        server: String,
+        /// What is wrong.
+        problem: String,
+    },
+
     /// The command that gets the credentials does not.
     #[error(
         "{server} cannot be asked: {problem}. Run the command of the kubeconfig by hand to see why"
@@ -148,6 +159,30 @@ impl Cluster {
             Ok(made) => made,
             Err(ended) => Err(ClusterError::Credentials { server, problem: ended.to_string() }),
         }
+    }
+
+    /// Makes a client from a server's address, its authority as a kubeconfig has it (PEM in base64), and a bearer token.
+    ///
+    /// # Errors
+    /// Where the address or the authority is none.
+    pub async fn with_token(
+        server: &str,
+        authority: Option<&str>,
+        token: &str,
+    ) -> Result<Self, ClusterError> {
+        let unusable =
+            |problem: String| ClusterError::Description { server: server.to_owned(), problem };
+        let kubeconfig = serde_json::json!({
+            "current-context": "only",
+            "contexts": [{"name": "only", "context": {"cluster": "only", "user": "only"}}],
+            "clusters": [{"name": "only", "cluster": {"server": server, "certificate-authority-data": authority}}],
+            "users": [{"name": "only", "user": {"token": token}}],
+        });
+        let kubeconfig =
+            serde_json::from_value(kubeconfig).map_err(|error| unusable(error.to_string()))?;
+        let config =
+            Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await;
+        Self::with_config(config.map_err(|error| unusable(error.to_string()))?, None)
     }
 
     fn with_config(mut config: Config, context: Option<String>) -> Result<Self, ClusterError> {

@@ -90,6 +90,7 @@ impl StepError {
                 FunctionEnvironmentError::Stores(StoresError::Store(error)) => passes(error),
                 FunctionEnvironmentError::Artifact(ArtifactError::Store(error)) => passes(error),
                 FunctionEnvironmentError::Estate(EstateError::Store(error)) => passes(error),
+                FunctionEnvironmentError::Stores(StoresError::Eks { may_pass, .. }) => *may_pass,
                 FunctionEnvironmentError::Secret(error) => error.may_pass,
                 FunctionEnvironmentError::Role(error) => error.may_pass,
                 _ => false,

@@ -168,7 +168,7 @@ where
     F: Future<Output = Result<Answer, StepError>>,
 {
     let run = invocation.run;
-    let opened = open(environment, run.clone()).await;
+    let opened = open(environment, run.clone(), environment.stores(&run.estate.0)).await;
     let begun = opened.and_then(|step| {
         refuse_stopped(&step.state)?;
         refuse_late(&step.state, &*environment.clock)?;
@@ -182,7 +182,7 @@ where
         Err(error) => error,
         answer => return answer,
     };
-    let step = open(environment, run.clone()).await;
+    let step = open(environment, run.clone(), environment.stores_for_notes(&run.estate.0)).await;
     // What cannot be noted is no reason to fail otherwise.
     if error.may_pass() {
         if let Ok(step) = step {
@@ -215,14 +215,18 @@ fn refuse_late(state: &RunState, clock: &dyn Clock) -> Result<(), StepError> {
     }
 }
 
-async fn open(environment: &FunctionEnvironment, run: RunReference) -> Result<Step<'_>, StepError> {
+async fn open(
+    environment: &FunctionEnvironment,
+    run: RunReference,
+    stores: impl Future<Output = Result<Stores, FunctionEnvironmentError>>,
+) -> Result<Step<'_>, StepError> {
     let states = environment.run_states().await?;
     let state = states.read(&run.estate, &run.run).await?;
     if state.status.is_final() {
         let (run, status) = (run.run, state.status);
         return Err(RunStateError::Ended { run, status }.into());
     }
-    let stores = environment.stores(&run.estate.0).await?;
+    let stores = stores.await?;
     Ok(Step { environment, states, state, stores, run, discretion: Discretion::default() })
 }
 

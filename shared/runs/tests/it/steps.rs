@@ -1,5 +1,6 @@
 //! The steps of a run, in one process on a directory: references in, references out.
 
+mod eks;
 mod inputs;
 mod state_mirror;
 mod sweeps;
@@ -104,7 +105,7 @@ impl Scene {
         let stores = runs::deployment_stores::DeploymentStores {
             project: &self.environment.project().unwrap(),
             root: self.folder.path(),
-            surroundings: &Nowhere,
+            surroundings: &*self.environment.surroundings,
         };
         let settings = stores.settings().await.unwrap();
         let text = std::fs::read(self.folder.path().join("deployment")).unwrap();

@@ -83,6 +83,9 @@ impl StoreSurroundings for AwsAt {
         let sdk = sdk.region(Region::new("eu-west-1")).retry_config(RetryConfig::disabled());
         sdk.time_source(SharedTimeSource::default()).build()
     }
+    fn signs_in_to_eks(&self) -> bool {
+        true
+    }
     fn cluster(&self, context: Option<&str>) -> ClusterAccess {
         Nowhere.cluster(context)
     }

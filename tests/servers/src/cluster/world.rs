@@ -178,7 +178,7 @@ impl World {
     pub(super) fn outcome(&self, asked: &Asked) -> Outcome {
         let mut state = self.state();
         state.log.push(asked.clone());
-        if asked.token != "Bearer secret-token" {
+        if asked.token != "Bearer secret-token" && !asked.token.starts_with("Bearer k8s-aws-v1.") {
             return told(unauthorized());
         }
         let is_write = asked.path.contains("/secrets") && asked.method != "GET";

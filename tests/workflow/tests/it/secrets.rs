@@ -210,7 +210,7 @@ resource "test_thing" "a" {
         &["apply", "plan"],
     ] {
         let ran = estate.run_with(arguments, &[("TF_VAR_world", "world")]);
-        assert_eq!(ran.code, Some(0), "{arguments:?}: {}", ran.said());
+        assert_eq!(ran.status.code(), Some(0), "{arguments:?}: {}", ran.said());
     }
     assert_eq!(estate.thing("a")["size"], 2);
 }
