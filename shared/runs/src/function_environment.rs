@@ -46,6 +46,8 @@ const BUNDLES: usize = 4;
 const STORE: &str = ".plumb";
 /// `store.kubernetes` as an inline table, where the records are there and all else stays in the bucket.
 const EKS_VARIABLE: &str = "PLUMB_RECORDS_IN_EKS";
+/// The folder of the providers in a container image.
+const BAKED_VARIABLE: &str = "PLUMB_BAKED_PROVIDERS";
 /// The one workspace there is.
 const WORKSPACE: &str = "default";
 
@@ -316,6 +318,7 @@ impl FunctionEnvironment {
         let folder = PackageFolder {
             root: self.scratch.join("providers"),
             room: self.package_room,
+            baked: self.variables.get(BAKED_VARIABLE).map(PathBuf::from),
             checksums: self.package_checksums.clone(),
         };
         let mirror: Arc<dyn ArtifactStore> = match &self.local {

@@ -22,7 +22,9 @@ pub struct PackageFolder {
     pub root: PathBuf,
     /// Bytes that may be in it.
     pub room: u64,
-    /// What is known of the packages in it.
+    /// Another folder, with packages that came unpacked with the function's image.
+    pub baked: Option<PathBuf>,
+    /// What is known of the packages in the first.
     pub checksums: UnpackedChecksums,
 }
 
@@ -129,6 +131,12 @@ pub async fn install(
         dev_overrides: BTreeMap::new(),
         running: BTreeMap::new(),
     };
+    if let Some(directory) = folder.baked.clone() {
+        let baked = ProviderPackages { directory, ..packages.clone() };
+        if locks.0.keys().all(|provider| baked.is_present(provider)) {
+            return Ok(baked);
+        }
+    }
     let missing = locks.0.iter().filter(|(provider, lock)| {
         !packages.is_present(provider) || folder.checksums.of(provider, lock).is_none()
     });

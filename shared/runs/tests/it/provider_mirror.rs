@@ -54,6 +54,7 @@ impl Scene {
         let folder = PackageFolder {
             root: self.directory.path().join("folder"),
             room,
+            baked: Some(self.directory.path().join("baked")),
             checksums: self.checksums.clone(),
         };
         let packages = provider_mirror::install(&self.mirror, &self.locks, &folder).await?;
@@ -110,4 +111,19 @@ async fn a_lock_file_from_another_platform_vouches_by_the_archive() {
     scene.locks.0.get_mut(&provider).unwrap().hashes = [elsewhere].into();
     let refused = scene.install(u64::MAX).await;
     assert!(matches!(refused, Err(MirrorError::Install(_))), "{refused:?}");
+}
+
+#[tokio::test]
+async fn baked_packages_are_verified_and_need_no_room() {
+    let mut scene = Scene::new();
+    scene.lock("a").await;
+    scene.install(u64::MAX).await.unwrap();
+    let baked = scene.directory.path().join("baked");
+    std::fs::rename(scene.directory.path().join("folder/packages"), &baked).unwrap();
+    assert_eq!(scene.install(0).await.unwrap(), [true]);
+    let package = format!("registry.terraform.io/hashicorp/a/1.0.0/{}", Platform::current());
+    std::fs::write(baked.join(package).join("terraform-provider-a"), "another").unwrap();
+    assert_eq!(scene.install(0).await.unwrap(), [false]);
+    scene.lock("b").await;
+    assert_eq!(scene.install(u64::MAX).await.unwrap(), [true, true], "both are the mirror's");
 }
