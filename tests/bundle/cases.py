@@ -4,7 +4,9 @@ import json
 import os
 import pathlib
 import signal
+import tarfile
 
+import credentials
 from cloud import until
 from scene import ANSWER, DEFAULT, FORBIDDEN, MENTIONED, OBJECTION
 
@@ -297,6 +299,33 @@ def policies(scene, estate):
     return "what a mandatory policy objects to is rejected before anybody is asked, and its plan is not kept; all else goes on"
 
 
+def uploaded(scene, estate):
+    """A pipeline sends the files itself."""
+    files, bundle = scene.folder / "pipeline", scene.folder / "bundle.tar.gz"
+    (files / estate).mkdir(parents=True)
+    committed = scene.github.commits[scene.commit(estate, ONE % 1)]
+    for name in ("plumb.toml", f"{estate}/main.tf", f"{estate}/.terraform.lock.hcl"):
+        (files / name).write_text(committed[name].replace("size = 1", "size = 5"))
+    with tarfile.open(bundle, "w:gz") as tar:
+        tar.add(files, ".")
+    status, said = scene.plumb("ada", estate, "submit", f"-bundle={bundle}", "-apply", "-json")
+    assert status == 0, said
+    run = scene.wait(estate, json.loads(said)["run"], "waiting_for_approval")["run"]
+    status, said = scene.plumb("grace", estate, "apply", f"-remote={scene.remote()}", run, answer="yes\n")
+    assert status == 0 and "1 to add" in said and "Apply complete" in said, said
+    assert scene.things(estate)["one"][1]["size"] == 5
+    return "a bundle that plumb submit uploads is planned, and applied by plumb apply -remote"
+
+
+def as_app(scene, estate):
+    """A repository that has a GitHub App, and no token."""
+    sha = scene.commit(estate, ONE % 1)
+    status, said = scene.plumb("ada", estate, "submit", "-follow", sha)
+    assert status == 0 and "1 to add" in said, said
+    scene.reported(sha, estate, "success")
+    return "a GitHub App fetches a commit and sets its status"
+
+
 CASES = {
     "pull": (forks, 'branch = "next"\n'),
     "stale": (stale, ""),
@@ -308,5 +337,9 @@ CASES = {
     "decisions": (decisions, ""),
     "unattended": (unattended, "approvals = { required = false }\n"),
     "secrets": (secrets, ""),
+    "credentials": (credentials.given, credentials.SETTINGS),
+    "denied": (credentials.denied, 'environment.API_TOKEN = { secret = "apply/denied" }\n'),
+    "uploaded": (uploaded, ""),
+    "app": (as_app, 'repository = "github.example.com/acme/infra"\n'),
     "policies": (policies, 'policy = { command = ["FOLDER/policy"] }\n'),
 }

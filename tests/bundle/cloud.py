@@ -74,11 +74,17 @@ class Cloud:
         parameters = {
             "Architecture": "arm64" if os.uname().machine == "aarch64" else "x86_64",
             "WebhookSecretArns": arns["webhook"],
-            "TokenSecretArns": ",".join([arns["token"], arns["notifications"]]),
+            "TokenSecretArns": ",".join([arns["token"], arns["notifications"], arns["app"]]),
+            "EstateSecretArns": f"arn:aws:secretsmanager:{REGION}:{ACCOUNT}:secret:estates/*,arn:aws:ssm:{REGION}:{ACCOUNT}:parameter/estates/*",
+            "ApplySecretArns": f"arn:aws:secretsmanager:{REGION}:{ACCOUNT}:secret:apply/*",
+            "PlanRoleArns": f"arn:aws:iam::{ACCOUNT}:role/reader",
+            "ApplyRoleArns": f"arn:aws:iam::{ACCOUNT}:role/writer",
         }
+        self.s3.put_object(Bucket="code", Key="template.yaml", Body=template.encode())
         cloudformation = client("cloudformation")
         cloudformation.create_stack(
-            StackName=STACK, TemplateBody=template, Capabilities=["CAPABILITY_IAM", "CAPABILITY_AUTO_EXPAND"],
+            StackName=STACK, TemplateURL=f"{ENDPOINT}/code/template.yaml",
+            Capabilities=["CAPABILITY_IAM", "CAPABILITY_AUTO_EXPAND"],
             Parameters=[{"ParameterKey": key, "ParameterValue": value} for key, value in parameters.items()])
 
         def ended():

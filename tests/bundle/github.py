@@ -1,14 +1,22 @@
 """The part of GitHub's REST API that functions use, on loopback, as GitHub documents it: what GitHub refuses is refused here."""
 
+import base64
 import http.server
 import io
 import json
 import re
 import tarfile
 import threading
+import time
 import urllib.parse
 
+from cryptography.exceptions import InvalidSignature
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import padding, rsa
+
 TOKEN = "ghp_canaryTokenOfTheHost00000000000000"
+APP, INSTALLATION = 1234, 56
+INSTALLATION_TOKEN = "ghs_canaryTokenOfTheApp000000000000000"
 STATES = {"error", "failure", "pending", "success"}
 LONGEST_DESCRIPTION = 140
 LONGEST_COMMENT = 65_536
@@ -24,6 +32,7 @@ class GitHub:
         self.statuses = []
         self.comments = {}
         self.told = []
+        self.app_key = rsa.generate_private_key(public_exponent=65537, key_size=2048)
         # What was asked that GitHub would have refused.
         self.mistakes = []
         self.lock = threading.Lock()
@@ -31,6 +40,11 @@ class GitHub:
         self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler)
         self.port = self.server.server_port
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
+
+    def app_pem(self):
+        """The file that GitHub gives to the owner of an app."""
+        return self.app_key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.TraditionalOpenSSL,
+                                          serialization.NoEncryption()).decode()
 
     def commit(self, files):
         """A new commit of these files on top of the main branch, whose files it keeps; its hash."""
@@ -80,7 +94,19 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def authorized(self):
         if "user-agent" not in self.headers:
             return self.refuse(403, "Request forbidden by administrative rules.")
-        if self.headers.get("authorization") != f"Bearer {TOKEN}":
+        if self.headers.get("authorization") not in (f"Bearer {TOKEN}", f"Bearer {INSTALLATION_TOKEN}"):
+            return self.refuse(401, "Bad credentials")
+        return True
+
+    def is_app(self):
+        token = self.headers.get("authorization", "").removeprefix("Bearer ")
+        try:
+            header, claims, signature = [base64.urlsafe_b64decode(part + "==") for part in token.split(".")]
+            self.github.app_key.public_key().verify(signature, token.rpartition(".")[0].encode(), padding.PKCS1v15(), hashes.SHA256())
+        except (ValueError, InvalidSignature):
+            return self.refuse(401, "A JSON web token could not be decoded")
+        header, claims, now = json.loads(header), json.loads(claims), time.time()
+        if header["alg"] != "RS256" or claims["iss"] != APP or not claims["iat"] <= now < claims["exp"] <= now + 600:
             return self.refuse(401, "Bad credentials")
         return True
 
@@ -95,6 +121,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 return self.refuse(400, "a token was sent to the host of archives")
             packed = self.github.archive(self.github.commits[archive[1]])
             return self.answer(200, packed, {"content-type": "application/x-gzip"})
+        if path == "/repos/acme/infra/installation":
+            return self.is_app() and self.answer(200, {"id": INSTALLATION})
         if not self.authorized():
             return
         if tarball := re.fullmatch("/repos/acme/infra/tarball/([^/]+)", path):
@@ -119,6 +147,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.path == "/told":
             self.github.told.append((dict(self.headers), body))
             return self.answer(200, {})
+        if self.path == f"/app/installations/{INSTALLATION}/access_tokens":
+            if json.loads(body) != {"repositories": ["infra"]}:
+                return self.refuse(422, "There is at least one repository that does not exist")
+            return self.is_app() and self.answer(201, {"token": INSTALLATION_TOKEN})
         if not self.authorized():
             return
         body = json.loads(body)

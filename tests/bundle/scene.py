@@ -5,14 +5,15 @@ import hmac
 import json
 import pathlib
 import platform
+import re
 import subprocess
 import sys
 import threading
 import time
 import zipfile
 
-from cloud import ACCOUNT, ENDPOINT, Cloud, until
-from github import TOKEN, GitHub
+from cloud import ACCOUNT, ENDPOINT, PATIENCE, Cloud, until
+from github import APP, INSTALLATION_TOKEN, TOKEN, GitHub
 
 WEBHOOK_SECRET = "canary-webhook-secret"
 NOTIFICATION_SECRET = "canary-notification-secret"
@@ -22,7 +23,9 @@ DEFAULT = "canary-default"
 # What the provider answers for a sensitive attribute after somebody has changed it, and repeats in an error.
 ANSWER = "canary-answer"
 MENTIONED = "canary-mentioned"
-CANARIES = [WEBHOOK_SECRET, NOTIFICATION_SECRET, TOKEN, VARIABLE, DEFAULT, ANSWER, MENTIONED]
+# What all secrets begin with that deployment.toml gives to an estate.
+REFERRED = "canary-referred"
+CANARIES = [WEBHOOK_SECRET, NOTIFICATION_SECRET, TOKEN, VARIABLE, DEFAULT, ANSWER, MENTIONED, REFERRED, INSTALLATION_TOKEN, "PRIVATE KEY"]
 
 GRACE = f"arn:aws:iam::{ACCOUNT}:user/grace"
 ADA = f"arn:aws:iam::{ACCOUNT}:user/ada"
@@ -59,7 +62,7 @@ class Scene:
         self.programs, self.folder, self.estates = pathlib.Path(programs), pathlib.Path(folder), estates
         self.github = GitHub()
         (self.folder / "stack").mkdir()
-        secrets = {"webhook": WEBHOOK_SECRET, "token": TOKEN, "notifications": NOTIFICATION_SECRET}
+        secrets = {"webhook": WEBHOOK_SECRET, "token": TOKEN, "notifications": NOTIFICATION_SECRET, "app": self.github.app_pem()}
         self.cloud = Cloud(programs, self.folder / "stack", secrets)
         self.keys = {name: self.cloud.user(name) for name in ("grace", "ada", "eve")}
         self.cloud.listen()
@@ -106,17 +109,23 @@ class Scene:
         done = subprocess.run([self.programs / "plumb", "init", "-input=false"], cwd=place, text=True, capture_output=True,
                               env={"HOME": str(place), "TF_CLI_CONFIG_FILE": "cli.tfrc"})
         assert done.returncode == 0, done.stdout + done.stderr
-        return (place / ".terraform.lock.hcl").read_text()
+        # Written on another platform, it knows the functions' package by its archive alone.
+        return re.sub('"h1:.*"', f'"zh:{hashlib.sha256(package.read_bytes()).hexdigest()}"', (place / ".terraform.lock.hcl").read_text())
 
     def deployment(self):
-        estates = "".join(
-            f'\n[estates.{name}]\nrepository = "github.com/acme/infra"\npaths = ["{name}"]\n{more}' for name, more in self.estates.items())
+        usual = 'repository = "github.com/acme/infra"\n'
+        estates = "".join(f'\n[estates.{name}]\n{"" if "repository" in more else usual}paths = ["{name}"]\n{more}'
+                          for name, more in self.estates.items())
         # Functions run on this machine, without the layer that brings the program of a policy.
         estates = estates.replace("FOLDER", str(self.folder))
         return f"""
 [repositories."github.com/acme/infra"]
 webhook_secret = "webhook"
 token = "token"
+api = "http://127.0.0.1:{self.github.port}"
+
+[repositories."github.example.com/acme/infra"]
+app = {{ id = {APP}, private_key = "app" }}
 api = "http://127.0.0.1:{self.github.port}"
 {estates}
 [principals."{GRACE}"]
@@ -126,7 +135,7 @@ git_logins = ["grace"]
 
 [principals."{ADA}"]
 estates = ["*"]
-actions = ["read", "plan", "approve"]
+actions = ["read", "plan", "upload", "approve"]
 git_logins = ["ada"]
 
 [notifications]
@@ -239,7 +248,7 @@ webhook = {{ url = "http://127.0.0.1:{self.github.port}/told", secret = "notific
             "PLUMB_REMOTE": self.remote(),
         }
         done = subprocess.run([self.programs / "plumb", *arguments], cwd=place, env=environment, text=True, input=answer,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=120)
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=PATIENCE)
         return done.returncode, done.stdout
 
     def apply(self, estate, configuration):

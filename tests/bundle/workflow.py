@@ -143,8 +143,8 @@ def run(programs, folder):
     if "altered" in wanted:
         case("altered", altered, scene, "altered")
     for name in wanted:
-        # A pull request alone makes no records.
-        if name not in ("altered", "pull"):
+        # What is only planned makes no records.
+        if name not in ("altered", "pull", "denied", "app"):
             case(name, lambda: scene.assert_settled(name) and "no claim has outlived its transaction")
     if not sys.argv[2:]:
         case("histories", assert_references, scene)
