@@ -3,13 +3,13 @@
 use super::members::{Part, Place};
 use super::settling::{Outcome, Settling, import_identity};
 use super::target::{Basis, FinalPlan, Target};
-use super::telling::in_doubt;
 use super::{ApplyWalk, request_token};
 use crate::changes::{Action, ResourceInstanceChange};
+use crate::deferral::Deferral;
 use crate::evaluation::report_unread_data;
 use crate::graph::Walked;
 use crate::hooks::HookObject;
-use crate::object::{Object, ObjectStatus};
+use crate::object::{Object, ObjectStatus, StoredIdentity};
 use crate::planning::{read_data_source, unread};
 use crate::record::body::{Claim, ClaimedAction, ClaimedObject};
 use crate::recorder::{Call, CallRefused, Step};
@@ -39,6 +39,8 @@ async fn change(walk: &Arc<ApplyWalk>, address: &ResourceInstance) -> bool {
             walk.members.note_earlier_failure(address);
             false
         }
+        // What a check looks at may have left no record.
+        (Place::Done, ResourceMode::Data) if walk.records.get(address).current.is_none() => true,
         (Place::Done, _) => target.take_recorded(change).await,
         (Place::ToProvision, _) => target.provision_left(change).await,
         (Place::Provisioning(claim), _) => {
@@ -66,16 +68,23 @@ impl Target {
         let Some(config) = this.configuration().await else { return false };
         let environment = &this.walk.context.environment;
         environment.hook(|h| h.pre_read(&this.address));
-        let answer = read_data_source(&*this.provider, &this.schema, &this.address, &config).await;
+        let answer = read_data_source(
+            &*this.provider,
+            &this.schema,
+            &this.address,
+            &config,
+            Deferral::Refused,
+        )
+        .await;
         let value = match answer {
             Ok((value, warnings)) => {
                 this.report(warnings);
                 value
             }
             Err(failure) => {
-                environment.hook(|h| h.post_read(&this.address, Err(failure.summary())));
+                environment.hook(|h| h.post_read(&this.address, Err(&failure.summary())));
                 let diagnostics =
-                    failure.into_diagnostics(this.body(), this.place(), &this.address);
+                    failure.into_diagnostics(this.body(), this.place(), &this.address.to_string());
                 let context = &this.walk.context;
                 let Some(check) = this.block().and_then(|b| b.check.as_ref()) else {
                     context.report(diagnostics);
@@ -84,7 +93,11 @@ impl Target {
                 report_unread_data(context, &this.address.module, check, diagnostics);
                 let value = unread(&this.schema, &config);
                 context.working.set_instance(&this.address, value.clone());
-                return this.record(&read_object(value, change), Step::Done).await;
+                // As in Terraform, it is recorded by its arguments only where planning has tried it, too.
+                let tried = this.walk.plan.refreshed.contains_key(&this.address);
+                return this
+                    .record_current(tried.then(|| read_object(value, change)).as_ref(), Step::Done)
+                    .await;
             }
         };
         environment.hook(|h| h.post_read(&this.address, Ok(&value)));
@@ -96,8 +109,12 @@ impl Target {
     }
 
     pub(super) async fn record(&self, object: &Object, step: Step) -> bool {
+        self.record_current(Some(object), step).await
+    }
+
+    async fn record_current(&self, object: Option<&Object>, step: Step) -> bool {
         let Some(change) = self.change() else { return false };
-        let written = self.walk.record(change, &self.schema, None, Some(object), step).await;
+        let written = self.walk.record(change, &self.schema, None, object, step).await;
         match written {
             Ok(()) => true,
             Err(e) => {
@@ -167,11 +184,9 @@ impl Target {
         claim: &Claim,
     ) -> Option<Work> {
         let context = &self.walk.context;
-        let schemas = context.pool.schema(&change.provider.provider)?;
         let settling = Settling {
-            environment: &context.environment,
+            context,
             provider: &*self.provider,
-            schemas: &schemas,
             schema: &self.schema,
             configured: &change.provider,
             address: &self.address,
@@ -274,11 +289,10 @@ impl Target {
     ) -> Option<Work> {
         if plan.requires_replace.is_empty() {
             // Its record has to have the object before it tells of a call that changes it: who finds that cut off asks for it.
-            if self.walk.records.get(&self.address).current.is_none() {
-                let (value, private) = (object.value.clone(), object.private.clone());
-                if !self.record_unfinished(change, value, private).await {
-                    return None;
-                }
+            if self.walk.records.get(&self.address).current.is_none()
+                && !self.record_unfinished(change, object.clone()).await
+            {
+                return None;
             }
             return Some(Work::Call { plan, token: None });
         }
@@ -286,7 +300,7 @@ impl Target {
             Action::Update => ObjectStatus::Ready,
             _ => ObjectStatus::Tainted,
         };
-        let object = self.object(change, object.value.clone(), object.private.clone(), status);
+        let object = self.object(change, object.clone(), status);
         self.record(&object, self.walk.members.step(&self.address, false)).await;
         self.fail(
             "An interrupted change cannot be finished",
@@ -297,11 +311,7 @@ impl Target {
 
     /// An object that an earlier call was changing is no more there.
     async fn is_gone(&self) {
-        let Some(change) = self.change() else { return };
-        let step = self.walk.members.step(&self.address, false);
-        if let Err(e) = self.walk.record(change, &self.schema, None, None, step).await {
-            self.fail(&e.summary, e.detail);
-        }
+        self.record_current(None, self.walk.members.step(&self.address, false)).await;
         self.fail(
             "The object is gone",
             format!("A call of the provider for {} was cut off, and the object is not there any more. That is recorded; run \"plumb plan\" to see what is left.", self.address),
@@ -316,7 +326,7 @@ impl Target {
         if let Err(e) = recorder.doubt(&self.address, &claim.object, token).await {
             self.fail(&e.summary, e.detail);
         }
-        self.walk.context.report(in_doubt(&[self.address.clone()].into()));
+        self.walk.members.note_doubt(&self.address);
     }
 
     /// Records what an earlier call came to.
@@ -328,7 +338,7 @@ impl Target {
         let hooked = HookObject { address: &self.address, deposed: None };
         let environment = &self.walk.context.environment;
         environment.hook(|h| h.pre_apply(&hooked, action, &change.before, &found.value));
-        let object = self.object(change, found.value, found.private, ObjectStatus::Ready);
+        let object = self.object(change, found, ObjectStatus::Ready);
         let value = object.value.clone();
         let made = self.record_made(change, object).await;
         let error = made.as_ref().err().and_then(Option::as_deref);
@@ -338,7 +348,8 @@ impl Target {
 
     /// Records an object that stays as it is; nobody is told of a change.
     async fn keep(self: &Arc<Self>, change: &ResourceInstanceChange, plan: FinalPlan) -> bool {
-        let object = self.object(change, plan.planned.clone(), plan.private, ObjectStatus::Ready);
+        let kept = self.answered(plan.planned.clone(), plan.private, plan.identity.as_ref());
+        let object = self.object(change, kept, ObjectStatus::Ready);
         if self.record_made(change, object).await.is_err() {
             return false;
         }
@@ -400,7 +411,7 @@ impl Target {
             config: config.unmark_deep(),
             planned_private: plan.private.clone(),
             provider_meta: call.token.and_then(|token| request_token::meta(&schemas, &token)),
-            planned_identity: None,
+            planned_identity: plan.identity.clone(),
         };
         let answer = self.walk.answer(self.provider.apply_resource(request)).await;
         let taken = self.take_answer(change, &plan, answer).await;
@@ -424,7 +435,6 @@ impl Target {
             return Call { provisioners, reaches_outside, ..update };
         }
         let random = &*self.walk.context.environment.random;
-        let identity = schemas.identities.get(&self.address.resource.ty);
         let replaces = change.action == Action::CreateThenDelete;
         let current = self.walk.records.get(&self.address).current;
         Call {
@@ -433,10 +443,24 @@ impl Target {
                 .and_then(|_| self.walk.deposed_key(&self.address).cloned()),
             token: token
                 .or_else(|| request_token::is_known(schemas).then(|| request_token::new(random))),
-            import_identity: import_identity(identity, &self.schema, config),
+            import_identity: import_identity(&self.schema, config),
             provisioners,
             reaches_outside,
             ..Call::new(ClaimedObject::Current, ClaimedAction::Create)
+        }
+    }
+
+    /// An object as its provider tells of it.
+    pub(super) fn answered(
+        &self,
+        value: Value,
+        private: Arc<[u8]>,
+        identity: Option<&Value>,
+    ) -> Object {
+        Object {
+            private,
+            identity: StoredIdentity::of(&self.schema, identity),
+            ..Object::of(value)
         }
     }
 
@@ -444,31 +468,20 @@ impl Target {
     pub(super) fn object(
         &self,
         change: &ResourceInstanceChange,
-        value: Value,
-        private: Arc<[u8]>,
+        found: Object,
         status: ObjectStatus,
     ) -> Object {
         Object {
-            value,
-            identity: None,
-            private,
             dependencies: change.dependencies.clone(),
             create_before_destroy: change.create_before_destroy,
             prevent_destroy: self.block().and_then(|b| b.lifecycle.prevent_destroy) == Some(true),
             status,
+            ..found
         }
     }
 }
 
 /// What is recorded of a data source.
 fn read_object(value: Value, change: &ResourceInstanceChange) -> Object {
-    Object {
-        value,
-        identity: None,
-        private: Arc::default(),
-        dependencies: change.dependencies.clone(),
-        create_before_destroy: false,
-        prevent_destroy: false,
-        status: ObjectStatus::Ready,
-    }
+    Object { dependencies: change.dependencies.clone(), ..Object::of(value) }
 }

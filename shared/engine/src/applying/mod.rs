@@ -6,6 +6,7 @@ mod change;
 mod check_results;
 mod commit;
 mod deletion;
+mod deletion_order;
 mod drift;
 mod graph;
 mod instance_records;
@@ -30,6 +31,7 @@ use crate::ephemeral;
 use crate::evaluation::{EvalContext, evaluating, named_values};
 use crate::graph::{Walked, walk};
 use crate::hashing::HashMap;
+use crate::lifetimes::end_after_use;
 use crate::object::{DeposedKey, Object};
 use crate::plan::{Plan, PlanMode};
 use crate::planning::{has_cycles, named_value};
@@ -173,8 +175,7 @@ impl ApplyWalk {
     }
     /// What earlier invocations left of one part of a change.
     pub(crate) fn place(&self, change: &ResourceInstanceChange, part: Part<'_>) -> Place {
-        let planned = self.plan.prior.instances.get(&change.address);
-        self.members.place(change, part, planned.map(|state| &**state))
+        self.members.place(change, part, || self.records.at_first(&change.address))
     }
     /// Waits until what an earlier invocation has sent has arrived; `false` where there is no time for that.
     pub(crate) async fn may_settle(&self, address: &ResourceInstance, claim: &Claim) -> bool {
@@ -238,7 +239,7 @@ impl ApplyWalk {
     pub(crate) fn is_changed(&self, resource: &ConfigResource) -> bool {
         self.changed.contains(resource)
     }
-    /// The planned instances of a resource.
+    /// The planned instances of a resource, in the order of their module instances.
     pub(crate) fn instances(&self, resource: &ConfigResource) -> &[ResourceInstance] {
         self.instances.get(resource).map_or(&[], Vec::as_slice)
     }
@@ -279,6 +280,9 @@ pub(crate) async fn apply(
         if !changes.contains_key(&(address.clone(), None)) {
             instances.entry(address.config()).or_default().push(address.clone());
         }
+    }
+    for addresses in instances.values_mut() {
+        addresses.sort_by(|a, b| a.module.cmp(&b.module));
     }
     let parts = graph.ids().filter_map(|id| match graph.vertex(id) {
         Vertex::Change(address) | Vertex::Destroy(address, _) => Some(address.clone()),
@@ -321,17 +325,11 @@ pub(crate) async fn apply(
         in_doubt: options.in_doubt,
     });
     if !has_cycles(&walk_state.context, &graph) {
-        ephemeral::close_after_use(&mut graph);
-        walk(
-            &graph,
-            &walk_state,
-            walk_state.context.environment.parallelism,
-            visit,
-            Vertex::is_always_visited,
-        )
-        .await;
+        end_after_use(&mut graph, walk_state.context.environment.parallelism);
+        walk(&graph, &walk_state, walk_state.context.environment.parallelism, visit, Vertex::role)
+            .await;
     }
-    walk_state.tell_of_earlier_failures();
+    walk_state.tell_of_failures_and_doubts();
     let left = walk_state.left.load(Ordering::SeqCst);
     let ending = match (left, walk_state.context.stop.cause()) {
         (false, _) => Ending::Done,
@@ -345,6 +343,10 @@ pub(crate) async fn apply(
     let mut diagnostics = walk_state.context.take_diagnostics();
     if walk_state.plan.targeted {
         diagnostics.push(incomplete());
+    }
+    if !walk_state.plan.changes.deferred.is_empty() {
+        let detail = "The plan left out what could not be planned yet, and outputs that depend on it are as they were. Plan and apply again until nothing is deferred.";
+        diagnostics.push(Diagnostic::warning("Some changes were deferred", detail));
     }
     let summary = *walk_state.summary.lock().unwrap_or_else(PoisonError::into_inner);
     let checks = check_results::results(&walk_state);
@@ -380,7 +382,11 @@ fn incomplete() -> Diagnostic {
 
 async fn visit(walk: Arc<ApplyWalk>, vertex: Vertex) -> Walked {
     match vertex {
-        Vertex::Changed(_) | Vertex::Destroyed(..) | Vertex::Settled => Walked::Done,
+        Vertex::Done(..) | Vertex::Keyed(..) | Vertex::Settled => Walked::Done,
+        Vertex::Retire(address) => {
+            walk.context.pool.retire(&address).await;
+            Walked::Done
+        }
         Vertex::Close(resource) => ephemeral::close(&walk.context, &resource).await,
         _ if !walk.may_begin() => Walked::Failed,
         Vertex::Change(address) | Vertex::Destroy(address, _) if walk.is_unmoved(&address) => {

@@ -3,8 +3,9 @@
 
 use super::expansion::{Expansion, RepetitionData};
 use crate::hashing::HashMap;
+use crate::locking::{read, write};
 use std::collections::BTreeMap;
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, RwLock};
 use values::Value;
 use values::address::{
     AbsoluteAction, AbsoluteResource, InstanceKey, ModuleInstance, ModulePath, ResourceInstance,
@@ -32,14 +33,6 @@ pub(crate) enum Named {
     Variable(Arc<str>),
     Local(Arc<str>),
     Output(Arc<str>),
-}
-
-// A poisoned lock means that another vertex panicked, which ends the walk anyway.
-fn read<T>(lock: &RwLock<T>) -> RwLockReadGuard<'_, T> {
-    lock.read().unwrap_or_else(PoisonError::into_inner)
-}
-fn write<T>(lock: &RwLock<T>) -> RwLockWriteGuard<'_, T> {
-    lock.write().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Working {
@@ -160,6 +153,26 @@ impl Working {
     }
     pub(crate) fn set_resource(&self, resource: AbsoluteResource, value: Value) {
         write(&self.resources).insert(resource, value);
+    }
+    /// A value of a resource that is not finished, for who looks at the instance with this key alone.
+    pub(crate) fn resource_at(
+        &self,
+        resource: &AbsoluteResource,
+        key: InstanceKey,
+    ) -> Option<Value> {
+        let expansion = self.expansion(resource)?;
+        if !expansion.contains(&key) {
+            return Some(expansion.collect(|_| Value::dynamic()));
+        }
+        let instance = self.instance(&resource.instance(key.clone()))?;
+        Some(match key {
+            InstanceKey::None => instance,
+            InstanceKey::String(key) => Value::object([(key, instance)]),
+            InstanceKey::Int(index) => {
+                let before = (0..index).map(|_| Value::dynamic());
+                Value::tuple(before.chain([instance]).collect::<Vec<_>>())
+            }
+        })
     }
     /// The value of all instances of a resource.
     pub(crate) fn resource(&self, resource: &AbsoluteResource) -> Option<Value> {

@@ -2,7 +2,7 @@
 
 mod walk;
 
-pub(crate) use walk::{Walked, walk};
+pub(crate) use walk::{Role, Walked, walk};
 
 use crate::hashing::HashMap;
 use std::collections::BTreeSet;
@@ -62,6 +62,32 @@ impl<V: Clone + Eq + Hash> Graph<V> {
     /// Makes `from` wait for `on`.
     pub(crate) fn connect(&mut self, from: VertexId, on: VertexId) {
         self.dependencies[from.index()].insert(on);
+    }
+
+    /// Adds these edges, which are new, but for those that would close a cycle; earlier ones go first.
+    pub(crate) fn connect_where_acyclic(&mut self, edges: &[(VertexId, VertexId)]) {
+        if edges.is_empty() {
+            return;
+        }
+        for (from, on) in edges {
+            self.connect(*from, *on);
+        }
+        // Only an edge within a cycle needs a search of its own.
+        let mut cycle_of = vec![None; self.len()];
+        for (number, cycle) in self.cycles().iter().enumerate() {
+            cycle.iter().for_each(|id| cycle_of[id.index()] = Some(number));
+        }
+        let within = edges.iter().filter(|(from, on)| {
+            cycle_of[from.index()].is_some() && cycle_of[from.index()] == cycle_of[on.index()]
+        });
+        for (from, on) in within.clone() {
+            self.dependencies[from.index()].remove(on);
+        }
+        for (from, on) in within {
+            if !self.reachable([*on])[from.index()] {
+                self.connect(*from, *on);
+            }
+        }
     }
 
     pub(crate) fn dependencies(&self, id: VertexId) -> impl Iterator<Item = VertexId> + '_ {

@@ -1,7 +1,8 @@
 //! Asking a provider what a change comes to: the same question while planning and while applying.
 
-use super::{ignore_changes, proposed_new};
-use crate::provider_diagnostics::CallFailure;
+use super::{assert_write_only_null, ignore_changes, proposed_new};
+use crate::deferral::Deferral;
+use crate::provider_diagnostics::{CallFailure, accepted, not_deferred};
 use providers::{
     PlanResourceRequest, PlanResourceResponse, Provider, ProviderDiagnostic, TypedSchema,
 };
@@ -21,6 +22,8 @@ pub(crate) struct PlanRequest<'a> {
     pub(crate) ignored: &'a [Path],
     /// The provider's own bytes about the object.
     pub(crate) private: Arc<[u8]>,
+    /// The identity of the object now.
+    pub(crate) identity: Option<Value>,
 }
 
 /// What a provider answered.
@@ -33,7 +36,7 @@ pub(crate) struct PlanAnswer {
 
 impl PlanRequest<'_> {
     /// Asks. The answer is not checked, and carries no marks.
-    pub(crate) async fn ask(self) -> Result<PlanAnswer, CallFailure> {
+    pub(crate) async fn ask(self, deferral: Deferral) -> Result<PlanAnswer, CallFailure> {
         let effective = ignore_changes(self.prior, self.config, self.ignored);
         let (prior, config) = (self.prior.unmark_deep(), effective.unmark_deep());
         let request = PlanResourceRequest {
@@ -43,11 +46,22 @@ impl PlanRequest<'_> {
             config,
             prior_private: self.private,
             provider_meta: None,
-            prior_identity: None,
-            deferral_allowed: false,
+            prior_identity: self.identity,
+            deferral_allowed: deferral == Deferral::Allowed,
         };
-        let response = self.provider.plan_resource(request).await.map_err(CallFailure::Call)?;
-        let (mut response, warnings) = response.into_result().map_err(CallFailure::Refused)?;
+        let (mut response, warnings) = accepted(self.provider.plan_resource(request).await)?;
+        not_deferred(response.deferred)?;
+        // The legacy SDK is not exempt from this.
+        if let Some(violation) =
+            assert_write_only_null(&self.schema.block, &response.planned_state).first()
+        {
+            let what = format!("planned an invalid value for {}{violation}", self.ty);
+            return Err(CallFailure::invalid(
+                "Provider produced invalid plan",
+                self.provider,
+                &what,
+            ));
+        }
         if response.legacy_type_system {
             // Such providers may bring ignored changes back.
             response.planned_state = ignore_changes(&prior, &response.planned_state, self.ignored);

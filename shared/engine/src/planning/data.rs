@@ -5,17 +5,15 @@ use super::refresh::report;
 use super::resource::{configuration, validate_configuration};
 use crate::changes::{Action, ActionReason, ResourceInstanceChange};
 use crate::declared::Declared;
+use crate::deferral::Deferral;
 use crate::evaluation::{
     CheckedObject, Reader, RepetitionData, check_rules_for, evaluating, report_unread_data,
 };
-use crate::object::{Object, ObjectStatus};
+use crate::object::Object;
 use crate::object_change::{planned_unknown, without_unknowns};
-use crate::object_codec::mark_by_configuration;
+use crate::object_codec::{check_storable, mark_by_configuration};
 use crate::plan::{PlanMode, RefreshedInstance, Seen};
-use crate::provider_diagnostics::{failed_call, in_body};
-use language::diagnostics::Diagnostic;
-use language::source::Span;
-use language::syntax::ast::Body;
+use crate::provider_diagnostics::{CallFailure, accepted, not_deferred};
 use providers::{Provider, ReadDataSourceRequest, TypedSchema};
 use std::sync::Arc;
 use values::Value;
@@ -98,15 +96,7 @@ fn keep_read(
     value: Value,
     config: &Value,
 ) {
-    let object = Object {
-        value,
-        identity: None,
-        private: Arc::default(),
-        dependencies: dependencies(walk, declared),
-        create_before_destroy: false,
-        prevent_destroy: false,
-        status: ObjectStatus::Ready,
-    };
+    let object = Object { dependencies: dependencies(walk, declared), ..Object::of(value) };
     walk.outcome.refreshed(
         address.clone(),
         RefreshedInstance {
@@ -154,15 +144,20 @@ async fn read_now(
     let place = declared.block().map(|b| b.span);
     let body = declared.block().map(|b| &*b.config);
     let provider = declared.provider_of(&walk.context, address);
-    let answer = read(&*provider, &declared.schema, address, config).await;
+    let answer =
+        read(&*provider, &declared.schema, address, config, walk.context.deferrals.permission)
+            .await;
     let value = match answer {
         Ok((value, warnings)) => {
-            report(walk, declared, address, warnings);
+            report(walk, address, warnings);
             value
         }
         Err(failure) => {
-            hooks.hook(|h| h.post_read(address, Err(failure.summary())));
-            let diagnostics = failure.into_diagnostics(body, place, address);
+            hooks.hook(|h| h.post_read(address, Err(&failure.summary())));
+            if walk.context.deferrals.grant(address, &failure) {
+                return false;
+            }
+            let diagnostics = failure.into_diagnostics(body, place, &address.to_string());
             let Some(check) = declared.block().and_then(|b| b.check.as_ref()) else {
                 walk.context.report(diagnostics);
                 return false;
@@ -196,72 +191,27 @@ async fn read_now(
     .await
 }
 
-/// Why a data source could not be read.
-pub(crate) enum ReadFailure {
-    Call(providers::ProviderError),
-    Refused(Vec<providers::ProviderDiagnostic>),
-    /// The answer breaks the protocol's rules: what is wrong with it.
-    Invalid(String),
-}
-
-impl ReadFailure {
-    /// One line for hooks.
-    pub(crate) fn summary(&self) -> &str {
-        match self {
-            ReadFailure::Call(_) => "the provider could not be asked",
-            ReadFailure::Refused(errors) => errors.first().map_or("", |e| e.summary.as_str()),
-            ReadFailure::Invalid(_) => "the provider's answer is invalid",
-        }
-    }
-
-    pub(crate) fn into_diagnostics(
-        self,
-        body: Option<&Body>,
-        place: Option<Span>,
-        address: &ResourceInstance,
-    ) -> Vec<Diagnostic> {
-        let shown = address.to_string();
-        match self {
-            ReadFailure::Call(e) => vec![failed_call(&e, place, &shown)],
-            ReadFailure::Refused(errors) => in_body(errors, body, place, &shown),
-            ReadFailure::Invalid(detail) => {
-                let error = Diagnostic::error("Provider produced invalid object", detail);
-                let error = error.for_address(shown);
-                vec![match place {
-                    Some(place) => error.at(place),
-                    None => error,
-                }]
-            }
-        }
-    }
-}
-
 /// Reads a data source with a known configuration.
 pub(crate) async fn read(
     provider: &dyn Provider,
     schema: &TypedSchema,
     address: &ResourceInstance,
     config: &Value,
-) -> Result<(Value, Vec<providers::ProviderDiagnostic>), ReadFailure> {
+    deferral: Deferral,
+) -> Result<(Value, Vec<providers::ProviderDiagnostic>), CallFailure> {
     let request = ReadDataSourceRequest {
         ty: address.resource.ty.clone(),
         config: config.unmark_deep(),
         provider_meta: None,
-        deferral_allowed: false,
+        deferral_allowed: deferral == Deferral::Allowed,
     };
-    let response = provider.read_data_source(request).await.map_err(ReadFailure::Call)?;
-    let (answer, warnings) = response.into_result().map_err(ReadFailure::Refused)?;
-    let complaint = match &answer.state {
-        state if state.is_null() => Some("produced a null object"),
-        state if !state.is_wholly_known() => Some("produced a value that is not wholly known"),
-        _ => None,
-    };
-    if let Some(complaint) = complaint {
-        return Err(ReadFailure::Invalid(format!(
-            "Provider {:?} {complaint} for {address}.\n\nThis is a bug in the provider, which should be reported in the provider's own issue tracker.",
-            provider.address().to_string()
-        )));
+    let (answer, warnings) = accepted(provider.read_data_source(request).await)?;
+    not_deferred(answer.deferred)?;
+    if answer.state.is_null() {
+        let what = format!("produced a null object for {address}");
+        return Err(CallFailure::invalid("Provider produced null object", provider, &what));
     }
+    check_storable(provider, schema, address, &answer.state)?;
     // What a provider answers carries no marks, whatever it was made of.
     Ok((mark_by_configuration(schema, config, &answer.state.unmark_deep()), warnings))
 }

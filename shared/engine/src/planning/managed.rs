@@ -22,7 +22,7 @@ use providers::PlanResourceResponse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::address::ResourceInstance;
-use values::{Path, PathStep, Type, Value};
+use values::{Path, Type, Value};
 
 /// Reads, evaluates and plans one instance; whether that worked.
 pub(crate) async fn plan(
@@ -40,7 +40,6 @@ pub(crate) async fn plan(
     if let Some(stored) = &stored.current {
         let found = refresh(
             walk,
-            Some(declared),
             &*declared.provider_of(&walk.context, address),
             &declared.schema,
             address,
@@ -51,12 +50,12 @@ pub(crate) async fn plan(
         let Some(found) = found else { return false };
         note_drift(walk, &declared.provider_address, &declared.schema, address, &found);
         current = Some(found);
-    } else if let Some(id) = imports.get(address) {
-        let Some(found) = import::read(walk, declared, address, id).await else { return false };
-        walk.outcome.imported(address.clone(), id.clone());
+    } else if let Some(key) = imports.get(address) {
+        let Some(found) = import::read(walk, declared, address, key).await else { return false };
+        walk.outcome.imported(address.clone(), key.clone());
         current = Some(found);
     }
-    let Some(deposed) = deletion::plan_deposed(walk, Some(declared), address, &stored).await else {
+    let Some(deposed) = deletion::plan_deposed(walk, address, &stored).await else {
         return false;
     };
     let now = current.as_ref().and_then(|c| c.now.clone());
@@ -190,8 +189,11 @@ async fn plan_change(
     let request = Request { walk, declared, address };
     let hooks = &walk.context.environment;
     hooks.hook(|h| h.pre_diff(&HookObject { address, deposed: None }));
-    let private = now.filter(|_| tainted.is_none()).map(|o| o.private.clone()).unwrap_or_default();
-    let (mut answer, mut planned) = request.ask(&prior, &config, private, &ignored).await?;
+    let whole = now.filter(|_| tainted.is_none());
+    let private = whole.map(|object| object.private.clone()).unwrap_or_default();
+    let identity = whole.and_then(|object| object.identity_value(schema));
+    let (mut answer, mut planned) =
+        request.ask(&prior, &config, private, identity, &ignored).await?;
     let requires_replace = request.requires_replace(&prior, &planned, &answer)?;
     let triggered = (!prior.is_null() || tainted.is_some()) && {
         let (walk, declared, address, data) =
@@ -223,7 +225,7 @@ async fn plan_change(
         // The object to create is planned from nothing, so that what the provider computes is
         // unknown again. What is ignored counts for an existing object only.
         let private = answer.planned_private.clone();
-        (answer, planned) = request.ask(&schema.null(), &config, private, &[]).await?;
+        (answer, planned) = request.ask(&schema.null(), &config, private, None, &[]).await?;
     }
     if let (Action::Create, Some(object)) = (action, tainted) {
         action = replace;
@@ -273,29 +275,26 @@ impl Request<'_> {
         prior: &Value,
         config: &Value,
         private: Arc<[u8]>,
+        identity: Option<Value>,
         ignored: &[Path],
     ) -> Option<(PlanResourceResponse, Value)> {
         let schema = &self.declared.schema;
         let ty = &self.address.resource.ty;
         let provider = &*self.declared.provider_of(&self.walk.context, self.address);
-        let request = PlanRequest { provider, schema, ty, prior, config, ignored, private };
-        let answer = match request.ask().await {
-            Ok(answer) => answer,
-            Err(failure) => {
-                let block = self.declared.block();
-                let (body, place) = (block.map(|b| &*b.config), block.map(|b| b.span));
-                let errors = failure.into_diagnostics(body, place, &self.address.to_string());
-                self.walk.context.report(errors);
-                return None;
-            }
-        };
-        refresh::report(self.walk, self.declared, self.address, answer.warnings);
+        let request =
+            PlanRequest { provider, schema, ty, prior, config, ignored, private, identity };
+        let answer = request.ask(self.walk.context.deferrals.permission).await;
+        let answer = answer
+            .map_err(|failure| refresh::report_failure(self.walk, self.address, failure))
+            .ok()?;
+        refresh::report(self.walk, self.address, answer.warnings);
         let (response, effective) = (answer.response, answer.effective);
         let (plain_prior, plain_config) = (prior.unmark_deep(), effective.unmark_deep());
         let planned = &response.planned_state;
         let violations = assert_plan_valid(&schema.block, &plain_prior, &plain_config, planned);
         if !violations.is_empty() {
-            if !response.legacy_type_system {
+            // Nothing at all is no plan of any provider: it would be applied as a deletion.
+            if !response.legacy_type_system || planned.is_null() {
                 self.invalid_plan(&violations);
                 return None;
             }
@@ -331,10 +330,11 @@ impl Request<'_> {
         planned: &Value,
         answer: &PlanResourceResponse,
     ) -> Option<Vec<Path>> {
-        if prior.is_null() {
+        if prior.is_null() || answer.requires_replace.is_empty() {
             return Some(Vec::new());
         }
         let (prior, planned) = (prior.unmark_deep(), planned.unmark_deep());
+        let write_only = self.declared.schema.block.write_only_paths(&planned);
         let mut found = Vec::new();
         for path in &answer.requires_replace {
             let (before, after) = (path.get(&prior), path.get(&planned));
@@ -358,21 +358,11 @@ impl Request<'_> {
                 after.clone().unwrap_or_else(|| null(&before)),
             );
             let same = a.is_wholly_known() && a == b;
-            if !same || is_write_only(&self.declared.schema.block, path) {
+            if !same || write_only.iter().any(|attribute| path.starts_with(attribute)) {
                 found.push(path.clone());
             }
         }
         Some(found)
-    }
-}
-
-/// Whether a path leads to, or into, an attribute that is never stored.
-fn is_write_only(block: &values::schema::Block, path: &Path) -> bool {
-    match path.0.first() {
-        Some(PathStep::Attribute(name)) => {
-            block.attributes.get(name).is_some_and(|attribute| attribute.write_only)
-        }
-        _ => false,
     }
 }
 

@@ -2,12 +2,14 @@
 
 mod actions;
 mod data;
+mod deferring;
 mod deletion;
 mod generated;
 mod generated_text;
 mod graph;
 mod ignored;
 mod import;
+mod import_key;
 mod import_targets;
 mod listing;
 mod managed;
@@ -30,20 +32,23 @@ pub(crate) use import::without_configuration as imported_but_not_declared;
 pub(crate) use import_targets::impossible as impossible_imports;
 pub(crate) use listing::query;
 pub use targeting::Target;
-pub(crate) use world::{read_world, with_providers};
+pub(crate) use world::{by_providers, read_world, with_providers};
 
 use crate::changes::{Action, Changes, OutputChange};
+use crate::deferral::Deferral;
 use crate::ephemeral;
 use crate::evaluation::{
     EvalContext, Named, Operation, check, evaluating, named_values, planned_checks,
 };
 use crate::graph::{Graph, Walked, walk};
+use crate::lifetimes::end_after_use;
 use crate::moving::{Moves, moved_state};
 use crate::plan::{Plan, PlanMode, RefreshedInstance, Schemas, Seen};
 use crate::query::QueryOptions;
 use crate::reads::Reads;
 use crate::state::State;
 use crate::vertex::Vertex;
+use deferring::Behind;
 use graph::PlanGraph;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
@@ -76,6 +81,8 @@ pub struct PlanOptions {
     pub invoke: Option<ActionInstance>,
     /// What conditions come to that do not hold.
     pub conditions: UnmetConditions,
+    /// Whether what cannot be planned yet is left to a later plan.
+    pub deferral: Deferral,
 }
 
 /// What conditions come to that do not hold.
@@ -91,6 +98,10 @@ pub enum UnmetConditions {
 impl PlanOptions {
     /// What is wrong with options together.
     pub(crate) fn contradiction(&self) -> Option<Diagnostic> {
+        if self.invoke.is_some() && self.deferral == Deferral::Allowed {
+            let detail = "An action that is asked for is invoked or refused: leave -allow-deferral out beside -invoke.";
+            return Some(Diagnostic::error("Invalid arguments", detail));
+        }
         // Other modes plan neither no-ops nor updates, which alone can become replacements.
         (self.mode != PlanMode::Normal && !self.replace.is_empty()).then(|| {
             Diagnostic::error(
@@ -123,6 +134,7 @@ impl Default for PlanOptions {
             query: None,
             invoke: None,
             conditions: UnmetConditions::default(),
+            deferral: Deferral::Refused,
         }
     }
 }
@@ -179,9 +191,8 @@ pub(crate) async fn plan(
     let variables =
         context.variables.iter().map(|(name, v)| (name.clone(), v.value.clone())).collect();
     let mode = options.mode;
-    let close = ephemeral::close_after_use;
-    let Planning { walk: walk_state, mut errored } =
-        walked(context, options, previous.clone(), rehearsed, close).await;
+    let Planning { walk: walk_state, errored, behind } =
+        walked(context, options, previous.clone(), rehearsed, end_after_use).await;
     let targeted = !walk_state.options.targets.is_empty();
     let prior = walk_state.prior.clone();
     let context = &walk_state.context;
@@ -194,32 +205,36 @@ pub(crate) async fn plan(
     if !errored && !walk_state.validating() {
         diagnostics = with_moves(&walk_state, diagnostics);
     }
-    errored |= diagnostics.has_errors();
     let found = walk_state.outcome.take();
-    if !errored {
-        diagnostics.extend(removal::warning(&found.changes));
-    }
-    let reads = match errored {
-        true => Reads::default(),
-        false => read_set::reads(&walk_state, &found.changes, &found.actions.all),
-    };
-    let plan = Plan {
+    let mut plan = Plan {
         mode,
         timestamp: started.as_second(),
         variables,
-        changes: Changes { resources: found.changes, outputs, actions: found.actions },
+        changes: Changes {
+            resources: found.changes,
+            outputs,
+            actions: found.actions,
+            ..Changes::default()
+        },
         drift: found.drift,
         imports: found.imports,
         checks: planned_checks(context, mode),
-        reads,
+        reads: Reads::default(),
         previous,
         targeted,
         moves: walk_state.moves.instances.clone(),
         prior,
         refreshed: found.refreshed,
         schemas: Schemas(found.schemas),
-        complete: !errored && !context.stop.is_stopping(),
+        complete: false,
     };
+    diagnostics.extend(behind.leave_out(&mut plan));
+    if !errored && !diagnostics.has_errors() {
+        let changes = &plan.changes;
+        diagnostics.extend(removal::warning(&changes.resources));
+        plan.reads = read_set::reads(&walk_state, &changes.resources, &changes.actions.all);
+        plan.complete = !context.stop.is_stopping();
+    }
     (plan, diagnostics)
 }
 
@@ -228,6 +243,7 @@ struct Planning {
     walk: Arc<PlanWalk>,
     /// Whether it could not be made as a whole.
     errored: bool,
+    behind: Behind,
 }
 
 /// Walks through the configuration: afterwards all that is named has its value. Diagnostics are in the context. `close`
@@ -237,7 +253,7 @@ async fn walked(
     options: PlanOptions,
     previous: Arc<State>,
     rehearsed: Rehearsed,
-    close: impl FnOnce(&mut Graph<Vertex>),
+    close: impl FnOnce(&mut Graph<Vertex>, usize),
 ) -> Planning {
     let mode = options.mode;
     let moves = match context.operation {
@@ -248,6 +264,7 @@ async fn walked(
     let prior = moved_state(&previous, &moves.instances);
     context.conditions_warn = mode == PlanMode::RefreshOnly
         && options.conditions == UnmetConditions::WarnWhereNothingChanges;
+    context.deferrals.permission = options.deferral;
     let (plan_graph, mut graph) = graph::build(&context, &options, &prior);
     let walk_state = Arc::new(PlanWalk {
         context: Arc::new(context),
@@ -270,17 +287,11 @@ async fn walked(
     let errored = walk_state.context.report(excluded.into_iter().chain(undeclared))
         || has_cycles(&walk_state.context, &graph);
     if !errored {
-        close(&mut graph);
-        walk(
-            &graph,
-            &walk_state,
-            walk_state.context.environment.parallelism,
-            visit,
-            Vertex::is_always_visited,
-        )
-        .await;
+        close(&mut graph, walk_state.context.environment.parallelism);
+        walk(&graph, &walk_state, walk_state.context.environment.parallelism, visit, Vertex::role)
+            .await;
     }
-    Planning { walk: walk_state, errored }
+    Planning { behind: Behind::find(&walk_state, &graph), walk: walk_state, errored }
 }
 
 /// Adds what is wrong with moves. Such mistakes stand alone, since they may be the cause of others.
@@ -298,6 +309,10 @@ fn with_moves(walk: &PlanWalk, mut diagnostics: Diagnostics) -> Diagnostics {
 
 async fn visit(walk: Arc<PlanWalk>, vertex: Vertex) -> Walked {
     match vertex {
+        Vertex::Retire(address) => {
+            walk.context.pool.retire(&address).await;
+            Walked::Done
+        }
         Vertex::Close(resource) => ephemeral::close(&walk.context, &resource).await,
         _ if walk.context.stop.is_stopping() => Walked::Failed,
         // The largest by far, so that the others need not have room for it.

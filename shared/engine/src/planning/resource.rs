@@ -10,9 +10,10 @@ use crate::evaluation::{Expansion, Reader, RepetitionData, evaluating};
 use crate::graph::Walked;
 use crate::object_codec::{decode, mark_by_schema};
 use crate::plan::{PlanMode, RefreshedInstance, Seen};
+use crate::provider_diagnostics::accepted;
 use crate::provider_meta;
 use crate::provisioning;
-use futures::stream::{FuturesUnordered, StreamExt};
+use futures::stream::{self, StreamExt};
 use language::diagnostics::Diagnostic;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -27,10 +28,10 @@ pub(crate) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
     let (recorded, left_alone): (Vec<_>, Vec<_>) =
         recorded.into_iter().partition(|address| targeting.includes(address));
     let Some(declared) = walk.context.configuration.resource(&resource) else {
-        return delete_all(&walk, recorded, None).await;
+        return delete_all(&walk, recorded).await;
     };
     if walk.options.mode == PlanMode::Destroy && declared.address.mode == ResourceMode::Managed {
-        let mut walked = delete_all(&walk, recorded.clone(), None).await;
+        let mut walked = delete_all(&walk, recorded.clone()).await;
         if !left_alone.is_empty() {
             let Some(declared) = declared_resource(&walk, &resource) else { return Walked::Failed };
             if !keep_recorded(&walk, &declared, &left_alone).await {
@@ -78,7 +79,7 @@ pub(crate) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
         } else {
             ok = plan_instances(&walk, &declared, wanted, imports).await;
             let gone = recorded.into_iter().filter(|a| !is_wanted(&walk, a)).collect();
-            ok &= delete_all(&walk, gone, Some(&declared)).await == Walked::Done;
+            ok &= delete_all(&walk, gone).await == Walked::Done;
             ok &= keep_recorded(&walk, &declared, &left_alone).await;
         }
     }
@@ -201,20 +202,22 @@ async fn plan_instances(
     if let [(address, data)] = &*wanted {
         return Box::pin(plan_instance(walk, declared, &imports, address, data)).await;
     }
-    let mut ok = true;
-    let mut wanted = wanted.iter();
-    let mut running = FuturesUnordered::new();
+    all_succeed(walk, wanted.len(), |at| {
+        let (address, data) = &wanted[at];
+        plan_instance(walk, declared, &imports, address, data)
+    })
+    .await
+}
+
+/// Plans so many instances, as many at once as may be worked on; whether that worked for all.
+async fn all_succeed<F: Future<Output = bool>>(
+    walk: &PlanWalk,
+    count: usize,
+    plan: impl Fn(usize) -> F,
+) -> bool {
     let limit = walk.context.environment.parallelism.max(1);
-    loop {
-        while running.len() < limit {
-            let Some((address, data)) = wanted.next() else { break };
-            running.push(plan_instance(walk, declared, &imports, address, data));
-        }
-        match running.next().await {
-            Some(done) => ok &= done,
-            None => return ok,
-        }
-    }
+    let planned = stream::iter(0..count).map(plan).buffer_unordered(limit);
+    planned.fold(true, |all, one| async move { all && one }).await
 }
 
 async fn plan_instance(
@@ -235,20 +238,15 @@ async fn plan_instance(
 }
 
 /// Plans the deletion of instances that nothing wants any more.
-async fn delete_all(
-    walk: &Arc<PlanWalk>,
-    addresses: Vec<ResourceInstance>,
-    declared: Option<&Arc<Declared>>,
-) -> Walked {
-    let mut ok = true;
-    for address in addresses {
-        let Some(_permit) = walk.context.permit().await else { return Walked::Failed };
-        if walk.context.stop.is_stopping() {
-            return Walked::Failed;
-        }
-        let reason = reason_for_deletion(walk, &address);
-        ok &= deletion::plan(walk, declared.map(|d| &**d), &address, reason).await;
-    }
+async fn delete_all(walk: &Arc<PlanWalk>, addresses: Vec<ResourceInstance>) -> Walked {
+    let addresses = &addresses;
+    let delete = |at: usize| async move {
+        let Some(_permit) = walk.context.permit().await else { return false };
+        let address = &addresses[at];
+        !walk.context.stop.is_stopping()
+            && deletion::plan(walk, address, reason_for_deletion(walk, address)).await
+    };
+    let ok = addresses.is_empty() || all_succeed(walk, addresses.len(), delete).await;
     if ok { Walked::Done } else { Walked::Failed }
 }
 
@@ -379,11 +377,5 @@ pub(crate) async fn validate_configuration(
         // These are validated with their limits, where they are listed.
         ResourceMode::List => return true,
     };
-    match response {
-        Ok(response) => !refresh::report(walk, declared, address, response.diagnostics),
-        Err(e) => {
-            refresh::report_failure(walk, Some(declared), address, &e);
-            false
-        }
-    }
+    refresh::answered(walk, address, accepted(response)).is_some()
 }

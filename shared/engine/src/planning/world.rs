@@ -3,6 +3,7 @@
 use super::graph;
 use super::refresh::{read_object, refresh};
 use super::{Forgotten, Outcome, PlanOptions, PlanWalk, Rehearsed, data, named_value};
+use crate::deferral::Deferral;
 use crate::ephemeral;
 use crate::evaluation::{EvalContext, evaluating, named_values};
 use crate::graph::{Walked, walk};
@@ -30,6 +31,25 @@ pub(crate) struct Reading {
     /// Data sources that providers may be configured with, by their resources.
     configuring: HashMap<ConfigResource, Vec<(ResourceInstance, RefreshedInstance)>>,
     found: Mutex<Found>,
+}
+
+/// The instances that the plan has seen, in batches of which each needs no more than so many providers.
+pub(crate) fn by_providers(
+    plan: &Plan,
+    addresses: &BTreeSet<ResourceInstance>,
+    at_once: usize,
+) -> Vec<BTreeSet<ResourceInstance>> {
+    let mut by_provider = BTreeMap::<_, Vec<_>>::new();
+    for (address, seen) in
+        addresses.iter().filter_map(|address| plan.refreshed.get_key_value(address))
+    {
+        by_provider.entry(&seen.provider).or_default().push(address);
+    }
+    let groups: Vec<_> = by_provider.into_values().collect();
+    groups
+        .chunks(at_once.max(1))
+        .map(|batch| batch.iter().flatten().copied().cloned().collect())
+        .collect()
 }
 
 /// Reads the recorded objects of these instances as planning did.
@@ -104,8 +124,14 @@ pub(crate) async fn with_providers(
     }
     walk_state.context.working.finish_instances(needed.iter().map(|(address, ..)| *address));
     let reading = Arc::new(Reading { walk: walk_state, configuring, found: Mutex::default() });
-    walk(&graph, &reading, reading.walk.context.environment.parallelism, Reading::visit, |_| false)
-        .await;
+    walk(
+        &graph,
+        &reading,
+        reading.walk.context.environment.parallelism,
+        Reading::visit,
+        Vertex::role,
+    )
+    .await;
     reading
 }
 
@@ -156,13 +182,13 @@ impl Reading {
         let schemas = context.pool.schema(&planned.provider.provider)?;
         let schema = resource_schema(&schemas, address.resource.mode, &address.resource.ty)?;
         let (object, config) = (planned.current.as_ref()?, planned.configuration.as_ref()?);
-        match data::read(&*provider, schema, address, config).await {
+        match data::read(&*provider, schema, address, config, Deferral::Refused).await {
             Ok((value, _)) => {
                 let current = Some(Object { value, ..object.clone() });
                 Some(RefreshedInstance { current, ..planned.clone() })
             }
             Err(failure) => {
-                context.report(failure.into_diagnostics(None, None, address));
+                context.report(failure.into_diagnostics(None, None, &address.to_string()));
                 None
             }
         }
@@ -184,25 +210,22 @@ impl Reading {
             current: None,
             deposed: BTreeMap::new(),
         };
-        let origin = plan.moves.get(address);
-        let converted = origin.is_some_and(|origin| origin.resource.ty != address.resource.ty);
-        if converted || plan.imports.contains_key(address) {
+        if plan.is_taken_over(address) {
             // No record has the object in this form: what planning found is read again.
             if let Some(object) = &planned.current {
                 let object = object.clone();
-                let found =
-                    read_object(walk, None, &*provider, schema, address, None, object).await?;
+                let found = read_object(walk, &*provider, schema, address, None, object).await?;
                 instance.current = found.now;
             }
             return Some(instance);
         }
         let recorded = plan.prior.instances.get(address)?;
         if let Some(stored) = &recorded.current {
-            let found = refresh(walk, None, &*provider, schema, address, None, stored).await?;
+            let found = refresh(walk, &*provider, schema, address, None, stored).await?;
             instance.current = found.now;
         }
         for (key, stored) in &recorded.deposed {
-            let found = refresh(walk, None, &*provider, schema, address, Some(key), stored).await?;
+            let found = refresh(walk, &*provider, schema, address, Some(key), stored).await?;
             if let Some(object) = found.now {
                 instance.deposed.insert(key.clone(), object);
             }

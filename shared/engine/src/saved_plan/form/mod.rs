@@ -9,6 +9,7 @@ mod value;
 
 use super::{Bundle, LockedProvider, RecordedOptions, SavedPlan, SavedPlanError};
 use crate::checks::{CheckForm, from_forms, to_forms};
+use crate::deferral::DeferralReason;
 use crate::identifiers::PlanId;
 use crate::moving::moved_state;
 use crate::plan::{Plan, PlanMode};
@@ -19,7 +20,7 @@ use crate::state::Lineage;
 use crate::verdict::Verdict;
 use action::ActionsForm;
 use bytes::Bytes;
-use change::{ChangeForm, OutputChangeForm};
+use change::{ChangeForm, DeferredForm, ImportForm, OutputChangeForm};
 use schema::SchemaForm;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
@@ -83,14 +84,13 @@ pub(super) struct PlanForm {
     previous: StateForm,
     targeted: bool,
     moves: BTreeMap<String, String>,
-    imports: BTreeMap<String, Arc<str>>,
+    imports: BTreeMap<String, ImportForm>,
     checks: Vec<u8>,
     refreshed: BTreeMap<String, RefreshedForm>,
     schemas: Vec<(String, ResourceModeForm, Arc<str>, SchemaForm)>,
     complete: bool,
-    // The last, and left out where there are none: the bytes of other plans stay as they are.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     actions: Option<ActionsForm>,
+    deferred: Vec<(DeferredForm, DeferralReason)>,
 }
 
 impl PlanForm {
@@ -132,6 +132,9 @@ impl PlanForm {
             Some((provider.to_string(), mode, ty.clone(), SchemaForm::from(&**schema)))
         });
         let providers = saved.providers.iter().map(|(a, p)| (a.to_string(), p.clone()));
+        let imports = plan.imports.iter().map(|(address, key)| {
+            Ok::<_, SavedPlanError>((address.to_string(), ImportForm::from_key(address, key)?))
+        });
         let files = &saved.bundle.files;
         Ok(PlanForm {
             id: saved.id.clone(),
@@ -169,13 +172,14 @@ impl PlanForm {
             previous: StateForm::from_state(&plan.previous)?,
             targeted: plan.targeted,
             moves: plan.moves.iter().map(|(now, was)| (now.to_string(), was.to_string())).collect(),
-            imports: plan.imports.iter().map(|(a, id)| (a.to_string(), id.clone())).collect(),
+            imports: imports.collect::<Result<_, _>>()?,
             checks: serde_json::to_vec(&to_forms(&plan.checks))
                 .map_err(|e| SavedPlanError::Unwritable { problem: e.to_string() })?,
             refreshed: refreshed.collect::<Result<_, _>>()?,
             schemas: schemas.collect(),
             complete: plan.complete,
             actions: ActionsForm::from_invocations(&plan.changes.actions)?,
+            deferred: plan.changes.deferred.iter().map(|(what, why)| (what.into(), *why)).collect(),
         })
     }
 
@@ -222,7 +226,7 @@ impl PlanForm {
         let imports = self
             .imports
             .into_iter()
-            .map(|(address, id)| Ok::<_, SavedPlanError>((instance(&address)?, id)));
+            .map(|(address, key)| Ok::<_, SavedPlanError>((instance(&address)?, key.into_key()?)));
         let imports = imports.collect::<Result<_, _>>()?;
         let checks: Option<Vec<CheckForm>> = serde_json::from_slice(&self.checks).ok();
         let checks = checks.and_then(from_forms).ok_or_else(|| damaged("the result of a check"))?;
@@ -232,6 +236,10 @@ impl PlanForm {
             .map(|(now, was)| Ok::<_, SavedPlanError>((instance(&now)?, instance(&was)?)));
         let moves = Arc::new(moves.collect::<Result<_, _>>()?);
         let previous = Arc::new(self.previous.into_state(&mut shared)?);
+        let deferred = self
+            .deferred
+            .into_iter()
+            .map(|(what, why)| Ok::<_, SavedPlanError>((what.into_deferred()?, why)));
         let plan = Plan {
             mode: match self.mode {
                 ModeForm::Normal => PlanMode::Normal,
@@ -247,6 +255,7 @@ impl PlanForm {
                     Some(actions) => actions.into_invocations(&mut shared)?,
                     None => Default::default(),
                 },
+                deferred: deferred.collect::<Result<_, _>>()?,
             },
             drift,
             prior: moved_state(&previous, &moves),
