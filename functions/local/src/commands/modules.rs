@@ -48,6 +48,7 @@ pub(super) async fn install(
         }),
         objects: Arc::new(S3ModuleObjects(session.surroundings())),
         git: GitProgram::find(session.environment.inherited.clone(), may_ask),
+        github_token: None,
         reach: Reach::Everything,
         bounds: BOUNDS,
     };

@@ -9,6 +9,7 @@ mod checksum;
 mod error;
 mod folder;
 mod git;
+mod github;
 mod http;
 mod objects;
 mod packages;
@@ -17,6 +18,7 @@ mod walk;
 
 pub use error::PackageError;
 pub use git::{GitLogin, GitProgram};
+pub(crate) use github::GITHUB;
 pub use objects::{ModuleObjects, ObjectLocation, S3ModuleObjects};
 pub use packages::{PackageClients, PackageSources, Reach, ReadyClients};
 pub use registry::RegistryError;

@@ -5,9 +5,10 @@ use super::checksum::Checksum;
 use super::error::PackageError;
 use super::folder::{self, LeftOut};
 use super::git::GitProgram;
-use super::http;
 use super::objects::{ModuleObjects, ObjectLocation};
+use super::{github, http};
 use crate::bundle::{ArchiveLayout, Bounds, BundleFiles};
+use crate::secrets::Secret;
 use bytes::Bytes;
 use language::module::RemoteModule;
 use providers::https::{Https, HttpsError};
@@ -67,6 +68,8 @@ pub struct PackageSources<'a> {
     pub objects: Arc<dyn ModuleObjects>,
     /// The git program, where there is one.
     pub git: Option<GitProgram>,
+    /// What reads private repositories of GitHub where there is none.
+    pub github_token: Option<Secret>,
     /// What addresses may lead to.
     pub reach: Reach,
     /// What a package may hold.
@@ -227,6 +230,18 @@ impl PackageSources<'_> {
             Way::Http => {
                 let named = http::named_address(&*self.clients.https(), &url).await?;
                 return Ok(Fetched::Named(named));
+            }
+            Way::Git if self.git.is_none() && self.reach == Reach::Networks => {
+                let url = github::archive_url(url, self.github_token.as_ref())?;
+                let archive = self.archive(Way::Http, &url).await?;
+                let files =
+                    BundleFiles::from_archive(&*archive, ArchiveLayout::OneFolder, self.bounds)?;
+                // An archive lacks what submodules hold.
+                if files.get(".gitmodules").is_some_and(|file| !file.content.is_empty()) {
+                    return Err(PackageError::NoGit);
+                }
+                files.write_to(to)?;
+                files.left_out().to_vec()
             }
             Way::Git => {
                 let git = self.git.as_ref().ok_or(PackageError::NoGit)?;

@@ -5,6 +5,7 @@ mod github;
 mod github_app;
 mod gitlab;
 
+pub(crate) use api::segment;
 pub use github::GitHub;
 pub use gitlab::GitLab;
 

@@ -5,7 +5,7 @@ use crate::bundle::{Bounds, BundleFile, BundleFiles, folder_files};
 use crate::estate_inputs::InputReader;
 use crate::function_environment::{FunctionEnvironmentError, find_estate};
 use crate::modules::{
-    GitLogin, GitProgram, ModuleInstallObserver, ModuleInstaller, PackageSources, Reach,
+    GITHUB, GitLogin, GitProgram, ModuleInstallObserver, ModuleInstaller, PackageSources, Reach,
     ReadyClients, S3ModuleObjects,
 };
 use language::diagnostics::Diagnostics;
@@ -75,6 +75,10 @@ async fn package_sources(
             https,
         }),
         objects: Arc::new(S3ModuleObjects(environment.surroundings.clone())),
+        github_token: logins
+            .iter()
+            .find(|login| login.host == GITHUB)
+            .map(|login| login.password.clone()),
         git: GitProgram::find(inherited.cloned().collect(), false)
             .map(|git| git.with_logins(logins)),
         reach: network.reach,

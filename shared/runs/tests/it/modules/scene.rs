@@ -134,6 +134,7 @@ fn packages() -> PackageSources<'static> {
         clients: Box::new(ReadyClients { services: Arc::new(services), https }),
         objects: Arc::new(S3ModuleObjects(Arc::new(Nowhere))),
         git: GitProgram::find(environment, false),
+        github_token: None,
         reach: Reach::Everything,
         bounds: Bounds { bytes: 1 << 20, entries: 100, path: 200 },
     }

@@ -8,6 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use http::{Request, Response};
 use providers::https::{Https, HttpsClient, HttpsError};
+use runs::bundle::BundleFiles;
 use runs::modules::Reach;
 use runs::run_reference::{Answer, Invocation, Mode, Outcome, RunReference};
 use runs::steps::{self, ModuleNetwork};
@@ -133,6 +134,15 @@ impl Https for Everywhere {
     }
 }
 
+async fn fetch_module(scene: &Scene, site: &Site, source: &str, reach: Reach) -> Answer {
+    let main = format!("module \"a\" {{\n  source = \"{source}\"\n}}\n");
+    let files = [("plumb.toml", PLUMB.to_owned()), ("network/main.tf", main)];
+    let network = ModuleNetwork { https: Arc::new(Everywhere(site.url(""))), reach };
+    let invocation = Invocation { run: scene.begin("r1", Mode::Plan).await };
+    let archive = Archive(files.into_iter().collect());
+    steps::fetch(&scene.environment, &archive, &network, invocation).await.unwrap()
+}
+
 /// What a site that refuses everybody is shown while a module is fetched.
 async fn shown(entries: &str, site: &Site, source: &str) -> Vec<String> {
     site.put("/", Page::status(401).with_header("www-authenticate", "Basic realm=\"a\""));
@@ -142,14 +152,7 @@ async fn shown(entries: &str, site: &Site, source: &str) -> Vec<String> {
     std::fs::write(home.join(".gitconfig"), "[http]\nsslCAInfo = ~/site.pem\n").unwrap();
     let path = std::env::var_os("PATH").unwrap();
     scene.environment.inherited = vec![("HOME".into(), home.into()), ("PATH".into(), path)];
-    let main = format!("module \"a\" {{\n  source = \"{source}\"\n}}\n");
-    let files = [("plumb.toml", PLUMB.to_owned()), ("network/main.tf", main)];
-    let network =
-        ModuleNetwork { https: Arc::new(Everywhere(site.url(""))), reach: Reach::Everything };
-    let invocation = Invocation { run: scene.begin("r1", Mode::Plan).await };
-    let archive = Archive(files.into_iter().collect());
-    let answer = steps::fetch(&scene.environment, &archive, &network, invocation).await;
-    failure(&scene, answer.unwrap()).await;
+    failure(&scene, fetch_module(&scene, site, source, Reach::Everything).await).await;
     let visits = site.take_visits();
     assert!(!visits.is_empty(), "{source} is not asked");
     let mut shown: Vec<_> = visits.into_iter().filter_map(|visit| visit.authorization).collect();
@@ -171,4 +174,38 @@ async fn credentials_for_modules_go_to_their_hosts_alone() {
     let basic = format!("Basic {}", STANDARD.encode("ci:canary-token"));
     assert_eq!(shown(&entries, &ours, &source(&ours)).await, [basic]);
     assert!(shown(&entries, &theirs, &source(&theirs)).await.is_empty());
+}
+
+#[tokio::test]
+async fn without_git_a_repository_of_github_comes_as_an_archive() {
+    let site = Site::start_plain();
+    let packed = |path: &str| {
+        let files: BundleFiles = [(path, "# a")].into_iter().collect();
+        Page::file(files.to_archive().unwrap())
+    };
+    site.put("/", packed("vpc-1a2b/sub/main.tf"));
+    site.put("/acme/nested/", packed("nested-1a2b/.gitmodules"));
+    let login = "modules.git.'github.com' = { username = 'ci', token = 'a' }";
+    let basic = format!("Basic {}", STANDARD.encode("x-access-token:canary-token"));
+    for (entries, source, path) in [
+        ("", "github.com/acme/vpc//sub", "/acme/vpc/tar.gz/HEAD"),
+        ("", "git::https://github.com/acme/vpc//sub?ref=a/b&depth=1", "/acme/vpc/tar.gz/a/b"),
+        (login, "git@github.com:acme/vpc.git//sub?ref=v1", "/repos/acme/vpc/tarball/v1"),
+    ] {
+        let (scene, _aws) = given(entries, "canary-token");
+        success(fetch_module(&scene, &site, source, Reach::Networks).await);
+        let [visit] = &*site.take_visits() else { panic!("{source} is not asked once") };
+        assert_eq!(visit.path, path);
+        assert_eq!(visit.authorization.as_ref(), (entries == login).then_some(&basic));
+    }
+    for source in [
+        "git::https://example.com/acme/vpc",
+        "github.com/acme/vpc?ref=../../b",
+        "github.com/acme/nested",
+    ] {
+        let (scene, _aws) = given("", "");
+        let (_, text) =
+            failure(&scene, fetch_module(&scene, &site, source, Reach::Networks).await).await;
+        assert!(text.contains("PATH;"), "{source}: {text}");
+    }
 }
