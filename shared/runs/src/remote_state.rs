@@ -156,7 +156,7 @@ impl KnownEstates {
 }
 
 /// The same path without `.` and `..`, as far as the text tells.
-fn normal(path: &Path) -> PathBuf {
+pub(crate) fn normal(path: &Path) -> PathBuf {
     let mut normal = PathBuf::new();
     for part in path.components() {
         match part {

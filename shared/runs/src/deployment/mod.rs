@@ -257,7 +257,7 @@ impl Deployment {
 }
 
 impl DeployedEstate {
-    fn is_touched_by(&self, file: &str) -> bool {
+    pub(crate) fn is_touched_by(&self, file: &str) -> bool {
         self.paths.is_empty()
             || self.paths.iter().any(|path| {
                 let path = path.trim_end_matches('/');

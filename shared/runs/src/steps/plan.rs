@@ -4,17 +4,22 @@ use super::tell::Told;
 use super::variables;
 use super::{Step, StepError, step};
 use crate::artifact;
+use crate::deployment::DeployedEstate;
 use crate::error::RunError;
-use crate::function_environment::FunctionEnvironment;
+use crate::function_environment::{FunctionEnvironment, OpenBundle};
 use crate::plan::PlanRequest;
 use crate::policy::PolicyGate;
+use crate::remote_state::normal;
 use crate::run_reference::{Answer, Invocation, Mode, PlanReference};
 use crate::run_state::{ChangeCounts, Status};
-use crate::source;
+use crate::source::{self, Source};
 use engine::PlanOptions;
 use engine::existing_state::NewEstate;
 use engine::plan::PlanMode;
 use engine::record::key::encode;
+use language::diagnostics::Diagnostic;
+use std::collections::BTreeSet;
+use std::path::Path;
 use views::PlanView;
 use views::verdicts::PlanVerdicts;
 
@@ -44,6 +49,7 @@ async fn work(mut step: Step<'_>) -> Result<Answer, StepError> {
     if diagnostics.has_errors() {
         return step.misconfigured(&diagnostics, &source).await;
     }
+    diagnostics.extend(unwatched(settings, &bundle, &source));
     let workplace =
         environment.workplace(&estate, &step.stores, &bundle, &inputs, Vec::new()).await?;
     let mode = match step.run.mode {
@@ -120,6 +126,30 @@ async fn work(mut step: Step<'_>) -> Result<Answer, StepError> {
     Ok(match deployment.approvals(&estate).required {
         true => Answer::ApprovalRequired { run: step.run },
         false => Answer::Success { run: step.run },
+    })
+}
+
+/// Warns of modules and files of values outside an estate's `paths`: a push that changes only these would go unplanned, unnoticed.
+fn unwatched(
+    settings: &DeployedEstate,
+    bundle: &OpenBundle,
+    source: &Source,
+) -> Option<Diagnostic> {
+    let directory = &bundle.settings.directory;
+    let read = source.bundle.files.keys().map(|name| Path::new(&**name));
+    let committed = read.filter(|file| !file.starts_with(".terraform"));
+    let folders: BTreeSet<String> = committed
+        .chain(bundle.settings.var_files.iter().map(AsRef::as_ref))
+        .map(|file| normal(&directory.join(file)).to_string_lossy().into_owned())
+        .filter(|file| !settings.is_touched_by(file))
+        .map(|file| format!("\n  - {}", file.rsplit_once('/').map_or(&*file, |(folder, _)| folder)))
+        .collect();
+    (!folders.is_empty()).then(|| {
+        let detail = format!(
+            "The estate uses files of these, and a push that changes nothing else is not planned:{}\n\nAdd them to its paths in deployment.toml.",
+            folders.into_iter().collect::<String>()
+        );
+        Diagnostic::warning("Files outside the estate's paths", detail)
     })
 }
 

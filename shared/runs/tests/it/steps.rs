@@ -2,6 +2,7 @@
 
 mod eks;
 mod inputs;
+mod paths;
 mod state_mirror;
 mod sweeps;
 
