@@ -16,6 +16,8 @@ from scene import CANARIES, Scene, main
 
 # Bytes of what one state hands to the next.
 LARGEST_PAYLOAD = 8_192
+# Cases that come after those which race an invocation's deadline, and have none to race themselves.
+UNHURRIED = {"credentials", "denied", "uploaded", "app"}
 
 
 def altered(scene, estate):
@@ -133,11 +135,16 @@ def run(programs, folder):
             failures.append(name)
             scene.say(f"{name} FAILED\n{traceback.format_exc()}")
 
+    def together(names):
+        with concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
+            concurrent.futures.wait([pool.submit(case, name, CASES[name][0], scene, name) for name in wanted if name in names])
+
     # The first one sees the deployment before anybody else.
     if "main" in wanted:
         case("main", lambda: main_job.story(scene) and "done")
-    with concurrent.futures.ThreadPoolExecutor(len(CASES)) as pool:
-        concurrent.futures.wait([pool.submit(case, name, CASES[name][0], scene, name) for name in wanted if name in CASES])
+    together(CASES.keys() - UNHURRIED)
+    scene.cloud.configure("Apply", timeout=900)
+    together(UNHURRIED)
     if "main" in wanted:
         case("drift", lambda: main_job.drift(scene) and "done")
     if "altered" in wanted:
