@@ -16,8 +16,8 @@ from scene import CANARIES, Scene, main
 
 # Bytes of what one state hands to the next.
 LARGEST_PAYLOAD = 8_192
-# Cases that come after those which race an invocation's deadline, and have none to race themselves.
-UNHURRIED = {"credentials", "denied", "uploaded", "app"}
+# Cases that race the short deadline of apply. They have the machine to themselves, and the others have time.
+HURRIED = {"four", "killed", "busy"}
 
 
 def altered(scene, estate):
@@ -142,9 +142,9 @@ def run(programs, folder):
     # The first one sees the deployment before anybody else.
     if "main" in wanted:
         case("main", lambda: main_job.story(scene) and "done")
-    together(CASES.keys() - UNHURRIED)
+    together(HURRIED)
     scene.cloud.configure("Apply", timeout=900)
-    together(UNHURRIED)
+    together(CASES.keys() - HURRIED)
     if "main" in wanted:
         case("drift", lambda: main_job.drift(scene) and "done")
     if "altered" in wanted:
