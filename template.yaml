@@ -12,7 +12,7 @@ Parameters:
     Description: "Secrets of Secrets Manager that webhooks are signed with, as deployment.toml names them"
   TokenSecretArns:
     Type: CommaDelimitedList
-    Description: "Secrets that hold tokens of repository hosts and sign notifications, as deployment.toml names them"
+    Description: "Secrets that hold credentials for hosts of repositories and modules, and sign notifications, as deployment.toml names them"
   PlanPolicyArn:
     Type: String
     Default: ""
@@ -21,10 +21,50 @@ Parameters:
     Type: String
     Default: ""
     Description: "A managed policy that lets apply change it"
+  PlanRoleArns:
+    Type: CommaDelimitedList
+    Default: ""
+    Description: "Roles that plan and validate may assume, as deployment.toml names them"
+  ApplyRoleArns:
+    Type: CommaDelimitedList
+    Default: ""
+    Description: "Roles that apply may assume, and plan and validate may not"
+  EstateSecretArns:
+    Type: CommaDelimitedList
+    Default: ""
+    Description: "Secrets and SSM parameters of estates' variables and environments, which plan, validate and apply may read"
+  ApplySecretArns:
+    Type: CommaDelimitedList
+    Default: ""
+    Description: "Those that apply may read, and plan and validate may not"
+  GitLayerArn:
+    Type: String
+    Default: ""
+    Description: "A layer with bin/git, for modules in git repositories"
   PolicyLayerArn:
     Type: String
     Default: ""
     Description: "A layer with the programs and bundles of policies, as deployment.toml names them below /opt"
+  SubnetIds:
+    Type: CommaDelimitedList
+    Default: ""
+    Description: "Private subnets for plan, validate and apply, with a way to the services of AWS; none for no VPC"
+  SecurityGroupIds:
+    Type: CommaDelimitedList
+    Default: ""
+    Description: "Their security groups in those subnets"
+  EksCluster:
+    Type: String
+    Default: ""
+    Description: "A cluster of EKS in this region that keeps the records in place of the bucket; move those that exist first"
+  EksNamespace:
+    Type: String
+    Default: plumbline
+    Description: "The namespace of the records there"
+  EksAllowInsecure:
+    Type: String
+    Default: "[]"
+    Description: "Findings of that cluster's contract that are accepted, as allow_insecure of plumb.toml lists them"
   ApplyConcurrency:
     Type: Number
     Default: 5
@@ -69,6 +109,20 @@ Conditions:
     Fn::Not: [{Fn::Equals: [{Ref: PlanPolicyArn}, ""]}]
   HasApplyPolicyArn:
     Fn::Not: [{Fn::Equals: [{Ref: ApplyPolicyArn}, ""]}]
+  HasPlanRoleArns:
+    Fn::Not: [{Fn::Equals: [{Fn::Join: ["", {Ref: PlanRoleArns}]}, ""]}]
+  HasApplyRoleArns:
+    Fn::Not: [{Fn::Equals: [{Fn::Join: ["", {Ref: ApplyRoleArns}]}, ""]}]
+  HasEstateSecretArns:
+    Fn::Not: [{Fn::Equals: [{Fn::Join: ["", {Ref: EstateSecretArns}]}, ""]}]
+  HasApplySecretArns:
+    Fn::Not: [{Fn::Equals: [{Fn::Join: ["", {Ref: ApplySecretArns}]}, ""]}]
+  HasGitLayerArn:
+    Fn::Not: [{Fn::Equals: [{Ref: GitLayerArn}, ""]}]
+  HasSubnetIds:
+    Fn::Not: [{Fn::Equals: [{Fn::Join: ["", {Ref: SubnetIds}]}, ""]}]
+  HasEksCluster:
+    Fn::Not: [{Fn::Equals: [{Ref: EksCluster}, ""]}]
   HasPolicyLayer:
     Fn::Not: [{Fn::Equals: [{Ref: PolicyLayerArn}, ""]}]
   HasDriftSchedule:
@@ -244,6 +298,10 @@ Resources:
                   - Fn::Sub: "${Bucket.Arn}/runs/*/recent/*"
                   - Fn::Sub: "${Bucket.Arn}/runs/*/approval"
                   - Fn::Sub: "${Bucket.Arn}/runs/~drift/*"
+              - Sid: KeepUploads
+                Effect: Allow
+                Action: [s3:PutObject]
+                Resource: [{Fn::Sub: "${Bucket.Arn}/artifacts/~uploads/*"}]
               - Sid: StartRuns
                 Effect: Allow
                 Action: [states:StartExecution]
@@ -325,6 +383,10 @@ Resources:
                 Effect: Allow
                 Action: [s3:PutObject]
                 Resource: [{Fn::Sub: "${Bucket.Arn}/runs/*/state"}]
+              - Sid: ReadUploads
+                Effect: Allow
+                Action: [s3:GetObject]
+                Resource: [{Fn::Sub: "${Bucket.Arn}/artifacts/~uploads/*"}]
               - Sid: WriteBundlesAndNotes
                 Effect: Allow
                 Action: [s3:GetObject, s3:PutObject]
@@ -354,6 +416,26 @@ Resources:
           PLUMB__STORE__S3__BUCKET: {Ref: Bucket}
           PLUMB__STORE__S3__REGION: {Ref: AWS::Region}
           PLUMB__STORE__S3__BUCKET_OWNER: {Ref: AWS::AccountId}
+      Layers: {Fn::If: [HasGitLayerArn, [{Ref: GitLayerArn}], {Ref: AWS::NoValue}]}
+
+  # Lambda joins a VPC with the function's role, and wants these for every resource. The condition keeps them from the function's code.
+  NetworkInterfacesPolicy:
+    Type: AWS::IAM::ManagedPolicy
+    Condition: HasSubnetIds
+    Properties:
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Allow
+            Action:
+              - ec2:CreateNetworkInterface
+              - ec2:DeleteNetworkInterface
+              - ec2:DescribeNetworkInterfaces
+              - ec2:DescribeSubnets
+              - ec2:AssignPrivateIpAddresses
+              - ec2:UnassignPrivateIpAddresses
+            Resource: "*"
+            Condition: {"Null": {lambda:SourceFunctionArn: "true"}}
 
   PlanRole:
     Type: AWS::IAM::Role
@@ -432,6 +514,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/providers/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/approval"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/bundles/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/artifacts/~uploads/*"}
                   - {Fn::Sub: "${Bucket.Arn}/records/*"}
               - Sid: NoWebhookSecrets
                 Effect: Deny
@@ -441,7 +524,9 @@ Resources:
                 Effect: Deny
                 Action: [secretsmanager:GetSecretValue]
                 Resource: {Ref: TokenSecretArns}
-      ManagedPolicyArns: {Fn::If: [HasPlanPolicyArn, [{Ref: PlanPolicyArn}], {Ref: AWS::NoValue}]}
+      ManagedPolicyArns:
+        - Fn::If: [HasPlanPolicyArn, {Ref: PlanPolicyArn}, {Ref: AWS::NoValue}]
+        - Fn::If: [HasSubnetIds, {Ref: NetworkInterfacesPolicy}, {Ref: AWS::NoValue}]
 
   PlanLog:
     Type: AWS::Logs::LogGroup
@@ -464,8 +549,14 @@ Resources:
           PLUMB__STORE__S3__REGION: {Ref: AWS::Region}
           PLUMB__STORE__S3__BUCKET_OWNER: {Ref: AWS::AccountId}
           PLUMB__PLANS__HMAC_KEY: {Fn::GetAtt: [PlanKey, Arn]}
+          PLUMB_RECORDS_IN_EKS:
+            Fn::If:
+              - HasEksCluster
+              - Fn::Sub: "{ managed_cluster = 'eks:${AWS::Region}/${EksCluster}', namespace = '${EksNamespace}', allow_insecure = ${EksAllowInsecure} }"
+              - ""
           PLUMB_PROVIDER_STORAGE_MB: {Ref: ProviderStorage}
       EphemeralStorage: {Size: {Fn::FindInMap: [Storage, {Ref: ProviderStorage}, Whole]}}
+      VpcConfig: {Fn::If: [HasSubnetIds, {SubnetIds: {Ref: SubnetIds}, SecurityGroupIds: {Ref: SecurityGroupIds}}, {Ref: AWS::NoValue}]}
       Layers: {Fn::If: [HasPolicyLayer, [{Ref: PolicyLayerArn}], {Ref: AWS::NoValue}]}
 
   ValidateRole:
@@ -505,6 +596,7 @@ Resources:
                 Resource:
                   - {Fn::Sub: "${Bucket.Arn}/records/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
+                  - {Fn::Sub: "${Bucket.Arn}/settings/deployment.toml"}
                   - {Fn::Sub: "${Bucket.Arn}/providers/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/bundles/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/*/plans/*"}
@@ -529,6 +621,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/providers/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/approval"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/bundles/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/artifacts/~uploads/*"}
                   - {Fn::Sub: "${Bucket.Arn}/records/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/*/plans/*"}
               - Sid: NoWebhookSecrets
@@ -543,7 +636,9 @@ Resources:
                 Effect: Deny
                 Action: [kms:GenerateMac]
                 Resource: {Fn::GetAtt: [PlanKey, Arn]}
-      ManagedPolicyArns: {Fn::If: [HasPlanPolicyArn, [{Ref: PlanPolicyArn}], {Ref: AWS::NoValue}]}
+      ManagedPolicyArns:
+        - Fn::If: [HasPlanPolicyArn, {Ref: PlanPolicyArn}, {Ref: AWS::NoValue}]
+        - Fn::If: [HasSubnetIds, {Ref: NetworkInterfacesPolicy}, {Ref: AWS::NoValue}]
 
   ValidateLog:
     Type: AWS::Logs::LogGroup
@@ -566,8 +661,14 @@ Resources:
           PLUMB__STORE__S3__REGION: {Ref: AWS::Region}
           PLUMB__STORE__S3__BUCKET_OWNER: {Ref: AWS::AccountId}
           PLUMB__PLANS__HMAC_KEY: {Fn::GetAtt: [PlanKey, Arn]}
+          PLUMB_RECORDS_IN_EKS:
+            Fn::If:
+              - HasEksCluster
+              - Fn::Sub: "{ managed_cluster = 'eks:${AWS::Region}/${EksCluster}', namespace = '${EksNamespace}', allow_insecure = ${EksAllowInsecure} }"
+              - ""
           PLUMB_PROVIDER_STORAGE_MB: {Ref: ProviderStorage}
       EphemeralStorage: {Size: {Fn::FindInMap: [Storage, {Ref: ProviderStorage}, Whole]}}
+      VpcConfig: {Fn::If: [HasSubnetIds, {SubnetIds: {Ref: SubnetIds}, SecurityGroupIds: {Ref: SecurityGroupIds}}, {Ref: AWS::NoValue}]}
 
   ApplyRole:
     Type: AWS::IAM::Role
@@ -647,6 +748,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/providers/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/approval"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/bundles/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/artifacts/~uploads/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/*/plans/*"}
               - Sid: NoWebhookSecrets
                 Effect: Deny
@@ -660,7 +762,9 @@ Resources:
                 Effect: Deny
                 Action: [kms:GenerateMac]
                 Resource: {Fn::GetAtt: [PlanKey, Arn]}
-      ManagedPolicyArns: {Fn::If: [HasApplyPolicyArn, [{Ref: ApplyPolicyArn}], {Ref: AWS::NoValue}]}
+      ManagedPolicyArns:
+        - Fn::If: [HasApplyPolicyArn, {Ref: ApplyPolicyArn}, {Ref: AWS::NoValue}]
+        - Fn::If: [HasSubnetIds, {Ref: NetworkInterfacesPolicy}, {Ref: AWS::NoValue}]
 
   ApplyLog:
     Type: AWS::Logs::LogGroup
@@ -683,9 +787,120 @@ Resources:
           PLUMB__STORE__S3__REGION: {Ref: AWS::Region}
           PLUMB__STORE__S3__BUCKET_OWNER: {Ref: AWS::AccountId}
           PLUMB__PLANS__HMAC_KEY: {Fn::GetAtt: [PlanKey, Arn]}
+          PLUMB_RECORDS_IN_EKS:
+            Fn::If:
+              - HasEksCluster
+              - Fn::Sub: "{ managed_cluster = 'eks:${AWS::Region}/${EksCluster}', namespace = '${EksNamespace}', allow_insecure = ${EksAllowInsecure} }"
+              - ""
           PLUMB_PROVIDER_STORAGE_MB: {Ref: ProviderStorage}
       EphemeralStorage: {Size: {Fn::FindInMap: [Storage, {Ref: ProviderStorage}, Whole]}}
+      VpcConfig: {Fn::If: [HasSubnetIds, {SubnetIds: {Ref: SubnetIds}, SecurityGroupIds: {Ref: SecurityGroupIds}}, {Ref: AWS::NoValue}]}
       ReservedConcurrentExecutions: {Fn::If: [ReservesConcurrency, {Ref: ApplyConcurrency}, {Ref: AWS::NoValue}]}
+
+  EstateSecretsPolicy:
+    Type: AWS::IAM::Policy
+    Condition: HasEstateSecretArns
+    Properties:
+      PolicyName: EstateSecrets
+      Roles: [{Ref: PlanRole}, {Ref: ValidateRole}, {Ref: ApplyRole}]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Allow
+            Action: [secretsmanager:GetSecretValue, ssm:GetParameter]
+            Resource: {Ref: EstateSecretArns}
+
+  ApplySecretsPolicy:
+    Type: AWS::IAM::Policy
+    Condition: HasApplySecretArns
+    Properties:
+      PolicyName: ApplySecrets
+      Roles: [{Ref: ApplyRole}]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Allow
+            Action: [secretsmanager:GetSecretValue, ssm:GetParameter]
+            Resource: {Ref: ApplySecretArns}
+
+  # Whoever may push runs code in plan, before anybody approves it.
+  NoApplySecretsPolicy:
+    Type: AWS::IAM::Policy
+    Condition: HasApplySecretArns
+    Properties:
+      PolicyName: NoApplySecrets
+      Roles: [{Ref: PlanRole}, {Ref: ValidateRole}]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Deny
+            Action: [secretsmanager:GetSecretValue, ssm:GetParameter, ssm:GetParameters, ssm:GetParameterHistory]
+            Resource: {Ref: ApplySecretArns}
+
+  PlanRolesPolicy:
+    Type: AWS::IAM::Policy
+    Condition: HasPlanRoleArns
+    Properties:
+      PolicyName: PlanRoles
+      Roles: [{Ref: PlanRole}, {Ref: ValidateRole}]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Allow
+            Action: [sts:AssumeRole]
+            Resource: {Ref: PlanRoleArns}
+
+  ApplyRolesPolicy:
+    Type: AWS::IAM::Policy
+    Condition: HasApplyRoleArns
+    Properties:
+      PolicyName: ApplyRoles
+      Roles: [{Ref: ApplyRole}]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Allow
+            Action: [sts:AssumeRole]
+            Resource: {Ref: ApplyRoleArns}
+
+  NoApplyRolesPolicy:
+    Type: AWS::IAM::Policy
+    Condition: HasApplyRoleArns
+    Properties:
+      PolicyName: NoApplyRoles
+      Roles: [{Ref: PlanRole}, {Ref: ValidateRole}]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Deny
+            Action: [sts:AssumeRole]
+            Resource: {Ref: ApplyRoleArns}
+
+  FindClusterPolicy:
+    Type: AWS::IAM::Policy
+    Condition: HasEksCluster
+    Properties:
+      PolicyName: FindCluster
+      Roles: [{Ref: PlanRole}, {Ref: ValidateRole}, {Ref: ApplyRole}]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Allow
+            Action: [eks:DescribeCluster]
+            Resource: {Fn::Sub: "arn:${AWS::Partition}:eks:${AWS::Region}:${AWS::AccountId}:cluster/${EksCluster}"}
+
+  JournalsPolicy:
+    Type: AWS::IAM::Policy
+    Condition: HasEksCluster
+    Properties:
+      PolicyName: Journals
+      Roles: [{Ref: ApplyRole}]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Effect: Allow
+            Action: [s3:GetObject, s3:PutObject]
+            Resource: {Fn::Sub: "${Bucket.Arn}/artifacts/*/j/*"}
 
   ReportRole:
     Type: AWS::IAM::Role
@@ -1148,3 +1363,9 @@ Outputs:
   PlanKey:
     Description: "The HMAC key that authenticates plans"
     Value: {Fn::GetAtt: [PlanKey, Arn]}
+  PlanPrincipals:
+    Description: "The roles of plan and validate, which those of PlanRoleArns have to trust"
+    Value: {Fn::Sub: "${PlanRole.Arn},${ValidateRole.Arn}"}
+  ApplyPrincipal:
+    Description: "The role of apply, which those of ApplyRoleArns have to trust"
+    Value: {Fn::GetAtt: [ApplyRole, Arn]}

@@ -16,6 +16,8 @@ from scene import CANARIES, Scene, main
 
 # Bytes of what one state hands to the next.
 LARGEST_PAYLOAD = 8_192
+# Cases that race the short deadline of apply. They have the machine to themselves, and the others have time.
+HURRIED = {"four", "killed", "busy"}
 
 
 def altered(scene, estate):
@@ -133,18 +135,23 @@ def run(programs, folder):
             failures.append(name)
             scene.say(f"{name} FAILED\n{traceback.format_exc()}")
 
+    def together(names):
+        with concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
+            concurrent.futures.wait([pool.submit(case, name, CASES[name][0], scene, name) for name in wanted if name in names])
+
     # The first one sees the deployment before anybody else.
     if "main" in wanted:
         case("main", lambda: main_job.story(scene) and "done")
-    with concurrent.futures.ThreadPoolExecutor(len(CASES)) as pool:
-        concurrent.futures.wait([pool.submit(case, name, CASES[name][0], scene, name) for name in wanted if name in CASES])
+    together(HURRIED)
+    scene.cloud.configure("Apply", timeout=900)
+    together(CASES.keys() - HURRIED)
     if "main" in wanted:
         case("drift", lambda: main_job.drift(scene) and "done")
     if "altered" in wanted:
         case("altered", altered, scene, "altered")
     for name in wanted:
-        # A pull request alone makes no records.
-        if name not in ("altered", "pull"):
+        # What is only planned makes no records.
+        if name not in ("altered", "pull", "denied", "app"):
             case(name, lambda: scene.assert_settled(name) and "no claim has outlived its transaction")
     if not sys.argv[2:]:
         case("histories", assert_references, scene)

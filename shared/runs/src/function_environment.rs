@@ -2,17 +2,20 @@
 //! bundle. The only such path, so that functions cannot differ in it.
 
 use crate::artifact::{self, ArtifactError, ArtifactReference};
+use crate::assumed_role::RoleError;
 use crate::bundle::{ArchiveLayout, Bounds, BundleError, BundleFiles, BundleFolder};
 use crate::deployment::{self, Deployment, DeploymentError};
 use crate::deployment_stores::DeploymentStores;
+use crate::estate_inputs::EstateInputs;
 use crate::key_file::{self, KeyFileError};
 use crate::kms_key::KmsKey;
 use crate::local_deployment::{Handover, LocalDeployment};
 use crate::plan_key::PlanKey;
-use crate::project::{self, EstateTable, Project, ProjectError, StoreTable};
-use crate::provider_mirror::{self, MirrorError, PackageFolder};
+use crate::project::{self, ArtifactsTable, EstateTable, Project, ProjectError, StoreTable};
+use crate::provider_mirror::{self, MirrorError, PackageFolder, UnpackedChecksums};
 use crate::remote_state::{KnownEstates, StateFiles};
 use crate::run_state::RunStates;
+use crate::secrets::SecretError;
 use crate::stores::{Places, StoreSurroundings, Stores, StoresError};
 use crate::terraform_backend::BackendReader;
 use crate::workplace::{Workplace, locked_providers};
@@ -41,6 +44,10 @@ const PARALLELISM: usize = 10;
 const BUNDLES: usize = 4;
 /// Where a directory keeps records by default. A bundle has none.
 const STORE: &str = ".plumb";
+/// `store.kubernetes` as an inline table, where the records are there and all else stays in the bucket.
+const EKS_VARIABLE: &str = "PLUMB_RECORDS_IN_EKS";
+/// The folder of the providers in a container image.
+const BAKED_VARIABLE: &str = "PLUMB_BAKED_PROVIDERS";
 /// The one workspace there is.
 const WORKSPACE: &str = "default";
 
@@ -56,6 +63,8 @@ pub struct FunctionEnvironment {
     pub scratch: PathBuf,
     /// Bytes that packages of providers may take there.
     pub package_room: u64,
+    /// What earlier invocations have verified of those packages.
+    pub package_checksums: UnpackedChecksums,
     /// Clients of clouds and clusters.
     pub surroundings: Arc<dyn StoreSurroundings>,
     /// The clock.
@@ -126,6 +135,12 @@ pub enum FunctionEnvironmentError {
     /// Providers cannot be had.
     #[error(transparent)]
     Mirror(#[from] MirrorError),
+    /// A secret of the estate cannot be read.
+    #[error(transparent)]
+    Secret(#[from] SecretError),
+    /// The estate's role cannot be assumed.
+    #[error(transparent)]
+    Role(#[from] RoleError),
     /// The lock file cannot be read.
     #[error("the dependency lock file: {0}")]
     Locks(String),
@@ -159,6 +174,18 @@ impl FunctionEnvironment {
     /// # Errors
     /// Where the environment says something that cannot be.
     pub fn project(&self) -> Result<Project, FunctionEnvironmentError> {
+        let mut project = self.project_without_cluster()?;
+        if let Some(table) = self.variables.get(EKS_VARIABLE).filter(|table| !table.is_empty()) {
+            let named = Project::parse(&format!("store.kubernetes = {table}"), []);
+            let cluster = named.map_err(FunctionEnvironmentError::Environment)?.store;
+            if let StoreTable::S3(bucket) = std::mem::replace(&mut project.store, cluster) {
+                project.artifacts.get_or_insert(ArtifactsTable::S3(bucket));
+            }
+        }
+        Ok(project)
+    }
+
+    fn project_without_cluster(&self) -> Result<Project, FunctionEnvironmentError> {
         if let Some(local) = &self.local {
             return Ok(local.project.clone());
         }
@@ -219,10 +246,25 @@ impl FunctionEnvironment {
     /// # Errors
     /// Where they cannot be opened.
     pub async fn stores(&self, estate: &EstateName) -> Result<Stores, FunctionEnvironmentError> {
-        let project = self.project()?;
+        self.stores_of(&self.project()?, estate).await
+    }
+
+    /// The stores for who touches no record: that a cluster cannot be reached has to be noted, too.
+    pub(crate) async fn stores_for_notes(
+        &self,
+        estate: &EstateName,
+    ) -> Result<Stores, FunctionEnvironmentError> {
+        self.stores_of(&self.project_without_cluster()?, estate).await
+    }
+
+    async fn stores_of(
+        &self,
+        project: &Project,
+        estate: &EstateName,
+    ) -> Result<Stores, FunctionEnvironmentError> {
         let places = Places { root: &self.scratch, beside: &self.scratch };
         let surroundings = &*self.surroundings;
-        Ok(Stores::open(&project, estate, places, Opening::Create, surroundings).await?)
+        Ok(Stores::open(project, estate, places, Opening::Create, surroundings).await?)
     }
 
     /// The key that authenticates plans: of AWS KMS, or a file where the store is a directory.
@@ -269,18 +311,24 @@ impl FunctionEnvironment {
         estate: &EstateName,
         stores: &Stores,
         bundle: &OpenBundle,
+        inputs: &EstateInputs,
         hooks: Vec<Arc<dyn Hook>>,
     ) -> Result<Workplace, FunctionEnvironmentError> {
         let project = self.project()?;
-        let folder =
-            PackageFolder { root: self.scratch.join("providers"), room: self.package_room };
+        let folder = PackageFolder {
+            root: self.scratch.join("providers"),
+            room: self.package_room,
+            baked: self.variables.get(BAKED_VARIABLE).map(PathBuf::from),
+            checksums: self.package_checksums.clone(),
+        };
         let mirror: Arc<dyn ArtifactStore> = match &self.local {
             Some(local) => Arc::new(local.providers()),
             None => self.deployment_stores(&project).providers().await?,
         };
         let packages = provider_mirror::install(&*mirror, &bundle.locks, &folder).await?;
         let timeouts = PluginTimeouts::default();
-        let host = PluginHost::new(self.watchdog.clone(), self.inherited.clone(), timeouts);
+        let host =
+            PluginHost::new(self.watchdog.clone(), inputs.environment(&self.inherited), timeouts);
         let files = bundle.files();
         let estates = KnownEstates {
             working_directory: bundle.directory.clone(),
@@ -293,7 +341,7 @@ impl FunctionEnvironment {
         };
         let https = Arc::new(HttpsClient::new(BackendReader::PATIENCE));
         let directory = bundle.directory.clone();
-        let surroundings = self.surroundings.clone();
+        let surroundings = inputs.surroundings.clone();
         let backends = BackendReader { directory, surroundings, https };
         let remote = StateFiles::new(files.clone()).with_estates(estates).with_backends(backends);
         let remote = Arc::new(remote);
@@ -305,7 +353,7 @@ impl FunctionEnvironment {
         let opened = Estate::open(records, "", estate.clone(), clock.clone(), random.clone())
             .map_err(EstateError::from)?;
         Ok(Workplace {
-            estate: opened.with_artifacts(stores.artifacts.clone()),
+            estate: opened.with_artifacts(stores.artifacts.clone()).with_journals(stores.journals),
             contract: stores.contract.clone(),
             environment: Environment {
                 files,

@@ -4,11 +4,16 @@
 //! functions take the stores, the key and the policies from here and from their own environment, and from the
 //! `plumb.toml` of a commit only where its estates are.
 
+mod inputs;
 mod principals;
 
+pub(crate) use inputs::ACCESS_KEY;
+pub use inputs::{AccessTable, GitLoginTable, Input, ModulesTable};
 pub use principals::{Action, PrincipalTable};
 
 use crate::project::{Approvals, PolicyTable};
+use crate::repository_host::HostKind;
+use crate::state_mirror::MirrorTable;
 use engine::record::key::EstateName;
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -42,16 +47,28 @@ pub struct RepositoryTable {
     /// The token that reads its commits and writes their statuses, likewise; none for public repositories that
     /// are not told anything.
     pub token: Option<String>,
+    /// The GitHub App that does so, in place of a token.
+    pub app: Option<GitHubAppTable>,
     /// The host's API, where it is not the usual one of `github.com` and `gitlab.com`.
     pub api: Option<String>,
+}
+
+/// A GitHub App that is installed for a repository.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct GitHubAppTable {
+    /// Its App ID.
+    pub id: u64,
+    /// Its private key in PEM: a name or ARN of Secrets Manager.
+    pub private_key: String,
 }
 
 /// An estate that functions plan and apply.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DeployedEstate {
-    /// The repository that its configuration is in.
-    pub repository: String,
+    /// The repository that its configuration is in; none where bundles are uploaded.
+    pub repository: Option<String>,
     /// The branch whose pushes are planned and, once approved, applied.
     #[serde(default = "main")]
     pub branch: String,
@@ -62,6 +79,23 @@ pub struct DeployedEstate {
     pub approvals: Option<Approvals>,
     /// What looks at its plans before anybody is asked to approve them.
     pub policy: Option<PolicyTable>,
+    /// Values of root variables, before those of the repository's files.
+    #[serde(default)]
+    pub variables: BTreeMap<String, Input>,
+    /// The environment of providers and provisioners.
+    #[serde(default)]
+    pub environment: BTreeMap<String, Input>,
+    /// What they get in `plan` and `validate`.
+    #[serde(default)]
+    pub plan: AccessTable,
+    /// What they get in `apply`.
+    #[serde(default)]
+    pub apply: AccessTable,
+    /// What `fetch` gets.
+    #[serde(default)]
+    pub modules: ModulesTable,
+    /// Where its state is kept as a file of Terraform, too. No commit says so: the file holds every secret of the records.
+    pub mirror: Option<MirrorTable>,
 }
 
 fn main() -> String {
@@ -117,11 +151,19 @@ impl Deployment {
     }
 
     fn check(&self) -> Result<(), DeploymentError> {
-        for name in self.repositories.keys() {
+        for (name, repository) in &self.repositories {
             let wrong = |problem: &str| DeploymentError::Entry {
                 table: format!("repositories.{name:?}"),
                 problem: problem.to_owned(),
             };
+            if repository.app.is_some() && repository.token.is_some() {
+                return Err(wrong(
+                    "it has both an app and a token; keep the one that is to be used",
+                ));
+            }
+            if repository.app.is_some() && HostKind::of(name) != HostKind::GitHub {
+                return Err(wrong("only GitHub has apps; name a token"));
+            }
             if name.split('/').filter(|part| !part.is_empty()).count() < 3 || name.contains("://") {
                 return Err(wrong(
                     "a repository is written with its host, as \"github.com/acme/infrastructure\"",
@@ -133,9 +175,15 @@ impl Deployment {
                 table: format!("estates.{name}"),
                 problem,
             };
-            EstateName::new(name).map_err(|error| wrong(error.to_string()))?;
-            if !self.repositories.contains_key(&estate.repository) {
-                let repository = &estate.repository;
+            let estate_name = EstateName::new(name).map_err(|error| wrong(error.to_string()))?;
+            let uploads = |table: &PrincipalTable| table.may(Action::Upload, &estate_name);
+            if estate.repository.is_none() && !self.principals.values().any(uploads) {
+                let problem = "nothing could be planned; name its repository, or let a principal \"upload\" bundles";
+                return Err(wrong(problem.to_owned()));
+            }
+            if let Some(repository) = &estate.repository
+                && !self.repositories.contains_key(repository)
+            {
                 return Err(wrong(format!(
                     "its repository {repository:?} has no entry; add [repositories.{repository:?}]"
                 )));
@@ -144,6 +192,13 @@ impl Deployment {
                 |path: &&String| path.starts_with('/') || path.split('/').any(|p| p == "..");
             if let Some(path) = estate.paths.iter().find(outside) {
                 return Err(wrong(format!("the path {path:?} is not below the repository's top")));
+            }
+            estate.check_inputs().map_err(wrong)?;
+            let is_object = |mirror: &MirrorTable| mirror.s3.is_some() && mirror.path.is_none();
+            if !estate.mirror.as_ref().is_none_or(is_object) {
+                return Err(wrong(
+                    "a function keeps no files; write mirror = { s3 = { bucket, key } }".to_owned(),
+                ));
             }
             let policy = estate.policy.as_ref();
             policy.map_or(Ok(()), PolicyTable::check_absolute).map_err(wrong)?;
@@ -160,6 +215,17 @@ impl Deployment {
             }
         }
         Ok(())
+    }
+
+    /// The entry of an estate.
+    ///
+    /// # Errors
+    /// Where it has none any more: nothing is done to it with other credentials than were meant.
+    pub fn estate(&self, estate: &EstateName) -> Result<&DeployedEstate, DeploymentError> {
+        self.estates.get(estate.as_str()).ok_or_else(|| DeploymentError::Entry {
+            table: format!("estates.{estate}"),
+            problem: "it is gone, so that the estate's credentials are not known; put it back, and start a new run".to_owned(),
+        })
     }
 
     /// Who has to agree to changes of an estate.
@@ -182,7 +248,7 @@ impl Deployment {
         files: Option<&[String]>,
     ) -> Vec<&'a str> {
         let touched = self.estates.iter().filter(|(_, estate)| {
-            estate.repository == repository
+            estate.repository.as_deref() == Some(repository)
                 && estate.branch == branch
                 && files.is_none_or(|files| files.iter().any(|file| estate.is_touched_by(file)))
         });
@@ -191,7 +257,7 @@ impl Deployment {
 }
 
 impl DeployedEstate {
-    fn is_touched_by(&self, file: &str) -> bool {
+    pub(crate) fn is_touched_by(&self, file: &str) -> bool {
         self.paths.is_empty()
             || self.paths.iter().any(|path| {
                 let path = path.trim_end_matches('/');

@@ -9,6 +9,7 @@ mod checksum;
 mod error;
 mod folder;
 mod git;
+mod github;
 mod http;
 mod objects;
 mod packages;
@@ -16,7 +17,8 @@ mod registry;
 mod walk;
 
 pub use error::PackageError;
-pub use git::GitProgram;
+pub use git::{GitLogin, GitProgram};
+pub(crate) use github::GITHUB;
 pub use objects::{ModuleObjects, ObjectLocation, S3ModuleObjects};
 pub use packages::{PackageClients, PackageSources, Reach, ReadyClients};
 pub use registry::RegistryError;

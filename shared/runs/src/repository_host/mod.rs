@@ -2,8 +2,10 @@
 
 mod api;
 mod github;
+mod github_app;
 mod gitlab;
 
+pub(crate) use api::segment;
 pub use github::GitHub;
 pub use gitlab::GitLab;
 
@@ -14,6 +16,7 @@ use crate::secrets::{SecretError, Secrets};
 use crate::steps::{ArchiveError, SourceArchives};
 use async_trait::async_trait;
 use bytes::Bytes;
+use engine::clock::Clock;
 use providers::https::Https;
 use std::sync::Arc;
 
@@ -25,8 +28,26 @@ pub struct HostError {
     pub host: String,
     /// What it answers, and what mends it.
     pub problem: String,
+    /// What follows from it.
+    pub kind: HostErrorKind,
+}
+
+/// Why a host did not do it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HostErrorKind {
+    /// The same request may succeed in a moment.
+    Transient,
+    /// The token lacks the permission.
+    Forbidden,
+    /// Anything else.
+    Permanent,
+}
+
+impl HostError {
     /// Whether the same request may succeed in a moment.
-    pub may_pass: bool,
+    pub fn may_pass(&self) -> bool {
+        self.kind == HostErrorKind::Transient
+    }
 }
 
 /// A host as one repository is reached there.
@@ -98,6 +119,8 @@ pub struct RepositoryHosts {
     pub secrets: Arc<dyn Secrets>,
     /// The way to them.
     pub https: Arc<dyn Https>,
+    /// What dates the tokens of apps.
+    pub clock: Arc<dyn Clock>,
 }
 
 /// A repository cannot be reached.
@@ -112,6 +135,26 @@ pub enum RepositoryError {
     /// Its token cannot be read.
     #[error(transparent)]
     Secret(#[from] SecretError),
+    /// The key of its app is none.
+    #[error(
+        "the secret {0} is no private RSA key in PEM; put the file into it that GitHub generates for the app"
+    )]
+    AppKey(String),
+    /// Its app gets no token.
+    #[error(
+        "the GitHub App gets no token: {0}. It has to be installed for the repository, and its id and key have to match"
+    )]
+    App(#[source] HostError),
+}
+
+impl RepositoryError {
+    fn may_pass(&self) -> bool {
+        match self {
+            RepositoryError::Unknown(_) | RepositoryError::AppKey(_) => false,
+            RepositoryError::Secret(error) => error.may_pass,
+            RepositoryError::App(error) => error.may_pass(),
+        }
+    }
 }
 
 impl RepositoryHosts {
@@ -123,11 +166,19 @@ impl RepositoryHosts {
         let unknown = || RepositoryError::Unknown(repository.to_owned());
         let table: &RepositoryTable =
             self.deployment.repositories.get(repository).ok_or_else(unknown)?;
-        let token = match &table.token {
-            Some(name) => Some(self.secrets.read(name).await?),
-            None => None,
-        };
         let (https, api) = (self.https.clone(), table.api.as_deref());
+        let token = match (&table.token, &table.app) {
+            (Some(name), _) => Some(self.secrets.read(name).await?),
+            (None, Some(app)) => {
+                let key = self.secrets.read(&app.private_key).await?;
+                let proof = github_app::web_token(app.id, &key, self.clock.seconds());
+                let proof =
+                    proof.ok_or_else(|| RepositoryError::AppKey(app.private_key.clone()))?;
+                let as_app = GitHub::new(https.clone(), repository, api, Some(proof));
+                Some(as_app.installation_token().await.map_err(RepositoryError::App)?)
+            }
+            (None, None) => None,
+        };
         Ok(match HostKind::of(repository) {
             HostKind::GitHub => Arc::new(GitHub::new(https, repository, api, token)),
             HostKind::GitLab => Arc::new(GitLab::new(https, repository, api, token)),
@@ -144,9 +195,11 @@ impl SourceArchives for RepositoryHosts {
             problem,
             may_pass,
         };
-        let host =
-            self.of(&commit.repository).await.map_err(|error| failed(error.to_string(), false))?;
+        let host = self
+            .of(&commit.repository)
+            .await
+            .map_err(|error| failed(error.to_string(), error.may_pass()))?;
         let archive = host.archive(commit, limit).await;
-        archive.map_err(|error| failed(error.to_string(), error.may_pass))
+        archive.map_err(|error| failed(error.to_string(), error.may_pass()))
     }
 }

@@ -9,6 +9,7 @@ mod fetch;
 mod modules;
 mod plan;
 mod report;
+mod state_mirror;
 mod sweep;
 mod tell;
 mod validate;
@@ -17,6 +18,7 @@ mod variables;
 pub use apply::apply;
 pub use error::StepError;
 pub use fetch::{ArchiveError, SourceArchives, fetch};
+pub use modules::ModuleNetwork;
 pub use plan::plan;
 pub use report::{Reported, report};
 pub(crate) use report::{decided, details, parts, told};
@@ -25,13 +27,17 @@ pub use sweep::{SweepReported, report_sweep};
 pub use validate::validate;
 
 use crate::artifact::{self, ArtifactReference};
+use crate::deployment::{AccessTable, DeployedEstate, Deployment};
 use crate::discretion::Discretion;
+use crate::estate_inputs::EstateInputs;
 use crate::function_environment::{FunctionEnvironment, FunctionEnvironmentError, OpenBundle};
 use crate::run_reference::{Answer, Invocation, PlanReference, RunReference};
 use crate::run_state::{RunState, RunStateError, RunStates, Status};
+use crate::source::Source;
 use crate::stores::Stores;
 use engine::clock::Clock;
 use jiff::Timestamp;
+use language::diagnostics::Diagnostics;
 use std::future::Future;
 use tell::Told;
 
@@ -61,6 +67,25 @@ impl Step<'_> {
         let reference = bundle.ok_or(StepError::MissingReference { what: "bundle" })?;
         let (artifacts, estate) = (&*self.stores.artifacts, &self.run.estate.0);
         Ok(self.environment.open_bundle(artifacts, reference, estate).await?)
+    }
+
+    /// What a deployment says of the run's estate.
+    fn settings<'d>(
+        &self,
+        deployment: &'d Deployment,
+    ) -> Result<&'d DeployedEstate, FunctionEnvironmentError> {
+        Ok(deployment.estate(&self.run.estate.0)?)
+    }
+
+    /// Reads what the deployment gives to the estate. From here on its secrets are concealed.
+    async fn inputs(
+        &mut self,
+        settings: &DeployedEstate,
+        access: &AccessTable,
+    ) -> Result<EstateInputs, StepError> {
+        let inputs = EstateInputs::read(self.environment, settings, access, &self.run.run).await?;
+        inputs.secrets().for_each(|secret| self.discretion.of_secret(secret));
+        Ok(inputs)
     }
 
     /// The plan that the run has made.
@@ -115,6 +140,17 @@ impl Step<'_> {
         Ok(artifact::put_by_digest(&*self.stores.artifacts, "notes", text).await?)
     }
 
+    /// Ends the run with what is wrong with its configuration or its variables.
+    async fn misconfigured(
+        &mut self,
+        diagnostics: &Diagnostics,
+        source: &Source,
+    ) -> Result<Answer, StepError> {
+        let sources = &source.configuration.sources;
+        let told = Told::default().diagnostics(diagnostics, sources, &self.discretion)?;
+        self.failed("configuration", told).await
+    }
+
     /// An answer that ends the run, with what a person is told.
     async fn failed(&mut self, code: &str, told: Told) -> Result<Answer, StepError> {
         self.note(told, |state| state.code = Some(code.to_owned())).await?;
@@ -132,7 +168,7 @@ where
     F: Future<Output = Result<Answer, StepError>>,
 {
     let run = invocation.run;
-    let opened = open(environment, run.clone()).await;
+    let opened = open(environment, run.clone(), environment.stores(&run.estate.0)).await;
     let begun = opened.and_then(|step| {
         refuse_stopped(&step.state)?;
         refuse_late(&step.state, &*environment.clock)?;
@@ -146,7 +182,7 @@ where
         Err(error) => error,
         answer => return answer,
     };
-    let step = open(environment, run.clone()).await;
+    let step = open(environment, run.clone(), environment.stores_for_notes(&run.estate.0)).await;
     // What cannot be noted is no reason to fail otherwise.
     if error.may_pass() {
         if let Ok(step) = step {
@@ -179,14 +215,18 @@ fn refuse_late(state: &RunState, clock: &dyn Clock) -> Result<(), StepError> {
     }
 }
 
-async fn open(environment: &FunctionEnvironment, run: RunReference) -> Result<Step<'_>, StepError> {
+async fn open(
+    environment: &FunctionEnvironment,
+    run: RunReference,
+    stores: impl Future<Output = Result<Stores, FunctionEnvironmentError>>,
+) -> Result<Step<'_>, StepError> {
     let states = environment.run_states().await?;
     let state = states.read(&run.estate, &run.run).await?;
     if state.status.is_final() {
         let (run, status) = (run.run, state.status);
         return Err(RunStateError::Ended { run, status }.into());
     }
-    let stores = environment.stores(&run.estate.0).await?;
+    let stores = stores.await?;
     Ok(Step { environment, states, state, stores, run, discretion: Discretion::default() })
 }
 

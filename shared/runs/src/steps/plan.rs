@@ -4,18 +4,22 @@ use super::tell::Told;
 use super::variables;
 use super::{Step, StepError, step};
 use crate::artifact;
-use crate::deployment::Deployment;
+use crate::deployment::DeployedEstate;
 use crate::error::RunError;
-use crate::function_environment::FunctionEnvironment;
+use crate::function_environment::{FunctionEnvironment, OpenBundle};
 use crate::plan::PlanRequest;
 use crate::policy::PolicyGate;
+use crate::remote_state::normal;
 use crate::run_reference::{Answer, Invocation, Mode, PlanReference};
 use crate::run_state::{ChangeCounts, Status};
-use crate::source;
+use crate::source::{self, Source};
 use engine::PlanOptions;
 use engine::existing_state::NewEstate;
 use engine::plan::PlanMode;
 use engine::record::key::encode;
+use language::diagnostics::Diagnostic;
+use std::collections::BTreeSet;
+use std::path::Path;
 use views::PlanView;
 use views::verdicts::PlanVerdicts;
 
@@ -33,23 +37,28 @@ pub async fn plan(
 async fn work(mut step: Step<'_>) -> Result<Answer, StepError> {
     let (environment, estate) = (step.environment, step.run.estate.0.clone());
     let bundle = step.bundle().await?;
+    let deployment = environment.deployment().await?;
+    let settings = step.settings(&deployment)?;
+    let inputs = step.inputs(settings, &settings.plan).await?;
     let (source, mut diagnostics) = source::from_fetched(&*bundle.files());
     let sources = source.configuration.sources.clone();
-    let (values, found) = variables::values(&bundle, &source, &environment.variables);
+    let (given, found) = variables::values(&bundle, &source, &environment.variables, &inputs);
     diagnostics.extend(found);
-    step.discretion.of_variables(&source.configuration.root.module, &values);
+    diagnostics.extend(given.refuse_missing(&source.configuration.root.module));
+    step.discretion.of_variables(&source.configuration.root.module, &given.values);
     if diagnostics.has_errors() {
-        let told = Told::default().diagnostics(&diagnostics, &sources, &step.discretion)?;
-        return step.failed("configuration", told).await;
+        return step.misconfigured(&diagnostics, &source).await;
     }
-    let workplace = environment.workplace(&estate, &step.stores, &bundle, Vec::new()).await?;
+    diagnostics.extend(unwatched(settings, &bundle, &source));
+    let workplace =
+        environment.workplace(&estate, &step.stores, &bundle, &inputs, Vec::new()).await?;
     let mode = match step.run.mode {
         Mode::Drift => PlanMode::RefreshOnly,
         Mode::Plan | Mode::Deploy | Mode::Apply => PlanMode::Normal,
     };
     let request = PlanRequest {
         source,
-        variables: values,
+        variables: given.values,
         options: PlanOptions { mode, ..PlanOptions::default() },
         new_estate: NewEstate::NotDeclared,
         expiry: workplace.terms.plan_expiry,
@@ -62,12 +71,8 @@ async fn work(mut step: Step<'_>) -> Result<Answer, StepError> {
         Told::default().plan(&view)?.diagnostics(&diagnostics, &sources, &step.discretion)?;
     let (changes, applyable) = (counts(&view), view.is_applyable());
     let asked = applyable && step.run.mode != Mode::Drift && !diagnostics.has_errors();
-    let deployment = match asked {
-        true => Some(environment.deployment().await?),
-        false => None,
-    };
     let mut verdicts = outcome.verdicts.clone();
-    if let Some(table) = deployment.as_ref().and_then(|deployment| deployment.policy(&estate)) {
+    if let Some(table) = deployment.policy(&estate).filter(|_| asked) {
         let gate = PolicyGate {
             table: table.clone(),
             directory: environment.scratch.clone(),
@@ -118,10 +123,33 @@ async fn work(mut step: Step<'_>) -> Result<Answer, StepError> {
         state.plan = Some(plan.clone());
     })
     .await?;
-    let required = |deployment: &Deployment| deployment.approvals(&estate).required;
-    Ok(match deployment.as_ref().is_none_or(required) {
+    Ok(match deployment.approvals(&estate).required {
         true => Answer::ApprovalRequired { run: step.run },
         false => Answer::Success { run: step.run },
+    })
+}
+
+/// Warns of modules and files of values outside an estate's `paths`: a push that changes only these would go unplanned, unnoticed.
+fn unwatched(
+    settings: &DeployedEstate,
+    bundle: &OpenBundle,
+    source: &Source,
+) -> Option<Diagnostic> {
+    let directory = &bundle.settings.directory;
+    let read = source.bundle.files.keys().map(|name| Path::new(&**name));
+    let committed = read.filter(|file| !file.starts_with(".terraform"));
+    let folders: BTreeSet<String> = committed
+        .chain(bundle.settings.var_files.iter().map(AsRef::as_ref))
+        .map(|file| normal(&directory.join(file)).to_string_lossy().into_owned())
+        .filter(|file| !settings.is_touched_by(file))
+        .map(|file| format!("\n  - {}", file.rsplit_once('/').map_or(&*file, |(folder, _)| folder)))
+        .collect();
+    (!folders.is_empty()).then(|| {
+        let detail = format!(
+            "The estate uses files of these, and a push that changes nothing else is not planned:{}\n\nAdd them to its paths in deployment.toml.",
+            folders.into_iter().collect::<String>()
+        );
+        Diagnostic::warning("Files outside the estate's paths", detail)
     })
 }
 

@@ -87,6 +87,27 @@ fn mistakes_are_named() {
         entry("[principals.p]\nestates = [\"nowhere\"]\nactions = []\n"),
         "principals.\"p\""
     );
+    assert_eq!(entry("[estates.a]\n"), "estates.a");
+    Deployment::parse("[estates.a]\n[principals.p]\nestates = ['a']\nactions = ['upload']")
+        .unwrap();
     let misspelt = Deployment::parse("[approvals]\nrequierd = false\n");
     assert!(matches!(misspelt, Err(DeploymentError::Invalid(_))));
+}
+
+#[test]
+fn what_an_estate_cannot_be_given_is_refused() {
+    for (entry, says) in [
+        ("plan.role = 'arn:aws:iam::1:role/a'", "name both"),
+        ("environment.TF_VAR_a = 'b'", "set variables.a"),
+        ("apply.environment.'A=B' = 'c'", "cannot be the name"),
+        ("plan.role = 'a'\napply.role = 'b'\nenvironment.AWS_ACCESS_KEY_ID = 'c'", "both roles"),
+        ("variables.a = { secret = 'b', parameter = 'c' }", "{ secret = NAME }"),
+        ("variables.a = { secret = 'b', kye = 'c' }", "{ secret = NAME }"),
+        ("modules.registries.'https://a' = 'b'", "not the name of a host"),
+    ] {
+        let text =
+            format!("{DEPLOYMENT}[estates.a]\nrepository = 'github.com/acme/infra'\n{entry}");
+        let error = Deployment::parse(&text).unwrap_err().to_string();
+        assert!(error.contains(says), "{entry}: {error}");
+    }
 }

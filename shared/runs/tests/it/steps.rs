@@ -1,5 +1,9 @@
 //! The steps of a run, in one process on a directory: references in, references out.
 
+mod eks;
+mod inputs;
+mod paths;
+mod state_mirror;
 mod sweeps;
 
 use crate::surroundings::{Counter, Nowhere, SetClock};
@@ -19,12 +23,13 @@ use runs::bundle::BundleFiles;
 use runs::function_environment::FunctionEnvironment;
 use runs::local_deployment::Handover;
 use runs::modules::Reach;
+use runs::provider_mirror::UnpackedChecksums;
 use runs::report::{Notifier, NotifyError, Report, SweepReport, comment, status_line};
 use runs::run_reference::{
     Answer, EstateReference, Invocation, Mode, Outcome, ReportInvocation, RunReference,
 };
 use runs::run_state::{Author, Commit, NewRun, RunSource, RunState, RunStates, Status};
-use runs::steps::{self, ArchiveError, SourceArchives, StepError};
+use runs::steps::{self, ArchiveError, ModuleNetwork, SourceArchives, StepError};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -83,6 +88,7 @@ pub(crate) fn scene(deployment: &str) -> Scene {
         watchdog: WatchdogCommand { program: PathBuf::from("none"), args: Vec::new() },
         scratch: root.join("scratch"),
         package_room: 1 << 20,
+        package_checksums: UnpackedChecksums::default(),
         surroundings: Arc::new(Nowhere),
         clock: Arc::new(SetClock::at(1_000_000)),
         random: Arc::new(Counter::default()),
@@ -100,7 +106,7 @@ impl Scene {
         let stores = runs::deployment_stores::DeploymentStores {
             project: &self.environment.project().unwrap(),
             root: self.folder.path(),
-            surroundings: &Nowhere,
+            surroundings: &*self.environment.surroundings,
         };
         let settings = stores.settings().await.unwrap();
         let text = std::fs::read(self.folder.path().join("deployment")).unwrap();
@@ -150,10 +156,9 @@ impl Scene {
         let archive = Archive(files.collect());
         let invocation = Invocation { run: run.clone() };
         let https = Arc::new(HttpsClient::new(Duration::from_secs(5)));
-        let mut packages = self.environment.module_packages(https);
         // The servers that tests fetch from are on this machine.
-        packages.reach = Reach::Everything;
-        steps::fetch(&self.environment, &archive, &packages, invocation).await
+        let network = ModuleNetwork { https, reach: Reach::Everything };
+        steps::fetch(&self.environment, &archive, &network, invocation).await
     }
 
     pub(crate) async fn plan(&self, run: &RunReference) -> Answer {

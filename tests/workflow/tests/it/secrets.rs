@@ -183,6 +183,39 @@ fn what_is_ephemeral_or_write_only_is_kept_nowhere() {
 }
 
 #[test]
+fn the_world_is_read_again_by_a_provider_that_an_ephemeral_variable_configures() {
+    let estate = Estate::new(
+        r#"
+variable "world" {
+  ephemeral = true
+}
+variable "size" {
+  default = 1
+}
+provider "test" {
+  alias = "secret"
+  world = var.world
+}
+resource "test_thing" "a" {
+  provider = test.secret
+  name     = "a"
+  size     = var.size
+}
+"#,
+    );
+    for arguments in [
+        &["apply", "-auto-approve"][..],
+        &["plan", "-var=size=2", "-out=plan"],
+        &["validate", "-plan=plan"],
+        &["apply", "plan"],
+    ] {
+        let ran = estate.run_with(arguments, &[("TF_VAR_world", "world")]);
+        assert_eq!(ran.status.code(), Some(0), "{arguments:?}: {}", ran.said());
+    }
+    assert_eq!(estate.thing("a")["size"], 2);
+}
+
+#[test]
 fn a_write_only_value_that_a_provider_hands_back_is_not_recorded_and_its_object_is() {
     let estate = Estate::new(r#"resource "test_unruly" "a" { breaks = "apply_password" }"#);
     estate.run(&["apply", "-auto-approve"]).assert_failed(&["a write-only attribute has a value"]);

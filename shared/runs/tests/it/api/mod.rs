@@ -5,6 +5,7 @@ mod comments;
 mod description;
 mod people;
 mod torn_off;
+mod uploads;
 mod webhooks;
 
 use crate::surroundings::{Counter, Nowhere, SetClock};
@@ -21,6 +22,7 @@ use runs::deployment_stores::DeploymentStores;
 use runs::executions::{ExecutionError, Executions};
 use runs::function_environment::FunctionEnvironment;
 use runs::local_deployment::Handover;
+use runs::provider_mirror::UnpackedChecksums;
 use runs::run_reference::{EstateReference, PlanReference};
 use runs::run_state::{RunState, Status};
 use runs::secrets::{Secret, SecretError, Secrets};
@@ -62,6 +64,9 @@ git_logins = ["grace"]
 [principals."arn:aws:iam::111122223333:user/reader"]
 estates = ["network"]
 actions = ["read"]
+[principals.ci]
+estates = ["network"]
+actions = ["plan", "upload"]
 "#;
 
 /// Notes what the state machine is asked.
@@ -95,7 +100,11 @@ impl Secrets for Vault {
         match name {
             "github" | "gitlab" => Ok(Secret::new(SECRET)),
             "none" => Ok(Secret::new("")),
-            name => Err(SecretError { name: name.to_owned(), problem: "is not there".to_owned() }),
+            name => Err(SecretError {
+                name: name.to_owned(),
+                problem: "is not there".to_owned(),
+                may_pass: false,
+            }),
         }
     }
 }
@@ -117,6 +126,7 @@ async fn scene() -> Scene {
         watchdog: WatchdogCommand { program: PathBuf::from("none"), args: Vec::new() },
         scratch: folder.path().join("scratch"),
         package_room: 0,
+        package_checksums: UnpackedChecksums::default(),
         surroundings: Arc::new(Nowhere),
         clock: clock.clone(),
         random: Arc::new(Counter::default()),
