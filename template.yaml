@@ -332,6 +332,7 @@ Resources:
       Description: "Webhooks, runs, approvals and apply"
       CodeUri: dist/api.zip
       Role: {Fn::GetAtt: [ApiRole, Arn]}
+      # It reads and writes small records, and API Gateway waits 30 s at most.
       MemorySize: 256
       Timeout: 29
       LoggingConfig: {LogGroup: {Ref: ApiLog}}
@@ -408,6 +409,7 @@ Resources:
       Description: "Source at a commit in, a bundle out"
       CodeUri: dist/fetch.zip
       Role: {Fn::GetAtt: [FetchRole, Arn]}
+      # Archives are held in memory while they are unpacked; a host that takes minutes is better asked again.
       MemorySize: 1024
       Timeout: 120
       LoggingConfig: {LogGroup: {Ref: FetchLog}}
@@ -540,6 +542,7 @@ Resources:
       Description: "A bundle in, a saved plan out"
       CodeUri: dist/plan.zip
       Role: {Fn::GetAtt: [PlanRole, Arn]}
+      # Providers need the memory, and CPU comes with it: the most that a new account may have. A plan cannot be resumed, so it gets all the time there is.
       MemorySize: 3008
       Timeout: 900
       LoggingConfig: {LogGroup: {Ref: PlanLog}}
@@ -652,6 +655,7 @@ Resources:
       Description: "A saved plan in, verdicts out"
       CodeUri: dist/validate.zip
       Role: {Fn::GetAtt: [ValidateRole, Arn]}
+      # It starts the same providers as plan, and may read as much.
       MemorySize: 3008
       Timeout: 900
       LoggingConfig: {LogGroup: {Ref: ValidateLog}}
@@ -778,6 +782,7 @@ Resources:
       Description: "A saved plan in, changes out"
       CodeUri: dist/apply.zip
       Role: {Fn::GetAtt: [ApplyRole, Arn]}
+      # The same providers again. What does not fit into Lambda's longest invocation is gone on with by the next.
       MemorySize: 3008
       Timeout: 900
       LoggingConfig: {LogGroup: {Ref: ApplyLog}}
@@ -967,6 +972,7 @@ Resources:
       Description: "A run's end in, everybody told out"
       CodeUri: dist/report.zip
       Role: {Fn::GetAtt: [ReportRole, Arn]}
+      # It renders notes and waits for a few hosts.
       MemorySize: 256
       Timeout: 120
       LoggingConfig: {LogGroup: {Ref: ReportLog}}

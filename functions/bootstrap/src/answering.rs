@@ -6,7 +6,7 @@ use engine::clock::Clock;
 use jiff::{SignedDuration, Timestamp};
 use lambda_runtime::{Context, Diagnostic};
 use runs::run_reference::{Answer, RunReference};
-use runs::steps::StepError;
+use runs::steps::{StepError, Workload, measured};
 use std::io::Write;
 use std::time::Duration;
 use tracing::Instrument;
@@ -68,7 +68,7 @@ pub async fn observed(
     );
     async {
         let begun = std::time::Instant::now();
-        let answer = step.await;
+        let (answer, workload) = measured(Box::pin(step)).await;
         let milliseconds = u64::try_from(begun.elapsed().as_millis()).unwrap_or(u64::MAX);
         let came_to = match &answer {
             Ok(answer) => kind(answer).0,
@@ -76,7 +76,7 @@ pub async fn observed(
             Err(StepError::Superseded { .. }) => "superseded",
             Err(_) => "unavailable",
         };
-        measure(context, run, came_to, milliseconds);
+        measure(context, run, came_to, milliseconds, workload);
         match answer {
             Ok(answer) => {
                 let (answer_kind, code) = kind(&answer);
@@ -102,12 +102,19 @@ pub async fn observed(
 }
 
 /// Writes the metrics of a step to the log.
-fn measure(context: &Context, run: &RunReference, answer: &str, milliseconds: u64) {
+fn measure(
+    context: &Context,
+    run: &RunReference,
+    answer: &str,
+    milliseconds: u64,
+    workload: Workload,
+) {
     let metrics = StepMetrics {
         function: &context.env_config.function_name,
         estate: run.estate.0.as_str(),
         answer,
         milliseconds,
+        workload,
         at: Timestamp::now().as_millisecond(),
     };
     let line = format!("{}\n", metrics.line());

@@ -1,8 +1,9 @@
 //! Metrics of steps, in CloudWatch's embedded format: a line of the log that becomes numbers, without a request.
 //!
 //! They have no dimension, since every value of one is a metric that costs something: which function and which estate a number is of
-//! is in its line. How long functions take is a metric that Lambda has already.
+//! is in its line.
 
+use runs::steps::Workload;
 use serde_json::{Value, json};
 
 /// The metrics' namespace.
@@ -18,6 +19,8 @@ pub(crate) struct StepMetrics<'a> {
     pub(crate) answer: &'a str,
     /// How long it took.
     pub(crate) milliseconds: u64,
+    /// What it worked on.
+    pub(crate) workload: Workload,
     /// When, in milliseconds since the epoch.
     pub(crate) at: i64,
 }
@@ -38,13 +41,18 @@ impl StepMetrics<'_> {
                         {"Name": "Continued", "Unit": "Count"},
                         {"Name": "Busy", "Unit": "Count"},
                         {"Name": "Unavailable", "Unit": "Count"},
+                        {"Name": "Duration", "Unit": "Milliseconds"},
+                        {"Name": "Resources", "Unit": "Count"},
+                        {"Name": "StoreTrips", "Unit": "Count"},
                     ],
                 }],
             },
             "function": self.function,
             "estate": self.estate,
             "answer": self.answer,
-            "milliseconds": self.milliseconds,
+            "Duration": self.milliseconds,
+            "Resources": self.workload.resources,
+            "StoreTrips": self.workload.store_trips,
             "Failed": is("failed"),
             "Rejected": is("rejected"),
             "Continued": is("continue"),
@@ -65,6 +73,7 @@ mod tests {
             estate: "network",
             answer: "rejected",
             milliseconds: 12,
+            workload: Default::default(),
             at: 1_000,
         };
         let line = metrics.line();

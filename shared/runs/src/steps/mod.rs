@@ -14,6 +14,7 @@ mod sweep;
 mod tell;
 mod validate;
 mod variables;
+mod workload;
 
 pub use apply::apply;
 pub use error::StepError;
@@ -25,6 +26,7 @@ pub(crate) use report::{decided, details, parts, told};
 pub(crate) use sweep::ABANDONED;
 pub use sweep::{SweepReported, report_sweep};
 pub use validate::validate;
+pub use workload::{Workload, measured};
 
 use crate::artifact::{self, ArtifactReference};
 use crate::deployment::{AccessTable, DeployedEstate, Deployment};
@@ -38,7 +40,9 @@ use crate::stores::Stores;
 use engine::clock::Clock;
 use jiff::Timestamp;
 use language::diagnostics::Diagnostics;
+use records::CountingStore;
 use std::future::Future;
+use std::sync::Arc;
 use tell::Told;
 
 /// What the code of an answer says where a person stopped the run.
@@ -175,7 +179,13 @@ where
         Ok(step)
     });
     let answer = match begun {
-        Ok(step) => work(step).await,
+        Ok(mut step) => {
+            let records = Arc::new(CountingStore::new(step.stores.records));
+            step.stores.records = records.clone();
+            let answer = work(step).await;
+            workload::note(|so_far| Workload { store_trips: records.counts().total(), ..so_far });
+            answer
+        }
         Err(error) => Err(error),
     };
     let error = match answer {

@@ -2,6 +2,7 @@
 
 use super::tell::Told;
 use super::variables;
+use super::workload::{self, Workload};
 use super::{Step, StepError, step};
 use crate::artifact;
 use crate::deployment::DeployedEstate;
@@ -66,6 +67,9 @@ async fn work(mut step: Step<'_>) -> Result<Answer, StepError> {
     let outcome = crate::plan::plan(&workplace, request).await?;
     diagnostics.extend(outcome.diagnostics.clone());
     step.discretion.of_plan(outcome.plan());
+    // A look for drift has no changes, and a first plan has read nothing.
+    let resources = outcome.plan().changes.resources.len().max(outcome.plan().refreshed.len());
+    workload::note(|so_far| Workload { resources, ..so_far });
     let view = PlanView::new(outcome.plan());
     let told =
         Told::default().plan(&view)?.diagnostics(&diagnostics, &sources, &step.discretion)?;

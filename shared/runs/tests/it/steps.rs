@@ -5,6 +5,7 @@ mod inputs;
 mod paths;
 mod state_mirror;
 mod sweeps;
+mod workload;
 
 use crate::surroundings::{Counter, Nowhere, SetClock};
 use async_trait::async_trait;
