@@ -102,15 +102,16 @@ impl Configuration {
                     alias: config.alias,
                 });
             };
-            if node.module.provider_configs.contains_key(&config) {
+            let call = node.path.name().and_then(|name| parent.module.module_calls.get(name))?;
+            let passed = call.providers.iter().find(|passed| passed.in_child.config == config);
+            // A block for what is passed is an empty one, by which older modules say what they expect.
+            if passed.is_none() && node.module.provider_configs.contains_key(&config) {
                 return Some(ProviderConfigAddress {
                     module: node.path.clone(),
                     provider,
                     alias: config.alias,
                 });
             }
-            let call = node.path.name().and_then(|name| parent.module.module_calls.get(name))?;
-            let passed = call.providers.iter().find(|passed| passed.in_child.config == config);
             config = match passed {
                 Some(passed) => passed.in_parent.config.clone(),
                 // Only what has no alias is inherited.
