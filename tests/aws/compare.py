@@ -135,4 +135,5 @@ def main():
             sys.exit(__doc__.strip())
 
 
-main()
+if __name__ == "__main__":
+    main()

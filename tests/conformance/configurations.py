@@ -19,10 +19,10 @@ import shutil
 import subprocess
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 from pathlib import Path
 
 HERE = Path(__file__).parent
-CASES = HERE / "configurations"
 UUID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}")
 # A word of a command: what is between single quotes may have spaces; double quotes are themselves.
 WORD = re.compile(r"(?:'[^']*'|[^\s'])+")
@@ -30,7 +30,7 @@ NAME = re.compile(r"(?<= by )(Plumbline|plumb)$")
 COLOURS = re.compile(r"\x1b\[[0-9;]*m")
 OVERRIDES = """provider_installation {
   dev_overrides {
-    "plumbline/test" = %s
+%s
   }
   direct {}
 }
@@ -40,6 +40,31 @@ ASIDE = "Provider development overrides are in effect"
 
 
 QUIET = [["workspace", "new"], ["workspace", "select"], ["workspace", "delete"]]
+
+
+@dataclass
+class Suite:
+    """A folder of cases, and the providers that they use."""
+
+    folder: Path
+    sources: list
+    # Where the programs of these are.
+    programs: Path
+    # What they draw at random.
+    ids: re.Pattern
+    environment: dict
+
+
+def with_test_provider(programs):
+    return Suite(HERE / "configurations", ["plumbline/test"], programs, UUID, {})
+
+
+def with_real_providers(programs):
+    # The null provider draws 63 bits.
+    ids = re.compile(UUID.pattern + r"|\b\d{10,19}\b")
+    environment = {"PYVIDER_TESTMODE": "1", "PYVIDER_PRIVATE_STATE_SHARED_SECRET": "of the tests of Plumbline, and no secret",
+                   "PYVIDER_SECRET_NOTE_INDEX": "notes.json"}
+    return Suite(HERE / "providers", ["hashicorp/null", "local/pyvider"], programs, ids, environment)
 
 
 class Case:
@@ -107,13 +132,14 @@ def compact(value):
 class Names:
     """What is random, by numbers in the order in which it appears."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, random):
+        self.random = random
         self.directory = str(directory)
         self.ids = {}
 
     def plain(self, text):
         text = text.replace(self.directory, "DIRECTORY")
-        return UUID.sub(lambda found: f"id-{self.ids.setdefault(found[0], len(self.ids) + 1)}", text)
+        return self.random.sub(lambda found: f"id-{self.ids.setdefault(found[0], len(self.ids) + 1)}", text)
 
 
 def said(stream):
@@ -237,12 +263,13 @@ def recorded(state):
 
 
 class Scene:
-    def __init__(self, program, providers):
+    def __init__(self, program, suite):
         base = "/dev/shm" if os.path.isdir("/dev/shm") else None
         self.directory = Path(tempfile.mkdtemp(dir=base)).resolve()
         self.program = program
-        self.names = Names(self.directory)
-        (self.directory / "cli.tfrc").write_text(OVERRIDES % json.dumps(str(providers)))
+        self.names = Names(self.directory, suite.ids)
+        overrides = (f'    "{source}" = {json.dumps(str(suite.programs))}' for source in suite.sources)
+        (self.directory / "cli.tfrc").write_text(OVERRIDES % "\n".join(overrides))
         self.environment = {
             "PATH": os.environ["PATH"],
             "HOME": str(self.directory),
@@ -250,6 +277,7 @@ class Scene:
             "CHECKPOINT_DISABLE": "1",
             "PLUMB__TRANSACTIONS__MARGIN": "0s",
             "PLUMB__TRANSACTIONS__SKEW": "0s",
+            **suite.environment,
         }
 
     def run(self, *arguments, environment={}):
@@ -319,9 +347,9 @@ class Scene:
         return lines + recorded(document(run("show", "-json")[1]))
 
 
-def answers(common, case, program, providers):
+def answers(common, case, program, suite):
     """The answers of a case's steps, in order."""
-    scene = Scene(program, providers)
+    scene = Scene(program, suite)
     found = []
     try:
         for kind, name, content in common.parts + case.parts:
@@ -344,15 +372,15 @@ def asked(case):
     return [content for kind, _, content in case.parts if kind == "step"]
 
 
-def run(program, providers, write, names=()):
+def run(program, suite, write, names=()):
     """Cases, those that agree, and what differs in the others."""
     count = agreeing = 0
     differing = []
-    for path in sorted(CASES.glob("*.txt")):
+    for path in sorted(suite.folder.glob("*.txt")):
         common, *cases = parsed(path.read_text())
         wanted = [case for case in cases if not names or path.stem in names or case.name in names]
         with ThreadPoolExecutor(os.cpu_count()) as threads:
-            found = list(threads.map(lambda case: answers(common, case, program, providers), wanted))
+            found = list(threads.map(lambda case: answers(common, case, program, suite), wanted))
         for case, found in zip(wanted, found):
             count += 1
             agreeing += asked(case) == found

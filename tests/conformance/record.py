@@ -147,7 +147,7 @@ AREAS = {"expressions": expressions, "formatting": formatting, "files": files, "
 def many_configurations(write, names):
     """Prints the row of the configurations and what differs: how many do."""
     programs = Path(os.environ.get("PROGRAMS", HERE / "../../target/debug")).resolve()
-    cases, agreeing, wrong = configurations.run("terraform", programs, write, names)
+    cases, agreeing, wrong = configurations.run("terraform", configurations.with_test_provider(programs), write, names)
     print(f"{'configurations':<14}{cases:>7}{agreeing:>10}")
     for name, recorded, found in [] if write else wrong:
         print(f"  {name}: recorded {recorded}, Terraform says {found}")
