@@ -200,6 +200,21 @@ impl Reference {
         }
     }
 
+    /// What Terraform goes on with after it has refused `var`, `path` and their like without an attribute: the attribute
+    /// with the empty name, which is a second error.
+    pub(crate) fn with_empty_name(traversal: &Traversal) -> Option<Parsed> {
+        let has_attributes =
+            matches!(&*traversal.root, "count" | "each" | "local" | "path" | "terraform" | "var");
+        if !has_attributes
+            || matches!(traversal.steps.first(), Some(TraversalStep::Attribute { .. }))
+        {
+            return None;
+        }
+        let step = TraversalStep::Attribute { name: "".into(), span: traversal.root_span };
+        let steps = std::iter::once(step).collect();
+        Some(Reference::parse(&Arc::new(Traversal { steps, ..traversal.clone() })))
+    }
+
     /// The static steps after the subject. For a resource or module call they begin with the
     /// instance key, where there is one.
     pub fn remaining(&self) -> &[TraversalStep] {

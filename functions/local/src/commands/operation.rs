@@ -281,10 +281,9 @@ fn show(
     }
     let errors = outcome.diagnostics.has_errors();
     match &session.reporter.voice {
-        Voice::Json(stream) if !errors => stream.plan(&view),
-        Voice::Json(_) => {}
         // After errors there is something to see only where something was planned.
-        Voice::Human(_) if errors && outcome.plan().changes.resources.is_empty() => {}
+        _ if errors && outcome.plan().changes.resources.is_empty() => {}
+        Voice::Json(stream) => stream.plan(&view),
         Voice::Human(_) => {
             let options = session.reporter.text;
             session.reporter.write(|out| write_plan(&view, options, out));

@@ -74,3 +74,11 @@ fn without_outputs_or_records_there_is_a_warning_and_no_failure() {
     assert_eq!(scene.succeed(&["show", "-json"]).json()["format_version"], "1.0");
     assert!(!scene.path().join(".plumb").exists(), "looking made a store");
 }
+
+#[test]
+fn what_was_planned_before_an_error_is_among_the_messages() {
+    let main = "resource \"terraform_data\" \"a\" { count = 1 }\noutput \"o\" { value = terraform_data.a[3] }\n";
+    let ran = Scene::new(&[("main.tf", main)]).run(&["plan", "-json"]);
+    assert_eq!(ran.code, 1);
+    assert!(ran.messages().iter().any(|m| m["@message"] == "terraform_data.a[0]: Plan to create"));
+}

@@ -6,7 +6,7 @@
 use super::ApplyWalk;
 use super::target::Target;
 use crate::changes::{Action, ResourceInstanceChange};
-use crate::evaluation::{RepetitionData, evaluating};
+use crate::evaluation::{ModuleScope, RepetitionData, evaluating};
 use crate::hooks::{Hook, HookObject};
 use crate::object::{Object, ObjectStatus};
 use crate::planning::removed_subject;
@@ -135,8 +135,10 @@ impl ApplyWalk {
         let config = evaluating(move || {
             let schema = schema(&provisioner.kind)?;
             let this = Some(on.object.clone());
-            walk.context
-                .evaluate(&on.scope, &on.data, this, |e| e.body(&provisioner.config, schema))
+            let node = walk.context.node(&on.scope.path())?;
+            let scope = ModuleScope::new(&walk.context, node, &on.scope, &on.data, this)
+                .provisioning(&on.address);
+            walk.context.evaluate_in(&scope, |e| e.body(&provisioner.config, schema))
         });
         config.await
     }

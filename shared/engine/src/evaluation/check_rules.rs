@@ -1,11 +1,14 @@
 //! Conditions that must hold: validations, preconditions and postconditions.
 
-use super::{EvalContext, Reader, RepetitionData};
+use super::{EvalContext, Operation, Reader, RepetitionData};
 use crate::checks::{CheckStatus, Rule};
 use language::diagnostics::{Checkable, Diagnostic};
 use language::evaluate::Evaluation;
-use language::module::CheckRule;
-use language::variables::{RuleOutcome, RuleWords, condition_detail, evaluate_rule};
+use language::module::{CheckRule, Lifecycle};
+use language::variables::{
+    RuleOutcome, RuleWords, condition_detail, evaluate_rule, validate_output_rule,
+    validate_resource_rule,
+};
 use std::sync::Arc;
 use values::Value;
 use values::address::{ModuleInstance, ResourceInstance};
@@ -83,6 +86,21 @@ pub(crate) fn check_rules_for(
     })
 }
 
+/// Whether the conditions of a resource can be evaluated, with `this` for `self`; mistakes are reported.
+pub(crate) fn validate_conditions(
+    context: &EvalContext,
+    module: &ModuleInstance,
+    data: &RepetitionData,
+    lifecycle: &Lifecycle,
+    this: &Value,
+) -> bool {
+    let before = lifecycle.preconditions.iter().map(|rule| (rule, None));
+    let after = lifecycle.postconditions.iter().map(|rule| (rule, Some(this.clone())));
+    before.chain(after).fold(true, |valid, (rule, this)| {
+        context.evaluate(module, data, this, |e| validate_resource_rule(e, rule)).is_some() && valid
+    })
+}
+
 fn check_rule(
     context: &EvalContext,
     evaluation: &mut Evaluation<'_>,
@@ -91,6 +109,10 @@ fn check_rule(
     (place, rule): (usize, &CheckRule),
 ) {
     let outcome = evaluate_rule(evaluation, rule, RuleWords::Condition);
+    // Of other conditions, validation does not ask whether they hold.
+    if context.operation == Operation::Validate {
+        validate_output_rule(evaluation, rule);
+    }
     let (status, problem) = CheckStatus::of(&outcome);
     context.checks.add(module, object.checkable(), object.rule(place), status, problem);
     if let RuleOutcome::Fail(message) = outcome {

@@ -5,7 +5,9 @@ use crate::checks::{CheckStatus, Rule};
 use crate::graph::Walked;
 use language::diagnostics::{Checkable, Diagnostic};
 use language::module::{Check, CheckRule};
-use language::variables::{RuleOutcome, RuleWords, condition_detail, evaluate_rule};
+use language::variables::{
+    RuleOutcome, RuleWords, condition_detail, evaluate_rule, validate_check_rule,
+};
 use std::sync::Arc;
 use values::address::{ModuleInstance, ModulePath};
 
@@ -31,7 +33,10 @@ fn assert(
     check: &Check,
     (place, rule): (usize, &CheckRule),
 ) {
-    let validating = context.operation == Operation::Validate;
+    if context.operation == Operation::Validate {
+        context.evaluate_in_check(module, &check.name, |e| validate_check_rule(e, rule));
+        return;
+    }
     let outcome = context.evaluate_in_check(module, &check.name, |evaluation| {
         let outcome = evaluate_rule(evaluation, rule, RuleWords::Condition);
         let (summary, detail) = match &outcome {
@@ -42,7 +47,7 @@ fn assert(
             ),
             RuleOutcome::Pass | RuleOutcome::Error => return outcome,
         };
-        if !validating && !evaluation.diagnostics.has_errors() {
+        if !evaluation.diagnostics.has_errors() {
             let values = evaluation.describe(&rule.condition, None);
             evaluation.diagnostics.push(
                 Diagnostic::error(summary, detail)

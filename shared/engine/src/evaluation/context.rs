@@ -209,7 +209,16 @@ impl EvalContext {
         let node = self.node(&module.path())?;
         let data = RepetitionData::default();
         let scope = ModuleScope::new(self, node, module, &data, None).in_check(check);
-        let mut evaluation = Evaluation::new(&scope);
+        self.evaluate_in(&scope, evaluate)
+    }
+
+    /// Evaluates in a scope; diagnostics are reported. `None` after an error.
+    pub(crate) fn evaluate_in<T>(
+        &self,
+        scope: &ModuleScope<'_>,
+        evaluate: impl FnOnce(&mut Evaluation<'_>) -> T,
+    ) -> Option<T> {
+        let mut evaluation = Evaluation::new(scope);
         let result = evaluate(&mut evaluation);
         let errors = self.report(evaluation.diagnostics);
         (!errors).then_some(result)

@@ -53,8 +53,8 @@ impl RepetitionData {
     /// Of a block of which it is not known how many instances it has, or whether it is repeated at all.
     pub(crate) fn unknown() -> RepetitionData {
         RepetitionData {
-            count_index: Some(Value::unknown_not_null(Type::Number)),
-            each_key: Some(Value::unknown_not_null(Type::String)),
+            count_index: Some(Value::unknown(Type::Number)),
+            each_key: Some(Value::unknown(Type::String)),
             each_value: Some(Value::dynamic()),
         }
     }
@@ -111,10 +111,10 @@ impl Expansion {
         let mut data = RepetitionData::of_key(key);
         match (self, key) {
             (Expansion::Unknown(UnknownExpansion::Count), _) => {
-                data.count_index = Some(Value::unknown_not_null(Type::Number));
+                data.count_index = Some(Value::unknown(Type::Number));
             }
             (Expansion::Unknown(UnknownExpansion::ForEach), _) => {
-                data.each_key = Some(Value::unknown_not_null(Type::String));
+                data.each_key = Some(Value::unknown(Type::String));
                 data.each_value = Some(Value::dynamic());
             }
             (Expansion::ForEach(map), InstanceKey::String(key)) => {
@@ -317,7 +317,8 @@ fn for_each(
     }
     const UNKNOWN_MAP: &str = "The \"for_each\" map includes keys derived from resource attributes that cannot be determined until apply, and so Terraform cannot determine the full set of keys that will identify the instances of this resource.\n\nWhen working with unknown values in for_each, it's better to define the map keys statically in your configuration and place apply-time results only in the map values.\n\nAlternatively, you could use the -target planning option to first apply only the resources that the for_each value depends on, and then apply a second time to fully converge.";
     const UNKNOWN_SET: &str = "The \"for_each\" set includes values derived from resource attributes that cannot be determined until apply, and so Terraform cannot determine the full set of keys that will identify the instances of this resource.\n\nWhen working with unknown values in for_each, it's better to use a map value where the keys are defined statically in your configuration and where only the values contain apply-time results.\n\nAlternatively, you could use the -target planning option to first apply only the resources that the for_each value depends on, and then apply a second time to fully converge.";
-    if !value.is_known() {
+    let may_suit = matches!(ty, Type::Dynamic | Type::Map(_) | Type::Object(_) | Type::Set(_));
+    if !value.is_known() && may_suit {
         if may_be_unknown {
             return Some(Expansion::Unknown(UnknownExpansion::ForEach));
         }

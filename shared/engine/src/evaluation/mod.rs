@@ -13,7 +13,7 @@ mod threads;
 mod working;
 
 pub(crate) use check_results::planned_checks;
-pub(crate) use check_rules::{CheckedObject, check_rules, check_rules_for};
+pub(crate) use check_rules::{CheckedObject, check_rules, check_rules_for, validate_conditions};
 pub(crate) use checks::{check, report_unread_data};
 pub(crate) use context::{EvalContext, Operation};
 pub(crate) use expansion::{

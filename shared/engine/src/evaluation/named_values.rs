@@ -40,8 +40,18 @@ pub(crate) fn variable(context: &EvalContext, path: &ModulePath, name: &Arc<str>
             let subject = place(context, module, variable);
             ok &= context.check_variable(module, variable, subject);
         }
+        // Validation evaluates blocks that may have no instances, as with `count = var.name == null ? 0 : 1`: they must
+        // not meet the value that keeps them from having any.
+        if context.operation == Operation::Validate {
+            context.working.set_named(module, Named::Variable(name.clone()), any_value(variable));
+        }
     }
     outcome(ok)
+}
+
+/// What its declaration alone says of a variable.
+fn any_value(variable: &Variable) -> Value {
+    Value::unknown(variable.constraint.ty.without_optional()).with_marks(marks(variable))
 }
 
 fn root_variable(context: &EvalContext, variable: &Variable) -> Option<Value> {
@@ -52,8 +62,7 @@ fn root_variable(context: &EvalContext, variable: &Variable) -> Option<Value> {
         _ => false,
     };
     if given.is_none() && unasked {
-        let marks = marks(variable);
-        return Some(Value::unknown(variable.constraint.ty.without_optional()).with_marks(marks));
+        return Some(any_value(variable));
     }
     match final_value(variable, given.as_ref(), &context.configuration.sources) {
         Ok(value) => Some(value),
@@ -189,17 +198,15 @@ pub(crate) fn output(context: &EvalContext, path: &ModulePath, name: &Arc<str>) 
     for module in context.working.module_instances(path).iter() {
         let data = RepetitionData::default();
         let reader = Reader::Named(module.clone(), Named::Output(name.clone()));
-        if context.operation != Operation::Validate
-            && !check_rules_for(
-                &reader,
-                context,
-                module,
-                &data,
-                None,
-                CheckedObject::OutputPrecondition(name),
-                &output.preconditions,
-            )
-        {
+        if !check_rules_for(
+            &reader,
+            context,
+            module,
+            &data,
+            None,
+            CheckedObject::OutputPrecondition(name),
+            &output.preconditions,
+        ) {
             ok = false;
             continue;
         }
@@ -300,6 +307,12 @@ pub(crate) async fn provider(context: &EvalContext, address: &ProviderConfigAddr
         return Walked::Done;
     }
     let block = context.configuration.provider_config(address);
+    // An empty block may only say that a module expects a configuration from its caller.
+    let is_empty =
+        block.is_none_or(|b| b.config.attributes.is_empty() && b.config.blocks.is_empty());
+    if context.operation == Operation::Validate && is_empty {
+        return Walked::Done;
+    }
     let config = match block {
         Some(block) => {
             let module = ModuleInstance(
@@ -329,7 +342,7 @@ pub(crate) async fn provider(context: &EvalContext, address: &ProviderConfigAddr
     let config = config.unmark_deep();
     // What a configuration leaves out cannot be required by a provider that nobody configured.
     let missing = schema.provider.block.attributes.values().any(|a| a.required);
-    if context.operation == Operation::Validate && (block.is_none() || !config.is_wholly_known()) {
+    if context.operation == Operation::Validate && !config.is_wholly_known() {
         return Walked::Done;
     }
     if block.is_none() && missing {

@@ -15,7 +15,7 @@ use language::source::{Sources, Span};
 use language::syntax::ast::{IndexKey, TraversalStep};
 use language::syntax::{is_identifier, suggest};
 use std::sync::Arc;
-use values::address::{InstanceKey, ModuleInstance, Resource, ResourceMode};
+use values::address::{InstanceKey, ModuleInstance, Resource, ResourceInstance, ResourceMode};
 use values::schema::{Block, NestedBlock, Nesting};
 use values::{Marks, Type, Value};
 
@@ -26,6 +26,8 @@ pub(crate) struct ModuleScope<'a> {
     module: &'a ModuleInstance,
     data: &'a RepetitionData,
     this: Option<Value>,
+    /// The resource whose name means `self`.
+    own: Option<&'a Resource>,
     /// The `check` block that the expression stands in.
     check: Option<Arc<str>>,
 }
@@ -38,12 +40,17 @@ impl<'a> ModuleScope<'a> {
         data: &'a RepetitionData,
         this: Option<Value>,
     ) -> ModuleScope<'a> {
-        ModuleScope { context, node, module, data, this, check: None }
+        ModuleScope { context, node, module, data, this, own: None, check: None }
     }
 
     /// The same for what stands in a `check` block.
     pub(crate) fn in_check(self, name: &Arc<str>) -> ModuleScope<'a> {
         ModuleScope { check: Some(name.clone()), ..self }
+    }
+
+    /// The same for provisioners of an instance, which may call it by its name where it has no key.
+    pub(crate) fn provisioning(self, address: &'a ResourceInstance) -> ModuleScope<'a> {
+        ModuleScope { own: (address.key == InstanceKey::None).then_some(&address.resource), ..self }
     }
 
     fn missing(reference: &Reference, summary: &str, detail: String) -> Diagnostics {
@@ -110,7 +117,7 @@ impl<'a> ModuleScope<'a> {
         match repetition {
             Some(Repetition::Count(_)) => Value::unknown(Type::list(instance())),
             Some(Repetition::ForEach(_)) => Value::unknown(Type::map(instance())),
-            _ => Value::object(outputs.map(|output| (output.clone(), Value::dynamic()))),
+            _ => Value::unknown(instance()),
         }
     }
 
@@ -162,7 +169,16 @@ pub(crate) fn unsupported_attribute(
         [TraversalStep::Index { .. }, rest @ ..] => rest,
         steps => steps,
     };
-    unsupported_in_block(&schema.block, steps)
+    let error = unsupported_in_block(&schema.block, steps)?;
+    Some(match steps {
+        [TraversalStep::Attribute { name, span }] if &**name == "count" => {
+            let detail = format!(
+                "The special \"count\" attribute is no longer supported after Terraform v0.12. Instead, use length({resource}) to count resource instances."
+            );
+            Diagnostic::error("Invalid resource count attribute", detail).at(*span)
+        }
+        _ => error,
+    })
 }
 
 /// That a block has no such attribute as the steps name, where it has none; or that what it has cannot be gone into so.
@@ -271,6 +287,11 @@ impl Scope for ModuleScope<'_> {
             Subject::Resource(resource) if resource.mode == ResourceMode::Ephemeral => {
                 self.ephemeral(reference, resource)?
             }
+            Subject::Resource(resource) if self.own == Some(resource) => {
+                self.this.clone().unwrap_or_else(Value::dynamic)
+            }
+            // As in Terraform, not even its type is known: blocks without instances need not fit it.
+            Subject::Resource(_) if self.context.operation == Operation::Validate => Value::dynamic(),
             Subject::Resource(resource) => self.resource(reference, resource),
             Subject::ModuleCall(name) => self.module_call(name),
             Subject::Path(attribute) => Value::string(match attribute {

@@ -90,6 +90,11 @@ impl<V: Clone + Eq + Hash> Graph<V> {
         }
     }
 
+    /// Lets `from` go on without `on`.
+    pub(crate) fn disconnect(&mut self, from: VertexId, on: VertexId) {
+        self.dependencies[from.index()].remove(&on);
+    }
+
     pub(crate) fn dependencies(&self, id: VertexId) -> impl Iterator<Item = VertexId> + '_ {
         self.dependencies[id.index()].iter().copied()
     }

@@ -78,6 +78,10 @@ pub(crate) fn build(
         if !destroying || resource.resource.mode != ResourceMode::Managed {
             edges.add_resource_edges(id, resource);
         }
+        // As in Terraform, a resource that refers to itself is refused when it is planned.
+        if context.operation == Operation::Validate {
+            edges.graph.disconnect(id, id);
+        }
         // A configuration that is not there is reported where its resources are planned.
         let provider = configuration.provider_for(resource);
         if let Some(address) = provider.filter(|address| is_there(configuration, address)) {

@@ -99,7 +99,7 @@ fn validate(walk: &PlanWalk, import: &Import) -> Option<()> {
         }
         (data.each_key, data.each_value) = (Some(Value::dynamic()), Some(Value::dynamic()));
     }
-    context.evaluate(&root, &data, None, |e| drop(e.expression(import.by.expression())))
+    context.evaluate(&root, &data, None, |e| import_key::validate(e, &import.by))
 }
 
 /// The repetitions of an import block, and what they were made of.

@@ -34,6 +34,14 @@ pub(super) fn evaluate(evaluation: &mut Evaluation<'_>, by: &ImportBy) -> Option
     None
 }
 
+/// The same while validating, where what is not known yet may still do.
+pub(super) fn validate(evaluation: &mut Evaluation<'_>, by: &ImportBy) {
+    if evaluation.expression(by.expression()).is_wholly_known() && evaluation.diagnostics.is_empty()
+    {
+        evaluate(evaluation, by);
+    }
+}
+
 fn identifier(value: &Value) -> Result<ImportKey, Unsuitable> {
     // Numbers and bools have a text, which is what providers get.
     let text = convert(value, &Type::String).ok();

@@ -6,7 +6,7 @@ use super::{PlanWalk, data, deletion, ignored, listing, managed, refresh, replac
 use crate::changes::ActionReason;
 use crate::declared::Declared;
 use crate::ephemeral;
-use crate::evaluation::{Expansion, Reader, RepetitionData, evaluating};
+use crate::evaluation::{Expansion, Reader, RepetitionData, evaluating, validate_conditions};
 use crate::graph::Walked;
 use crate::object_codec::{decode, mark_by_schema};
 use crate::plan::{PlanMode, RefreshedInstance, Seen};
@@ -294,12 +294,17 @@ async fn validate_instances(
         let unknown = Value::unknown(declared.schema.ty().clone());
         let unknown = mark_by_schema(&declared.schema, &unknown);
         walk.context.working.set_instance(&address, unknown.clone());
-        if declared.block().is_some_and(|block| !block.provisioners.is_empty()) {
+        let has_more = declared.block().is_some_and(|block| {
+            let conditions = [&block.lifecycle.preconditions, &block.lifecycle.postconditions];
+            !block.provisioners.is_empty() || conditions.iter().any(|rules| !rules.is_empty())
+        });
+        if has_more {
             let (walk, declared) = (walk.clone(), declared.clone());
             ok &= evaluating(move || {
                 let (context, module) = (&walk.context, &address.module);
                 declared.block().is_none_or(|block| {
-                    provisioning::validate(context, module, &data, block, &unknown)
+                    validate_conditions(context, module, &data, &block.lifecycle, &unknown)
+                        & provisioning::validate(context, module, &data, block, &unknown)
                 })
             })
             .await;

@@ -50,12 +50,13 @@ pub(crate) fn unsupported(configuration: &Configuration, mode: PlanMode) -> Diag
     let mut refused: Diagnostics = refused.collect();
     if mode == PlanMode::Normal {
         let blocks = configuration.modules().flat_map(|node| node.module.resources.values());
-        refused.extend(blocks.flat_map(referring_to_themselves));
+        let repeated = blocks.filter(|block| block.count().or(block.for_each()).is_some());
+        refused.extend(repeated.flat_map(referring_to_themselves));
     }
     refused
 }
 
-/// What provisioners of a create refer to their own resource by: it has no value before they have run.
+/// What provisioners of a create refer to their own resource by: its instances together have no value before all have run.
 fn referring_to_themselves(block: &ResourceBlock) -> Vec<Diagnostic> {
     let created = block.provisioners.iter().filter(|p| p.when == ProvisionerWhen::Create);
     let references = created

@@ -199,10 +199,13 @@ impl<'a> Evaluator<'a> {
             Some(scope) => scope.parse(traversal),
             None => Reference::parse(traversal),
         };
-        match (parsed, self.scope) {
-            (Err(error), _) => self.refused.push(*error),
-            (Ok(reference), Some(scope)) => self.refused.extend(scope.check(&reference)),
-            (Ok(_), None) => {}
+        let second = parsed.is_err().then(|| Reference::with_empty_name(traversal)).flatten();
+        for parsed in std::iter::once(parsed).chain(second) {
+            match (parsed, self.scope) {
+                (Err(error), _) => self.refused.push(*error),
+                (Ok(reference), Some(scope)) => self.refused.extend(scope.check(&reference)),
+                (Ok(_), None) => {}
+            }
         }
     }
 

@@ -334,6 +334,13 @@ impl<'c> Validation<'c, '_> {
             self.depends_on(&output.depends_on);
             self.rules(&output.preconditions, Available::NOTHING);
         }
+        for import in &module.imports {
+            if let Some(for_each) = &import.for_each {
+                self.expression(for_each, Available::NOTHING);
+            }
+            let available = Available { each: import.for_each.is_some(), ..Available::NOTHING };
+            self.expression(import.by.expression(), available);
+        }
         for check in module.checks.values() {
             self.check = Some(&check.name);
             self.rules(&check.asserts, Available::NOTHING);

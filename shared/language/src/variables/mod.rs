@@ -6,6 +6,7 @@
 
 mod files;
 mod resolve;
+mod rule_validation;
 mod rules;
 mod text;
 
@@ -20,6 +21,7 @@ use crate::syntax::ast::Expression;
 
 pub use files::given_values;
 pub use resolve::{Resolved, final_value};
+pub use rule_validation::{validate_check_rule, validate_output_rule, validate_resource_rule};
 pub use rules::{
     RuleOutcome, RuleWords, check_variable, condition_detail, evaluate_assertion, evaluate_rule,
 };

@@ -34,7 +34,7 @@ pub enum RuleOutcome {
     Error,
 }
 
-/// Evaluates a condition and, where it does not hold, its error message.
+/// Evaluates a condition and its error message, whose mistakes are told even where the condition holds.
 pub fn evaluate_rule(
     evaluation: &mut Evaluation<'_>,
     rule: &CheckRule,
@@ -50,8 +50,25 @@ pub fn evaluate_rule(
             Some(message) => RuleOutcome::Fail(message),
             None => RuleOutcome::Error,
         },
-        outcome => outcome,
+        outcome if has_valid_message(evaluation, rule, words) => outcome,
+        _ => RuleOutcome::Error,
     }
+}
+
+/// Looks for mistakes in a message that is not shown. No plan rests on what it reads.
+pub(super) fn has_valid_message(
+    evaluation: &mut Evaluation<'_>,
+    rule: &CheckRule,
+    words: RuleWords,
+) -> bool {
+    let mut aside = Evaluation::new(evaluation.scope());
+    let value = aside.expression(&rule.error_message);
+    if words != RuleWords::Validation && value.is_known() && aside.diagnostics.is_empty() {
+        message_of(&mut aside, rule, &value, words);
+    }
+    let valid = !aside.diagnostics.has_errors();
+    evaluation.diagnostics.extend(aside.diagnostics);
+    valid
 }
 
 /// Evaluates an assertion of a test. Its error message is evaluated whether or not the condition holds.
@@ -132,6 +149,11 @@ impl RuleWords {
         .into()
     }
 
+    /// What is said where the error message is wrong: a validation that fails says so in any case.
+    fn invalid_message(self) -> Option<String> {
+        (self == RuleWords::Validation).then(|| self.without_message())
+    }
+
     /// That an error message would disclose a value. Of a condition, the message alone is lost.
     fn hidden(self, cause: Cause) -> Diagnostic {
         let kind = if cause == Cause::Sensitive { "sensitive" } else { "ephemeral" };
@@ -167,17 +189,22 @@ fn error_message(
     rule: &CheckRule,
     words: RuleWords,
 ) -> Option<String> {
-    let expression = &rule.error_message;
     let before = evaluation.diagnostics.len();
-    let value = evaluation.expression(expression);
-    // A validation that fails says so in any case.
-    let invalid = || match words {
-        RuleWords::Validation => Some(words.without_message()),
-        RuleWords::Condition | RuleWords::Assertion => None,
-    };
-    if evaluation.diagnostics.len() > before {
-        return invalid();
+    let value = evaluation.expression(&rule.error_message);
+    match evaluation.diagnostics.len() > before {
+        true => words.invalid_message(),
+        false => message_of(evaluation, rule, &value, words),
     }
+}
+
+/// The same of the value that the error message came to.
+fn message_of(
+    evaluation: &mut Evaluation<'_>,
+    rule: &CheckRule,
+    value: &Value,
+    words: RuleWords,
+) -> Option<String> {
+    let expression = &rule.error_message;
     let marks = value.deep_marks();
     let cause = match (marks.is_sensitive(), marks.is_ephemeral()) {
         (true, _) => Some(Cause::Sensitive),
@@ -197,7 +224,7 @@ fn error_message(
             RuleWords::Condition | RuleWords::Assertion => words.without_message(),
         });
     }
-    match convert(&value, &Type::String).map(|value| value.as_str().map(str::to_owned)) {
+    match convert(value, &Type::String).map(|value| value.as_str().map(str::to_owned)) {
         Ok(Some(message)) if message.trim().is_empty() => Some(words.without_message()),
         Ok(Some(message)) => Some(message.trim().to_owned()),
         Ok(None) if value.is_null() && words != RuleWords::Validation => {
@@ -219,7 +246,7 @@ fn error_message(
                 )
                 .at(expression.span),
             );
-            invalid()
+            words.invalid_message()
         }
     }
 }
