@@ -1,27 +1,44 @@
 //! The modules that test files have their runs test, beside the module under test.
 
+use crate::failure::Failure;
+use crate::flags::Flags;
 use crate::working_directory::WorkingDirectory;
-use language::diagnostics::{Diagnostic, Diagnostics};
-use language::module::test_file::{Run, TestFile};
-use language::module::{Configuration, LoadOptions, ModuleSource, load};
+use language::diagnostics::Diagnostics;
+use language::module::test_file::{self, DEFAULT_DIRECTORY, Run, TestFile};
+use language::module::{
+    Configuration, InstalledModules, LoadOptions, ModuleManifest, installed_directory, load,
+};
 use language::source::Sources;
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 /// Modules of runs; each is read once.
 pub(crate) struct TestedModules<'a> {
     directory: &'a WorkingDirectory,
     sources: Arc<Sources>,
-    known: BTreeMap<String, Arc<Configuration>>,
+    manifest: ModuleManifest,
+    known: BTreeMap<PathBuf, Arc<Configuration>>,
 }
 
 /// The modules of one file's runs, by the name of the run.
 pub(crate) type ModulesOfRuns = BTreeMap<Arc<str>, Arc<Configuration>>;
 
 impl<'a> TestedModules<'a> {
-    pub(crate) fn new(directory: &'a WorkingDirectory, sources: Arc<Sources>) -> TestedModules<'a> {
-        TestedModules { directory, sources, known: BTreeMap::new() }
+    /// # Errors
+    /// Where the manifest of installed modules cannot be read.
+    pub(crate) fn new(
+        directory: &'a WorkingDirectory,
+        sources: Arc<Sources>,
+    ) -> Result<TestedModules<'a>, Failure> {
+        let manifest = directory.manifest()?;
+        Ok(TestedModules { directory, manifest, sources, known: BTreeMap::new() })
+    }
+
+    /// The modules of all runs of these files, and what is wrong with them.
+    pub(crate) fn of_files(mut self, files: &[TestFile]) -> (Vec<Arc<Configuration>>, Diagnostics) {
+        let diagnostics = files.iter().flat_map(|file| self.of_runs(file).1).collect();
+        (self.known.into_values().collect(), diagnostics)
     }
 
     /// All that were read.
@@ -34,7 +51,7 @@ impl<'a> TestedModules<'a> {
         let mut found = ModulesOfRuns::new();
         let mut diagnostics = Diagnostics::new();
         for run in &file.runs {
-            match self.of_run(run) {
+            match self.of_run(file, run) {
                 Ok(module) => found.extend(module.map(|module| (run.name.clone(), module))),
                 Err(problems) => diagnostics.extend(problems),
             }
@@ -42,30 +59,37 @@ impl<'a> TestedModules<'a> {
         (found, diagnostics)
     }
 
-    fn of_run(&mut self, run: &Run) -> Result<Option<Arc<Configuration>>, Diagnostics> {
-        let Some(module) = &run.module else { return Ok(None) };
-        // What is wrong with the address was said.
-        let Some(source) = &module.source else { return Ok(None) };
-        let ModuleSource::Local(path) = source else {
-            let detail = format!(
-                "The run {:?} tests the module {source}. Runs can have modules at local paths alone: call it from a module beside the tests.",
-                &*run.name
-            );
-            let error = Diagnostic::error("Module source not supported in tests", detail);
-            return Err(error.at(module.span).into());
-        };
-        let path: &str = path;
-        if let Some(known) = self.known.get(path) {
+    fn of_run(
+        &mut self,
+        file: &TestFile,
+        run: &Run,
+    ) -> Result<Option<Arc<Configuration>>, Diagnostics> {
+        let Some(call) = &run.module else { return Ok(None) };
+        let path = file.manifest_path().child(call.name.clone());
+        let directory = installed_directory(&self.manifest, &path, call).map_err(|error| *error)?;
+        if let Some(known) = self.known.get(&directory) {
             return Ok(Some(known.clone()));
         }
-        let options = LoadOptions::default();
+        let called = self.manifest.below(&path);
+        let options =
+            LoadOptions { installed: InstalledModules::Listed(&called), ..LoadOptions::default() };
         let (configuration, diagnostics) =
-            load(&*self.directory.files, Path::new(path), self.sources.clone(), options);
+            load(&*self.directory.files, &directory, self.sources.clone(), options);
         if diagnostics.has_errors() {
             return Err(diagnostics);
         }
         let configuration = Arc::new(configuration);
-        self.known.insert(path.to_owned(), configuration.clone());
+        self.known.insert(directory, configuration.clone());
         Ok(Some(configuration))
     }
+}
+
+/// The test files of the root module, and of the directory that `-test-directory` names.
+pub(crate) fn test_files(
+    directory: &WorkingDirectory,
+    flags: &Flags,
+    sources: &Sources,
+) -> (Vec<TestFile>, Diagnostics) {
+    let tests = flags.value("test-directory").unwrap_or(DEFAULT_DIRECTORY);
+    test_file::load(&*directory.files, tests, sources)
 }

@@ -108,6 +108,17 @@ impl WorkingDirectory {
         }
     }
 
+    /// Whether it has nothing but the data directory.
+    ///
+    /// # Errors
+    /// Where it cannot be read.
+    pub(crate) fn is_empty(&self) -> Result<bool, Failure> {
+        let entries = std::fs::read_dir(&self.path);
+        let mut entries =
+            entries.map_err(|error| unreadable("the working directory", &self.path, &error))?;
+        Ok(entries.all(|entry| entry.is_ok_and(|entry| entry.path() == self.data)))
+    }
+
     /// The store's directory, where nothing else is configured.
     pub(crate) fn store(&self) -> PathBuf {
         self.path.join(STORE)

@@ -9,6 +9,7 @@ use crate::environment::Environment;
 use crate::ephemeral;
 use crate::evaluation::{EvalContext, Operation};
 use crate::inspection::{Basis, Inspection};
+use crate::operation_graph::OperationGraph;
 use crate::plan::{Plan, PlanMode, RefreshedInstance};
 use crate::planning::{self, GeneratedResource, PlanOptions, Rehearsed};
 use crate::provider_pool::ProviderPool;
@@ -114,6 +115,19 @@ impl Context {
                 (Plan::empty(mode, now, previous.clone()), interrupted())
             }
         }
+    }
+
+    /// The steps that would make a plan. None of them is taken, and no provider is started.
+    pub fn plan_graph(
+        &self,
+        configuration: &Arc<Configuration>,
+        previous: &State,
+        mode: PlanMode,
+    ) -> OperationGraph {
+        let context =
+            self.evaluation(configuration, Operation::Plan, Variables::new(), None, &self.pool());
+        let options = PlanOptions { mode, ..PlanOptions::default() };
+        OperationGraph::of_plan(&planning::build_graph(&context, &options, previous).1)
     }
 
     /// Writes configuration for objects that import blocks name and nothing declares. Nothing is planned or recorded.

@@ -30,6 +30,7 @@ mod object_change;
 mod object_codec;
 mod object_read;
 mod open_ephemerals;
+pub mod operation_graph;
 pub mod plan;
 mod planning;
 mod provider_diagnostics;

@@ -1,5 +1,6 @@
-//! The resources of a configuration and what they depend on, in the DOT language.
+//! The resources of a configuration, or the steps of an operation, and what they depend on, in the DOT language.
 
+use engine::operation_graph::{OperationGraph, Step, StepSubject};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use values::address::ConfigResource;
@@ -42,6 +43,57 @@ pub fn write_dependency_graph(
         }
     }
     out.write_all(b"}\n")
+}
+
+/// How arrows between steps that wait for each other are drawn.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Cycles {
+    /// Like all others.
+    Plain,
+    /// Red and thick.
+    Highlighted,
+}
+
+/// Writes the steps of an operation, with an arrow to each step that one waits for.
+///
+/// # Errors
+/// Those of the writer.
+pub fn write_operation_graph(
+    graph: &OperationGraph,
+    cycles: Cycles,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let id = |step: &Step| quoted(&format!("[root] {}", step.name));
+    let awaited: BTreeSet<usize> =
+        graph.steps.iter().flat_map(|step| &step.after).copied().collect();
+    let (mut nodes, mut arrows) = (BTreeSet::new(), BTreeSet::new());
+    for (position, step) in graph.steps.iter().enumerate() {
+        let drawn = match &step.subject {
+            StepSubject::Resource(address) => Some((address, "box")),
+            StepSubject::Provider => Some((&step.name, "diamond")),
+            StepSubject::Variable => Some((&step.name, "note")),
+            StepSubject::Other => None,
+        };
+        if let Some((label, shape)) = drawn {
+            nodes.insert(format!("{} [label = {}, shape = \"{shape}\"]", id(step), quoted(label)));
+        }
+        for on in step.after.iter().filter_map(|on| graph.steps.get(*on)) {
+            let red =
+                cycles == Cycles::Highlighted && step.cycle.is_some() && step.cycle == on.cycle;
+            let style = if red { " [color = \"red\", penwidth = \"2.0\"]" } else { "" };
+            arrows.insert(format!("{} -> {}{style}", id(step), id(on)));
+        }
+        if !awaited.contains(&position) {
+            arrows.insert(format!("\"[root] root\" -> {}", id(step)));
+        }
+    }
+    out.write_all(
+        b"digraph {\n\tcompound = \"true\"\n\tnewrank = \"true\"\n\tsubgraph \"root\" {\n",
+    )?;
+    for line in nodes.iter().chain(&arrows) {
+        writeln!(out, "\t\t{line}")?;
+    }
+    out.write_all(b"\t}\n}\n")
 }
 
 fn boxes(

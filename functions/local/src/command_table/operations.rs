@@ -126,7 +126,7 @@ const DEADLINE: &[FlagEntry] = &[FlagEntry::value(
     Candidates::None,
 )];
 
-const TESTS: FlagEntry = FlagEntry::value(
+pub(super) const TESTS: FlagEntry = FlagEntry::value(
     "test-directory",
     "DIR",
     "Where test files are, beside those in the directory itself (tests).",
@@ -172,7 +172,12 @@ pub(super) const COMMANDS: &[Command] = &[
                 FlagEntry::hidden(Flag::Ignored("ignore-remote-version")),
                 COMPACT_TOO,
                 FlagEntry::hidden(Flag::IgnoredValue("backend-config")),
-                FlagEntry::hidden(Flag::Unsupported("from-module")),
+                FlagEntry::value(
+                    "from-module",
+                    "SOURCE",
+                    "Copy this module into the empty working directory first.",
+                    Candidates::Directories,
+                ),
                 FlagEntry::hidden(Flag::Unsupported("migrate-state")),
                 TESTS,
                 FlagEntry::hidden(Flag::Unsupported("cloud")),

@@ -1,6 +1,7 @@
 //! Configuration, modules and providers.
 
 use super::entry::{Candidates, Command, FlagEntry};
+use super::operations::TESTS;
 use super::operations::{DOCUMENT, NO_COLOR, QUIET};
 use crate::flags::Flag;
 
@@ -61,21 +62,34 @@ pub(super) const COMMANDS: &[Command] = &[
         flags: &[&[
             NO_COLOR,
             FlagEntry::switch("update", "Look for newer versions than those that are installed."),
-            FlagEntry::hidden(Flag::Unsupported("test-directory")),
+            TESTS,
         ]],
         arguments: &[],
     },
     Command {
         name: "graph",
         does: "Show what depends on what, in the DOT language",
-        usage: "",
+        usage: "[options]",
         about: "Writes the resources of the configuration and what they depend on in the DOT language.",
         flags: &[&[
             QUIET,
-            FlagEntry::hidden(Flag::Unsupported("plan")),
-            FlagEntry::hidden(Flag::Unsupported("type")),
-            FlagEntry::hidden(Flag::Unsupported("draw-cycles")),
-            FlagEntry::hidden(Flag::Unsupported("module-depth")),
+            FlagEntry::value(
+                "type",
+                "TYPE",
+                "Show all steps of an operation: plan, plan-refresh-only, plan-destroy or apply.",
+                Candidates::Words(&["plan", "plan-refresh-only", "plan-destroy", "apply"]),
+            ),
+            FlagEntry::value(
+                "plan",
+                "FILE",
+                "Show the steps that apply this saved plan.",
+                Candidates::Files,
+            ),
+            FlagEntry::switch(
+                "draw-cycles",
+                "With -type or -plan: draw in red what waits for itself.",
+            ),
+            FlagEntry::hidden(Flag::IgnoredValue("module-depth")),
         ]],
         arguments: &[],
     },

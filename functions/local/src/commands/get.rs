@@ -6,6 +6,7 @@ use crate::failure::Failure;
 use crate::flags::Flags;
 use crate::invocation::Invocation;
 use crate::session::Session;
+use crate::tested_modules::test_files;
 use language::module::read_module;
 use language::source::Sources;
 use std::path::Path;
@@ -18,13 +19,16 @@ pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment
 async fn get(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     flags.at_most(0, "To specify a working directory, use the global -chdir flag.")?;
     let sources = Arc::new(Sources::new());
-    let (root, diagnostics) = read_module(&*session.directory.files, Path::new(""), &sources);
+    let (root, mut diagnostics) = read_module(&*session.directory.files, Path::new(""), &sources);
+    let (tests, found) = test_files(&session.directory, flags, &sources);
+    diagnostics.extend(found);
     if diagnostics.has_errors() {
         return Err(Failure::Diagnostics(diagnostics, sources));
     }
     session.reporter.diagnostics(&diagnostics, &sources);
     let (update, may_ask) = (flags.switch("update", false), session.environment.input());
-    let noticed = modules::install(session, Arc::new(root), &sources, update, may_ask).await?;
+    let noticed =
+        modules::install(session, Arc::new(root), &tests, &sources, update, may_ask).await?;
     session.reporter.diagnostics(&noticed.installing, &sources);
     session.reporter.diagnostics(&noticed.in_files, &sources);
     Ok(0)

@@ -2,27 +2,61 @@
 
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
-use crate::flags::Flags;
+use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
-use crate::session::Session;
+use crate::session::{PARALLELISM, Session};
 use engine::inspection::resource_dependencies;
-use views::dependency_graph::write_dependency_graph;
+use engine::operation_graph::OperationGraph;
+use engine::plan::PlanMode;
+use engine::{Context, Stop};
+use language::module::Configuration;
+use std::sync::Arc;
+use views::dependency_graph::{Cycles, write_dependency_graph, write_operation_graph};
 
-pub(super) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
-    match super::begin(invocation, environment) {
-        Ok((session, flags)) => {
-            let result = graph(&session, &flags);
-            session.conclude(result, "graph")
-        }
-        Err(code) => code,
-    }
+pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
+    super::carry_out(invocation, environment, graph).await
 }
 
-fn graph(session: &Session, flags: &Flags) -> Result<u8, Failure> {
+async fn graph(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     flags.at_most(0, "To specify a working directory, use the global -chdir flag.")?;
+    let graph = match (flags.value("type"), flags.value("plan")) {
+        (None, None) => {
+            let dependencies = resource_dependencies(&*configuration(session)?);
+            session.reporter.write(|out| write_dependency_graph(&dependencies, out));
+            return Ok(0);
+        }
+        (Some("plan"), None) => planning(session, PlanMode::Normal).await?,
+        (Some("plan-refresh-only"), None) => planning(session, PlanMode::RefreshOnly).await?,
+        (Some("plan-destroy"), None) => planning(session, PlanMode::Destroy).await?,
+        (Some("apply") | None, Some(path)) => applying(path)?,
+        (Some(_), _) => {
+            let detail = "The -type=... argument must be \"plan\", \"plan-refresh-only\" or \"plan-destroy\" for the working directory, or \"apply\" together with -plan=FILE.";
+            return Err(UsageError::other("Unsupported graph type", detail).into());
+        }
+    };
+    let cycles =
+        if flags.switch("draw-cycles", false) { Cycles::Highlighted } else { Cycles::Plain };
+    session.reporter.write(|out| write_operation_graph(&graph, cycles, out));
+    Ok(0)
+}
+
+fn configuration(session: &Session) -> Result<Arc<Configuration>, Failure> {
     let (source, warnings) = session.configuration()?;
     session.reporter.diagnostics(&warnings, &source.configuration.sources);
-    let dependencies = resource_dependencies(&source.configuration);
-    session.reporter.write(|out| write_dependency_graph(&dependencies, out));
-    Ok(0)
+    Ok(source.configuration)
+}
+
+async fn planning(session: &Session, mode: PlanMode) -> Result<OperationGraph, Failure> {
+    let configuration = configuration(session)?;
+    let recorded = super::console::recorded(session).await?;
+    let providers = session.providers(&session.directory.locks()?)?;
+    let context = Context::new(session.engine(providers, Vec::new(), PARALLELISM), Stop::new());
+    Ok(context.plan_graph(&configuration, &recorded, mode))
+}
+
+fn applying(path: &str) -> Result<OperationGraph, Failure> {
+    let plan = super::show::saved_plan(path)?;
+    let saved = plan.contents_for_showing();
+    let (source, _) = runs::source::from_bundle(&saved.bundle);
+    Ok(OperationGraph::of_apply(&source.configuration, &saved.plan))
 }

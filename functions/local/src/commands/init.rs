@@ -9,16 +9,16 @@ use crate::invocation::Invocation;
 use crate::provider_installation::{self, Options};
 use crate::reporter::Voice;
 use crate::session::Session;
-use crate::tested_modules::TestedModules;
+use crate::tested_modules::{TestedModules, test_files};
 use engine::existing_state::{
     ConfiguredBackend, ExistingStateError, NewEstate, check_existing_state,
 };
 use language::diagnostics::{Diagnostic, Diagnostics};
-use language::module::test_file::{self, DEFAULT_DIRECTORY};
 use language::module::{Configuration, Module, Settings, read_module};
 use language::source::Sources;
 use records::Opening;
 use runs::RunError;
+use runs::modules::masked;
 use runs::source::{self, RootFolder};
 use std::path::Path;
 use std::sync::Arc;
@@ -51,6 +51,11 @@ async fn init(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         return Err(UsageError::other("Incompatible options", detail).into());
     }
     let directories = flags.all(&["plugin-dir"]).map(|(_, directory)| directory).collect();
+    if let Some(address) = flags.value("from-module").filter(|address| !address.is_empty()) {
+        let text = format!("Copying configuration from {:?}...", masked(address));
+        step(session, "copying_configuration_message", &text);
+        modules::copy(session, address, flags.switch("input", session.environment.input())).await?;
+    }
     if !session.directory.has_configuration() {
         step(
             session,
@@ -64,13 +69,16 @@ async fn init(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         step(session, "initializing_backend_message", "Initializing the backend...");
     }
     let sources = Arc::new(Sources::new());
-    let (root, diagnostics) = read_module(&*session.directory.files, Path::new(""), &sources);
+    let (root, mut diagnostics) = read_module(&*session.directory.files, Path::new(""), &sources);
     if diagnostics.has_errors() {
+        if records {
+            diagnostics.extend(incomplete_cloud(session, &root.settings));
+        }
         return Err(invalid_configuration(session, diagnostics, sources));
     }
     if records {
         check_backend(&root.settings, &sources)?;
-        first_contact(session, &source::configured_backend(&root.settings), flags).await?;
+        first_contact(session, &root.settings, &sources, flags).await?;
     }
     if flags.switch("get", true) {
         install_modules(session, root, &sources, flags).await?;
@@ -102,17 +110,15 @@ fn tested_modules(
     flags: &Flags,
     sources: &Arc<Sources>,
 ) -> Result<Vec<Arc<Configuration>>, Failure> {
-    let directory = flags.value("test-directory").unwrap_or(DEFAULT_DIRECTORY);
-    let (found, mut diagnostics) = test_file::load(&*session.directory.files, directory, sources);
-    let mut modules = TestedModules::new(&session.directory, sources.clone());
-    for file in &found {
-        diagnostics.extend(modules.of_runs(file).1);
-    }
+    let (files, mut diagnostics) = test_files(&session.directory, flags, sources);
+    let (modules, found) =
+        TestedModules::new(&session.directory, sources.clone())?.of_files(&files);
+    diagnostics.extend(found);
     match diagnostics.has_errors() {
         true => Err(invalid_configuration(session, diagnostics, sources.clone())),
         false => {
             session.reporter.diagnostics(&diagnostics, sources);
-            Ok(modules.all().cloned().collect())
+            Ok(modules)
         }
     }
 }
@@ -138,12 +144,41 @@ fn check_backend(settings: &Settings, sources: &Arc<Sources>) -> Result<(), Fail
     }
 }
 
+/// What a `cloud` block and the environment leave out of where its state is, in Terraform's words.
+fn incomplete_cloud(session: &Session, settings: &Settings) -> Diagnostics {
+    let mut errors = Diagnostics::new();
+    let Some(cloud) = settings.cloud() else { return errors };
+    let lacks = |name: &str, variable: &str| {
+        cloud.config.attribute(name).is_none()
+            && cloud.config.blocks.iter().all(|block| &*block.type_name != name)
+            && session.environment.get(variable).is_none()
+    };
+    if lacks("organization", "TF_CLOUD_ORGANIZATION") {
+        let detail = "\"organization\" must be set in the cloud configuration or as an environment variable: TF_CLOUD_ORGANIZATION.";
+        errors
+            .push(Diagnostic::error("Invalid or missing required argument", detail).at(cloud.span));
+    }
+    if lacks("workspaces", "TF_WORKSPACE") {
+        let detail = "Missing workspace mapping strategy. Either workspace \"tags\" or \"name\" is required.";
+        errors.push(Diagnostic::error("Invalid workspaces configuration", detail).at(cloud.span));
+    }
+    if errors.has_errors() {
+        errors.push(Diagnostic::error(
+            "failed to create backend alias to target \"\". The hostname is not in the correct format.",
+            "A cloud block that is incomplete names no host. This error ends with the others about the block.",
+        ));
+    }
+    errors
+}
+
 /// Gives the estate its lineage, unless state may exist elsewhere: then `plan` has to be told.
 async fn first_contact(
     session: &Session,
-    backend: &ConfiguredBackend,
+    settings: &Settings,
+    sources: &Arc<Sources>,
     flags: &Flags,
 ) -> Result<(), Failure> {
+    let backend = &source::configured_backend(settings);
     let known = match session.estate(Opening::Existing).await? {
         Some((estate, _)) => estate.read_header().await.map_err(RunError::from)?.is_some(),
         None => false,
@@ -157,6 +192,11 @@ async fn first_contact(
     match check_existing_state(known, backend, &files, workspace, new_estate) {
         Ok(()) => {}
         Err(error @ ExistingStateError::MayExist { .. }) => {
+            // Until there are records, the block is all that says where the state is.
+            let incomplete = incomplete_cloud(session, settings);
+            if incomplete.has_errors() {
+                return Err(Failure::Diagnostics(incomplete, sources.clone()));
+            }
             let what = match backend {
                 ConfiguredBackend::Cloud | ConfiguredBackend::Remote { .. } => {
                     "The configured backend is read, not used: Plumbline keeps records of its own"
@@ -191,8 +231,12 @@ async fn install_modules(
     sources: &Arc<Sources>,
     flags: &Flags,
 ) -> Result<(), Failure> {
+    // What is wrong with them is told once their modules are read.
+    let (tests, _) = test_files(&session.directory, flags, sources);
+    let mut runs = tests.iter().flat_map(|file| &file.runs);
+    let calls_nothing = root.module_calls.is_empty() && runs.all(|run| run.module.is_none());
     // A manifest that cannot be read is written anew, whatever is called.
-    if root.module_calls.is_empty() && session.directory.manifest().is_ok() {
+    if calls_nothing && session.directory.manifest().is_ok() {
         return Ok(());
     }
     let upgrade = flags.switch("upgrade", false);
@@ -201,7 +245,8 @@ async fn install_modules(
         false => step(session, "initializing_modules_message", "Initializing modules..."),
     }
     let may_ask = flags.switch("input", session.environment.input());
-    let noticed = modules::install(session, Arc::new(root), sources, upgrade, may_ask).await?;
+    let noticed =
+        modules::install(session, Arc::new(root), &tests, sources, upgrade, may_ask).await?;
     session.reporter.diagnostics(&noticed.installing, sources);
     Ok(())
 }

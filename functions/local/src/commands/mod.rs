@@ -91,7 +91,7 @@ pub(crate) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u
             ["logout"] => login::log_out(invocation, environment).await,
             ["fmt"] => fmt::run(invocation, environment),
             ["console"] => console::run(invocation, environment).await,
-            ["graph"] => graph::run(invocation, environment),
+            ["graph"] => graph::run(invocation, environment).await,
             ["metadata", "functions"] => metadata::functions(invocation, environment),
             ["modules"] => declared_modules::run(invocation, environment),
             ["get"] => get::run(invocation, environment).await,

@@ -3,18 +3,19 @@
 use crate::failure::Failure;
 use crate::provider_installation::say;
 use crate::session::Session;
-use language::diagnostics::Diagnostics;
+use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Module;
+use language::module::test_file::TestFile;
 use language::source::Sources;
 use language::version::Version;
 use providers::https::Https;
 use providers::services::Services;
 use runs::bundle::Bounds;
 use runs::modules::{
-    GitProgram, ModuleInstallObserver, ModuleInstaller, PackageClients, PackageError,
+    GitProgram, ModuleInstallObserver, ModuleInstaller, Netrc, PackageClients, PackageError,
     PackageSources, Reach, S3ModuleObjects,
 };
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,35 +31,20 @@ pub(super) struct Noticed {
     pub(super) in_files: Diagnostics,
 }
 
-/// Installs what a root module calls, and notes it in the manifest.
+/// Installs what a root module and its tests call, and notes it in the manifest.
 ///
 /// # Errors
 /// Where something could not be installed; what could be is noted all the same.
 pub(super) async fn install(
     session: &Session,
     root: Arc<Module>,
+    tests: &[TestFile],
     sources: &Arc<Sources>,
     upgrade: bool,
     may_ask: bool,
 ) -> Result<Noticed, Failure> {
-    let packages = PackageSources {
-        clients: Box::new(SessionClients {
-            session,
-            https: Arc::new(session.https(PATIENCE).with_plain_http()),
-        }),
-        objects: Arc::new(S3ModuleObjects(session.surroundings())),
-        git: GitProgram::find(session.environment.inherited.clone(), may_ask),
-        reach: Reach::Everything,
-        bounds: BOUNDS,
-    };
-    let directory = session.directory.modules();
-    let installer = ModuleInstaller {
-        files: &*session.directory.files,
-        root: &session.directory.path,
-        directory: &directory,
-        packages: &packages,
-        upgrade,
-    };
+    let (packages, directory) = (packages(session, may_ask), session.directory.modules());
+    let installer = ModuleInstaller { tests, upgrade, ..installer(session, &directory, &packages) };
     // One that cannot be read is written anew.
     let before = session.directory.manifest().unwrap_or_default();
     let installed = installer.install(root, sources, before, &mut Told { session }).await;
@@ -69,6 +55,69 @@ pub(super) async fn install(
         return Err(Failure::Diagnostics(installing, sources.clone()));
     }
     Ok(Noticed { installing, in_files })
+}
+
+/// Copies a module into the working directory.
+///
+/// # Errors
+/// Where that is not empty, or the module cannot be had.
+pub(super) async fn copy(session: &Session, address: &str, may_ask: bool) -> Result<(), Failure> {
+    if !session.directory.is_empty()? {
+        return Err(Failure::error(
+            "Can't populate non-empty directory",
+            "The working directory has files, which a copy of the module could overwrite. Use -from-module in an empty directory, or leave it out to initialize what is here.",
+        ));
+    }
+    let (packages, directory) = (packages(session, may_ask), session.directory.modules());
+    let (installer, sources) =
+        (installer(session, &directory, &packages), Arc::new(Sources::new()));
+    let diagnostics = installer.copy_to_root(address, &sources, &mut Told { session }).await;
+    if diagnostics.has_errors() {
+        return Err(Failure::Diagnostics(diagnostics, sources));
+    }
+    session.reporter.diagnostics(&diagnostics, &sources);
+    Ok(())
+}
+
+fn installer<'a>(
+    session: &'a Session,
+    directory: &'a Path,
+    packages: &'a PackageSources<'a>,
+) -> ModuleInstaller<'a> {
+    let (files, root) = (&*session.directory.files, &session.directory.path);
+    ModuleInstaller { files, root, directory, tests: &[], packages, upgrade: false }
+}
+
+fn packages(session: &Session, may_ask: bool) -> PackageSources<'_> {
+    PackageSources {
+        clients: Box::new(SessionClients {
+            session,
+            https: Arc::new(session.https(PATIENCE).with_plain_http()),
+        }),
+        netrc: netrc(session),
+        objects: Arc::new(S3ModuleObjects(session.surroundings())),
+        git: GitProgram::find(session.environment.inherited.clone(), may_ask),
+        reach: Reach::Everything,
+        bounds: BOUNDS,
+    }
+}
+
+/// The file that `NETRC` names, or `.netrc` in the home directory.
+fn netrc(session: &Session) -> Netrc {
+    let named = session.environment.get("NETRC").map(PathBuf::from);
+    let path = named.or_else(|| Some(session.directory.home()?.join(".netrc")));
+    let Some(path) = path.filter(|path| path.is_file()) else { return Netrc::default() };
+    match std::fs::read_to_string(&path) {
+        Ok(text) => Netrc::parse(&text),
+        Err(error) => {
+            let detail = format!(
+                "{} could not be read: {error}. Modules are fetched without its passwords.",
+                path.display()
+            );
+            session.reporter.report([Diagnostic::warning("Failed to read .netrc", detail)]);
+            Netrc::default()
+        }
+    }
 }
 
 /// The CLI configuration is read when services are asked for.

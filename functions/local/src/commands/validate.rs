@@ -8,11 +8,12 @@ use crate::invocation::Invocation;
 use crate::plan_file;
 use crate::required_providers;
 use crate::session::{PARALLELISM, Session};
+use crate::tested_modules::{TestedModules, test_files};
 use engine::saved_plan::UnverifiedPlan;
 use engine::verdict::{RejectCode, Verdict};
 use engine::{Context, Stop};
 use language::diagnostics::Diagnostics;
-use language::module::test_file::{self, DEFAULT_DIRECTORY};
+use language::module::test_file::parse_expected_failure;
 use language::source::Sources;
 use runs::RunError;
 use std::sync::Arc;
@@ -60,23 +61,41 @@ async fn check(session: &Session, flags: &Flags) -> Result<(Diagnostics, Arc<Sou
         false => session.directory.load()?,
     };
     let sources = source.configuration.sources.clone();
+    let mut modules = vec![source.configuration.clone()];
     if !diagnostics.has_errors() && !flags.switch("no-tests", false) {
-        let directory = flags.value("test-directory").unwrap_or(DEFAULT_DIRECTORY);
-        let (_, found) = test_file::load(&*session.directory.files, directory, &sources);
+        let (files, found) = test_files(&session.directory, flags, &sources);
         diagnostics.extend(found);
+        let expected =
+            files.iter().flat_map(|file| &file.runs).flat_map(|run| &run.expect_failures);
+        diagnostics
+            .extend(expected.filter_map(|named| Some(*parse_expected_failure(named).err()?)));
+        let (tested, found) =
+            TestedModules::new(&session.directory, sources.clone())?.of_files(&files);
+        diagnostics.extend(found);
+        // What came from a registry is not the author's to mend.
+        let (installed, root) =
+            (session.directory.modules(), &source.configuration.root.module.directory);
+        modules.extend(tested.into_iter().filter(|tested| {
+            let directory = &tested.root.module.directory;
+            directory != root && !directory.starts_with(&installed)
+        }));
     }
     if !diagnostics.has_errors() {
         let locks = session.directory.locks()?;
         let providers = session.providers(&locks)?;
         let packages = session.directory.packages(session.cli_config()?, locks);
         diagnostics.extend(required_providers::development_overrides(&packages));
-        diagnostics.extend(required_providers::missing(&source.configuration, &packages));
+        let mut missing =
+            modules.iter().map(|module| required_providers::missing(module, &packages));
+        diagnostics.extend(missing.find(Diagnostics::has_errors).unwrap_or_default());
         if diagnostics.has_errors() {
             return Ok((diagnostics, sources));
         }
         let environment = session.engine(providers, Vec::new(), PARALLELISM);
         let context = Context::new(environment, Stop::new());
-        diagnostics.extend(context.validate(&source.configuration).await);
+        for module in &modules {
+            diagnostics.extend(context.validate(module).await);
+        }
     }
     Ok((diagnostics, sources))
 }

@@ -86,3 +86,16 @@ fn the_version_is_said_to_people_and_to_programs() {
     assert!(scene.succeed(&["-version"]).stdout.starts_with("Plumbline v"));
     assert_eq!(scene.succeed(&["version", "-json"]).json()["terraform_version"], "1.11.4");
 }
+
+#[test]
+fn a_cloud_block_has_to_say_where_its_state_is_until_there_are_records() {
+    let scene = Scene::new(&[("main.tf", "terraform {\n  cloud {}\n}\n")]);
+    let refused = scene.run(&["init"]);
+    assert_eq!(refused.code, 1);
+    for summary in ["Invalid or missing required argument", "Invalid workspaces configuration"] {
+        assert!(refused.stderr.contains(summary), "{}", refused.stderr);
+    }
+    scene.succeed(&["init", "-backend=false"]);
+    scene.succeed(&["init", "-new-estate"]);
+    scene.succeed(&["init"]);
+}

@@ -223,6 +223,7 @@ run "skipped" {}
 "#;
     let scene =
         Scene::new(&[("main.tf", main), ("setup/main.tf", setup), ("tests/a.tftest.hcl", tests)]);
+    scene.succeed(&["get"]);
     let ran = scene.run(&["test", "-json"]);
     assert_eq!(ran.code, 1, "{}", ran.stdout);
     let messages = ran.messages();
@@ -591,4 +592,40 @@ fn a_directory_of_tests_that_is_not_there_is_told() {
         let warned = "Warning: Test directory does not exist Requested test directory elsewhere does not exist.";
         assert!(flat(&ran.stdout).contains(warned), "{command}: {}{}", ran.stdout, ran.stderr);
     }
+}
+
+#[test]
+fn verbose_messages_have_plans_and_states_without_what_is_sensitive() {
+    let main = r#"
+        resource "terraform_data" "a" { triggers_replace = ["open", sensitive("canary")] }
+        output "o" {
+          value     = "canary"
+          sensitive = true
+        }
+    "#;
+    let tests = "run \"made\" {}\nrun \"planned\" { command = plan }\n";
+    let scene = Scene::new(&[("main.tf", main), ("a.tftest.hcl", tests)]);
+    let ran = scene.succeed(&["test", "-json", "-verbose"]);
+    assert!(!ran.stdout.contains("canary"), "{}", ran.stdout);
+    let messages = ran.messages();
+    let told = |kind: &str| messages.iter().find(|m| m["type"] == kind).unwrap()[kind].clone();
+    let (state, plan) = (told("test_state"), told("test_plan"));
+    let shown = serde_json::json!(["open", null]);
+    assert_eq!(state["root_module"]["resources"][0]["values"]["triggers_replace"], shown);
+    assert_eq!(state["outputs"]["o"]["sensitive"], true);
+    assert_eq!(plan["resource_changes"][0]["change"]["after"]["triggers_replace"], shown);
+    let schemas = &plan["provider_schemas"]["terraform.io/builtin/terraform"];
+    assert!(schemas["resource_schemas"]["terraform_data"]["block"].is_object());
+}
+
+#[test]
+fn validation_looks_at_modules_and_expected_failures_of_runs() {
+    let tests = "run \"a\" {\n  module { source = \"./setup\" }\n}\n";
+    let setup = "output \"o\" { value = var.absent }\n";
+    let scene = Scene::new(&[("main.tf", ""), ("setup/main.tf", setup), ("a.tftest.hcl", tests)]);
+    scene.succeed(&["init"]);
+    scene.run(&["validate"]).assert_refused("Reference to undeclared input variable");
+    scene.succeed(&["validate", "-no-tests"]);
+    scene.write("a.tftest.hcl", b"run \"a\" { expect_failures = [local.a] }\n");
+    scene.run(&["validate"]).assert_refused("Invalid `expect_failures` reference");
 }

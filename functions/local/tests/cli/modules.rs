@@ -140,3 +140,70 @@ fn each_without_for_each_in_a_call_is_found_by_planning() {
     let summary = "each.value cannot be used in this context";
     assert!(refused.code == 1 && refused.stderr.contains(summary), "{}", refused.stderr);
 }
+
+#[test]
+fn runs_of_tests_have_modules_of_registries_and_modules_that_call_some() {
+    let server = registry();
+    let scene = scene(&server);
+    let tests = r#"
+        run "direct" {
+          module {
+            source  = "registry.example.com/acme/net/aws"
+            version = "1.0.0"
+          }
+          assert {
+            condition     = output.path == ".terraform/modules/test.tests.a.direct"
+            error_message = output.path
+          }
+        }
+        run "example" {
+          module { source = "./example" }
+          assert {
+            condition     = module.top.path == ".terraform/modules/test.tests.a.example.top.net"
+            error_message = module.top.path
+          }
+        }
+    "#;
+    scene.succeed(&["init"]);
+    scene.write("tests/a.tftest.hcl", tests.as_bytes());
+    scene.write("example/main.tf", b"module \"top\" { source = \"../\" }\n");
+    assert_eq!(scene.run(&["test"]).stderr.matches("Error: Module not installed").count(), 2);
+    scene.succeed(&["init"]);
+    scene.succeed(&["validate"]);
+    assert!(scene.succeed(&["test"]).stdout.contains("2 passed, 0 failed"));
+    scene.write("tests/a.tftest.hcl", tests.replace("1.0.0", "1.1.0").as_bytes());
+    scene.run(&["test"]).assert_refused("Module version requirements have changed");
+    scene.succeed(&["plan"]);
+}
+
+#[test]
+fn a_module_is_copied_into_an_empty_directory_alone() {
+    let server = registry();
+    let scene = scene(&server);
+    scene.write("local/main.tf", MODULE.as_bytes());
+    scene.write("local/.hidden/key", b"");
+    for (folder, source) in [("a", "registry.example.com/acme/net/aws"), ("b", "../local")] {
+        std::fs::create_dir(scene.path().join(folder)).unwrap();
+        let (there, from) = (format!("-chdir={folder}"), format!("-from-module={source}"));
+        let absent = format!("-from-module={}", server.url("/absent.zip?token=canary"));
+        let refused = scene.run(&[&there, "init", &absent]);
+        refused.assert_refused("Failed to download module");
+        assert!(!format!("{}{}", refused.stdout, refused.stderr).contains("canary"));
+        scene.succeed(&[&there, "init", &from]);
+        assert_eq!(scene.read(&format!("{folder}/main.tf")), MODULE.as_bytes());
+        assert!(!scene.path().join(folder).join(".hidden").exists());
+        scene.succeed(&[&there, "plan"]);
+        scene.run(&[&there, "init", &from]).assert_refused("Can't populate non-empty directory");
+    }
+}
+
+#[test]
+fn an_archive_is_asked_for_with_the_password_that_netrc_has() {
+    let server = registry();
+    let main = format!("module \"a\" {{ source = {:?} }}\n", server.url("/net.tar.gz"));
+    let netrc =
+        format!("machine {} login ada password canary-1", server.url("").replace("http://", ""));
+    let scene = Scene::new(&[("main.tf", &main), (".netrc", &netrc)]);
+    assert!(!scene.succeed(&["get"]).stdout.contains("canary"));
+    assert_eq!(server.take_visits()[0].authorization.as_deref(), Some("Basic YWRhOmNhbmFyeS0x"));
+}

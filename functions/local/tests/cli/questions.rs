@@ -113,3 +113,28 @@ fn signatures_of_functions_are_in_both_spellings() {
     assert!(!signatures.contains_key("type"));
     scene.run(&["metadata", "functions"]).assert_refused("-json");
 }
+
+#[test]
+fn the_steps_of_operations_are_drawn() {
+    let main =
+        "variable \"v\" { default = 1 }\nresource \"terraform_data\" \"a\" { input = var.v }\n";
+    let scene = Scene::new(&[("main.tf", main)]);
+    let has = |arguments: &[&str], line: &str| {
+        let drawn = scene.succeed(&[&["graph"], arguments].concat()).stdout;
+        assert!(drawn.lines().any(|drawn| drawn.trim() == line), "{line}: {drawn}");
+    };
+    // Lines that Terraform 1.11.4 has, too.
+    let resource =
+        r#""[root] terraform_data.a (expand)" [label = "terraform_data.a", shape = "box"]"#;
+    has(&["-type=plan"], resource);
+    has(&["-type=plan"], r#""[root] terraform_data.a (expand)" -> "[root] var.v""#);
+    scene.succeed(&["plan", "-out=p"]);
+    has(&["-plan=p"], r#""[root] terraform_data.a" -> "[root] terraform_data.a (expand)""#);
+    assert!(!scene.succeed(&["graph", "-type=plan-destroy"]).stdout.contains("terraform_data"));
+    scene.succeed(&["apply", "p"]);
+    has(&["-type=plan-destroy"], resource);
+    scene.write("main.tf", b"locals {\n  a = local.b\n  b = local.a\n}\n");
+    let red = r#""[root] local.a (expand)" -> "[root] local.b (expand)" [color = "red", penwidth = "2.0"]"#;
+    has(&["-type=plan", "-draw-cycles"], red);
+    scene.run(&["graph", "-type=validate"]).assert_refused("Unsupported graph type");
+}

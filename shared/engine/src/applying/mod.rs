@@ -21,6 +21,7 @@ mod takeover;
 mod target;
 mod telling;
 
+pub(crate) use graph::rehearse;
 pub use takeover::ProviderSettler;
 pub(crate) use takeover::{asked, settle, settled_without_asking};
 

@@ -12,7 +12,9 @@ use providers::{Provider, ProviderSchema};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::Value;
-use values::address::{InstanceKey, ProviderConfigAddress, ResourceInstance, ResourceMode};
+use values::address::{
+    InstanceKey, ModuleInstance, ProviderConfigAddress, ResourceInstance, ResourceMode,
+};
 
 /// Values in place of what a provider would compute.
 #[derive(Clone, Debug)]
@@ -42,6 +44,8 @@ pub struct Doubles {
     /// What certain instances have, whatever their provider; an address without a key means all instances of the
     /// resource.
     pub instances: BTreeMap<ResourceInstance, DoubleValues>,
+    /// Outputs, as an object, of single instances of modules; without a last key, of all that one call makes.
+    pub modules: BTreeMap<ModuleInstance, Value>,
     seed: [u8; 16],
 }
 
@@ -56,6 +60,15 @@ impl Doubles {
     /// Whether a provider configuration is mocked, so that it needs none.
     pub(crate) fn mocks(&self, address: &ProviderConfigAddress) -> bool {
         self.providers.contains_key(address)
+    }
+
+    /// The outputs that stand in for an instance of a module.
+    pub(crate) fn of_module(&self, module: &ModuleInstance) -> Option<&Value> {
+        if self.modules.is_empty() {
+            return None;
+        }
+        let call = module.parent()?.child(module.0.last()?.name.clone(), InstanceKey::None);
+        self.modules.get(module).or_else(|| self.modules.get(&call))
     }
 
     /// A running provider, or what stands in for it.

@@ -283,8 +283,20 @@ pub(crate) fn module(context: &EvalContext, path: &ModulePath) -> Walked {
         instances.extend(expansion.keys().into_iter().map(|key| parent.child(name.clone(), key)));
         context.working.set_call(parent, name, expansion);
     }
+    // Nothing is evaluated or planned in an instance that a test overrides.
+    instances.retain(|instance| !override_outputs(context, instance));
     context.working.set_module_instances(path.clone(), instances);
     outcome(ok)
+}
+
+/// Sets the outputs that a test has for an instance of a module; whether it has any. Those that it leaves out are null.
+fn override_outputs(context: &EvalContext, module: &ModuleInstance) -> bool {
+    let Some(given) = context.pool.doubles.of_module(module) else { return false };
+    for name in context.node(&module.path()).iter().flat_map(|node| node.module.outputs.keys()) {
+        let value = given.attribute(name).unwrap_or_else(Value::dynamic_null);
+        context.working.set_named(module, Named::Output(name.clone()), value);
+    }
+    true
 }
 
 /// Decodes a provider's configuration, and configures it unless validating.

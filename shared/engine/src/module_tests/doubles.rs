@@ -11,9 +11,7 @@ use language::module::test_file::{
 use language::source::Sources;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use values::address::{
-    InstanceKey, ModulePath, ProviderConfigAddress, ResourceInstance, ResourceMode,
-};
+use values::address::{ModulePath, ProviderConfigAddress, ResourceInstance, ResourceMode};
 
 /// The overrides that count for a run: its own before those of the file.
 pub(super) fn overrides<'a>(
@@ -46,6 +44,13 @@ pub(super) fn doubles(
         doubles.providers.insert(address, Arc::new(mocked(mock, sources)));
     }
     doubles.instances = instances(overrides(file, run), sources);
+    for found in overrides(file, run) {
+        if let OverrideTarget::Module(module) = &found.target
+            && found.target.whole_module().is_none()
+        {
+            doubles.modules.insert(module.clone(), found.values.value.clone());
+        }
+    }
     doubles
 }
 
@@ -108,23 +113,4 @@ fn is_there(configuration: &Configuration, found: &Override) -> bool {
         OverrideTarget::Module(module) => configuration.get(&module.path()).is_some(),
         OverrideTarget::Resource(address) => configuration.resource(&address.config()).is_some(),
     }
-}
-
-/// Overrides that are not supported: a module's instances have one configuration.
-pub(super) fn unsupported(file: &TestFile, run: &Run) -> Vec<Diagnostic> {
-    let keyed = overrides(file, run).filter(|found| match &found.target {
-        OverrideTarget::Module(module) => module.0.iter().any(|step| step.key != InstanceKey::None),
-        OverrideTarget::Resource(_) => false,
-    });
-    let error = |found: &Override| {
-        Diagnostic::error(
-            "Override of a module instance not supported",
-            format!(
-                "Only a module in all its instances can be overridden, and {} names one of them. Leave the key out.",
-                found.target
-            ),
-        )
-        .at(found.target_span)
-    };
-    keyed.map(error).collect()
 }

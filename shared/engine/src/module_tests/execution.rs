@@ -1,6 +1,6 @@
 //! One run: plan, apply, and what must hold afterwards.
 
-use super::doubles::{doubles, overrides, unsupported};
+use super::doubles::{doubles, overrides};
 use super::expectations::Expectations;
 use super::observer::{RunReport, ShownResult};
 use super::states::{RunOutputs, StateKey, States};
@@ -121,10 +121,6 @@ impl Execution<'_> {
     /// What is wrong with them.
     pub(super) fn prepare(&self, states: &States) -> Result<(Prepared, Diagnostics), Diagnostics> {
         let base = self.base();
-        let unsupported = unsupported(&self.file.file, self.run);
-        if !unsupported.is_empty() {
-            return Err(unsupported.into_iter().collect());
-        }
         let under_test = UnderTest::of(base, &self.file.file, self.run)?;
         let valuation = Valuation {
             environment: &self.tester.environment,

@@ -23,7 +23,7 @@ impl StateKey {
             (Some(key), _) => StateKey::Named(key.clone()),
             (None, Some(module)) => {
                 let source = module.source.as_ref().map(ToString::to_string);
-                StateKey::Module(source.map_or_else(|| module.written.clone(), Arc::from))
+                StateKey::Module(source.unwrap_or_default().into())
             }
             (None, None) => StateKey::Main,
         }

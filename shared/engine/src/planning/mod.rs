@@ -26,7 +26,7 @@ mod world;
 pub(crate) use data::{read as read_data_source, unread};
 pub use generated::GeneratedResource;
 pub(crate) use generated::generate;
-pub(crate) use graph::has_cycles;
+pub(crate) use graph::{build as build_graph, has_cycles};
 pub use ignored::ignored_paths;
 pub(crate) use import::without_configuration as imported_but_not_declared;
 pub(crate) use import_targets::impossible as impossible_imports;

@@ -470,8 +470,8 @@ fn append_storage(
             backend.span,
         );
     }
-    settings.storage = backend
-        .map(Storage::Backend)
-        .or_else(|| cloud.map(Storage::Cloud))
+    settings.storage = cloud
+        .map(Storage::Cloud)
+        .or_else(|| backend.map(Storage::Backend))
         .or(settings.storage.take());
 }

@@ -269,15 +269,8 @@ impl Loader<'_> {
     ) -> Option<PathBuf> {
         let source = call.source.as_ref()?;
         if let InstalledModules::Listed(manifest) = self.options.installed {
-            let Some(record) = manifest.get(path) else {
-                self.diagnostics.push(not_installed(call));
-                return None;
-            };
-            if let Some(changed) = changed_since(record, source, call) {
-                self.diagnostics.push(changed);
-                return None;
-            }
-            return record.directory.to_str().map(|text| join(Path::new(""), text));
+            let directory = installed_directory(manifest, path, call);
+            return directory.map_err(|error| self.diagnostics.push(*error)).ok();
         }
         match source {
             ModuleSource::Local(relative) => Some(join(&caller.directory, relative)),
@@ -301,6 +294,23 @@ impl Loader<'_> {
                 format!("An import block was detected in \"{path}\". Import blocks are only allowed in the root module."),
             ).at(import.span));
         }
+    }
+}
+
+/// Where the module of a call is installed.
+///
+/// # Errors
+/// Where it is not, or not as the call asks for it.
+pub fn installed_directory(
+    manifest: &ModuleManifest,
+    path: &ModulePath,
+    call: &ModuleCall,
+) -> Result<PathBuf, Box<Diagnostic>> {
+    let installed = manifest.get(path).zip(call.source.as_ref());
+    let (record, source) = installed.ok_or_else(|| not_installed(call))?;
+    match changed_since(record, source, call) {
+        Some(changed) => Err(changed.into()),
+        None => Ok(join(Path::new(""), &record.directory.to_string_lossy())),
     }
 }
 

@@ -87,6 +87,18 @@ impl ModuleManifest {
         self.records.retain(|record| record.key != key && !record.key.starts_with(&below));
     }
 
+    /// What is called from the module at a path, as if that were the root module.
+    #[must_use]
+    pub fn below(&self, path: &ModulePath) -> ModuleManifest {
+        let prefix = format!("{}.", module_key(path));
+        let (Ok(first) | Err(first)) = self.position(&prefix);
+        let records = self.records[first..].iter().map_while(|record| {
+            let key = record.key.strip_prefix(&prefix)?.to_owned();
+            Some(ModuleRecord { key, ..record.clone() })
+        });
+        ModuleManifest { records: records.collect() }
+    }
+
     fn position(&self, key: &str) -> Result<usize, usize> {
         self.records.binary_search_by(|record| record.key.as_str().cmp(key))
     }

@@ -37,7 +37,7 @@ use values::address::{Action, Resource};
 pub use action::{ActionBlock, ActionEvent, ActionTrigger, TriggeredAction, TriggeredKey};
 pub use address::{is_reserved, reserved};
 pub use check_rule::CheckRule;
-pub use load::{InstalledModules, LoadOptions, Queries, load, read_module};
+pub use load::{InstalledModules, LoadOptions, Queries, installed_directory, load, read_module};
 pub use manifest::{ManifestError, ModuleManifest, ModuleRecord, module_key};
 pub use module_call::{ModuleCall, PassedProvider};
 pub use output::{Local, Output};

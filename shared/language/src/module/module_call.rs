@@ -10,7 +10,7 @@ use super::settings::VersionRequirement;
 use super::source_address::{ModuleSource, SourceError};
 use super::{DependsOn, Repetition};
 use crate::source::Span;
-use crate::syntax::ast::{Block, Body, Expression, ExpressionKind};
+use crate::syntax::ast::{Block, Body, Expression, ExpressionKind, Syntax};
 
 /// A call of a child module.
 #[derive(Clone, Debug)]
@@ -38,6 +38,28 @@ pub struct ModuleCall {
 }
 
 impl ModuleCall {
+    /// A call that says where a module is, and no more.
+    pub fn without_arguments(name: Arc<str>, source: ModuleSource, span: Span) -> ModuleCall {
+        ModuleCall {
+            name,
+            source: Some(source),
+            written_source: None,
+            source_span: None,
+            version: None,
+            config: Arc::new(Body {
+                attributes: Default::default(),
+                blocks: Default::default(),
+                syntax: Syntax::Native,
+                span,
+                end_span: span,
+            }),
+            repetition: Repetition::Single,
+            providers: Vec::new(),
+            depends_on: DependsOn::default(),
+            span,
+        }
+    }
+
     /// `count`, if the block has it.
     pub fn count(&self) -> Option<&Expression> {
         self.repetition.count()

@@ -80,11 +80,20 @@ impl BundleFiles {
         layout: ArchiveLayout,
         bounds: Bounds,
     ) -> Result<BundleFiles, BundleError> {
+        BundleFiles::from_tar(&mut MultiGzDecoder::new(archive), layout, bounds)
+    }
+
+    /// The same for what a decompressor gives.
+    pub(crate) fn from_tar(
+        tar: &mut dyn Read,
+        layout: ArchiveLayout,
+        bounds: Bounds,
+    ) -> Result<BundleFiles, BundleError> {
         let failed = |error: io::Error| match is_exceeded(&error) {
             true => BundleError::TooLarge { limit: bounds.bytes, unit: "bytes" },
             false => BundleError::Damaged(error),
         };
-        let unpacked = Bounded { inner: MultiGzDecoder::new(archive), left: bounds.bytes };
+        let unpacked = Bounded { inner: tar, left: bounds.bytes };
         let mut archive = Archive::new(unpacked);
         let (mut files, mut links) = (BTreeMap::new(), BTreeMap::new());
         let mut entries = 0;

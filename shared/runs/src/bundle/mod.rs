@@ -37,7 +37,9 @@ pub struct BundleFile {
 #[non_exhaustive]
 pub enum BundleError {
     /// It is no archive, or a damaged one.
-    #[error("the archive cannot be read: {0}; it has to be a tar archive, compressed with gzip")]
+    #[error(
+        "the archive cannot be read: {0}; it has to be a tar archive, compressed with gzip or as its name says"
+    )]
     Damaged(#[source] io::Error),
     /// It is no zip archive, or a damaged one.
     #[error("the archive cannot be read: {0}; it has to be a zip archive")]

@@ -214,7 +214,7 @@ impl fmt::Display for PackageUrl {
 }
 
 /// An address as people may see it: passwords, tokens, and parameters that nothing is known of are left out.
-pub(super) fn masked(address: &str) -> String {
+pub fn masked(address: &str) -> String {
     let (before_query, query) = match address.split_once('?') {
         Some((before, query)) => (before, Some(query)),
         None => (address, None),

@@ -86,14 +86,6 @@ pub enum PackageError {
         /// As people may see it.
         address: String,
     },
-    /// Nothing unpacks it.
-    #[error(
-        "archives of the format {format} are not unpacked; offer the package as .zip or .tar.gz"
-    )]
-    ArchiveFormat {
-        /// Which format.
-        format: &'static str,
-    },
     /// It holds one file, and a module is a folder.
     #[error("{format}-compressed files can only unarchive to a single file")]
     SingleFile {

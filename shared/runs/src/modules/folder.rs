@@ -2,6 +2,7 @@
 
 use super::error::PackageError;
 use crate::bundle::{Bounds, BundleError};
+use std::ffi::OsStr;
 use std::fs;
 use std::io;
 use std::os::unix::fs::symlink;
@@ -10,7 +11,21 @@ use std::path::{Path, PathBuf};
 /// Links that were left out, as paths inside the package.
 pub(super) type LeftOut = Vec<String>;
 
-const REPOSITORY: &str = ".git";
+/// Which names are no part of a folder.
+#[derive(Clone, Copy)]
+enum Without {
+    Repository,
+    HiddenFiles,
+}
+
+impl Without {
+    fn leaves_out(self, name: &OsStr) -> bool {
+        match self {
+            Without::Repository => name == ".git",
+            Without::HiddenFiles => name.as_encoded_bytes().starts_with(b"."),
+        }
+    }
+}
 
 fn failed(path: &Path) -> impl FnOnce(io::Error) -> PackageError {
     let path = path.display().to_string();
@@ -42,9 +57,10 @@ impl Count {
     }
 }
 
-/// Everything below a folder but repositories' own files, in no order: paths, and whether each is a link.
+/// Everything below a folder, in no order: paths, and whether each is a link.
 fn entries(
     root: &Path,
+    without: Without,
     bounds: Bounds,
     mut found: impl FnMut(&Path, &fs::Metadata) -> Result<(), PackageError>,
 ) -> Result<(), PackageError> {
@@ -54,7 +70,7 @@ fn entries(
         let here = root.join(&folder);
         for entry in fs::read_dir(&here).map_err(failed(&here))? {
             let entry = entry.map_err(failed(&here))?;
-            if entry.file_name() == REPOSITORY {
+            if without.leaves_out(&entry.file_name()) {
                 continue;
             }
             let path = folder.join(entry.file_name());
@@ -74,9 +90,27 @@ fn entries(
 /// # Errors
 /// Where it holds too much, or cannot be read or written.
 pub(super) fn copy(from: &Path, to: &Path, bounds: Bounds) -> Result<LeftOut, PackageError> {
+    copy_without(Without::Repository, from, to, bounds)
+}
+
+/// The same without hidden files, which hold records and keys among other things, into a folder that has no others.
+pub(super) fn copy_visible(
+    from: &Path,
+    to: &Path,
+    bounds: Bounds,
+) -> Result<LeftOut, PackageError> {
+    copy_without(Without::HiddenFiles, from, to, bounds)
+}
+
+fn copy_without(
+    without: Without,
+    from: &Path,
+    to: &Path,
+    bounds: Bounds,
+) -> Result<LeftOut, PackageError> {
     // A folder that is copied into itself would have no end: its entries are noted before the first is made.
     let mut noted = Vec::new();
-    entries(from, bounds, |path, metadata| {
+    entries(from, without, bounds, |path, metadata| {
         noted.push((path.to_owned(), metadata.file_type()));
         Ok(())
     })?;
@@ -95,7 +129,7 @@ pub(super) fn copy(from: &Path, to: &Path, bounds: Bounds) -> Result<LeftOut, Pa
         };
         copied.map_err(failed(&source))?;
     }
-    remove_links_out(to, bounds)
+    remove_links(to, without, bounds)
 }
 
 /// Removes links that lead out of a folder, or to nothing.
@@ -103,9 +137,13 @@ pub(super) fn copy(from: &Path, to: &Path, bounds: Bounds) -> Result<LeftOut, Pa
 /// # Errors
 /// Where it holds too much, or cannot be read.
 pub(super) fn remove_links_out(root: &Path, bounds: Bounds) -> Result<LeftOut, PackageError> {
+    remove_links(root, Without::Repository, bounds)
+}
+
+fn remove_links(root: &Path, without: Without, bounds: Bounds) -> Result<LeftOut, PackageError> {
     let whole = fs::canonicalize(root).map_err(failed(root))?;
     let mut links = Vec::new();
-    entries(root, bounds, |path, metadata| {
+    entries(root, without, bounds, |path, metadata| {
         if metadata.is_symlink() {
             links.push(path.to_owned());
         }

@@ -2,6 +2,7 @@
 
 use super::address::PackageUrl;
 use super::error::PackageError;
+use super::netrc::Netrc;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
@@ -19,11 +20,12 @@ const HEADER: &str = "x-terraform-get";
 /// Where no answer came, or a refusal.
 pub(super) async fn get(
     https: &dyn Https,
+    netrc: &Netrc,
     url: &PackageUrl,
     limit: u64,
 ) -> Result<Bytes, PackageError> {
     let mut content = Vec::new();
-    let answer = https.download(request(url)?, limit, &mut content).await?;
+    let answer = https.download(request(url, netrc)?, limit, &mut content).await?;
     granted(answer.status())?;
     Ok(content.into())
 }
@@ -34,11 +36,12 @@ pub(super) async fn get(
 /// Where it gives none.
 pub(super) async fn named_address(
     https: &dyn Https,
+    netrc: &Netrc,
     url: &PackageUrl,
 ) -> Result<String, PackageError> {
     let mut url = url.clone();
     url.add("terraform-get", "1");
-    let answer = https.send(request(&url)?, PAGE_LIMIT).await?;
+    let answer = https.send(request(&url, netrc)?, PAGE_LIMIT).await?;
     granted(answer.status())?;
     let header = answer.headers().get(HEADER).and_then(|value| value.to_str().ok());
     let named = match header.filter(|value| !value.is_empty()) {
@@ -57,12 +60,12 @@ pub(super) async fn named_address(
     Ok(absolute.ok_or(PackageError::NoSource)?.to_string())
 }
 
-/// A request, with the user and password of the address where it has them.
-fn request(url: &PackageUrl) -> Result<Request<Bytes>, PackageError> {
+/// A request, with the user and password of the address, or else those that are known for its host.
+fn request(url: &PackageUrl, netrc: &Netrc) -> Result<Request<Bytes>, PackageError> {
     let invalid = || PackageError::InvalidUrl { url: url.to_string() };
     let mut request = Request::get(url.without_user())
         .header(USER_AGENT, concat!("Plumbline/", env!("CARGO_PKG_VERSION")));
-    if let Some((user, password)) = url.credentials() {
+    if let Some((user, password)) = url.credentials().or_else(|| netrc.credentials(url)) {
         let text = format!("Basic {}", STANDARD.encode(format!("{user}:{password}")));
         let mut value = HeaderValue::from_str(&text).map_err(|_| invalid())?;
         value.set_sensitive(true);

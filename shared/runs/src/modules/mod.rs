@@ -6,23 +6,28 @@
 
 mod address;
 mod checksum;
+mod copying;
 mod error;
 mod folder;
 mod git;
 mod http;
+mod netrc;
 mod objects;
 mod packages;
 mod registry;
 mod walk;
 
+pub use address::masked;
 pub use error::PackageError;
 pub use git::GitProgram;
+pub use netrc::Netrc;
 pub use objects::{ModuleObjects, ObjectLocation, S3ModuleObjects};
 pub use packages::{PackageClients, PackageSources, Reach, ReadyClients};
 pub use registry::RegistryError;
 
 use language::diagnostics::Diagnostics;
 use language::files::FileSystem;
+use language::module::test_file::TestFile;
 use language::module::{Module, ModuleManifest};
 use language::source::Sources;
 use language::version::Version;
@@ -37,6 +42,8 @@ pub struct ModuleInstaller<'a> {
     pub root: &'a Path,
     /// The folder for installed modules, relative to the root module's folder or absolute.
     pub directory: &'a Path,
+    /// The root module's tests, whose runs may have modules of their own.
+    pub tests: &'a [TestFile],
     /// Where packages come from.
     pub packages: &'a PackageSources<'a>,
     /// Whether what is installed is fetched again, in the newest versions that will do.

@@ -6,18 +6,24 @@ use super::error::PackageError;
 use super::folder::{self, LeftOut};
 use super::git::GitProgram;
 use super::http;
+use super::netrc::Netrc;
 use super::objects::{ModuleObjects, ObjectLocation};
 use crate::bundle::{ArchiveLayout, Bounds, BundleFiles};
 use bytes::Bytes;
+use bzip2::read::MultiBzDecoder;
 use language::module::RemoteModule;
+use lzma_rust2::XzReader;
 use providers::https::{Https, HttpsError};
 use providers::services::Services;
 use std::fs;
+use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// Bytes of an archive as it comes, which are held in memory.
 const LARGEST_ARCHIVE: u64 = 128 << 20;
+/// KiB for the dictionary of an xz stream, whose header may ask for 4 GiB; `xz -9` needs 65 MiB.
+const XZ_MEMORY: u32 = 96 << 10;
 /// How often one server may name the next.
 const REDIRECTIONS: usize = 10;
 
@@ -63,6 +69,8 @@ impl PackageClients for ReadyClients {
 pub struct PackageSources<'a> {
     /// Clients of networks.
     pub clients: Box<dyn PackageClients + 'a>,
+    /// Users and passwords for archives and pages whose addresses have none.
+    pub netrc: Netrc,
     /// Packages in S3.
     pub objects: Arc<dyn ModuleObjects>,
     /// The git program, where there is one.
@@ -76,30 +84,29 @@ pub struct PackageSources<'a> {
 /// What unpacks an archive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ArchiveFormat {
+    TarBz2,
     TarGz,
+    TarXz,
     Zip,
 }
 
 /// The formats that Terraform knows, by the ends of names; longer ones come first.
-const FORMATS: [(&str, Result<ArchiveFormat, Unusable>); 11] = [
-    ("tar.tbz2", Err(Unusable::Format("tar.bz2"))),
-    ("tar.bz2", Err(Unusable::Format("tar.bz2"))),
+const FORMATS: [(&str, Result<ArchiveFormat, SingleFile>); 11] = [
+    ("tar.tbz2", Ok(ArchiveFormat::TarBz2)),
+    ("tar.bz2", Ok(ArchiveFormat::TarBz2)),
     ("tar.gz", Ok(ArchiveFormat::TarGz)),
-    ("tar.xz", Err(Unusable::Format("tar.xz"))),
+    ("tar.xz", Ok(ArchiveFormat::TarXz)),
     ("tgz", Ok(ArchiveFormat::TarGz)),
-    ("txz", Err(Unusable::Format("tar.xz"))),
-    ("tbz2", Err(Unusable::Format("tar.bz2"))),
+    ("txz", Ok(ArchiveFormat::TarXz)),
+    ("tbz2", Ok(ArchiveFormat::TarBz2)),
     ("zip", Ok(ArchiveFormat::Zip)),
-    ("bz2", Err(Unusable::SingleFile("bzip2"))),
-    ("gz", Err(Unusable::SingleFile("gzip"))),
-    ("xz", Err(Unusable::SingleFile("xz"))),
+    ("bz2", Err(SingleFile("bzip2"))),
+    ("gz", Err(SingleFile("gzip"))),
+    ("xz", Err(SingleFile("xz"))),
 ];
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Unusable {
-    Format(&'static str),
-    SingleFile(&'static str),
-}
+/// A compression of one file, which is no package.
+struct SingleFile(&'static str);
 
 /// What the address says of an archive; it is then no longer part of the URL.
 ///
@@ -117,8 +124,7 @@ fn archive_format(url: &mut PackageUrl) -> Result<Option<ArchiveFormat>, Package
     match format {
         None => Ok(None),
         Some((_, Ok(format))) => Ok(Some(*format)),
-        Some((_, Err(Unusable::Format(format)))) => Err(PackageError::ArchiveFormat { format }),
-        Some((_, Err(Unusable::SingleFile(format)))) => Err(PackageError::SingleFile { format }),
+        Some((_, Err(SingleFile(format)))) => Err(PackageError::SingleFile { format }),
     }
 }
 
@@ -225,7 +231,7 @@ impl PackageSources<'_> {
         }
         let left_out = match way {
             Way::Http => {
-                let named = http::named_address(&*self.clients.https(), &url).await?;
+                let named = http::named_address(&*self.clients.https(), &self.netrc, &url).await?;
                 return Ok(Fetched::Named(named));
             }
             Way::Git => {
@@ -269,7 +275,9 @@ impl PackageSources<'_> {
                     content.map_err(|e| PackageError::SourcePath(format!("{path}: {e}")))?;
                 Ok(content.into())
             }
-            Way::Http | Way::Git => http::get(&*self.clients.https(), url, LARGEST_ARCHIVE).await,
+            Way::Http | Way::Git => {
+                http::get(&*self.clients.https(), &self.netrc, url, LARGEST_ARCHIVE).await
+            }
         }
     }
 
@@ -329,7 +337,10 @@ fn unpack(
     archive: &[u8],
     bounds: Bounds,
 ) -> Result<BundleFiles, PackageError> {
+    let tar = |tar: &mut dyn Read| BundleFiles::from_tar(tar, ArchiveLayout::Plain, bounds);
     Ok(match format {
+        ArchiveFormat::TarBz2 => tar(&mut MultiBzDecoder::new(archive))?,
+        ArchiveFormat::TarXz => tar(&mut XzReader::new_mem_limit(archive, true, XZ_MEMORY))?,
         ArchiveFormat::TarGz => BundleFiles::from_archive(archive, ArchiveLayout::Plain, bounds)?,
         ArchiveFormat::Zip => BundleFiles::from_zip(archive, bounds)?,
     })

@@ -38,6 +38,13 @@ enum Identity {
 }
 
 impl Caller {
+    /// What has modules installed without being one: a test file, or a command.
+    fn outside(path: ModulePath, calls: impl IntoIterator<Item = ModuleCall>) -> Arc<Caller> {
+        let module_calls = calls.into_iter().map(|call| (call.name.clone(), call)).collect();
+        let module = Arc::new(Module { module_calls, ..Module::default() });
+        Arc::new(Caller { path, module, source: None, parent: None })
+    }
+
     /// This module and those that led to it, from here upwards.
     fn lineage(self: &Arc<Caller>) -> impl Iterator<Item = &Arc<Caller>> {
         std::iter::successors(Some(self), |caller| caller.parent.as_ref())
@@ -91,6 +98,10 @@ impl<'a> Walk<'a> {
         });
         let root = Caller { path: ModulePath::root(), module: root, source: None, parent: None };
         let mut waiting = Vec::new();
+        for file in self.installer.tests.iter().rev() {
+            let calls = file.runs.iter().filter_map(|run| run.module.clone());
+            push_calls(&mut waiting, Caller::outside(file.manifest_path(), calls));
+        }
         push_calls(&mut waiting, Arc::new(root));
         while let Some((caller, name)) = waiting.pop() {
             let Some(call) = caller.module.module_calls.get(&name) else { continue };
@@ -104,6 +115,12 @@ impl<'a> Walk<'a> {
             may_pass: self.passing > 0 && self.lasting == 0,
             in_files: self.in_files,
         }
+    }
+
+    /// Installs one module without what it calls: its folder, unless there was an error.
+    pub(super) async fn alone(mut self, call: &ModuleCall) -> (Option<PathBuf>, Diagnostics) {
+        let called = self.call(&Caller::outside(ModulePath::root(), []), call).await;
+        (called.map(|called| called.module.directory.clone()), self.diagnostics)
     }
 
     /// Installs what a call leads to, and reads it; `None` after an error.
@@ -441,7 +458,8 @@ fn refuse_circle(
     let is_root = matches!(identity, Identity::Folder(folder) if folder == Path::new("."));
     let same = |caller: &&Arc<Caller>| match &caller.source {
         Some((_, known)) => known == identity,
-        None => is_root,
+        // The module of a run may call the module under test.
+        None => is_root && caller.path.is_root(),
     };
     if caller.lineage().any(|caller| same(&caller)) {
         let what = match identity {

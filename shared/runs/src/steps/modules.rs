@@ -4,7 +4,7 @@ use super::StepError;
 use crate::bundle::{Bounds, BundleFile, BundleFiles, folder_files};
 use crate::function_environment::{FunctionEnvironment, find_estate};
 use crate::modules::{
-    GitProgram, ModuleInstallObserver, ModuleInstaller, PackageSources, Reach, ReadyClients,
+    GitProgram, ModuleInstallObserver, ModuleInstaller, Netrc, PackageSources, Reach, ReadyClients,
     S3ModuleObjects,
 };
 use engine::record::key::EstateName;
@@ -39,6 +39,7 @@ impl FunctionEnvironment {
                 services: Arc::new(Services::new(https.clone(), credentials)),
                 https,
             }),
+            netrc: Netrc::default(),
             objects: Arc::new(S3ModuleObjects(self.surroundings.clone())),
             git: GitProgram::find(inherited.cloned().collect(), false),
             reach: Reach::Networks,
@@ -99,6 +100,7 @@ async fn install_in(
         return Ok(said);
     }
     let installer = ModuleInstaller {
+        tests: &[],
         files: &disk,
         root: &estate.directory,
         directory: Path::new(FOLDER),

@@ -6,6 +6,7 @@ mod message;
 mod module_tests;
 mod query;
 mod resource;
+mod test_results;
 
 use crate::actions::to_invoke;
 use crate::activity::{Activity, Clock};

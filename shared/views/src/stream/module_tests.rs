@@ -1,11 +1,13 @@
 //! Messages about tests of a module.
 
 use super::message::{Level, Message};
-use super::{Stream, diagnostic_message, object};
+use super::{Stream, diagnostic_message, object, test_results};
 use crate::json::{Escape, Fields, Json, write_array};
 use crate::module_tests::{status_word, summary_text};
 use crate::{Colour, product::NAME};
-use engine::module_tests::{FileProgress, Leftovers, TestStatus, TestSuite, TestSummary};
+use engine::module_tests::{
+    FileProgress, Leftovers, ShownResult, TestStatus, TestSuite, TestSummary,
+};
 use language::diagnostics::Diagnostic;
 use language::source::Sources;
 
@@ -98,6 +100,26 @@ impl Stream {
         let message = Message::new(format!("  {run:?}... {text}"), "test_run");
         let place = TestPlace { file, run: Some(run) };
         self.write(placed(message, place).with_text("test_run", json));
+    }
+
+    /// The plan that a run has made, or the state that it has left.
+    pub fn test_result(&self, place: TestPlace<'_>, shown: &ShownResult) {
+        let (what, kind, json) = match shown {
+            ShownResult::Planned(plan) => ("plan", "test_plan", test_results::planned(plan)),
+            ShownResult::Applied { state, plan } => {
+                ("state", "test_state", test_results::applied(state, plan))
+            }
+        };
+        let message = match json {
+            Ok(json) => Message::new(format!("-verbose flag enabled, printing {what}"), kind)
+                .with_text(kind, json.to_string()),
+            Err(error) => {
+                let warning =
+                    Diagnostic::warning(format!("Failed to render test {what}"), error.to_string());
+                diagnostic_message(&warning, &Sources::new())
+            }
+        };
+        self.write(placed(message, place));
     }
 
     /// Errors and warnings of a run.

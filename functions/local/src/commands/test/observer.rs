@@ -66,6 +66,9 @@ impl TestObserver for Observer {
             Voice::Json(stream) => {
                 stream.test_run(&file.name, &run.name, RunProgress::Complete(report.status));
                 let place = TestPlace { file: &file.name, run: Some(&run.name) };
+                if let Some(shown) = &report.shown {
+                    stream.test_result(place, shown);
+                }
                 let sorted = report.diagnostics.clone().sorted(sources);
                 stream.test_diagnostics(place, &sorted, sources);
             }

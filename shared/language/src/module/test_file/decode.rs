@@ -6,7 +6,8 @@ use indexmap::IndexMap;
 
 use super::super::decoder::{BlockSchema, BlockType, Decoder, block, labelled, optional};
 use super::mocks::{Kind, MockBlock};
-use super::{Command, Run, RunModule, TestFile, TestProvider};
+use super::{Command, Run, TestFile, TestProvider};
+use crate::module::{ModuleCall, ModuleSource};
 use crate::source::Span;
 use crate::syntax::ast::{Block, Body, Expression};
 
@@ -171,7 +172,7 @@ impl Decoder<'_> {
                     if let Some(first) = &run.module {
                         self.repeated("module", "run block", first.span, block.header_span());
                     } else {
-                        run.module = self.run_module(block);
+                        run.module = self.run_module(run.name.clone(), block);
                     }
                 }
                 name => {
@@ -233,7 +234,8 @@ impl Decoder<'_> {
         Some(attributes.into_iter().map(|a| (a.name.clone(), a.expression)).collect())
     }
 
-    fn run_module(&mut self, block: Block) -> Option<RunModule> {
+    /// The module of a run, as a call that has the name of the run.
+    fn run_module(&mut self, name: Arc<str>, block: Block) -> Option<ModuleCall> {
         let span = block.header_span();
         let mut content = self.content(block.body, &MODULE);
         let version = content.take("version");
@@ -248,6 +250,19 @@ impl Decoder<'_> {
         let at = attribute.expression.span;
         let written = self.literal_string(&attribute.expression)?;
         let source = self.module_source(&written, at, version.is_some());
-        Some(RunModule { source, written, span })
+        if matches!(source, Some(ModuleSource::Remote(_))) {
+            self.error(
+                "Invalid module source address",
+                "Only local or registry module sources are currently supported from within test run blocks.",
+                at,
+            );
+            return None;
+        }
+        Some(ModuleCall {
+            written_source: Some(written),
+            source_span: Some(at),
+            version: version.and_then(|attribute| self.version_requirement(&attribute)),
+            ..ModuleCall::without_arguments(name, source?, span)
+        })
     }
 }

@@ -15,9 +15,9 @@ use std::sync::Arc;
 
 use indexmap::IndexMap;
 use values::Value;
-use values::address::{ModuleInstance, ResourceInstance};
+use values::address::{InstanceKey, ModuleInstance, ModulePath, ResourceInstance};
 
-use super::{CheckRule, LocalProviderConfig, PassedProvider, ProviderConfig};
+use super::{CheckRule, LocalProviderConfig, ModuleCall, PassedProvider, ProviderConfig};
 use crate::source::Span;
 use crate::syntax::ast::{Expression, Traversal};
 
@@ -59,7 +59,7 @@ pub struct Run {
     /// What is expected to fail.
     pub expect_failures: Vec<Arc<Traversal>>,
     /// The module that is run in place of the one under test.
-    pub module: Option<RunModule>,
+    pub module: Option<ModuleCall>,
     /// Which state is used in place of the module's own.
     pub state_key: Option<Arc<str>>,
     /// What stands in for resources, data sources and modules.
@@ -78,15 +78,12 @@ pub enum Command {
     Plan,
 }
 
-/// The module that a run has in place of the one under test.
-#[derive(Clone, Debug)]
-pub struct RunModule {
-    /// Where it is; `None` where that was reported as wrong.
-    pub source: Option<super::ModuleSource>,
-    /// The address as it is written.
-    pub written: Arc<str>,
-    /// The block's header.
-    pub span: Span,
+impl TestFile {
+    /// Below which path the modules of its runs are noted in a manifest: `test.tests.main` for `tests/main.tftest.hcl`.
+    pub fn manifest_path(&self) -> ModulePath {
+        let stem = self.name.rsplit_once(".tftest.").map_or(&*self.name, |(stem, _)| stem);
+        ModulePath(std::iter::once("test").chain(stem.split('/')).map(Arc::from).collect())
+    }
 }
 
 /// A provider of a test file.
@@ -146,5 +143,13 @@ impl std::fmt::Display for OverrideTarget {
             OverrideTarget::Resource(address) => write!(f, "{address}"),
             OverrideTarget::Module(address) => write!(f, "{address}"),
         }
+    }
+}
+
+impl OverrideTarget {
+    /// The module, where all of its instances are meant.
+    pub fn whole_module(&self) -> Option<ModulePath> {
+        let OverrideTarget::Module(module) = self else { return None };
+        module.0.iter().all(|step| step.key == InstanceKey::None).then(|| module.path())
     }
 }

@@ -6,7 +6,7 @@ use indexmap::IndexMap;
 use values::address::ModulePath;
 
 use super::written_values::written;
-use super::{Override, OverrideTarget, Run, TestFile, TestProvider};
+use super::{Override, Run, TestFile, TestProvider};
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::module::{
     Configuration, LocalProviderConfig, Module, ModuleNode, Output, ProviderConfig,
@@ -91,12 +91,8 @@ impl<'a> UnderTest<'a> {
             };
             root.provider_configs.insert(local.clone(), config);
         }
-        let overridden: Vec<(ModulePath, &Override)> = overrides
-            .filter_map(|found| match &found.target {
-                OverrideTarget::Module(module) => Some((module.path(), found)),
-                OverrideTarget::Resource(_) => None,
-            })
-            .collect();
+        let overridden: Vec<(ModulePath, &Override)> =
+            overrides.filter_map(|found| Some((found.target.whole_module()?, found))).collect();
         let node = &self.base.root;
         let children = match overridden.is_empty() {
             true => node.children.clone(),

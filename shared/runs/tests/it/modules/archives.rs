@@ -21,6 +21,10 @@ fn server() -> Site {
         ("/zip", Page::file(zip(MODULE))),
         ("/m.tgz", Page::file(tar_gz(MODULE))),
         ("/m.tar.gz", Page::file(tar_gz(MODULE))),
+        ("/m.tbz2", Page::file(&include_bytes!("packed/module.tar.bz2")[..])),
+        ("/m.tar.xz", Page::file(&include_bytes!("packed/module.tar.xz")[..])),
+        ("/large.tar.bz2", Page::file(&include_bytes!("packed/large.tar.bz2")[..])),
+        ("/large.txz", Page::file(&include_bytes!("packed/large.tar.xz")[..])),
         ("/up.zip", Page::file(zip(&[("../up", "x")]))),
         ("/link.zip", Page::file(zip(&links))),
         ("/large.zip", Page::file(zip(&[("zeros", &"0".repeat(2 << 20))]))),
@@ -45,7 +49,15 @@ fn call(source: &str) -> Scene {
 #[tokio::test]
 async fn archives_are_unpacked() {
     let server = server();
-    for path in ["m.zip", "m.tgz", "m.tar.gz", "zip?archive=zip", "zip//sub/..?archive=zip"] {
+    for path in [
+        "m.zip",
+        "m.tgz",
+        "m.tar.gz",
+        "m.tbz2",
+        "m.tar.xz",
+        "zip?archive=zip",
+        "zip//sub/..?archive=zip",
+    ] {
         let scene = call(&format!("{}/{path}", server.url("")));
         scene.install().await.assert_installed();
         assert_eq!(scene.read("root/.terraform/modules/a/sub/main.tf"), "# inner", "{path}");
@@ -134,7 +146,13 @@ async fn checksums_are_verified() {
 #[tokio::test]
 async fn archives_are_not_believed() {
     let server = server();
-    for (path, problem) in [("up.zip", "goes upwards"), ("large.zip", "more than 1048576 bytes")] {
+    for (path, problem) in [
+        ("up.zip", "goes upwards"),
+        ("large.zip", "more than 1048576 bytes"),
+        ("large.tar.bz2", "more than 1048576 bytes"),
+        ("large.txz", "more than 1048576 bytes"),
+        ("zip?archive=tar.xz", "the archive cannot be read"),
+    ] {
         let outcome = call(&format!("{}/{path}", server.url(""))).install().await;
         outcome.assert_refused("Failed to download module", problem);
     }
@@ -149,9 +167,6 @@ async fn archives_are_not_believed() {
 #[tokio::test]
 async fn what_nothing_unpacks_is_refused_by_name() {
     let cases = [
-        ("https://127.0.0.1:1/m.tar.xz", "archives of the format tar.xz are not unpacked"),
-        ("https://127.0.0.1:1/m.tbz2", "archives of the format tar.bz2 are not unpacked"),
-        ("https://127.0.0.1:1/m?archive=tar.bz2", "archives of the format tar.bz2"),
         ("https://127.0.0.1:1/m.gz", "gzip-compressed files can only unarchive to a single file"),
         ("gcs::https://www.googleapis.com/storage/v1/b/o", "Google Cloud Storage"),
         ("hg::http://127.0.0.1:1/x", "Mercurial"),
@@ -176,7 +191,7 @@ async fn what_a_host_may_answer_in_a_moment_is_told_from_what_stays_wrong() {
         // Nobody listens.
         (vec!["http://127.0.0.1:1/m.zip".to_owned()], true),
         (vec![format!("{url}/absent.zip")], false),
-        (vec!["https://127.0.0.1:1/m.tar.xz".to_owned()], false),
+        (vec!["https://127.0.0.1:1/m.xz".to_owned()], false),
         (vec![format!("{url}/busy.zip"), format!("{url}/absent.zip")], false),
         (Vec::new(), false),
     ];

@@ -10,7 +10,7 @@ use providers::https::{Https, HttpsClient};
 use providers::services::{Credentials, Services};
 use runs::bundle::{Bounds, BundleFiles};
 use runs::modules::{
-    GitProgram, ModuleInstallObserver, ModuleInstaller, PackageSources, Reach, ReadyClients,
+    GitProgram, ModuleInstallObserver, ModuleInstaller, Netrc, PackageSources, Reach, ReadyClients,
     S3ModuleObjects,
 };
 use std::io::Write;
@@ -95,6 +95,7 @@ impl Scene {
         let sources = Arc::new(Sources::new());
         let (module, diagnostics) = read_module(&disk, Path::new(""), &sources);
         let installer = ModuleInstaller {
+            tests: &[],
             files: &disk,
             root: &root,
             directory: Path::new(".terraform/modules"),
@@ -132,6 +133,7 @@ fn packages() -> PackageSources<'static> {
     let environment = std::env::vars_os().filter(|(name, _)| name == "PATH").collect();
     PackageSources {
         clients: Box::new(ReadyClients { services: Arc::new(services), https }),
+        netrc: Netrc::default(),
         objects: Arc::new(S3ModuleObjects(Arc::new(Nowhere))),
         git: GitProgram::find(environment, false),
         reach: Reach::Everything,

@@ -1,0 +1,48 @@
+//! A copy of a module, as the beginning of a root module.
+
+use super::address::{masked, problem_of};
+use super::walk::Walk;
+use super::{ModuleInstallObserver, ModuleInstaller, folder};
+use language::diagnostics::{Diagnostic, Diagnostics};
+use language::module::{ModuleCall, ModuleManifest, ModuleSource};
+use language::source::{Sources, Span};
+
+/// What the module is called while it is fetched.
+const NAME: &str = "root";
+
+impl ModuleInstaller<'_> {
+    /// Copies the module at an address into the root module's folder, without its hidden files.
+    pub async fn copy_to_root(
+        &self,
+        address: &str,
+        sources: &Sources,
+        observer: &mut dyn ModuleInstallObserver,
+    ) -> Diagnostics {
+        let shown = masked(address);
+        let failed = |problem: String| {
+            let detail = format!("The module {shown:?} could not be copied: {problem}.");
+            Diagnostic::error("Failed to copy root module", detail)
+        };
+        let source = match ModuleSource::parse(address) {
+            Ok(source) => source,
+            Err(error) => return failed(problem_of(&error)).into(),
+        };
+        let span = Span::new(sources.add("-from-module", shown.as_bytes()), 0, 0);
+        let call = ModuleCall::without_arguments(NAME.into(), source, span);
+        let walk = Walk::new(self, sources, ModuleManifest::default(), observer);
+        let (directory, mut diagnostics) = walk.alone(&call).await;
+        let Some(directory) = directory else { return diagnostics };
+        match folder::copy_visible(&self.root.join(directory), self.root, self.packages.bounds) {
+            Ok(links) => diagnostics.extend(links.iter().map(|link| {
+                let detail = format!(
+                    "The link {link} leads out of the module or to nothing, and is left out."
+                );
+                Diagnostic::warning("Link left out", detail)
+            })),
+            Err(error) => diagnostics.push(failed(error.to_string())),
+        }
+        // No manifest names the package: where it stays, it is in nobody's way.
+        let _ = folder::remove(&self.root.join(self.directory).join(NAME));
+        diagnostics
+    }
+}

@@ -1,0 +1,109 @@
+//! Plans and states of test runs in messages: parts of what `show -json` has, without sensitive values, since
+//! messages end in logs.
+
+use crate::plan_json::{self, PlanDocument};
+use crate::{PlanView, ShownState, provider_schemas, state_json};
+use engine::plan::Plan;
+use engine::state::State;
+use providers::{ProviderSchema, TypedSchema};
+use serde_json::{Map, Value};
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+use values::address::ResourceMode;
+
+/// What `test_plan` holds.
+pub(super) fn planned(plan: &Plan) -> io::Result<Value> {
+    let view = PlanView::new(plan);
+    let mut whole = read(|out| plan_json::write_plan(&view, &PlanDocument::default(), out))?;
+    for name in ["resource_changes", "resource_drift"] {
+        members(&mut whole[name]).for_each(|resource| hide_change(&mut resource["change"]));
+    }
+    members(&mut whole["output_changes"]).for_each(hide_change);
+    let mut told = schemas(plan)?;
+    told.insert("plan_format_version".into(), plan_json::FORMAT_VERSION.into());
+    Ok(with_parts(told, whole, &["output_changes", "resource_changes", "resource_drift"]))
+}
+
+/// What `test_state` holds.
+pub(super) fn applied(state: &State, plan: &Plan) -> io::Result<Value> {
+    let shown = ShownState::made(state, plan);
+    let mut values = read(|out| state_json::write_state(&shown, out))?["values"].take();
+    for output in members(&mut values["outputs"]).filter(|output| output["sensitive"] == true) {
+        output["value"] = Value::Null;
+    }
+    hide_module(&mut values["root_module"]);
+    let mut told = schemas(plan)?;
+    told.insert("state_format_version".into(), state_json::FORMAT_VERSION.into());
+    told.insert("root_module".into(), Map::new().into());
+    Ok(with_parts(told, values, &["root_module", "outputs"]))
+}
+
+/// The schemas of the types that occur.
+fn schemas(plan: &Plan) -> io::Result<Map<String, Value>> {
+    let mut providers = BTreeMap::<_, Arc<ProviderSchema>>::new();
+    for ((provider, mode, ty), schema) in &plan.schemas.0 {
+        let provider = Arc::make_mut(providers.entry(provider.clone()).or_default());
+        let types = match mode {
+            ResourceMode::Managed => &mut provider.resources,
+            ResourceMode::Data => &mut provider.data_sources,
+            _ => continue,
+        };
+        types.insert(ty.clone(), TypedSchema::from((**schema).clone()));
+    }
+    let whole = read(|out| provider_schemas::write_provider_schemas(&providers, out))?;
+    let mut told = Map::new();
+    told.insert("provider_format_version".into(), provider_schemas::FORMAT_VERSION.into());
+    told.extend(whole.get("provider_schemas").map(|all| ("provider_schemas".into(), all.clone())));
+    Ok(told)
+}
+
+fn read(write: impl FnOnce(&mut Vec<u8>) -> io::Result<()>) -> io::Result<Value> {
+    let mut text = Vec::new();
+    write(&mut text)?;
+    Ok(serde_json::from_slice(&text)?)
+}
+
+fn with_parts(mut told: Map<String, Value>, mut whole: Value, names: &[&str]) -> Value {
+    let parts = names.iter().map(|name| ((*name).to_owned(), whole[*name].take()));
+    told.extend(parts.filter(|(_, part)| !part.is_null()));
+    told.into()
+}
+
+fn members(value: &mut Value) -> Box<dyn Iterator<Item = &mut Value> + '_> {
+    match value {
+        Value::Array(items) => Box::new(items.iter_mut()),
+        Value::Object(fields) => Box::new(fields.values_mut()),
+        _ => Box::new(std::iter::empty()),
+    }
+}
+
+fn hide_module(module: &mut Value) {
+    for resource in module.get_mut("resources").into_iter().flat_map(members) {
+        let sensitive = resource["sensitive_values"].clone();
+        hide(resource.get_mut("values"), &sensitive);
+    }
+    module.get_mut("child_modules").into_iter().flat_map(members).for_each(hide_module);
+}
+
+/// What is sensitive on one side is hidden on both: it may be the same value.
+fn hide_change(change: &mut Value) {
+    for sensitive in [change["before_sensitive"].clone(), change["after_sensitive"].clone()] {
+        hide(change.get_mut("before"), &sensitive);
+        hide(change.get_mut("after"), &sensitive);
+    }
+}
+
+fn hide(value: Option<&mut Value>, sensitive: &Value) {
+    let Some(value) = value else { return };
+    match sensitive {
+        Value::Bool(true) => *value = Value::Null,
+        Value::Array(items) => {
+            items.iter().enumerate().for_each(|(at, item)| hide(value.get_mut(at), item))
+        }
+        Value::Object(fields) => {
+            fields.iter().for_each(|(name, field)| hide(value.get_mut(name), field))
+        }
+        _ => {}
+    }
+}
