@@ -40,8 +40,18 @@ pub(crate) fn variable(context: &EvalContext, path: &ModulePath, name: &Arc<str>
             let subject = place(context, module, variable);
             ok &= context.check_variable(module, variable, subject);
         }
+        // Validation evaluates blocks that may have no instances, as with `count = var.name == null ? 0 : 1`: they must
+        // not meet the value that keeps them from having any.
+        if context.operation == Operation::Validate {
+            context.working.set_named(module, Named::Variable(name.clone()), any_value(variable));
+        }
     }
     outcome(ok)
+}
+
+/// What its declaration alone says of a variable.
+fn any_value(variable: &Variable) -> Value {
+    Value::unknown(variable.constraint.ty.without_optional()).with_marks(marks(variable))
 }
 
 fn root_variable(context: &EvalContext, variable: &Variable) -> Option<Value> {
@@ -52,8 +62,7 @@ fn root_variable(context: &EvalContext, variable: &Variable) -> Option<Value> {
         _ => false,
     };
     if given.is_none() && unasked {
-        let marks = marks(variable);
-        return Some(Value::unknown(variable.constraint.ty.without_optional()).with_marks(marks));
+        return Some(any_value(variable));
     }
     match final_value(variable, given.as_ref(), &context.configuration.sources) {
         Ok(value) => Some(value),
@@ -189,17 +198,15 @@ pub(crate) fn output(context: &EvalContext, path: &ModulePath, name: &Arc<str>) 
     for module in context.working.module_instances(path).iter() {
         let data = RepetitionData::default();
         let reader = Reader::Named(module.clone(), Named::Output(name.clone()));
-        if context.operation != Operation::Validate
-            && !check_rules_for(
-                &reader,
-                context,
-                module,
-                &data,
-                None,
-                CheckedObject::OutputPrecondition(name),
-                &output.preconditions,
-            )
-        {
+        if !check_rules_for(
+            &reader,
+            context,
+            module,
+            &data,
+            None,
+            CheckedObject::OutputPrecondition(name),
+            &output.preconditions,
+        ) {
             ok = false;
             continue;
         }
@@ -276,8 +283,20 @@ pub(crate) fn module(context: &EvalContext, path: &ModulePath) -> Walked {
         instances.extend(expansion.keys().into_iter().map(|key| parent.child(name.clone(), key)));
         context.working.set_call(parent, name, expansion);
     }
+    // Nothing is evaluated or planned in an instance that a test overrides.
+    instances.retain(|instance| !override_outputs(context, instance));
     context.working.set_module_instances(path.clone(), instances);
     outcome(ok)
+}
+
+/// Sets the outputs that a test has for an instance of a module; whether it has any. Those that it leaves out are null.
+fn override_outputs(context: &EvalContext, module: &ModuleInstance) -> bool {
+    let Some(given) = context.pool.doubles.of_module(module) else { return false };
+    for name in context.node(&module.path()).iter().flat_map(|node| node.module.outputs.keys()) {
+        let value = given.attribute(name).unwrap_or_else(Value::dynamic_null);
+        context.working.set_named(module, Named::Output(name.clone()), value);
+    }
+    true
 }
 
 /// Decodes a provider's configuration, and configures it unless validating.
@@ -300,6 +319,12 @@ pub(crate) async fn provider(context: &EvalContext, address: &ProviderConfigAddr
         return Walked::Done;
     }
     let block = context.configuration.provider_config(address);
+    // An empty block may only say that a module expects a configuration from its caller.
+    let is_empty =
+        block.is_none_or(|b| b.config.attributes.is_empty() && b.config.blocks.is_empty());
+    if context.operation == Operation::Validate && is_empty {
+        return Walked::Done;
+    }
     let config = match block {
         Some(block) => {
             let module = ModuleInstance(
@@ -329,7 +354,7 @@ pub(crate) async fn provider(context: &EvalContext, address: &ProviderConfigAddr
     let config = config.unmark_deep();
     // What a configuration leaves out cannot be required by a provider that nobody configured.
     let missing = schema.provider.block.attributes.values().any(|a| a.required);
-    if context.operation == Operation::Validate && (block.is_none() || !config.is_wholly_known()) {
+    if context.operation == Operation::Validate && !config.is_wholly_known() {
         return Walked::Done;
     }
     if block.is_none() && missing {

@@ -5,8 +5,8 @@ use crate::bundle::{Bounds, BundleFile, BundleFiles, folder_files};
 use crate::estate_inputs::InputReader;
 use crate::function_environment::{FunctionEnvironmentError, find_estate};
 use crate::modules::{
-    GITHUB, GitLogin, GitProgram, ModuleInstallObserver, ModuleInstaller, PackageSources, Reach,
-    ReadyClients, S3ModuleObjects,
+    GITHUB, GitLogin, GitProgram, ModuleInstallObserver, ModuleInstaller, Netrc, PackageSources,
+    Reach, ReadyClients, S3ModuleObjects,
 };
 use language::diagnostics::Diagnostics;
 use language::files::{Disk, FileSystem};
@@ -74,6 +74,7 @@ async fn package_sources(
             services: Arc::new(Services::new(https.clone(), credentials)),
             https,
         }),
+        netrc: Netrc::default(),
         objects: Arc::new(S3ModuleObjects(environment.surroundings.clone())),
         github_token: logins
             .iter()
@@ -138,6 +139,7 @@ async fn install_in(
     }
     let packages = package_sources(step, network).await?;
     let installer = ModuleInstaller {
+        tests: &[],
         files: &disk,
         root: &estate.directory,
         directory: Path::new(FOLDER),
