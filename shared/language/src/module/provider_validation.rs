@@ -291,8 +291,8 @@ impl Check<'_, '_> {
             let name = &child.config;
             // An alias that the child does not expect says nothing of the provider.
             let required = match name.alias {
-                None => self.required(&name.local_name),
-                Some(_) => None,
+                Some(_) if !self.names.empty.contains_key(name) => None,
+                _ => self.required(&name.local_name),
             };
             let declared = required.is_some();
             let alias = self.names.aliases.get(name);
