@@ -9,7 +9,7 @@ use engine::state::{InstanceState, State};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::Value;
-use values::address::{ConfigResource, ProviderConfigAddress, ResourceInstance};
+use values::address::{ConfigResource, ProviderConfigAddress, ResourceInstance, ResourceMode};
 use values::schema::Schema;
 
 /// All that a state shows.
@@ -62,10 +62,12 @@ impl ShownState {
                 deposed: refreshed.deposed.clone(),
             })
         });
-        // What a plan of some resources has not looked at is as it is recorded.
-        let left = plan.prior.instances.iter();
-        let left =
-            left.filter(|(address, _)| plan.is_partial() && !plan.refreshed.contains_key(*address));
+        // What a plan of some resources has not looked at is as it is recorded; so are data sources when all is destroyed.
+        let left = plan.prior.instances.iter().filter(|(address, _)| {
+            let unread =
+                plan.mode == PlanMode::Destroy && address.resource.mode == ResourceMode::Data;
+            (plan.is_partial() || unread) && !plan.refreshed.contains_key(*address)
+        });
         let left = left.filter_map(|(address, instance)| recorded(address, instance, plan));
         let previous = plan.previous.outputs.iter().map(|(k, o)| (k.clone(), o.value.clone()));
         let mut outputs: BTreeMap<Arc<str>, Value> = previous.collect();

@@ -78,6 +78,20 @@ pub(crate) async fn plan(
     true
 }
 
+/// A destroy plan reads few data sources: the others are shown as they are recorded, which takes their schemas.
+pub(super) fn keep_data_schemas(walk: &PlanWalk) {
+    for (address, instance) in &walk.prior.instances {
+        let (mode, ty) = (address.resource.mode, &address.resource.ty);
+        if mode == ResourceMode::Data
+            && let Some(object) = &instance.current
+            && let Some(schemas) = walk.context.pool.schema(&object.provider.provider)
+            && let Some(schema) = resource_schema(&schemas, mode, ty)
+        {
+            walk.outcome.schema(&object.provider.provider, mode, ty, schema);
+        }
+    }
+}
+
 /// Plans the deletion of the deposed objects of an instance. Those found in the world; `None` after
 /// an error.
 pub(crate) async fn plan_deposed(

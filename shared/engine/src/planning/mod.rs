@@ -205,6 +205,9 @@ pub(crate) async fn plan(
     if !errored && !walk_state.validating() {
         diagnostics = with_moves(&walk_state, diagnostics);
     }
+    if mode == PlanMode::Destroy {
+        deletion::keep_data_schemas(&walk_state);
+    }
     let found = walk_state.outcome.take();
     let mut plan = Plan {
         mode,
