@@ -106,3 +106,14 @@ fn keys_that_others_can_read() {
     std::fs::set_permissions(key, std::fs::Permissions::from_mode(0o644)).unwrap();
     scene.run(&["apply", "plan.bin"]).assert_refused("chmod 600");
 }
+
+#[test]
+fn of_the_two_errors_about_a_name_without_attribute_one_has_a_place() {
+    let scene = Scene::new(&[("main.tf", "output \"o\" { value = var }\n")]);
+    let said = scene.run(&["validate"]).stderr;
+    assert_eq!(
+        (said.matches("Error: ").count(), said.matches("on main.tf").count()),
+        (2, 1),
+        "{said}"
+    );
+}

@@ -200,12 +200,20 @@ impl<'a> Evaluator<'a> {
             None => Reference::parse(traversal),
         };
         let second = parsed.is_err().then(|| Reference::with_empty_name(traversal)).flatten();
-        for parsed in std::iter::once(parsed).chain(second) {
-            match (parsed, self.scope) {
-                (Err(error), _) => self.refused.push(*error),
-                (Ok(reference), Some(scope)) => self.refused.extend(scope.check(&reference)),
-                (Ok(_), None) => {}
-            }
+        self.check_parsed(parsed);
+        if let Some(second) = second {
+            let before = self.refused.len();
+            self.check_parsed(second);
+            // As in Terraform, a name that is not written has no place.
+            self.refused.iter_mut().skip(before).for_each(|error| error.subject = None);
+        }
+    }
+
+    fn check_parsed(&mut self, parsed: Result<Reference, Box<Diagnostic>>) {
+        match (parsed, self.scope) {
+            (Err(error), _) => self.refused.push(*error),
+            (Ok(reference), Some(scope)) => self.refused.extend(scope.check(&reference)),
+            (Ok(_), None) => {}
         }
     }
 
