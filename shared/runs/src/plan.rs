@@ -68,6 +68,7 @@ pub async fn plan(workplace: &Workplace, request: PlanRequest) -> Result<PlanOut
         targets: options.targets.iter().map(ToString::to_string).collect(),
         replace: options.replace.iter().map(ToString::to_string).collect(),
         skip_refresh: !options.refresh,
+        archive_digest: None,
     };
     let (mut plan, mut diagnostics) =
         workplace.context().plan(configuration, variables, reading.state.clone(), options).await;

@@ -152,6 +152,8 @@ pub struct RecordedOptions {
     pub replace: Vec<String>,
     /// Whether the world was not read (`-refresh=false`).
     pub skip_refresh: bool,
+    /// The digest of the stored archive that a function planned in: scripts and templates are there, and not in the plan.
+    pub archive_digest: Option<String>,
 }
 
 /// A plan file cannot be written or read.

@@ -204,6 +204,7 @@ pub(crate) fn plan() -> SavedPlan {
         ignored: [(address("test_thing.a"), vec![Path::attribute("ports")])].into(),
         ephemeral_variables: BTreeSet::new(),
         options: RecordedOptions {
+            archive_digest: Some("ab12".into()),
             targets: vec!["test_thing.a".into()],
             ..RecordedOptions::default()
         },

@@ -5,7 +5,6 @@ use super::{Step, StepError, instant, refuse_stopped, retry_at, step};
 use super::{state_mirror, variables};
 use crate::apply::{ApplyOutcome, ApplyRequest, PlanToApply};
 use crate::approval;
-use crate::artifact;
 use crate::error::RunError;
 use crate::function_environment::FunctionEnvironment;
 use crate::run_reference::{Answer, Invocation};
@@ -36,7 +35,7 @@ async fn work(mut step: Step<'_>, deadline: Deadline) -> Result<Answer, StepErro
     let policy = deployment.approvals(&estate.0);
     let approved_by =
         approval::require(&step.states, policy, &estate, &step.run.run, &plan).await?;
-    let bytes = artifact::get(&*step.stores.artifacts, &plan.artifact).await?;
+    let bytes = step.plan_file().await?;
     let bundle = step.bundle().await?;
     let settings = step.settings(&deployment)?;
     let inputs = step.inputs(settings, &settings.apply).await?;

@@ -58,6 +58,12 @@ pub enum StepError {
          anybody wants; nothing was changed. Where it still is, `plumb submit` plans its commit"
     )]
     Late,
+    /// The run's references do not belong together.
+    #[error(
+        "the run's plan file is not the plan that its digest names, or was made from other files than the run's bundle, so that \
+         what would run is not what was looked at; nothing was changed. Find out who wrote the run's state, then plan again"
+    )]
+    Mismatched,
     /// A state was left out.
     #[error(
         "the step was called without a {what}, which an earlier one hands on; it is the state machine that calls it"
@@ -149,6 +155,7 @@ impl StepError {
             StepError::Archive(_) => "source",
             StepError::Cancelled { .. } => CANCELLED,
             StepError::Superseded { .. } => SUPERSEDED,
+            StepError::Mismatched => "unauthentic",
             StepError::Late => "late",
             StepError::MissingReference { .. } => "invocation",
             StepError::Machine { .. } => "machine",

@@ -31,13 +31,16 @@ pub use workload::{Workload, measured};
 use crate::artifact::{self, ArtifactReference};
 use crate::deployment::{AccessTable, DeployedEstate, Deployment};
 use crate::discretion::Discretion;
+use crate::error::RunError;
 use crate::estate_inputs::EstateInputs;
 use crate::function_environment::{FunctionEnvironment, FunctionEnvironmentError, OpenBundle};
 use crate::run_reference::{Answer, Invocation, PlanReference, RunReference};
 use crate::run_state::{RunState, RunStateError, RunStates, Status};
 use crate::source::Source;
 use crate::stores::Stores;
+use bytes::Bytes;
 use engine::clock::Clock;
+use engine::saved_plan::UnverifiedPlan;
 use jiff::Timestamp;
 use language::diagnostics::Diagnostics;
 use records::CountingStore;
@@ -95,6 +98,20 @@ impl Step<'_> {
     /// The plan that the run has made.
     fn plan(&self) -> Result<&PlanReference, StepError> {
         self.run.plan.as_ref().ok_or(StepError::MissingReference { what: "plan" })
+    }
+
+    /// The file of the run's plan, if it is the plan that an approval names and was made in the run's bundle. The references
+    /// may come from a run's state, which whatever runs while planning can write.
+    async fn plan_file(&self) -> Result<Bytes, StepError> {
+        let reference = self.plan()?;
+        let bytes = artifact::get(&*self.stores.artifacts, &reference.artifact).await?;
+        let plan = UnverifiedPlan::parse(&bytes).map_err(RunError::from)?;
+        let made_in = plan.contents_for_showing().options.archive_digest.as_ref();
+        let bundle = self.run.bundle.as_ref().map(|bundle| &bundle.digest);
+        match plan.digest().to_string() == reference.plan_digest && made_in == bundle {
+            true => Ok(bytes),
+            false => Err(StepError::Mismatched),
+        }
     }
 
     /// Changes the run's state, and keeps what a person is told with it.

@@ -64,7 +64,9 @@ async fn work(mut step: Step<'_>) -> Result<Answer, StepError> {
         new_estate: NewEstate::NotDeclared,
         expiry: workplace.terms.plan_expiry,
     };
-    let outcome = crate::plan::plan(&workplace, request).await?;
+    let mut outcome = crate::plan::plan(&workplace, request).await?;
+    outcome.saved.options.archive_digest =
+        step.run.bundle.as_ref().map(|bundle| bundle.digest.clone());
     diagnostics.extend(outcome.diagnostics.clone());
     step.discretion.of_plan(outcome.plan());
     // A look for drift has no changes, and a first plan has read nothing.

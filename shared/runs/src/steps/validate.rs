@@ -3,7 +3,6 @@
 use super::tell::Told;
 use super::variables;
 use super::{Step, StepError, retry_at, step};
-use crate::artifact;
 use crate::error::RunError;
 use crate::function_environment::FunctionEnvironment;
 use crate::run_reference::{Answer, Invocation, Mode};
@@ -29,7 +28,7 @@ pub async fn validate(
 async fn work(mut step: Step<'_>) -> Result<Answer, StepError> {
     let (environment, estate) = (step.environment, step.run.estate.0.clone());
     let plan = step.plan()?.clone();
-    let bytes = artifact::get(&*step.stores.artifacts, &plan.artifact).await?;
+    let bytes = step.plan_file().await?;
     let bundle = step.bundle().await?;
     let deployment = environment.deployment().await?;
     let settings = step.settings(&deployment)?;

@@ -4,6 +4,7 @@ mod eks;
 mod inputs;
 mod paths;
 mod state_mirror;
+mod substitution;
 mod sweeps;
 mod workload;
 
