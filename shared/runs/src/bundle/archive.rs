@@ -114,7 +114,9 @@ impl BundleFiles {
             }
             match kind {
                 EntryType::Directory => {}
-                EntryType::Regular | EntryType::Continuous | EntryType::GNUSparse => {
+                // Its holes would be filled beyond any bound.
+                EntryType::GNUSparse => return Err(refused("is sparse: pack it without --sparse")),
+                EntryType::Regular | EntryType::Continuous => {
                     let executable = entry.header().mode().is_ok_and(|mode| mode & 0o100 != 0);
                     let mut content = Vec::new();
                     entry.read_to_end(&mut content).map_err(failed)?;

@@ -63,6 +63,18 @@ fn a_hosts_archive_loses_its_outer_folder_and_what_is_no_configuration() {
 }
 
 #[test]
+fn a_sparse_file_is_refused() {
+    let mut header = Header::new_gnu();
+    header.set_entry_type(EntryType::GNUSparse);
+    header.set_path("holes").unwrap();
+    header.set_size(0);
+    header.as_gnu_mut().unwrap().set_real_size(0);
+    header.set_cksum();
+    let refused = unpacked(&[header.as_bytes().to_vec()]);
+    assert!(matches!(refused, Err(BundleError::Path { .. })), "{refused:?}");
+}
+
+#[test]
 fn paths_that_leave_the_archive_are_refused() {
     for path in ["../evil.tf", "a/../../evil.tf", "/etc/passwd", "a\\..\\evil.tf"] {
         let refused = unpacked(&[file(path, "x")]);
