@@ -47,6 +47,10 @@ impl Discretion {
     /// Learns a secret of the deployment.
     pub(crate) fn of_secret(&mut self, secret: &Secret) {
         self.learn(Value::string(secret.expose()), true);
+        // Of a file of credentials, a provider may repeat one field.
+        if let Ok(fields) = values::json::decode(secret.expose().as_bytes()) {
+            self.learn(fields, true);
+        }
     }
 
     /// Learns what is sensitive in a plan, by its origin or by a schema.
@@ -88,7 +92,12 @@ impl Discretion {
                 // Diagnostics are broken into lines, and so are keys and certificates.
                 let lines = text.lines().map(str::trim).chain([text]);
                 let words = lines.filter(|word| word.chars().count() >= SHORTEST);
-                self.words.extend(words.map(str::to_owned));
+                for word in words {
+                    // Errors quote what they repeat.
+                    let quoted = serde_json::Value::from(word).to_string();
+                    let escaped = quoted.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
+                    self.words.extend(escaped.into_iter().chain([word]).map(str::to_owned));
+                }
             }
             value.for_each_child(|_, child| open.push((child.clone(), sensitive)));
         }
@@ -165,6 +174,15 @@ mod tests {
         let told = knowing(key).conceal("│ MIIEpAIBAAKC\n│ end");
         assert_eq!(told, "│ (sensitive value)\n│ end");
         assert_eq!(knowing(Value::string("a").sensitive()).conceal("a plan"), "a plan");
+    }
+
+    #[test]
+    fn what_is_quoted_is_hidden_too() {
+        let secret = r#"one"two\three"#;
+        assert_eq!(
+            knowing(Value::string(secret).sensitive()).conceal(&format!("{secret:?}")),
+            "\"(sensitive value)\""
+        );
     }
 
     #[test]
