@@ -135,7 +135,13 @@ fn unserializable(scene: &Scene) -> Vec<String> {
             let Ok(key) = keys.instance(address) else { continue };
             let Some(course) = courses.get(&key) else { continue };
             let decided = decided.get(plan).copied().unwrap_or(made.made_at);
-            let Some(epoch) = course.epoch_of(&member.version, decided) else { continue };
+            // The source of a move is absent to readers before its record says so.
+            let version = if member.revision.0.is_empty() {
+                Version::default()
+            } else {
+                member.version.clone()
+            };
+            let Some(epoch) = course.epoch_of(&version, decided) else { continue };
             let wrote = course.epochs.get(epoch).and_then(|epoch| epoch.writer.as_ref());
             if let Some(writer) = wrote.filter(|writer| *writer != plan) {
                 before.entry(writer.clone()).or_default().insert(plan.clone());

@@ -161,7 +161,9 @@ impl Things {
         let id = format!("t{}", self.ids);
         if let Some(plan) = change.plan {
             let key = (plan, planned.label.clone());
-            if let Some(before) = self.created.insert(key, id.clone()) {
+            // What was deleted by hand cannot be told from what was never made.
+            let before = self.created.insert(key, id.clone());
+            if let Some(before) = before.filter(|id| !self.deleted_by_hand.contains(id)) {
                 self.violated(format!(
                     "Repeated: plan {plan} has made {} twice, as {before} and as {id}",
                     planned.label
