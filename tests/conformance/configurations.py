@@ -18,6 +18,7 @@ import re
 import shutil
 import subprocess
 import tempfile
+import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
@@ -53,6 +54,8 @@ class Suite:
     # What they draw at random.
     ids: re.Pattern
     environment: dict
+    # Whether processes that start in the same second draw the same ids.
+    seeded_by_clock: bool = False
 
 
 def with_test_provider(programs):
@@ -60,11 +63,11 @@ def with_test_provider(programs):
 
 
 def with_real_providers(programs):
-    # The null provider draws 63 bits.
+    # The null provider draws 63 bits, from the second in which it started.
     ids = re.compile(UUID.pattern + r"|\b\d{10,19}\b")
     environment = {"PYVIDER_TESTMODE": "1", "PYVIDER_PRIVATE_STATE_SHARED_SECRET": "of the tests of Plumbline, and no secret",
                    "PYVIDER_SECRET_NOTE_INDEX": "notes.json"}
-    return Suite(HERE / "providers", ["hashicorp/null", "local/pyvider"], programs, ids, environment)
+    return Suite(HERE / "providers", ["hashicorp/null", "local/pyvider"], programs, ids, environment, seeded_by_clock=True)
 
 
 class Case:
@@ -267,6 +270,7 @@ class Scene:
         base = "/dev/shm" if os.path.isdir("/dev/shm") else None
         self.directory = Path(tempfile.mkdtemp(dir=base)).resolve()
         self.program = program
+        self.seeded_by_clock = suite.seeded_by_clock
         self.names = Names(self.directory, suite.ids)
         overrides = (f'    "{source}" = {json.dumps(str(suite.programs))}' for source in suite.sources)
         (self.directory / "cli.tfrc").write_text(OVERRIDES % "\n".join(overrides))
@@ -281,6 +285,8 @@ class Scene:
         }
 
     def run(self, *arguments, environment={}):
+        if self.seeded_by_clock and arguments[0] in ("plan", "apply"):
+            time.sleep(1 - time.time() % 1)
         ran = subprocess.run(
             [self.program, *arguments], cwd=self.directory, env=self.environment | environment,
             stdin=subprocess.DEVNULL, capture_output=True,
