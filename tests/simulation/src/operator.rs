@@ -98,6 +98,10 @@ impl Scene {
                         id: id.clone(),
                     };
                     let adopted = runs::adopt::adopt_object(&workplace, request, &principal).await;
+                    if let Err(RunError::Adoption(AdoptionError::Claimed { .. })) = adopted {
+                        words.push(format!("cannot adopt {address} yet"));
+                        continue;
+                    }
                     let (adopted, _) = adopted.map_err(|e| e.to_string())?;
                     match adopted {
                         Some(_) => words.push(format!("adopts {id} as {address}")),
@@ -119,7 +123,9 @@ impl Scene {
                     match runs::dismiss::dismiss(estate, address, None, &principal, terms).await {
                         Ok(_) => words.push(format!("dismisses the doubt about {address}")),
                         // Looked at again later.
-                        Err(RunError::Adoption(AdoptionError::TooEarly { .. })) => {
+                        Err(RunError::Adoption(
+                            AdoptionError::TooEarly { .. } | AdoptionError::Claimed { .. },
+                        )) => {
                             words.push(format!("comes too early to dismiss {address}"));
                         }
                         Err(error) => return Err(error.to_string()),
