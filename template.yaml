@@ -384,6 +384,10 @@ Resources:
                 Effect: Allow
                 Action: [s3:PutObject]
                 Resource: [{Fn::Sub: "${Bucket.Arn}/runs/*/state"}]
+              - Sid: NoteUsedPaths
+                Effect: Allow
+                Action: [s3:GetObject, s3:PutObject]
+                Resource: [{Fn::Sub: "${Bucket.Arn}/runs/*/paths"}]
               - Sid: ReadUploads
                 Effect: Allow
                 Action: [s3:GetObject]

@@ -320,10 +320,11 @@ components:
       type: object
       additionalProperties: false
       required: [estate]
-      oneOf: [{required: [commit]}, {required: [bundle]}]
+      oneOf: [{required: [commit]}, {required: [ref]}, {required: [bundle]}]
       properties:
         estate: {type: string}
-        commit: {type: string, description: "The full hash of a commit in the estate's repository"}
+        commit: {type: string, description: "The full hash of a commit on the estate's branch"}
+        ref: {type: string, maxLength: 255, description: "A branch or tag of the estate's repository; with apply, its commit has to be on the estate's branch"}
         bundle:
           type: string
           contentEncoding: base64

@@ -70,12 +70,18 @@ data "test_thing" "unknown" {{
 
 def forks(scene, estate):
     """A fork's pull request plans nothing; one of the repository itself plans, and its comment is kept up to date."""
-    sha = scene.commit(estate, ONE % 1)
+    scene.github.branches["change"] = scene.commit(estate, "", "next")
+    words = scene.github.commit({"README.md": "Words."}, "change")
+    [run] = scene.pull_request(words, base="next")[1]["runs"]
+    assert scene.wait(estate, run, "nothing_to_do")["code"] == "untouched"
+    assert "untouched" in scene.reported(words, estate, "success")
+    sha = scene.commit(estate, ONE % 1, "change")
+    status, said = scene.plumb("ada", estate, "submit", "-follow", "-apply", "change")
+    assert status == 1 and "is not on the estate's branch next" in said, said
     status, found = scene.pull_request(sha, base="next", source="mallory/infra")
     assert status == 200 and found["runs"] == [] and "fork" in found["reason"], (status, found)
     status, found = scene.pull_request(sha, base="next")
     assert status == 202, (status, found)
-    # It does not say which files it touches: every estate of the branch would be planned.
     [run] = found["runs"]
     ended = scene.wait(estate, run, "told")
     assert ended["mode"] == "plan" and ended["changes"]["add"] == 1, ended
@@ -86,7 +92,7 @@ def forks(scene, estate):
 
     [comment] = until("a comment", lambda: comments("1 to add"))
     assert "test_thing.one" in comment and run in comment, comment
-    again = scene.commit(estate, ONE % 1 + (ONE % 1).replace("one", "two"))
+    again = scene.commit(estate, ONE % 1 + (ONE % 1).replace("one", "two"), "change")
     status, found = scene.pull_request(again, base="next", action="synchronize")
     assert status == 202, (status, found)
     [comment] = until("the comment brought up to date", lambda: comments("2 to add"))
@@ -99,6 +105,19 @@ def forks(scene, estate):
     [comment] = until("the comment of the plan that was asked for", lambda: comments(asked["runs"][0]))
     assert not scene.things(estate), "a pull request changes nothing"
     return "a fork's pull request plans nothing; the repository's own is planned, once more by a comment, and its one comment is kept up to date"
+
+
+def used_module(scene, estate):
+    """A push changes nothing but a module, which the estate's paths do not name."""
+    scene.github.commit({"modules/used/main.tf": ""})
+    run, _ = scene.pushed(estate, 'module "used" {\n  source = "../modules/used"\n}\n')
+    scene.wait(estate, run, "nothing_to_do")
+    sha = scene.github.commit({"modules/unused/main.tf": ""})
+    assert scene.push("modules/unused", sha)[1]["runs"] == []
+    sha = scene.github.commit({"modules/used/main.tf": 'resource "terraform_data" "a" {}\n'})
+    [run] = scene.push("modules/used", sha)[1]["runs"]
+    scene.wait(estate, scene.approve(scene.wait(estate, run, "waiting_for_approval")), "applied")
+    return "a push to a module plans the estate that uses it, and no other"
 
 
 def stale(scene, estate):
@@ -328,6 +347,7 @@ def as_app(scene, estate):
 
 CASES = {
     "pull": (forks, 'branch = "next"\n'),
+    "module": (used_module, ""),
     "stale": (stale, ""),
     "drifted": (drifted, ""),
     "four": (four_invocations, ""),

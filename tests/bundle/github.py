@@ -28,6 +28,7 @@ class GitHub:
 
     def __init__(self):
         self.commits = {}
+        self.parents = {}
         self.branches = {}
         self.statuses = []
         self.comments = {}
@@ -46,14 +47,24 @@ class GitHub:
         return self.app_key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.TraditionalOpenSSL,
                                           serialization.NoEncryption()).decode()
 
-    def commit(self, files):
-        """A new commit of these files on top of the main branch, whose files it keeps; its hash."""
+    def commit(self, files, branch="main"):
+        """A new commit of these files on top of a branch, whose files it keeps; its hash."""
         with self.lock:
             sha = f"{len(self.commits) + 1:040x}"
-            before = self.commits.get(self.branches.get("main"), {})
-            self.commits[sha] = {**before, **files}
-            self.branches["main"] = sha
+            self.parents[sha] = self.branches.get(branch)
+            self.commits[sha] = {**self.commits.get(self.parents[sha], {}), **files}
+            self.branches[branch] = sha
             return sha
+
+    def history(self, sha):
+        return [sha, *self.history(self.parents[sha])] if sha else []
+
+    def compare(self, base, head):
+        """What `head` has brought since the last commit that it shares with `base`."""
+        known = self.history(base)
+        ahead = [sha for sha in self.history(head) if sha not in known]
+        shared = self.commits.get(self.parents[ahead[-1]] if ahead else head, {})
+        return {"ahead_by": len(ahead), "files": [{"filename": name} for name, text in self.commits[head].items() if shared.get(name) != text]}
 
     def statuses_of(self, sha):
         """The states that a commit went through, with their descriptions, by context."""
@@ -132,6 +143,12 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 return self.answer(404, {"message": "Not Found"})
             location = f"http://localhost:{self.github.port}/codeload/acme/infra/legacy.tar.gz/{sha}"
             return self.answer(302, headers={"location": location})
+        if ref := re.fullmatch("/repos/acme/infra/git/ref/(heads|tags)/(.+)", path):
+            sha = ref[1] == "heads" and self.github.branches.get(urllib.parse.unquote(ref[2]))
+            return self.answer(200, {"object": {"type": "commit", "sha": sha}}) if sha else self.answer(404, {"message": "Not Found"})
+        if ends := re.fullmatch(r"/repos/acme/infra/compare/(\w+)\.\.\.(\w+)", path):
+            known = all(sha in self.github.commits for sha in ends.groups())
+            return self.answer(200, self.github.compare(*ends.groups())) if known else self.answer(404, {"message": "Not Found"})
         if re.fullmatch("/repos/acme/infra/commits/[0-9a-f]{40}/pulls", path):
             # Nobody has merged anything: commits are pushed.
             return self.answer(200, [])

@@ -152,14 +152,14 @@ webhook = {{ url = "http://127.0.0.1:{self.github.port}/told", secret = "notific
     def world(self, estate):
         return self.folder / "worlds" / estate
 
-    def commit(self, estate, configuration):
+    def commit(self, estate, configuration, branch="main"):
         """A commit that gives an estate this configuration."""
         plumb = "".join(f'[estates.{name}]\ndirectory = "{name}"\n' for name in self.estates)
         return self.github.commit({
             "plumb.toml": plumb,
             f"{estate}/main.tf": HEADER % self.world(estate) + configuration,
             f"{estate}/.terraform.lock.hcl": self.lock,
-        })
+        }, branch)
 
     def deliver(self, event, body, secret=WEBHOOK_SECRET):
         body = json.dumps(body).encode()
@@ -167,10 +167,10 @@ webhook = {{ url = "http://127.0.0.1:{self.github.port}/told", secret = "notific
         headers = {"x-github-event": event, "x-hub-signature-256": f"sha256={mac}", "content-type": "application/json"}
         return self.cloud.ask("POST", "/webhooks/github", body, headers)
 
-    def push(self, estate, sha, secret=WEBHOOK_SECRET, repository="acme/infra"):
+    def push(self, folder, sha, secret=WEBHOOK_SECRET, repository="acme/infra"):
         return self.deliver("push", {
             "ref": "refs/heads/main", "before": "0" * 40, "after": sha, "forced": False, "sender": {"login": "ada"},
-            "commits": [{"id": sha, "added": [], "modified": [f"{estate}/main.tf"], "removed": [],
+            "commits": [{"id": sha, "added": [], "modified": [f"{folder}/main.tf"], "removed": [],
                          "author": {"name": "Ada", "email": "ada@example.com", "username": "ada"}}],
             "repository": {"full_name": repository, "html_url": f"https://github.com/{repository}"}}, secret)
 

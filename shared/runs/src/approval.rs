@@ -186,15 +186,20 @@ pub(crate) async fn check_author(
 /// The older runs whose changes the plan of a run makes too, since nobody has applied them: those for the same branch, back to one
 /// after which all was as the branch said.
 async fn unapplied(states: &RunStates, state: &RunState) -> Result<Vec<RunState>, RunStateError> {
-    let branch = |run: &RunState| run.commit().map(|commit| commit.branch.clone());
+    // An upload may be of any branch.
+    let same_branch = |run: &RunState| {
+        run.source.branch().zip(state.source.branch()).is_none_or(|(its, own)| its == own)
+    };
     let is_older = |run: &RunState| {
         run.run != state.run
             && run.requested <= state.requested
             && matches!(run.mode, Mode::Deploy | Mode::Apply)
-            && branch(run) == branch(state)
+            && same_branch(run)
     };
     let settles = |run: &RunState| matches!(run.status, Status::Applied | Status::NothingToDo);
-    let is_last = |run: &RunState| is_older(run) && settles(run);
+    // An upload that was applied need not have had what was pushed before it.
+    let covers = |run: &RunState| run.source.branch().is_some() || state.source.branch().is_none();
+    let is_last = |run: &RunState| is_older(run) && settles(run) && covers(run);
     let mut found = states.newest_until(&state.estate, LOOKED_AT, is_last).await?;
     found.retain(|run| is_older(run) && !settles(run));
     Ok(found)

@@ -5,6 +5,7 @@
 
 use crate::artifact::ArtifactReference;
 use crate::run_reference::{EstateReference, Mode, PlanReference, RunReference};
+use crate::run_source::{Commit, RunSource};
 use engine::clock::Clock;
 use engine::identifiers::{Principal, RunId, WriteId};
 use engine::random::Random;
@@ -22,6 +23,9 @@ const FORMAT: u32 = 1;
 const ATTEMPTS: u32 = 16;
 /// How many states are read at once where it is not known how many are wanted.
 const AT_ONCE: usize = 10;
+
+/// The code of a run that has nothing to do because its pull request changes nothing that its estate uses.
+pub const UNTOUCHED: &str = "untouched";
 
 /// How far a run is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -125,31 +129,6 @@ impl Author {
     }
 }
 
-/// Where the configuration comes from.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum RunSource {
-    /// A commit of a repository.
-    Commit(Commit),
-    /// A bundle that was uploaded.
-    Bundle(ArtifactReference),
-}
-
-/// A commit of a repository.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Commit {
-    /// The repository, with its host: `github.com/acme/infrastructure`.
-    pub repository: String,
-    /// Its full hash.
-    pub sha: String,
-    /// The branch.
-    pub branch: String,
-    /// The pull or merge request that it belongs to.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub pull_request: Option<u64>,
-}
-
 /// How many objects a plan changes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -177,6 +156,9 @@ pub struct RunState {
     pub mode: Mode,
     /// Its configuration.
     pub source: RunSource,
+    /// The commit that `fetch` found for a source that is a revision. It stays, wherever the ref moves.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resolved: Option<Commit>,
     /// Who is behind it.
     pub author: Author,
     /// Who wrote the commits of its push, as their host calls them: logins, or addresses of e-mail where it knows no login.
@@ -244,10 +226,11 @@ impl RunState {
         self.cancelled_by.is_some() || self.superseded_by.is_some()
     }
 
-    /// The repository's commit, if it is one.
+    /// The repository's commit, where it has one and that is known.
     pub fn commit(&self) -> Option<&Commit> {
         match &self.source {
             RunSource::Commit(commit) => Some(commit),
+            RunSource::Revision(_) => self.resolved.as_ref(),
             RunSource::Bundle(_) => None,
         }
     }
@@ -394,6 +377,7 @@ impl RunStates {
             estate: new.estate,
             mode: new.mode,
             source: new.source,
+            resolved: None,
             author: new.author,
             authors: new.authors,
             status: Status::Requested,

@@ -89,8 +89,8 @@ pub(super) const COMMANDS: &[Command] = &[
     Command {
         name: "submit",
         does: "Have a deployed bundle plan a commit, or an archive",
-        usage: "[options] [COMMIT]",
-        about: "Has a deployed bundle plan the estate at a commit that was pushed, named by its full hash, or from the files of -bundle.",
+        usage: "[options] [BRANCH | TAG | COMMIT]",
+        about: "Has a deployed bundle plan the estate at a branch, a tag or a commit, or from the files of -bundle. A commit is named by its full hash. It has to be on the estate's branch, as has a branch or tag with -apply.",
         flags: &[
             REMOTE,
             &[

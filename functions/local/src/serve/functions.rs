@@ -10,7 +10,7 @@ use jiff::SignedDuration;
 use providers::https::{Https, HttpsClient};
 use records::Key;
 use runs::function_environment::FunctionEnvironment;
-use runs::local_deployment::{CloneArchives, SecretFiles};
+use runs::local_deployment::{Clones, SecretFiles};
 use runs::report::{listeners, recipients};
 use runs::repository_host::RepositoryHosts;
 use runs::run_reference::{Answer, Invocation, Outcome, ReportInvocation};
@@ -207,13 +207,13 @@ impl Steps {
         invocation: Invocation,
     ) -> Result<Answer, StepError> {
         let hosts = self.hosts(environment).await?;
-        let archives = CloneArchives {
+        let repositories = Clones {
             deployment: &hosts.deployment,
             environment: environment.inherited.clone(),
             hosts: &hosts,
         };
         let network = ModuleNetwork::remote(HttpsClient::new(PATIENCE));
-        steps::fetch(environment, &archives, &network, invocation).await
+        steps::fetch(environment, &repositories, &network, invocation).await
     }
 
     async fn report(

@@ -177,11 +177,10 @@ impl Api<'_> {
 
 /// The newest push to the branch of a run that would apply something, if it is newer than the run.
 fn newer_push<'s>(states: &'s [RunState], older: &RunState) -> Option<&'s RunState> {
-    let branch = older.commit().map(|commit| &commit.branch).filter(|_| older.mode == Mode::Deploy);
-    let branch = branch?;
+    let branch = older.source.branch().filter(|_| older.mode == Mode::Deploy)?;
     let pushes = states.iter().filter(|state| {
         let is_push = state.mode == Mode::Deploy && matches!(state.author, Author::Login(_));
-        is_push && state.commit().is_some_and(|commit| commit.branch == *branch)
+        is_push && state.source.branch() == Some(branch)
     });
     let newest = pushes.max_by_key(|push| push.requested)?;
     // Of two in one second nobody knows which is the newer one.

@@ -5,7 +5,8 @@ use super::{Api, ApiError, ApiRequest, ApiResponse};
 use crate::approval::{self, Decision};
 use crate::deployment::Action;
 use crate::run_reference::{EstateReference, Mode};
-use crate::run_state::{Commit, NewRun, RunSource};
+use crate::run_source::{Revision, RevisionName, RunSource};
+use crate::run_state::NewRun;
 use engine::identifiers::{Principal, RunId};
 use serde::Deserialize;
 use serde_json::json;
@@ -23,6 +24,9 @@ struct StartRun {
     estate: String,
     /// A commit of the estate's repository.
     commit: Option<String>,
+    /// Or a branch or tag of it.
+    #[serde(rename = "ref")]
+    reference: Option<String>,
     /// Or its files: a `.tar.gz`, in base64.
     bundle: Option<String>,
     /// Logins of who wrote it, so that they do not approve it.
@@ -60,13 +64,25 @@ impl Api<'_> {
                 format!("authors are {MOST_AUTHORS} at most, of {LONGEST_NAME} characters each");
             return Err(ApiError::Body(problem));
         }
-        let source = match (&body.commit, &body.bundle) {
-            (Some(commit), None) => RunSource::Commit(self.commit_of(&estate, commit)?),
-            (None, Some(bundle)) => {
+        let wrong = |problem: &str| ApiError::Body(problem.to_owned());
+        let source = match (&body.commit, &body.reference, &body.bundle) {
+            (Some(commit), None, None) => {
+                let name = RevisionName::of_hash(commit);
+                let problem = "commit is no full hash; a branch or tag is named by ref";
+                self.revision(&estate, name.ok_or_else(|| wrong(problem))?)?
+            }
+            (None, Some(reference), None) => {
+                let name = RevisionName::of_ref(reference);
+                self.revision(
+                    &estate,
+                    name.ok_or_else(|| wrong("ref is no name of a branch or tag"))?,
+                )?
+            }
+            (None, None, Some(bundle)) => {
                 self.permitted(request, Action::Upload, &estate)?;
                 RunSource::Bundle(self.keep_upload(&estate, bundle).await?)
             }
-            _ => return Err(ApiError::Body("it has to have one of commit and bundle".to_owned())),
+            _ => return Err(wrong("it has to have one of commit, ref and bundle")),
         };
         let mode = if body.apply { Mode::Deploy } else { Mode::Plan };
         let new = NewRun {
@@ -89,21 +105,17 @@ impl Api<'_> {
         Ok(ApiResponse::json(202, &json!({"run": state.run.as_str()})))
     }
 
-    /// A commit of an estate's repository.
-    fn commit_of(&self, estate: &EstateReference, sha: &str) -> Result<Commit, ApiError> {
-        if !matches!(sha.len(), 40 | 64) || !sha.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-            let problem = "commit is no full hash, so that it could come to mean another one";
-            return Err(ApiError::Body(problem.to_owned()));
-        }
-        let commit = self.deployment.estates.get(estate.0.as_str()).and_then(|settings| {
-            Some(Commit {
-                repository: settings.repository.clone()?,
-                sha: sha.to_ascii_lowercase(),
-                branch: settings.branch.clone(),
-                pull_request: None,
-            })
+    /// A revision of an estate's repository.
+    fn revision(
+        &self,
+        estate: &EstateReference,
+        name: RevisionName,
+    ) -> Result<RunSource, ApiError> {
+        let revision = self.deployment.estates.get(estate.0.as_str()).and_then(|settings| {
+            let (repository, branch) = (settings.repository.clone()?, settings.branch.clone());
+            Some(RunSource::Revision(Revision { repository, branch, name }))
         });
-        commit
+        revision
             .ok_or_else(|| ApiError::Body("the estate has no repository; send a bundle".to_owned()))
     }
 
@@ -130,7 +142,7 @@ impl Api<'_> {
             run: RunId::new(&*self.environment.random),
             estate,
             mode: Mode::Apply,
-            source: made.source.clone(),
+            source: made.commit().cloned().map_or_else(|| made.source.clone(), RunSource::Commit),
             author: made.author.clone(),
             authors: made.authors.clone(),
             bundle: made.bundle.clone(),

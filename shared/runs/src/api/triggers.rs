@@ -3,9 +3,11 @@
 use super::finishing::TornOff;
 use super::{Api, ApiError, ApiRequest, ApiResponse};
 use crate::run_reference::{EstateReference, Mode};
-use crate::run_state::{Author, Commit, NewRun, RunSource, RunState, RunStateError};
+use crate::run_source::{Commit, Revision, RevisionName, RunSource};
+use crate::run_state::{Author, NewRun, RunState, RunStateError};
 use crate::secrets::Secret;
 use crate::sweep::{self, SweepReference};
+use crate::used_paths;
 use crate::webhook::{Asked, Delivery, GitHubWebhook, GitLabWebhook, Trigger, WebhookError};
 use engine::identifiers::{Principal, RunId};
 use futures::future::ready;
@@ -14,7 +16,7 @@ use serde_json::json;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
 
-/// How many states of a sweep are written at once: an invocation has seconds for all of them.
+/// How many estates are read or written at once: an invocation has seconds for all of them.
 const AT_ONCE: usize = 16;
 
 impl Api<'_> {
@@ -46,11 +48,10 @@ impl Api<'_> {
             Asked::Nothing(why) => return Ok(nothing(why)),
         };
         let Trigger { commit, files, login, authors, mode, before } = trigger;
-        let touched = self.deployment.touched(&commit.repository, &commit.branch, files.as_deref());
+        let touched = self.touched(&commit, files.as_deref()).await?;
         let mut begun = Vec::new();
         // All are written down before one is begun: whoever comes next finishes what this request is kept from.
-        for name in touched {
-            let estate = named(name)?;
+        for estate in touched {
             let new = NewRun {
                 run: run_of(&commit, &estate, mode, before.as_deref()),
                 estate,
@@ -64,6 +65,26 @@ impl Api<'_> {
             begun.push(self.states.begin(new).await?.0);
         }
         self.executed(&begun).await
+    }
+
+    /// The estates that a commit concerns: all of its branch where the host does not say which files it changes.
+    async fn touched(
+        &self,
+        commit: &Commit,
+        files: Option<&[String]>,
+    ) -> Result<Vec<EstateReference>, ApiError> {
+        let mut looks = Vec::new();
+        for (name, settings) in self.deployment.following(&commit.repository, &commit.branch) {
+            let estate = named(name)?;
+            looks.push(async move {
+                let Some(files) = files else { return Some(estate) };
+                let touched = used_paths::touches(&self.states, &estate, settings, files).await;
+                // No host repeats a delivery: in doubt, the estate is planned.
+                touched.unwrap_or(true).then_some(estate)
+            });
+        }
+        let touched: Vec<_> = iter(looks).buffered(AT_ONCE).collect().await;
+        Ok(touched.into_iter().flatten().collect())
     }
 
     /// Begins the executions of runs, and finishes what is left of others: a push ends what older ones would apply.
@@ -120,17 +141,16 @@ impl Api<'_> {
 
 /// A look for drift at an estate, at the branch's commit as its host knows it then.
 fn new_look(name: &str, repository: &str, branch: &str, time: &str) -> Result<NewRun, ApiError> {
-    let commit = Commit {
+    let revision = Revision {
         repository: repository.to_owned(),
-        sha: branch.to_owned(),
         branch: branch.to_owned(),
-        pull_request: None,
+        name: RevisionName::Ref(branch.to_owned()),
     };
     Ok(NewRun {
-        run: digest(&[&commit.repository, time, name, &Mode::Drift.to_string()]),
+        run: digest(&[repository, time, name, &Mode::Drift.to_string()]),
         estate: named(name)?,
         mode: Mode::Drift,
-        source: RunSource::Commit(commit),
+        source: RunSource::Revision(revision),
         author: Author::Schedule,
         authors: BTreeSet::new(),
         bundle: None,

@@ -72,7 +72,8 @@ pub struct DeployedEstate {
     /// The branch whose pushes are planned and, once approved, applied.
     #[serde(default = "main")]
     pub branch: String,
-    /// What a push has to touch, as paths of folders or files in the repository; anything where it is left out.
+    /// What a change has to touch, beside the modules and files of values that the estate was seen to use: paths of folders or
+    /// files in the repository. Anything where it is left out.
     #[serde(default)]
     pub paths: Vec<String>,
     /// Who has to agree, where it is this estate's own rule.
@@ -239,30 +240,11 @@ impl Deployment {
         self.estates.get(estate.as_str()).and_then(|estate| estate.policy.as_ref())
     }
 
-    /// The estates that a change of these files in a branch of a repository touches. `None` for the files where the
-    /// host does not say which changed: then all of the branch are touched.
-    pub fn touched<'a>(
-        &'a self,
-        repository: &str,
-        branch: &str,
-        files: Option<&[String]>,
-    ) -> Vec<&'a str> {
-        let touched = self.estates.iter().filter(|(_, estate)| {
-            estate.repository.as_deref() == Some(repository)
-                && estate.branch == branch
-                && files.is_none_or(|files| files.iter().any(|file| estate.is_touched_by(file)))
+    /// The estates whose configuration is a branch of a repository.
+    pub fn following(&self, repository: &str, branch: &str) -> Vec<(&str, &DeployedEstate)> {
+        let following = self.estates.iter().filter(|(_, estate)| {
+            estate.repository.as_deref() == Some(repository) && estate.branch == branch
         });
-        touched.map(|(name, _)| name.as_str()).collect()
-    }
-}
-
-impl DeployedEstate {
-    pub(crate) fn is_touched_by(&self, file: &str) -> bool {
-        self.paths.is_empty()
-            || self.paths.iter().any(|path| {
-                let path = path.trim_end_matches('/');
-                let rest = file.strip_prefix(path);
-                path.is_empty() || rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-            })
+        following.map(|(name, estate)| (name.as_str(), estate)).collect()
     }
 }

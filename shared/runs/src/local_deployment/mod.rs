@@ -12,14 +12,14 @@
 //! Secrets and tokens are for their owner alone: a file that others can read is refused.
 
 mod access_tokens;
-mod clone_archives;
+mod clones;
 mod handover;
 mod mirror_folder;
 mod owner_file;
 mod secret_files;
 
 pub use access_tokens::{AccessTokens, NewToken};
-pub use clone_archives::CloneArchives;
+pub use clones::Clones;
 pub use handover::Handover;
 pub use owner_file::OwnerFileError;
 pub use secret_files::SecretFiles;

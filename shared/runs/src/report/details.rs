@@ -2,7 +2,8 @@
 
 use crate::approval::{Approval, Decision};
 use crate::run_reference::Mode;
-use crate::run_state::{Author, RunSource, RunState, Status};
+use crate::run_source::{RevisionName, RunSource};
+use crate::run_state::{Author, RunState, Status};
 use engine::verdict::{RejectCode, Stage, Verdict};
 use jiff::Timestamp;
 use views::product::{COMMAND, shell_word};
@@ -63,6 +64,17 @@ fn facts(state: &RunState, approval: Option<&Approval>) -> Vec<Fact> {
             if let Some(number) = commit.pull_request {
                 facts.push(Fact::new("Pull request", format!("#{number}")));
             }
+        }
+        RunSource::Revision(revision) => {
+            facts.push(Fact::code("Repository", &revision.repository));
+            let sha = match &revision.name {
+                RevisionName::Hash(sha) => Some(sha),
+                RevisionName::Ref(name) => {
+                    facts.push(Fact::code("Ref", name));
+                    state.commit().map(|commit| &commit.sha)
+                }
+            };
+            facts.extend(sha.map(|sha| Fact::code("Commit", sha)));
         }
         RunSource::Bundle(bundle) => facts.push(Fact::code("Bundle", &bundle.digest)),
     }

@@ -18,7 +18,8 @@ pub use sweep_report::{EstateLook, SweepReport};
 pub use webhook::SignedWebhook;
 
 use crate::run_reference::Mode;
-use crate::run_state::{ChangeCounts, Commit, RunState, Status};
+use crate::run_source::Commit;
+use crate::run_state::{ChangeCounts, RunState, Status};
 use serde::Serialize;
 use url::form_urlencoded::byte_serialize;
 use views::run_report::RunReport;

@@ -1,9 +1,10 @@
 //! Who is told of a run.
 
 use super::{Report, SweepReport, comment, comment::marker, status_line};
-use crate::repository_host::{HostErrorKind, RepositoryHost};
+use crate::repository::HostErrorKind;
+use crate::repository_host::RepositoryHost;
 use crate::run_reference::Mode;
-use crate::run_state::Status;
+use crate::run_state::{Status, UNTOUCHED};
 use async_trait::async_trait;
 use std::sync::Arc;
 
@@ -80,12 +81,14 @@ impl Notifier for HostNotifier {
             },
             number => number,
         };
-        if let Some(number) = number {
-            let (marker, text) = (marker(&report.estate), comment(report));
-            let told = self.0.put_comment(commit, number, &marker, &text).await;
-            told.map_err(|error| failed(&error))?;
+        let Some(number) = number else { return Ok(()) };
+        let existing = self.0.find_comment(number, &marker(&report.estate)).await;
+        let existing = existing.map_err(|error| failed(&error))?;
+        // An untouched estate gets no comment, but the plan of an earlier commit must not stay.
+        if existing.is_none() && report.code.as_deref() == Some(UNTOUCHED) {
+            return Ok(());
         }
-        Ok(())
+        self.0.put_comment(number, existing, &comment(report)).await.map_err(|error| failed(&error))
     }
 
     async fn notify_of_sweep(&self, _report: &SweepReport) -> Result<(), NotifyError> {

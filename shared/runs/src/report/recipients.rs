@@ -4,7 +4,7 @@ use super::webhook::host;
 use super::{HostNotifier, Notifier, NotifyError, SignedWebhook, Topic};
 use crate::repository_host::RepositoryHosts;
 use crate::run_reference::Mode;
-use crate::run_state::RunState;
+use crate::run_state::{RunState, UNTOUCHED};
 use aws_config::SdkConfig;
 use providers::https::Https;
 use std::sync::Arc;
@@ -23,7 +23,9 @@ pub async fn recipients(
     if let Some(commit) = state.commit() {
         recipients.extend(host_of(hosts, &commit.repository).await);
     }
-    recipients.extend(listeners(hosts, https, sdk).await);
+    if state.code.as_deref() != Some(UNTOUCHED) {
+        recipients.extend(listeners(hosts, https, sdk).await);
+    }
     recipients
 }
 

@@ -1,7 +1,7 @@
 //! Requests to a host's REST API.
 
-use super::HostError;
-use super::HostErrorKind::{self, Forbidden, Permanent, Transient};
+use crate::repository::HostError;
+use crate::repository::HostErrorKind::{self, Absent, Forbidden, Permanent, Transient};
 use crate::secrets::Secret;
 use bytes::Bytes;
 use http::header::{ACCEPT, CONTENT_TYPE, RETRY_AFTER, USER_AGENT};
@@ -114,9 +114,7 @@ impl Api {
             StatusCode::UNAUTHORIZED => ("; the token is wrong or expired", Permanent),
             StatusCode::FORBIDDEN if used_up => ("; the token's requests are used up", Transient),
             StatusCode::FORBIDDEN => ("; the token's permissions do not suffice", Forbidden),
-            StatusCode::NOT_FOUND => {
-                ("; it does not exist, or the token may not see it", Permanent)
-            }
+            StatusCode::NOT_FOUND => ("; it does not exist, or the token may not see it", Absent),
             StatusCode::TOO_MANY_REQUESTS => ("", Transient),
             _ if status.is_server_error() => ("", Transient),
             _ => ("", Permanent),

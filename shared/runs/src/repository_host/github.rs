@@ -1,9 +1,10 @@
 //! GitHub.
 
+use super::RepositoryHost;
 use super::api::{Api, segment};
-use super::{HostError, RepositoryHost};
 use crate::report::CommitState;
-use crate::run_state::Commit;
+use crate::repository::{Comparison, HostError, RefKind, Repository};
+use crate::run_source::Commit;
 use crate::secrets::Secret;
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -13,6 +14,9 @@ use providers::https::Https;
 use serde::Deserialize;
 use serde_json::json;
 use std::sync::Arc;
+
+/// Files of one comparison that GitHub names, at most.
+const COMPARED_FILES: usize = 300;
 
 /// A repository at GitHub.
 pub struct GitHub {
@@ -45,6 +49,31 @@ struct InstallationToken {
     token: String,
 }
 
+/// A ref, or an annotated tag.
+#[derive(Deserialize)]
+struct Pointer {
+    object: Object,
+}
+
+#[derive(Deserialize)]
+struct Object {
+    #[serde(rename = "type")]
+    kind: String,
+    sha: String,
+}
+
+#[derive(Deserialize)]
+struct Compared {
+    ahead_by: u64,
+    files: Option<Vec<ChangedFile>>,
+}
+
+#[derive(Deserialize)]
+struct ChangedFile {
+    filename: String,
+    previous_filename: Option<String>,
+}
+
 impl GitHub {
     /// The repository `HOST/OWNER/NAME`, by the API at `api` or the host's usual one.
     pub fn new(
@@ -62,11 +91,14 @@ impl GitHub {
         let bearer = |token: Secret| Secret::new(format!("Bearer {}", token.expose()));
         let token = token.map(|token| (AUTHORIZATION, bearer(token)));
         let accept = "application/vnd.github+json";
-        let path: Vec<String> = path.split('/').map(segment).collect();
         GitHub {
             api: Api { https, root, token, accept },
-            repository: format!("/repos/{}", path.join("/")),
+            repository: format!("/repos/{}", segments(path)),
         }
+    }
+
+    fn comments(&self, pull_request: u64) -> String {
+        format!("{}/issues/{pull_request}/comments", self.repository)
     }
 
     /// Exchanges the web token of an app, with which this was made, for a token that reaches this repository alone.
@@ -81,12 +113,36 @@ impl GitHub {
 }
 
 #[async_trait]
-impl RepositoryHost for GitHub {
-    async fn archive(&self, commit: &Commit, limit: u64) -> Result<Bytes, HostError> {
-        let path = format!("{}/tarball/{}", self.repository, segment(&commit.sha));
+impl Repository for GitHub {
+    async fn archive(&self, sha: &str, limit: u64) -> Result<Bytes, HostError> {
+        let path = format!("{}/tarball/{}", self.repository, segment(sha));
         self.api.get_bytes(&path, limit).await
     }
 
+    async fn commit_at(&self, kind: RefKind, name: &str) -> Result<String, HostError> {
+        let path = format!("{}/git/ref/{}/{}", self.repository, kind.namespace(), segments(name));
+        let mut pointer: Pointer = self.api.get(&path).await?;
+        while pointer.object.kind == "tag" {
+            let path = format!("{}/git/tags/{}", self.repository, segment(&pointer.object.sha));
+            pointer = self.api.get(&path).await?;
+        }
+        Ok(pointer.object.sha)
+    }
+
+    async fn compare(&self, base: &str, head: &str) -> Result<Comparison, HostError> {
+        let path = format!("{}/compare/{}...{}", self.repository, segment(base), segment(head));
+        let Compared { ahead_by, files } = self.api.get(&path).await?;
+        if ahead_by == 0 {
+            return Ok(Comparison::Contained);
+        }
+        let names = |file: ChangedFile| file.previous_filename.into_iter().chain([file.filename]);
+        let all = files.filter(|files| files.len() < COMPARED_FILES);
+        Ok(Comparison::Ahead { files: all.map(|all| all.into_iter().flat_map(names).collect()) })
+    }
+}
+
+#[async_trait]
+impl RepositoryHost for GitHub {
     async fn set_status(
         &self,
         commit: &Commit,
@@ -117,21 +173,32 @@ impl RepositoryHost for GitHub {
         Ok(found.iter().find(merged).map(|request| request.number))
     }
 
-    async fn put_comment(
+    async fn find_comment(
         &self,
-        _commit: &Commit,
         pull_request: u64,
         marker: &str,
+    ) -> Result<Option<u64>, HostError> {
+        self.api.comment(&self.comments(pull_request), marker).await
+    }
+
+    async fn put_comment(
+        &self,
+        pull_request: u64,
+        existing: Option<u64>,
         text: &str,
     ) -> Result<(), HostError> {
-        let comments = format!("{}/issues/{pull_request}/comments", self.repository);
         let body = json!({"body": text});
-        match self.api.comment(&comments, marker).await? {
+        match existing {
             Some(ours) => {
                 let path = format!("{}/issues/comments/{ours}", self.repository);
                 self.api.write(Method::PATCH, &path, &body).await
             }
-            None => self.api.write(Method::POST, &comments, &body).await,
+            None => self.api.write(Method::POST, &self.comments(pull_request), &body).await,
         }
     }
+}
+
+/// A name as parts of a path: GitHub wants its slashes as they are.
+fn segments(name: &str) -> String {
+    name.split('/').map(segment).collect::<Vec<_>>().join("/")
 }

@@ -1,15 +1,17 @@
 //! GitLab.
 
+use super::RepositoryHost;
 use super::api::{Api, segment};
-use super::{HostError, RepositoryHost};
 use crate::report::CommitState;
-use crate::run_state::Commit;
+use crate::repository::{Comparison, HostError, RefKind, Repository};
+use crate::run_source::Commit;
 use crate::secrets::Secret;
 use async_trait::async_trait;
 use bytes::Bytes;
 use http::{HeaderName, Method};
 use providers::https::Https;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::json;
 use std::sync::Arc;
 
@@ -25,6 +27,31 @@ struct MergeRequest {
     iid: u64,
     state: String,
     target_branch: String,
+}
+
+/// A branch or a tag.
+#[derive(Deserialize)]
+struct Pointer {
+    commit: Identified,
+}
+
+#[derive(Deserialize)]
+struct Identified {
+    id: String,
+}
+
+#[derive(Deserialize)]
+struct Compared {
+    commits: Vec<IgnoredAny>,
+    diffs: Vec<Diff>,
+    /// Set where a limit of time or size has left diffs out. The commits are complete all the same.
+    compare_timeout: bool,
+}
+
+#[derive(Deserialize)]
+struct Diff {
+    old_path: String,
+    new_path: String,
 }
 
 impl GitLab {
@@ -44,16 +71,42 @@ impl GitLab {
             project: format!("/projects/{}", segment(path)),
         }
     }
+
+    fn notes(&self, merge_request: u64) -> String {
+        format!("{}/merge_requests/{merge_request}/notes", self.project)
+    }
+}
+
+#[async_trait]
+impl Repository for GitLab {
+    async fn archive(&self, sha: &str, limit: u64) -> Result<Bytes, HostError> {
+        let path = format!("{}/repository/archive.tar.gz?sha={}", self.project, segment(sha));
+        self.api.get_bytes(&path, limit).await
+    }
+
+    async fn commit_at(&self, kind: RefKind, name: &str) -> Result<String, HostError> {
+        let kind = match kind {
+            RefKind::Branch => "branches",
+            RefKind::Tag => "tags",
+        };
+        let path = format!("{}/repository/{kind}/{}", self.project, segment(name));
+        Ok(self.api.get::<Pointer>(&path).await?.commit.id)
+    }
+
+    async fn compare(&self, base: &str, head: &str) -> Result<Comparison, HostError> {
+        let (project, base, head) = (&self.project, segment(base), segment(head));
+        let path = format!("{project}/repository/compare?from={base}&to={head}");
+        let Compared { commits, diffs, compare_timeout } = self.api.get(&path).await?;
+        if commits.is_empty() && diffs.is_empty() && !compare_timeout {
+            return Ok(Comparison::Contained);
+        }
+        let files = diffs.into_iter().flat_map(|diff| [diff.old_path, diff.new_path]);
+        Ok(Comparison::Ahead { files: (!compare_timeout).then(|| files.collect()) })
+    }
 }
 
 #[async_trait]
 impl RepositoryHost for GitLab {
-    async fn archive(&self, commit: &Commit, limit: u64) -> Result<Bytes, HostError> {
-        let sha = segment(&commit.sha);
-        let path = format!("{}/repository/archive.tar.gz?sha={sha}", self.project);
-        self.api.get_bytes(&path, limit).await
-    }
-
     async fn set_status(
         &self,
         commit: &Commit,
@@ -85,16 +138,22 @@ impl RepositoryHost for GitLab {
         Ok(found.iter().find(merged).map(|request| request.iid))
     }
 
-    async fn put_comment(
+    async fn find_comment(
         &self,
-        _commit: &Commit,
         pull_request: u64,
         marker: &str,
+    ) -> Result<Option<u64>, HostError> {
+        self.api.comment(&self.notes(pull_request), marker).await
+    }
+
+    async fn put_comment(
+        &self,
+        pull_request: u64,
+        existing: Option<u64>,
         text: &str,
     ) -> Result<(), HostError> {
-        let notes = format!("{}/merge_requests/{pull_request}/notes", self.project);
-        let body = json!({"body": text});
-        match self.api.comment(&notes, marker).await? {
+        let (notes, body) = (self.notes(pull_request), json!({"body": text}));
+        match existing {
             Some(ours) => {
                 let path = format!("{notes}/{ours}");
                 self.api.write(Method::PUT, &path, &body).await

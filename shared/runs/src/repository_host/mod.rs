@@ -11,54 +11,17 @@ pub use gitlab::GitLab;
 
 use crate::deployment::{Deployment, RepositoryTable};
 use crate::report::CommitState;
-use crate::run_state::Commit;
-use crate::secrets::{SecretError, Secrets};
-use crate::steps::{ArchiveError, SourceArchives};
+use crate::repository::{HostError, Repositories, Repository, RepositoryError};
+use crate::run_source::Commit;
+use crate::secrets::Secrets;
 use async_trait::async_trait;
-use bytes::Bytes;
 use engine::clock::Clock;
 use providers::https::Https;
 use std::sync::Arc;
 
-/// A host did not do what it was asked.
-#[derive(Debug, thiserror::Error)]
-#[error("{host} {problem}")]
-pub struct HostError {
-    /// Its name.
-    pub host: String,
-    /// What it answers, and what mends it.
-    pub problem: String,
-    /// What follows from it.
-    pub kind: HostErrorKind,
-}
-
-/// Why a host did not do it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum HostErrorKind {
-    /// The same request may succeed in a moment.
-    Transient,
-    /// The token lacks the permission.
-    Forbidden,
-    /// Anything else.
-    Permanent,
-}
-
-impl HostError {
-    /// Whether the same request may succeed in a moment.
-    pub fn may_pass(&self) -> bool {
-        self.kind == HostErrorKind::Transient
-    }
-}
-
 /// A host as one repository is reached there.
 #[async_trait]
-pub trait RepositoryHost: Send + Sync {
-    /// The `.tar.gz` of a commit, with one folder around everything.
-    ///
-    /// # Errors
-    /// Where the host refuses, or gives more than `limit` bytes.
-    async fn archive(&self, commit: &Commit, limit: u64) -> Result<Bytes, HostError>;
-
+pub trait RepositoryHost: Repository {
     /// Sets a commit's status under a context of ours.
     ///
     /// # Errors
@@ -78,15 +41,21 @@ pub trait RepositoryHost: Send + Sync {
     /// Where the host refuses.
     async fn pull_request_of(&self, commit: &Commit) -> Result<Option<u64>, HostError>;
 
-    /// Writes the one comment on a pull request that begins with a marker, or changes it.
+    /// The number of the comment on a pull request that begins with a marker.
+    ///
+    /// # Errors
+    /// Where the host refuses.
+    async fn find_comment(&self, pull_request: u64, marker: &str)
+    -> Result<Option<u64>, HostError>;
+
+    /// Changes a comment on a pull request, or writes a new one.
     ///
     /// # Errors
     /// Where the host refuses.
     async fn put_comment(
         &self,
-        commit: &Commit,
         pull_request: u64,
-        marker: &str,
+        existing: Option<u64>,
         text: &str,
     ) -> Result<(), HostError>;
 }
@@ -123,40 +92,6 @@ pub struct RepositoryHosts {
     pub clock: Arc<dyn Clock>,
 }
 
-/// A repository cannot be reached.
-#[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
-pub enum RepositoryError {
-    /// It is not configured.
-    #[error(
-        "the repository {0} has no entry in deployment.toml; functions read no other than those that have"
-    )]
-    Unknown(String),
-    /// Its token cannot be read.
-    #[error(transparent)]
-    Secret(#[from] SecretError),
-    /// The key of its app is none.
-    #[error(
-        "the secret {0} is no private RSA key in PEM; put the file into it that GitHub generates for the app"
-    )]
-    AppKey(String),
-    /// Its app gets no token.
-    #[error(
-        "the GitHub App gets no token: {0}. It has to be installed for the repository, and its id and key have to match"
-    )]
-    App(#[source] HostError),
-}
-
-impl RepositoryError {
-    fn may_pass(&self) -> bool {
-        match self {
-            RepositoryError::Unknown(_) | RepositoryError::AppKey(_) => false,
-            RepositoryError::Secret(error) => error.may_pass,
-            RepositoryError::App(error) => error.may_pass(),
-        }
-    }
-}
-
 impl RepositoryHosts {
     /// The host of a repository.
     ///
@@ -187,19 +122,8 @@ impl RepositoryHosts {
 }
 
 #[async_trait]
-impl SourceArchives for RepositoryHosts {
-    async fn archive(&self, commit: &Commit, limit: u64) -> Result<Bytes, ArchiveError> {
-        let failed = |problem: String, may_pass: bool| ArchiveError {
-            repository: commit.repository.clone(),
-            commit: commit.sha.clone(),
-            problem,
-            may_pass,
-        };
-        let host = self
-            .of(&commit.repository)
-            .await
-            .map_err(|error| failed(error.to_string(), error.may_pass()))?;
-        let archive = host.archive(commit, limit).await;
-        archive.map_err(|error| failed(error.to_string(), error.may_pass()))
+impl Repositories for RepositoryHosts {
+    async fn open(&self, repository: &str) -> Result<Arc<dyn Repository>, RepositoryError> {
+        Ok(self.of(repository).await?)
     }
 }

@@ -25,10 +25,10 @@ pub async fn apply(
     invocation: Invocation,
     deadline: Deadline,
 ) -> Result<Answer, StepError> {
-    step(environment, invocation, |step| work(step, deadline)).await
+    step(environment, invocation, async |step| work(step, deadline).await).await
 }
 
-async fn work(mut step: Step<'_>, deadline: Deadline) -> Result<Answer, StepError> {
+async fn work(step: &mut Step<'_>, deadline: Deadline) -> Result<Answer, StepError> {
     let (environment, estate) = (step.environment, step.run.estate.clone());
     let plan = step.plan()?.clone();
     let deployment = environment.deployment().await?;
@@ -70,7 +70,7 @@ async fn work(mut step: Step<'_>, deadline: Deadline) -> Result<Answer, StepErro
     let mut outcome = match crate::apply::apply(&workplace, request).await {
         Ok(outcome) => outcome,
         Err(RunError::Transaction(TransactionError::Busy { until, .. })) => {
-            return Ok(Answer::Busy { run: step.run, until: instant(until) });
+            return Ok(Answer::Busy { run: step.run.clone(), until: instant(until) });
         }
         Err(error) => return Err(error.into()),
     };
@@ -82,7 +82,7 @@ async fn work(mut step: Step<'_>, deadline: Deadline) -> Result<Answer, StepErro
     conclude(step, outcome).await
 }
 
-async fn conclude(mut step: Step<'_>, mut outcome: ApplyOutcome) -> Result<Answer, StepError> {
+async fn conclude(step: &mut Step<'_>, mut outcome: ApplyOutcome) -> Result<Answer, StepError> {
     step.discretion.of_plan(&outcome.plan.plan);
     let view = PlanVerdicts { plan: outcome.plan.id.as_str(), verdicts: &outcome.verdicts };
     let rejected = outcome.verdicts.iter().any(Verdict::is_reject);
@@ -102,25 +102,25 @@ async fn conclude(mut step: Step<'_>, mut outcome: ApplyOutcome) -> Result<Answe
         if rejected && is_only_busy(&outcome.verdicts) {
             step.note(told, |_| {}).await?;
             let until = retry_at(step.environment);
-            return Ok(Answer::Busy { run: step.run, until });
+            return Ok(Answer::Busy { run: step.run.clone(), until });
         }
         if !rejected {
             return step.failed("apply", told).await;
         }
         let code = view.code().unwrap_or(RejectCode::Stale).as_str().to_owned();
         step.note(told, |state| state.code = Some(code.clone())).await?;
-        return Ok(Answer::Rejected { run: step.run, code });
+        return Ok(Answer::Rejected { run: step.run.clone(), code });
     };
     match applied.ending {
         Ending::Continue => {
             step.note(told, |_| {}).await?;
-            Ok(Answer::Continue { run: step.run })
+            Ok(Answer::Continue { run: step.run.clone() })
         }
         Ending::Done if !outcome.diagnostics.has_errors() => {
             let done = views::progress::completion(applied.summary, false);
             let told = told.applied(&done, applied.outputs.as_ref());
             step.note(told, |_| {}).await?;
-            Ok(Answer::Success { run: step.run })
+            Ok(Answer::Success { run: step.run.clone() })
         }
         Ending::Done | Ending::Interrupted => step.failed("apply", told).await,
     }

@@ -4,8 +4,8 @@ use crate::artifact::ArtifactError;
 use crate::bundle::BundleError;
 use crate::error::RunError;
 use crate::function_environment::FunctionEnvironmentError;
+use crate::repository::RepositoryError;
 use crate::run_state::RunStateError;
-use crate::steps::ArchiveError;
 use crate::stores::StoresError;
 use engine::estate::EstateError;
 use engine::identifiers::{Principal, RunId};
@@ -39,7 +39,7 @@ pub enum StepError {
     Modules(String),
     /// The source cannot be had.
     #[error(transparent)]
-    Archive(#[from] ArchiveError),
+    Repository(#[from] RepositoryError),
     /// Somebody stopped the run.
     #[error("the run was stopped by {by}; nothing more is begun")]
     Cancelled {
@@ -110,7 +110,7 @@ impl StepError {
                 RunError::Transaction(TransactionError::Estate(error)) => of_estate(error),
                 _ => false,
             },
-            StepError::Archive(error) => error.may_pass,
+            StepError::Repository(error) => error.may_pass(),
             StepError::Modules(_) => true,
             _ => false,
         }
@@ -152,7 +152,7 @@ impl StepError {
             StepError::Artifact(_) => "artifact",
             StepError::Bundle(_) => "bundle",
             StepError::Modules(_) => "modules",
-            StepError::Archive(_) => "source",
+            StepError::Repository(_) => "source",
             StepError::Cancelled { .. } => CANCELLED,
             StepError::Superseded { .. } => SUPERSEDED,
             StepError::Mismatched => "unauthentic",

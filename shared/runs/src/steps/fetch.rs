@@ -5,38 +5,18 @@ use super::{ModuleNetwork, Step, StepError, modules, step};
 use crate::artifact;
 use crate::bundle::{ArchiveLayout, Bounds, BundleFiles};
 use crate::function_environment::{FunctionEnvironment, OpenBundle};
+use crate::remote_state::normal;
+use crate::repository::{self, Repositories, Repository, RepositoryError};
 use crate::run_reference::{Answer, Invocation};
-use crate::run_state::{Commit, RunSource, Status};
-use crate::source;
-use async_trait::async_trait;
-use bytes::Bytes;
+use crate::run_source::{Commit, Revision, RunSource};
+use crate::run_state::{RunStateError, Status, UNTOUCHED};
+use crate::source::{self, Source};
+use crate::{project, used_paths};
 use engine::Variables;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
-
-/// Gives the archives of commits.
-#[async_trait]
-pub trait SourceArchives: Send + Sync {
-    /// The `.tar.gz` of a commit, with one folder around everything.
-    ///
-    /// # Errors
-    /// Where the host has none, does not let us read it, or gives more than `limit` bytes.
-    async fn archive(&self, commit: &Commit, limit: u64) -> Result<Bytes, ArchiveError>;
-}
-
-/// The archive of a commit cannot be had.
-#[derive(Debug, thiserror::Error)]
-#[error("the archive of {commit} in {repository}: {problem}")]
-pub struct ArchiveError {
-    /// The repository.
-    pub repository: String,
-    /// The commit.
-    pub commit: String,
-    /// What is wrong, and what mends it.
-    pub problem: String,
-    /// Whether the same request may succeed in a moment.
-    pub may_pass: bool,
-}
+use std::collections::BTreeSet;
+use std::path::Path;
 
 /// Bytes of an archive as it comes, which are held in memory.
 const LARGEST_ARCHIVE: u64 = 128 << 20;
@@ -48,28 +28,78 @@ const LARGEST_ARCHIVE: u64 = 128 << 20;
 /// Where it may succeed in a moment. Everything else is an answer.
 pub async fn fetch(
     environment: &FunctionEnvironment,
-    archives: &dyn SourceArchives,
+    repositories: &dyn Repositories,
     network: &ModuleNetwork,
     invocation: Invocation,
 ) -> Result<Answer, StepError> {
-    step(environment, invocation, |step| work(step, archives, network)).await
+    step(environment, invocation, async |step| work(step, repositories, network).await).await
 }
 
 async fn work(
-    mut step: Step<'_>,
-    archives: &dyn SourceArchives,
+    step: &mut Step<'_>,
+    repositories: &dyn Repositories,
     network: &ModuleNetwork,
 ) -> Result<Answer, StepError> {
-    let (archive, layout) = match &step.state.source {
-        RunSource::Commit(commit) => {
-            (archives.archive(commit, LARGEST_ARCHIVE).await?, ArchiveLayout::OneFolder)
-        }
+    let (repository, commit) = match step.state.source.clone() {
         RunSource::Bundle(reference) => {
-            (artifact::get(&*step.stores.artifacts, reference).await?, ArchiveLayout::Plain)
+            let archive = artifact::get(&*step.stores.artifacts, &reference).await?;
+            return make_bundle(step, network, &archive, ArchiveLayout::Plain).await;
+        }
+        RunSource::Commit(commit) => (repositories.open(&commit.repository).await?, commit),
+        RunSource::Revision(revision) => {
+            let repository = repositories.open(&revision.repository).await?;
+            let commit = pin(step, &*repository, &revision).await?;
+            (repository, commit)
         }
     };
-    let mut files = BundleFiles::from_archive(&*archive, layout, Bounds::default())?;
-    let said = modules::install(&mut step, network, &mut files).await?;
+    if commit.pull_request.is_some() && !touches_estate(step, &*repository, &commit).await? {
+        let told = Told::default().line("The pull request changes nothing that this estate uses.");
+        step.note(told, |state| state.code = Some(UNTOUCHED.to_owned())).await?;
+        return Ok(Answer::NothingToDo { run: step.run.clone() });
+    }
+    let archive = repository.archive(&commit.sha, LARGEST_ARCHIVE).await;
+    let archive = archive.map_err(RepositoryError::from)?;
+    make_bundle(step, network, &archive, ArchiveLayout::OneFolder).await
+}
+
+/// The commit of a revision: the first that any attempt of this step has noted.
+async fn pin(
+    step: &mut Step<'_>,
+    repository: &dyn Repository,
+    revision: &Revision,
+) -> Result<Commit, StepError> {
+    let found = repository::resolve(repository, revision, step.run.mode).await?;
+    step.note(Told::default(), |state| {
+        state.resolved.get_or_insert_with(|| found.clone());
+    })
+    .await?;
+    Ok(step.state.resolved.clone().unwrap_or(found))
+}
+
+/// Whether a pull request may concern the estate: its webhook does not say which files it changes.
+async fn touches_estate(
+    step: &Step<'_>,
+    repository: &dyn Repository,
+    commit: &Commit,
+) -> Result<bool, StepError> {
+    let deployment = step.environment.deployment().await?;
+    let settings = step.settings(&deployment)?;
+    if settings.paths.is_empty() {
+        return Ok(true);
+    }
+    let Some(files) = repository::proposed_files(repository, commit).await else { return Ok(true) };
+    let touched = used_paths::touches(&step.states, &step.run.estate, settings, &files).await;
+    Ok(touched.map_err(RunStateError::from)?)
+}
+
+async fn make_bundle(
+    step: &mut Step<'_>,
+    network: &ModuleNetwork,
+    archive: &[u8],
+    layout: ArchiveLayout,
+) -> Result<Answer, StepError> {
+    let mut files = BundleFiles::from_archive(archive, layout, Bounds::default())?;
+    let said = modules::install(step, network, &mut files).await?;
     let mut told =
         Told::default().diagnostics(&said.diagnostics, &said.sources, &step.discretion)?;
     if said.diagnostics.has_errors() {
@@ -81,6 +111,11 @@ async fn work(
     step.run.bundle = Some(reference.clone());
     let bundle = step.bundle().await?;
     let (source, mut diagnostics) = source::from_fetched(&*bundle.files());
+    if step.state.commit().is_some() {
+        let paths = used(&bundle, &source);
+        let noted = used_paths::note(&step.states, &step.run.estate, step.run.mode, &paths).await;
+        noted.map_err(RunStateError::from)?;
+    }
     diagnostics.extend(unlocked(&source.configuration, &bundle));
     step.discretion.of_variables(&source.configuration.root.module, &Variables::new());
     let sources = source.configuration.sources.clone();
@@ -97,7 +132,18 @@ async fn work(
         state.status = Status::Fetched;
     })
     .await?;
-    Ok(Answer::Success { run: step.run })
+    Ok(Answer::Success { run: step.run.clone() })
+}
+
+/// The folders of an estate's modules that are in the repository, its files of values, and the file that names these.
+fn used(bundle: &OpenBundle, source: &Source) -> BTreeSet<String> {
+    let read = source.bundle.files.keys().map(|name| Path::new(&**name));
+    read.filter(|file| !file.starts_with(".terraform"))
+        .filter_map(Path::parent)
+        .chain(bundle.settings.var_files.iter().map(AsRef::as_ref))
+        .map(|path| normal(&bundle.settings.directory.join(path)).to_string_lossy().into_owned())
+        .chain([project::FILE.to_owned()])
+        .collect()
 }
 
 /// What is required and not locked: a function chooses no versions, so that what was looked at is what runs.

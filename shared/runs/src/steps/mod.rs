@@ -18,7 +18,7 @@ mod workload;
 
 pub use apply::apply;
 pub use error::StepError;
-pub use fetch::{ArchiveError, SourceArchives, fetch};
+pub use fetch::fetch;
 pub use modules::ModuleNetwork;
 pub use plan::plan;
 pub use report::{Reported, report};
@@ -180,36 +180,24 @@ impl Step<'_> {
 }
 
 /// Does a step: what may pass is an error, and whatever else goes wrong an answer.
-async fn step<'a, F>(
+async fn step<'a>(
     environment: &'a FunctionEnvironment,
     invocation: Invocation,
-    work: impl FnOnce(Step<'a>) -> F,
-) -> Result<Answer, StepError>
-where
-    F: Future<Output = Result<Answer, StepError>>,
-{
+    work: impl AsyncFnOnce(&mut Step<'a>) -> Result<Answer, StepError>,
+) -> Result<Answer, StepError> {
     let run = invocation.run;
-    let opened = open(environment, run.clone(), environment.stores(&run.estate.0)).await;
-    let begun = opened.and_then(|step| {
-        refuse_stopped(&step.state)?;
-        refuse_late(&step.state, &*environment.clock)?;
-        Ok(step)
-    });
-    let answer = match begun {
-        Ok(mut step) => {
-            let records = Arc::new(CountingStore::new(step.stores.records));
-            step.stores.records = records.clone();
-            let answer = work(step).await;
-            workload::note(|so_far| Workload { store_trips: records.counts().total(), ..so_far });
-            answer
-        }
-        Err(error) => Err(error),
-    };
-    let error = match answer {
-        Err(error) => error,
-        answer => return answer,
-    };
-    let step = open(environment, run.clone(), environment.stores_for_notes(&run.estate.0)).await;
+    let (error, step) =
+        match open(environment, run.clone(), environment.stores(&run.estate.0)).await {
+            Ok(mut step) => match attempt(&mut step, work).await {
+                Ok(answer) => return Ok(answer),
+                // This step notes it, since it knows the secrets that the error may repeat.
+                Err(error) => (error, Ok(step)),
+            },
+            Err(error) => {
+                let stores = environment.stores_for_notes(&run.estate.0);
+                (error, open(environment, run.clone(), stores).await)
+            }
+        };
     // What cannot be noted is no reason to fail otherwise.
     if error.may_pass() {
         if let Ok(step) = step {
@@ -222,6 +210,20 @@ where
         let _ = step.failed(&code, Told::error(format!("Error: {error}"))).await;
     }
     Ok(Answer::Failed { run, code })
+}
+
+/// Does the work of a step whose run may go on, and counts its requests for records.
+async fn attempt<'a>(
+    step: &mut Step<'a>,
+    work: impl AsyncFnOnce(&mut Step<'a>) -> Result<Answer, StepError>,
+) -> Result<Answer, StepError> {
+    refuse_stopped(&step.state)?;
+    refuse_late(&step.state, &*step.environment.clock)?;
+    let records = Arc::new(CountingStore::new(step.stores.records.clone()));
+    step.stores.records = records.clone();
+    let answer = work(step).await;
+    workload::note(|so_far| Workload { store_trips: records.counts().total(), ..so_far });
+    answer
 }
 
 /// Nothing more is begun for a run that somebody stopped, or that gave way to a newer push.

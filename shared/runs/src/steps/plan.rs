@@ -5,22 +5,17 @@ use super::variables;
 use super::workload::{self, Workload};
 use super::{Step, StepError, step};
 use crate::artifact;
-use crate::deployment::DeployedEstate;
 use crate::error::RunError;
-use crate::function_environment::{FunctionEnvironment, OpenBundle};
+use crate::function_environment::FunctionEnvironment;
 use crate::plan::PlanRequest;
 use crate::policy::PolicyGate;
-use crate::remote_state::normal;
 use crate::run_reference::{Answer, Invocation, Mode, PlanReference};
 use crate::run_state::{ChangeCounts, Status};
-use crate::source::{self, Source};
+use crate::source;
 use engine::PlanOptions;
 use engine::existing_state::NewEstate;
 use engine::plan::PlanMode;
 use engine::record::key::encode;
-use language::diagnostics::Diagnostic;
-use std::collections::BTreeSet;
-use std::path::Path;
 use views::PlanView;
 use views::verdicts::PlanVerdicts;
 
@@ -35,7 +30,7 @@ pub async fn plan(
     step(environment, invocation, work).await
 }
 
-async fn work(mut step: Step<'_>) -> Result<Answer, StepError> {
+async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
     let (environment, estate) = (step.environment, step.run.estate.0.clone());
     let bundle = step.bundle().await?;
     let deployment = environment.deployment().await?;
@@ -50,7 +45,6 @@ async fn work(mut step: Step<'_>) -> Result<Answer, StepError> {
     if diagnostics.has_errors() {
         return step.misconfigured(&diagnostics, &source).await;
     }
-    diagnostics.extend(unwatched(settings, &bundle, &source));
     let workplace =
         environment.workplace(&estate, &step.stores, &bundle, &inputs, Vec::new()).await?;
     let mode = match step.run.mode {
@@ -103,7 +97,7 @@ async fn work(mut step: Step<'_>) -> Result<Answer, StepError> {
             state.code = Some(code.clone());
         })
         .await?;
-        return Ok(Answer::Rejected { run: step.run, code });
+        return Ok(Answer::Rejected { run: step.run.clone(), code });
     }
     let goes_on = applyable && step.run.mode == Mode::Deploy;
     if !goes_on {
@@ -113,7 +107,7 @@ async fn work(mut step: Step<'_>) -> Result<Answer, StepError> {
             state.has_changes = applyable;
         })
         .await?;
-        return Ok(Answer::NothingToDo { run: step.run });
+        return Ok(Answer::NothingToDo { run: step.run.clone() });
     }
     let told = told.saved(&outcome.saved);
     let encoded = outcome.saved.encode(&environment.key().await?).await.map_err(RunError::from)?;
@@ -130,32 +124,8 @@ async fn work(mut step: Step<'_>) -> Result<Answer, StepError> {
     })
     .await?;
     Ok(match deployment.approvals(&estate).required {
-        true => Answer::ApprovalRequired { run: step.run },
-        false => Answer::Success { run: step.run },
-    })
-}
-
-/// Warns of modules and files of values outside an estate's `paths`: a push that changes only these would go unplanned, unnoticed.
-fn unwatched(
-    settings: &DeployedEstate,
-    bundle: &OpenBundle,
-    source: &Source,
-) -> Option<Diagnostic> {
-    let directory = &bundle.settings.directory;
-    let read = source.bundle.files.keys().map(|name| Path::new(&**name));
-    let committed = read.filter(|file| !file.starts_with(".terraform"));
-    let folders: BTreeSet<String> = committed
-        .chain(bundle.settings.var_files.iter().map(AsRef::as_ref))
-        .map(|file| normal(&directory.join(file)).to_string_lossy().into_owned())
-        .filter(|file| !settings.is_touched_by(file))
-        .map(|file| format!("\n  - {}", file.rsplit_once('/').map_or(&*file, |(folder, _)| folder)))
-        .collect();
-    (!folders.is_empty()).then(|| {
-        let detail = format!(
-            "The estate uses files of these, and a push that changes nothing else is not planned:{}\n\nAdd them to its paths in deployment.toml.",
-            folders.into_iter().collect::<String>()
-        );
-        Diagnostic::warning("Files outside the estate's paths", detail)
+        true => Answer::ApprovalRequired { run: step.run.clone() },
+        false => Answer::Success { run: step.run.clone() },
     })
 }
 

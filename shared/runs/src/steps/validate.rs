@@ -25,7 +25,7 @@ pub async fn validate(
     step(environment, invocation, work).await
 }
 
-async fn work(mut step: Step<'_>) -> Result<Answer, StepError> {
+async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
     let (environment, estate) = (step.environment, step.run.estate.0.clone());
     let plan = step.plan()?.clone();
     let bytes = step.plan_file().await?;
@@ -62,15 +62,15 @@ async fn work(mut step: Step<'_>) -> Result<Answer, StepError> {
     )?;
     if outcome.passes {
         step.note(told, |state| state.status = Status::Validated).await?;
-        return Ok(Answer::Success { run: step.run });
+        return Ok(Answer::Success { run: step.run.clone() });
     }
     if is_only_busy(&outcome.verdicts) {
         step.note(told, |_| {}).await?;
         let until = retry_at(environment);
-        return Ok(Answer::Busy { run: step.run, until });
+        return Ok(Answer::Busy { run: step.run.clone(), until });
     }
     let view = PlanVerdicts { plan: plan.id.as_str(), verdicts: &outcome.verdicts };
     let code = view.code().unwrap_or(RejectCode::Stale).as_str().to_owned();
     step.note(told, |state| state.code = Some(code.clone())).await?;
-    Ok(Answer::Rejected { run: step.run, code })
+    Ok(Answer::Rejected { run: step.run.clone(), code })
 }

@@ -6,7 +6,7 @@ use super::{
     is_nothing, repository_name,
 };
 use crate::run_reference::Mode;
-use crate::run_state::Commit;
+use crate::run_source::Commit;
 use crate::secrets::Secret;
 use hmac::{Hmac, Mac};
 use serde::Deserialize;

@@ -9,7 +9,7 @@ pub use github::GitHubWebhook;
 pub use gitlab::GitLabWebhook;
 
 use crate::run_reference::Mode;
-use crate::run_state::Commit;
+use crate::run_source::Commit;
 use bytes::Bytes;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};

@@ -37,19 +37,15 @@ fn estate(name: &str) -> EstateName {
 }
 
 #[test]
-fn a_push_touches_the_estates_whose_branch_and_paths_it_changes() {
+fn an_estate_follows_one_branch_of_one_repository() {
     let deployment = Deployment::parse(DEPLOYMENT).unwrap();
-    let touched = |branch: &str, files: &[&str]| {
-        let files: Vec<String> = files.iter().map(|file| (*file).to_owned()).collect();
-        deployment.touched("github.com/acme/infra", branch, Some(&files)).join(" ")
+    let following = |repository, branch| -> Vec<&str> {
+        deployment.following(repository, branch).into_iter().map(|(name, _)| name).collect()
     };
-    assert_eq!(touched("main", &["network/main.tf"]), "network");
-    assert_eq!(touched("main", &["modules/vpc/main.tf", "README.md"]), "network");
-    assert_eq!(touched("main", &["network-old/main.tf", "README.md"]), "");
-    assert_eq!(touched("release", &["anything"]), "service");
-    assert_eq!(touched("feature", &["network/main.tf"]), "");
-    assert_eq!(deployment.touched("github.com/acme/infra", "main", None), ["network"]);
-    assert!(deployment.touched("github.com/evil/infra", "main", None).is_empty());
+    assert_eq!(following("github.com/acme/infra", "main"), ["network"]);
+    assert_eq!(following("github.com/acme/infra", "release"), ["service"]);
+    assert!(following("github.com/acme/infra", "feature").is_empty());
+    assert!(following("github.com/evil/infra", "main").is_empty());
 }
 
 #[test]

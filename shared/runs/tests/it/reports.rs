@@ -8,10 +8,13 @@ use runs::report::{
     CommitState, EstateLook, HostNotifier, Notifier, Report, SignedWebhook, SweepReport, comment,
     status_line,
 };
+use runs::repository::{Comparison, HostErrorKind, RefKind, Repository};
 use runs::repository_host::{GitHub, GitLab, HostKind, RepositoryHost};
 use runs::run_reference::Mode;
-use runs::run_state::{ChangeCounts, Commit, Status};
+use runs::run_source::Commit;
+use runs::run_state::{ChangeCounts, Status, UNTOUCHED};
 use runs::secrets::Secret;
+use serde_json::json;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use test_servers::{Page, Site};
@@ -166,9 +169,9 @@ async fn what_a_request_brought_to_its_branch_is_told_in_the_requests_comment() 
 async fn gitlab_is_asked_in_its_own_words() {
     let host = Arc::new(Host { comments: "[]", ..Host::default() });
     let gitlab = GitLab::new(host.clone(), "gitlab.com/acme/platform/infra", None, None);
-    let commit = commit("gitlab.com/acme/platform/infra");
-    gitlab.archive(&commit, 1 << 20).await.unwrap();
-    gitlab.put_comment(&commit, 7, "marker", "text").await.unwrap();
+    gitlab.archive("1a2b3c", 1 << 20).await.unwrap();
+    let existing = gitlab.find_comment(7, "marker").await.unwrap();
+    gitlab.put_comment(7, existing, "text").await.unwrap();
     let root = "https://gitlab.com/api/v4/projects/acme%2Fplatform%2Finfra";
     assert_eq!(
         host.requests(),
@@ -278,5 +281,51 @@ async fn a_token_that_may_not_read_pull_requests_tells_of_a_push_by_its_status()
         let refusal = Page::status(403).with_header("x-ratelimit-remaining", requests_left);
         site.put("/repos/acme/infra/commits/1a2b3c/pulls", refusal);
         assert_eq!(notifier.notify(&pushed).await.is_ok(), told);
+    }
+}
+
+#[tokio::test]
+async fn an_untouched_estate_gets_a_status_and_no_new_comment() {
+    let ours = r#"[{"id": 9, "body": "<!-- plumbline estate=network -->\nold"}]"#;
+    for (comments, methods) in [("[]", "POST GET"), (ours, "POST GET PATCH")] {
+        let host = Arc::new(Host { comments, ..Host::default() });
+        let github = GitHub::new(host.clone(), "github.com/acme/infra", None, None);
+        let untouched = Report { code: Some(UNTOUCHED.into()), ..report(Status::NothingToDo, "") };
+        HostNotifier(Arc::new(github)).notify(&untouched).await.unwrap();
+        let asked = host.asked.lock().unwrap();
+        assert_eq!(
+            asked.iter().map(|(method, ..)| &**method).collect::<Vec<_>>().join(" "),
+            methods
+        );
+    }
+}
+
+#[tokio::test]
+async fn gitlab_finds_refs_and_compares_commits() {
+    let site = Site::start_plain();
+    let put = |path: &str, answer: serde_json::Value| {
+        site.put(
+            format!("/projects/acme%2Finfra/repository/{path}"),
+            Page::json(answer.to_string()),
+        );
+    };
+    let https = Arc::new(HttpsClient::new(Duration::from_secs(60)));
+    let gitlab = GitLab::new(https, "gitlab.com/acme/infra", Some(&site.url("")), None);
+    put("branches/feature%2Fa", json!({"commit": {"id": "b"}}));
+    assert_eq!(gitlab.commit_at(RefKind::Branch, "feature/a").await.unwrap(), "b");
+    let tag = gitlab.commit_at(RefKind::Tag, "feature/a").await;
+    assert_eq!(tag.unwrap_err().kind, HostErrorKind::Absent);
+    let moved = json!([{"old_path": "a.tf", "new_path": "b.tf"}]);
+    let files = Some(vec!["a.tf".to_owned(), "b.tf".to_owned()]);
+    for (commits, diffs, cut, expected) in [
+        (json!([]), &json!([]), false, Comparison::Contained),
+        (json!([{"id": "b"}]), &moved, false, Comparison::Ahead { files }),
+        (json!([{"id": "b"}]), &moved, true, Comparison::Ahead { files: None }),
+    ] {
+        put(
+            "compare?from=a&to=b",
+            json!({"commits": commits, "diffs": diffs, "compare_timeout": cut}),
+        );
+        assert_eq!(gitlab.compare("a", "b").await.unwrap(), expected);
     }
 }

@@ -11,9 +11,8 @@ use runs::artifact::ArtifactReference;
 use runs::deployment::Deployment;
 use runs::project::Approvals;
 use runs::run_reference::{EstateReference, Mode, PlanReference};
-use runs::run_state::{
-    Author, Begun, Commit, NewRun, RunSource, RunState, RunStateError, RunStates, Status,
-};
+use runs::run_source::{Commit, RunSource};
+use runs::run_state::{Author, Begun, NewRun, RunState, RunStateError, RunStates, Status};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

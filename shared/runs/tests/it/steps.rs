@@ -1,21 +1,23 @@
 //! The steps of a run, in one process on a directory: references in, references out.
 
 mod eks;
+mod hosted;
 mod inputs;
 mod paths;
+mod revisions;
 mod state_mirror;
+mod stopping;
 mod substitution;
 mod sweeps;
 mod workload;
 
 use crate::surroundings::{Counter, Nowhere, SetClock};
 use async_trait::async_trait;
-use bytes::Bytes;
 use engine::Deadline;
-use engine::clock::Clock;
 use engine::identifiers::{Principal, RunId};
 use engine::record::key::EstateName;
 use engine::verdict::Stage;
+use hosted::Hosted;
 use jiff::{SignedDuration, Timestamp};
 use providers::SchemaCache;
 use providers::https::HttpsClient;
@@ -30,11 +32,11 @@ use runs::report::{Notifier, NotifyError, Report, SweepReport, comment, status_l
 use runs::run_reference::{
     Answer, EstateReference, Invocation, Mode, Outcome, ReportInvocation, RunReference,
 };
-use runs::run_state::{Author, Commit, NewRun, RunSource, RunState, RunStates, Status};
-use runs::steps::{self, ArchiveError, ModuleNetwork, SourceArchives, StepError};
+use runs::run_source::{Commit, RunSource};
+use runs::run_state::{Author, NewRun, RunState, Status};
+use runs::steps::{self, ModuleNetwork, StepError};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use test_servers::{Page, Site};
@@ -61,15 +63,12 @@ webhook_secret = "plumbline/webhook"
 repository = "github.com/acme/infra"
 "#;
 
-/// Gives one archive, in the layout of a repository's host.
-struct Archive(BundleFiles);
-
-#[async_trait]
-impl SourceArchives for Archive {
-    async fn archive(&self, _commit: &Commit, _limit: u64) -> Result<Bytes, ArchiveError> {
-        let nested =
-            self.0.iter().map(|(path, file)| (format!("infra-1a2b/{path}"), file.content.clone()));
-        Ok(nested.collect::<BundleFiles>().to_archive().unwrap())
+fn commit() -> Commit {
+    Commit {
+        repository: "github.com/acme/infra".into(),
+        sha: "1a2b".into(),
+        branch: "main".into(),
+        pull_request: None,
     }
 }
 
@@ -117,18 +116,16 @@ impl Scene {
     }
 
     pub(crate) async fn begin(&self, run: &str, mode: Mode) -> RunReference {
+        self.begin_at(run, mode, RunSource::Commit(commit())).await
+    }
+
+    async fn begin_at(&self, run: &str, mode: Mode, source: RunSource) -> RunReference {
         self.settle_in().await;
-        let commit = Commit {
-            repository: "github.com/acme/infra".into(),
-            sha: "1a2b".into(),
-            branch: "main".into(),
-            pull_request: None,
-        };
         let new = NewRun {
             run: RunId::from_stored(run),
             estate: EstateReference(EstateName::new("network").unwrap()),
             mode,
-            source: RunSource::Commit(commit),
+            source,
             author: Author::Login("ada".into()),
             authors: BTreeSet::new(),
             bundle: None,
@@ -154,13 +151,15 @@ impl Scene {
         run: &RunReference,
         files: &[(&str, &str)],
     ) -> Result<Answer, StepError> {
-        let files = files.iter().map(|(path, text)| ((*path).to_owned(), (*text).to_owned()));
-        let archive = Archive(files.collect());
+        self.fetch_from(&Hosted::with(files), run).await
+    }
+
+    async fn fetch_from(&self, hosted: &Hosted, run: &RunReference) -> Result<Answer, StepError> {
         let invocation = Invocation { run: run.clone() };
         let https = Arc::new(HttpsClient::new(Duration::from_secs(5)));
         // The servers that tests fetch from are on this machine.
         let network = ModuleNetwork { https, reach: Reach::Everything };
-        steps::fetch(&self.environment, &archive, &network, invocation).await
+        steps::fetch(&self.environment, hosted, &network, invocation).await
     }
 
     pub(crate) async fn plan(&self, run: &RunReference) -> Answer {
@@ -463,73 +462,6 @@ async fn a_plan_that_went_stale_while_it_waited_is_rejected() {
     assert_eq!((report.status, report.code.as_deref()), (Status::Rejected, Some("stale")));
 }
 
-/// What a request to stop a run writes down.
-fn stop(state: &mut RunState) {
-    state.cancelled_by = Some(Principal::from_stored("grace"));
-}
-
-/// A clock at whose first look somebody stops a run.
-struct StopsMeanwhile {
-    clock: Arc<dyn Clock>,
-    states: RunStates,
-    run: RunReference,
-    stopped: AtomicBool,
-}
-
-impl Clock for StopsMeanwhile {
-    fn now(&self) -> Timestamp {
-        if !self.stopped.swap(true, Ordering::SeqCst) {
-            let (states, run) = (self.states.clone(), self.run.clone());
-            let stopping = std::thread::spawn(move || {
-                let runtime = tokio::runtime::Runtime::new().unwrap();
-                runtime.block_on(states.change(&run.estate, &run.run, stop)).unwrap();
-            });
-            stopping.join().unwrap();
-        }
-        self.clock.now()
-    }
-    fn elapsed(&self) -> Duration {
-        self.clock.elapsed()
-    }
-}
-
-#[tokio::test]
-async fn a_run_that_is_stopped_while_apply_gets_ready_changes_nothing() {
-    let mut scene = scene(DEPLOYMENT);
-    let run = scene.begin("r1", Mode::Deploy).await;
-    let run = success(scene.fetch(&run, FILES).await);
-    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
-    scene.approve(&run).await;
-    let run = success(scene.validate(&run).await);
-    let states = scene.environment.run_states().await.unwrap();
-    let (clock, stopped) = (scene.environment.clock.clone(), AtomicBool::new(false));
-    let meanwhile = StopsMeanwhile { clock, states, run: run.clone(), stopped };
-    scene.environment.clock = Arc::new(meanwhile);
-    let Answer::Failed { code, run } = scene.apply(&run).await else { panic!("it is applied") };
-    assert_eq!(code, "cancelled");
-    let report = scene.report(&run, Outcome::Failed, Some(&code)).await;
-    assert_eq!(report.status, Status::Cancelled);
-}
-
-#[tokio::test]
-async fn nobody_is_asked_to_approve_a_run_that_was_stopped() {
-    let scene = scene(DEPLOYMENT);
-    let run = scene.begin("r1", Mode::Deploy).await;
-    let run = success(scene.fetch(&run, FILES).await);
-    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
-    let states = scene.environment.run_states().await.unwrap();
-    states.change(&run.estate, &run.run, stop).await.unwrap();
-    let (outcome, task_token) = (Outcome::Waiting, Some("token".to_owned()));
-    let invocation = ReportInvocation { run: run.clone(), outcome, code: None, task_token };
-    let told = async |_state: RunState| Vec::<Result<Box<dyn Notifier>, NotifyError>>::new();
-    let asked = steps::report(&scene.environment, invocation, None, told).await;
-    let error = asked.unwrap_err();
-    assert!(matches!(error, StepError::Cancelled { .. }), "{error}");
-    assert_eq!(scene.state(&run).await.task_token, None);
-    let report = scene.report(&run, Outcome::Cancelled, None).await;
-    assert_eq!(report.status, Status::Cancelled);
-}
-
 #[tokio::test]
 async fn an_apply_that_fails_on_its_way_says_how_far_it_came_and_what_to_do() {
     let main = r#"
@@ -585,21 +517,6 @@ async fn what_a_step_does_not_get_over_is_told_beside_the_plan() {
     let details = report.details.as_deref().unwrap();
     assert!(details.plan.is_some());
     assert!(details.messages.iter().any(|message| message.error), "{:?}", details.messages);
-}
-
-#[tokio::test]
-async fn a_run_that_was_stopped_begins_nothing_more() {
-    let scene = scene(DEPLOYMENT);
-    let run = scene.begin("r1", Mode::Deploy).await;
-    let run = success(scene.fetch(&run, FILES).await);
-    let states = scene.environment.run_states().await.unwrap();
-    states.change(&run.estate, &run.run, stop).await.unwrap();
-    let Answer::Failed { code, run } = scene.plan(&run).await else { panic!("it goes on") };
-    let report = scene.report(&run, Outcome::Failed, Some(&code)).await;
-    assert_eq!(report.status, Status::Cancelled);
-    // What is over stays so, whatever the definition says afterwards.
-    let again = scene.report(&run, Outcome::Applied, None).await;
-    assert_eq!(again.status, Status::Cancelled);
 }
 
 #[tokio::test]

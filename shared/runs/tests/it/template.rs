@@ -118,6 +118,12 @@ fn only_apply_writes_records_and_only_plan_makes_macs() {
 }
 
 #[test]
+fn fetch_tells_api_what_estates_use() {
+    assert_eq!(who(|role| role.may("s3:PutObject", "runs/network/paths")), "Fetch");
+    assert_eq!(who(|role| role.may("s3:GetObject", "runs/network/paths")), "Api Fetch");
+}
+
+#[test]
 fn only_api_approves_and_answers_those_that_wait() {
     assert_eq!(who(|role| role.may("s3:PutObject", "runs/network/r1/approval")), "Api");
     assert_eq!(who(|role| role.may("s3:PutObject", "runs/network/recent/1-r1")), "Api");

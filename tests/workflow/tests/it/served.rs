@@ -83,7 +83,7 @@ impl Clone {
         let repository = format!("[repositories.\"localhost/acme/infra\"]\napi = {api:?}\n");
         clone.write(".plumb/serve/deployment.toml", &(repository + DEPLOYMENT));
         for arguments in [
-            &["init", "-q"][..],
+            &["init", "-q", "--initial-branch=main"][..],
             &["add", "plumb.toml", "network/main.tf", "network/.terraform.lock.hcl"],
             &["-c", "user.name=ada", "-c", "user.email=ada@example.com", "commit", "-qm", "things"],
         ] {

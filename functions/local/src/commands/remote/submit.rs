@@ -12,6 +12,7 @@ use base64::engine::general_purpose::STANDARD;
 use engine::identifiers::RunId;
 use runs::api::{ApiError, LARGEST_UPLOAD};
 use runs::remote_api::RemoteApi;
+use runs::run_source::RevisionName;
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -28,10 +29,11 @@ pub(in crate::commands) async fn submit(
 
 async fn begin_run(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let (kind, source) = match (flags.positional.as_slice(), flags.value("bundle")) {
-        ([commit], None) => ("commit", commit.clone()),
+        ([commit], None) if RevisionName::of_hash(commit).is_some() => ("commit", commit.clone()),
+        ([reference], None) => ("ref", reference.clone()),
         ([], Some(path)) => ("bundle", encoded_bundle(path)?),
         _ => {
-            let detail = "Name the full hash of a commit that was pushed, plumb submit $(git rev-parse HEAD), or an archive with -bundle=FILE.";
+            let detail = "Name a branch, a tag or the full hash of a commit, as in plumb submit main, or an archive with -bundle=FILE.";
             return Err(UsageError::other("Exactly one commit or bundle expected", detail).into());
         }
     };

@@ -4,7 +4,8 @@ use super::webhooks::{delivery, github, gitlab_delivery, pull_request, runs, sig
 use super::{SECRET, Scene, body, scene};
 use runs::api::{ApiRequest, ApiResponse};
 use runs::run_reference::Mode;
-use runs::run_state::{Author, RunSource, RunState, Status};
+use runs::run_source::RunSource;
+use runs::run_state::{Author, RunState, Status};
 use serde_json::{Value, json};
 
 fn comment(number: u64, login: &str, text: &str) -> Value {
@@ -39,7 +40,7 @@ pub(super) async fn planned() -> (Scene, String) {
 fn sha(state: &RunState) -> &str {
     match &state.source {
         RunSource::Commit(commit) => &commit.sha,
-        RunSource::Bundle(_) => panic!("no commit"),
+        _ => panic!("no commit"),
     }
 }
 

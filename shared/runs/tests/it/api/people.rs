@@ -200,6 +200,11 @@ async fn what_is_not_understood_is_said() {
     for (path, request) in [
         ("/runs", json!({"estate": "network"})),
         ("/runs", json!({"estate": "network", "commit": "main"})),
+        ("/runs", json!({"estate": "network", "commit": COMMIT, "ref": "main"})),
+        ("/runs", json!({"estate": "network", "ref": "../pull/7/head"})),
+        ("/runs", json!({"estate": "network", "ref": "mallory:main"})),
+        ("/runs", json!({"estate": "network", "ref": "main~1"})),
+        ("/runs", json!({"estate": "network", "ref": ""})),
         ("/runs", json!({"estate": "network", "commit": COMMIT, "aply": true})),
         ("/runs", json!({"estate": "..", "commit": COMMIT})),
         ("/runs/x/approve", json!({"estate": "network"})),

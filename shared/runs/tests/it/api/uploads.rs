@@ -1,11 +1,12 @@
 //! Runs of bundles that come with their request.
 
+use super::webhooks::delivery_of_push;
 use super::{ADA, DIGEST, GRACE, body, scene};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use runs::api::LARGEST_UPLOAD;
 use runs::artifact;
-use runs::run_state::RunSource;
+use runs::run_source::RunSource;
 use serde_json::json;
 
 #[tokio::test]
@@ -47,4 +48,16 @@ async fn what_may_not_be_uploaded_begins_nothing() {
         assert_eq!(answer.status, status, "{}", answer.body);
     }
     assert!(scene.asked().is_empty());
+}
+
+#[tokio::test]
+async fn who_pushed_what_was_not_applied_does_not_approve_an_upload() {
+    let scene = scene().await;
+    scene.answer(&delivery_of_push(&"a".repeat(40), &["network/main.tf"])).await;
+    let asked = json!({"estate": "network", "bundle": "YQ==", "apply": true});
+    let begun = body(&scene.post("ci", "/runs", asked).await);
+    let run = begun["run"].as_str().unwrap();
+    scene.wait(run, "network").await;
+    let decision = json!({"estate": "network", "plan_digest": DIGEST});
+    assert_eq!(scene.post(ADA, &format!("/runs/{run}/approve"), decision).await.status, 403);
 }

@@ -1,6 +1,7 @@
 //! What a deployment gives to an estate: it is used, and told to nobody.
 
-use super::{Archive, DEPLOYMENT, PLUMB, Scene, scene, success};
+use super::hosted::Hosted;
+use super::{DEPLOYMENT, PLUMB, Scene, scene, success};
 use crate::surroundings::AwsAt;
 use async_trait::async_trait;
 use base64::Engine;
@@ -86,6 +87,16 @@ async fn a_secret_that_cannot_be_used_is_refused_without_a_word_of_it() {
 }
 
 #[tokio::test]
+async fn an_error_that_ends_a_step_repeats_no_secret() {
+    let (scene, _aws) = given("environment.A = { secret = 'a' }", "canary-namespace");
+    let lock = "provider \"example.com/canary-namespace/a\" {\n  version = \"1.0.0\"\n}\n";
+    let files = [super::FILES, &[("network/.terraform.lock.hcl", lock)]].concat();
+    let run = success(scene.fetch(&scene.begin("r1", Mode::Plan).await, &files).await);
+    let (code, text) = failure(&scene, scene.plan(&run).await).await;
+    assert!(code == "providers" && text.contains("has no package"), "{code}: {text}");
+}
+
+#[tokio::test]
 async fn a_service_that_does_not_answer_is_asked_again_and_one_that_refuses_ends_the_run() {
     let denied = r#"{"__type": "com.amazonaws#AccessDeniedException"}"#;
     let distrusted = "<ErrorResponse><Error><Code>AccessDenied</Code></Error></ErrorResponse>";
@@ -136,11 +147,10 @@ impl Https for Everywhere {
 
 async fn fetch_module(scene: &Scene, site: &Site, source: &str, reach: Reach) -> Answer {
     let main = format!("module \"a\" {{\n  source = \"{source}\"\n}}\n");
-    let files = [("plumb.toml", PLUMB.to_owned()), ("network/main.tf", main)];
+    let files = [("plumb.toml", PLUMB), ("network/main.tf", &*main)];
     let network = ModuleNetwork { https: Arc::new(Everywhere(site.url(""))), reach };
     let invocation = Invocation { run: scene.begin("r1", Mode::Plan).await };
-    let archive = Archive(files.into_iter().collect());
-    steps::fetch(&scene.environment, &archive, &network, invocation).await.unwrap()
+    steps::fetch(&scene.environment, &Hosted::with(&files), &network, invocation).await.unwrap()
 }
 
 /// What a site that refuses everybody is shown while a module is fetched.

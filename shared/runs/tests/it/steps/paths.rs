@@ -1,10 +1,16 @@
-//! What an estate uses, beside what a push has to touch.
+//! Which changes concern an estate.
 
-use super::{DEPLOYMENT, PLUMB, scene, success};
-use runs::run_reference::{Mode, Outcome};
+use super::hosted::Hosted;
+use super::{DEPLOYMENT, FILES, PLUMB, Scene, commit, scene, success};
+use crate::surroundings::SetClock;
+use engine::identifiers::RunId;
+use runs::run_reference::{Answer, Mode};
+use runs::run_source::{Commit, RunSource};
+use serde_json::{Value, json};
+use std::sync::Arc;
 
-#[tokio::test]
-async fn a_plan_names_what_the_estate_uses_and_its_paths_leave_out() {
+/// An estate whose `paths` name neither its module nor its file of values, and that was fetched once.
+async fn fetched_once() -> Scene {
     let plumb = format!("{PLUMB}var_files = ['../shared.tfvars']");
     let files = [
         ("plumb.toml", plumb.as_str()),
@@ -12,17 +18,62 @@ async fn a_plan_names_what_the_estate_uses_and_its_paths_leave_out() {
         ("network/main.tf", "module \"a\" {\n  source = \"../modules/vpc\"\n}\n"),
         ("modules/vpc/main.tf", ""),
     ];
-    for (paths, named) in [
-        ("['network']", &["modules/vpc", "shared.tfvars"][..]),
-        ("['network', 'modules', 'shared.tfvars']", &[]),
-        ("[]", &[]),
+    let scene = scene(&format!("{DEPLOYMENT}paths = ['network', './scripts/']"));
+    success(scene.fetch(&scene.begin("r1", Mode::Deploy).await, &files).await);
+    scene
+}
+
+/// Whether a pull request is planned of which the host says that it changes these files.
+async fn is_planned(scene: &Scene, files: Value) -> bool {
+    let hosted = Hosted::with(FILES);
+    hosted.commit("proposed", &json!({"ahead_by": 1, "files": files}));
+    let proposed = Commit { sha: "proposed".into(), pull_request: Some(7), ..commit() };
+    let id = RunId::new(&*scene.environment.random);
+    let run = scene.begin_at(id.as_str(), Mode::Plan, RunSource::Commit(proposed)).await;
+    match scene.fetch_from(&hosted, &run).await.unwrap() {
+        Answer::Success { .. } => true,
+        Answer::NothingToDo { .. } => false,
+        other => panic!("{other:?}"),
+    }
+}
+
+#[tokio::test]
+async fn a_pull_request_is_planned_where_it_changes_what_the_estate_uses() {
+    let scene = fetched_once().await;
+    for (file, planned) in [
+        ("network/main.tf", true),
+        ("scripts/setup.sh", true),
+        ("modules/vpc/templates/new.tftpl", true),
+        ("shared.tfvars", true),
+        ("plumb.toml", true),
+        ("network-old/main.tf", false),
+        ("modules/database/main.tf", false),
+        ("README.md", false),
     ] {
-        let scene = scene(&format!("{DEPLOYMENT}paths = {paths}"));
-        let run = success(scene.fetch(&scene.begin("r1", Mode::Plan).await, &files).await);
-        scene.plan(&run).await;
-        let text = scene.report(&run, Outcome::Planned, None).await.text;
-        let listed: Vec<_> =
-            text.lines().filter_map(|line| Some(line.split_once("  - ")?.1)).collect();
-        assert_eq!(listed, named, "{text}");
+        assert_eq!(is_planned(&scene, json!([{"filename": file}])).await, planned, "{file}");
+    }
+    let moved_away = json!([{"filename": "attic/a.tf", "previous_filename": "network/a.tf"}]);
+    assert!(is_planned(&scene, moved_away).await);
+}
+
+#[tokio::test]
+async fn and_where_the_host_does_not_name_all_files() {
+    let scene = fetched_once().await;
+    let many = (0..300).map(|n| json!({"filename": format!("docs/{n}")}));
+    for files in [many.collect(), Value::Null, json!("nonsense")] {
+        assert!(is_planned(&scene, files).await);
+    }
+}
+
+#[tokio::test]
+async fn a_module_is_forgotten_once_the_branch_has_long_done_without_it() {
+    let mut scene = fetched_once().await;
+    for (days, mode, planned) in
+        [(1, Mode::Deploy, true), (40, Mode::Plan, true), (41, Mode::Deploy, false)]
+    {
+        scene.environment.clock = Arc::new(SetClock::at(1_000_000 + days * 86_400));
+        success(scene.fetch(&scene.begin(&format!("day{days}"), mode).await, FILES).await);
+        let files = json!([{"filename": "modules/vpc/main.tf"}]);
+        assert_eq!(is_planned(&scene, files).await, planned, "after {days} days");
     }
 }
