@@ -53,34 +53,60 @@ fn paths_beyond_schema(schema: &TypedSchema, value: &Value) -> Vec<Path> {
         .collect()
 }
 
-/// Decodes a stored object; an older one is upgraded by its provider first.
+/// Decodes a stored object; one that does not fit the schema is [upgraded](upgrade) first.
 pub(crate) async fn decode(
     provider: &dyn Provider,
     schema: &TypedSchema,
     address: &ResourceInstance,
     stored: &StoredObject,
 ) -> Result<(Object, Vec<Diagnostic>), Vec<Diagnostic>> {
-    let mut warnings = Vec::new();
     let current = (stored.schema_version == schema.version)
         .then(|| values::json::from_json(stored.attributes.as_bytes(), schema.ty()).ok())
         .flatten();
-    let value = match current {
-        Some(value) => value,
-        None if address.resource.mode == ResourceMode::Data => {
-            // A data source is read again anyway: what an older schema left is of no use.
-            schema.null()
-        }
-        None if stored.schema_version > schema.version => return Err(too_new(provider, address)),
-        None => {
-            let request = UpgradeResourceStateRequest {
-                ty: address.resource.ty.clone(),
-                version: stored.schema_version,
-                json: Arc::from(stored.attributes.as_bytes()),
-            };
-            upgraded(provider.upgrade_resource_state(request).await, address, &mut warnings)?
-        }
+    // A data source is read again anyway: what an older schema left is of no use.
+    match current.or_else(|| (address.resource.mode == ResourceMode::Data).then(|| schema.null())) {
+        Some(value) => completed(provider, schema, address, stored, &value, Vec::new()).await,
+        None => upgrade(provider, schema, address, stored).await,
+    }
+}
+
+/// Has its provider decode a managed object. Plans ask for that at the same version of the schema too: providers add blocks
+/// and change representations without raising it.
+pub(crate) async fn upgrade(
+    provider: &dyn Provider,
+    schema: &TypedSchema,
+    address: &ResourceInstance,
+    stored: &StoredObject,
+) -> Result<(Object, Vec<Diagnostic>), Vec<Diagnostic>> {
+    if stored.schema_version > schema.version {
+        return Err(too_new(provider, address));
+    }
+    let request = UpgradeResourceStateRequest {
+        ty: address.resource.ty.clone(),
+        version: stored.schema_version,
+        json: Arc::from(stored.attributes.as_bytes()),
     };
-    let mut object = stored.decoded(&value, &schema.block);
+    let mut warnings = Vec::new();
+    let value = upgraded(provider.upgrade_resource_state(request).await, address, &mut warnings)?;
+    // Taken for gone, the object would be made a second time.
+    if value.is_null() {
+        let what = format!("returned no object when upgrading {address}");
+        let failure = CallFailure::invalid("Invalid resource state upgrade", provider, &what);
+        return Err(failure.into_diagnostics(None, None, &address.to_string()));
+    }
+    completed(provider, schema, address, stored, &value, warnings).await
+}
+
+/// A decoded value with the rest of its object; an older identity is upgraded.
+async fn completed(
+    provider: &dyn Provider,
+    schema: &TypedSchema,
+    address: &ResourceInstance,
+    stored: &StoredObject,
+    value: &Value,
+    mut warnings: Vec<Diagnostic>,
+) -> Result<(Object, Vec<Diagnostic>), Vec<Diagnostic>> {
+    let mut object = stored.decoded(value, &schema.block);
     if let (Some(identity), Some(current)) = (&stored.identity, schema.identity())
         && identity.value(schema).is_none()
     {

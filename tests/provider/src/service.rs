@@ -264,6 +264,7 @@ impl Provider for Service {
         let json = request.raw_state.as_ref().map(|r| &*r.json).unwrap_or_default();
         let upgraded = match &*request.type_name {
             thing::TYPE => thing::upgrade(request.version, json, ty),
+            unruly::TYPE => unruly::upgrade(json),
             _ => values::json::from_json(json, ty).map_err(|e| e.to_string()),
         };
         let (state, diagnostics) = match upgraded {

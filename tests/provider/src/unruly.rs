@@ -157,6 +157,14 @@ pub(crate) fn apply(
     })
 }
 
+/// As the legacy SDK does it: blocks that a stored object lacks become none.
+pub(crate) fn upgrade(json: &[u8]) -> Result<Value, String> {
+    let stored = values::json::from_json(json, &OBJECT).map_err(|error| error.to_string())?;
+    let lacks_blocks = stored.attribute("item").is_some_and(|items| items.is_null());
+    let rule = if lacks_blocks { "no_blocks".to_owned() } else { broken(&stored, "upgrade") };
+    Ok(spoilt(stored, &rule))
+}
+
 pub(crate) fn upgrade_identity(
     request: wire::upgrade_resource_identity::Request,
 ) -> Result<wire::upgrade_resource_identity::Response, Status> {

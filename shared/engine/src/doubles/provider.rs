@@ -12,6 +12,7 @@ use providers::{
     PlanResourceRequest, PlanResourceResponse, Provider, ProviderDiagnostic, ProviderError,
     ProviderSchema, ReadDataSourceRequest, ReadDataSourceResponse, ReadResourceRequest,
     ReadResourceResponse, RenewEphemeralResponse, Response, ShowProgress,
+    UpgradeResourceStateRequest,
 };
 use std::sync::Arc;
 use values::Value;
@@ -73,7 +74,7 @@ impl Provider for Double {
         self.real.address()
     }
 
-    /// It checks, upgrades and calls functions, which reaches no world; whatever would is answered here.
+    /// It checks and calls functions, which reaches no world; whatever would is answered here.
     fn beneath(&self) -> Option<&dyn Provider> {
         Some(&*self.real)
     }
@@ -93,6 +94,22 @@ impl Provider for Double {
     async fn configure(&self, request: ConfigureRequest) -> Result<Response<()>, ProviderError> {
         let _ = request;
         Ok(Response::ok(()))
+    }
+
+    /// The real one may need a configuration for it, or refuse made-up values.
+    async fn upgrade_resource_state(
+        &self,
+        request: UpgradeResourceStateRequest,
+    ) -> Result<Response<Value>, ProviderError> {
+        let schema = self
+            .schemas
+            .resources
+            .get(&request.ty)
+            .filter(|schema| schema.version == request.version);
+        match schema.and_then(|schema| values::json::from_json(&request.json, schema.ty()).ok()) {
+            Some(object) => Ok(Response::ok(object)),
+            None => self.real.upgrade_resource_state(request).await,
+        }
     }
 
     async fn read_resource(

@@ -4,14 +4,14 @@ use super::PlanWalk;
 use crate::changes::{Action, ResourceInstanceChange};
 use crate::hooks::HookObject;
 use crate::object::{DeposedKey, Object, ObjectStatus, StoredObject};
-use crate::object_codec::decode;
+use crate::object_codec::{decode, upgrade};
 use crate::object_read;
 use crate::plan::PlanMode;
 use crate::provider_diagnostics::{CallFailure, in_body};
 use language::source::Span;
 use language::syntax::ast::Body;
 use providers::{Provider, ProviderDiagnostic, TypedSchema};
-use values::address::{ProviderConfigAddress, ResourceInstance};
+use values::address::{ProviderConfigAddress, ResourceInstance, ResourceMode};
 
 /// An object as recorded, and as it is now (`None` where it is gone).
 pub(crate) struct Refreshed {
@@ -98,7 +98,11 @@ pub(crate) async fn recorded(
     address: &ResourceInstance,
     stored: &StoredObject,
 ) -> Option<Object> {
-    match decode(provider, schema, address, stored).await {
+    let decoded = match address.resource.mode {
+        ResourceMode::Managed => upgrade(provider, schema, address, stored).await,
+        _ => decode(provider, schema, address, stored).await,
+    };
+    match decoded {
         Ok((object, warnings)) => {
             walk.context.report(warnings);
             Some(object)

@@ -29,3 +29,4 @@ mod served;
 mod slices;
 mod soak;
 mod unanswered;
+mod upgrades;
