@@ -140,14 +140,18 @@ impl Targeting {
         }
         let mut keep = graph.reachable(wanted.iter().copied());
         // With what is planned come the actions that its changes invoke, and what those need.
-        while let Some(triggers) = graph.ids().find(|id| match graph.vertex(*id) {
-            Vertex::Triggers(resource) => {
-                let of = graph.id(&Vertex::Resource(resource.clone()));
-                !keep[id.index()] && of.is_some_and(|of| keep[of.index()])
+        loop {
+            let before = wanted.len();
+            wanted.extend(graph.ids().filter(|id| match graph.vertex(*id) {
+                Vertex::Triggers(resource) => {
+                    let of = graph.id(&Vertex::Resource(resource.clone()));
+                    !keep[id.index()] && of.is_some_and(|of| keep[of.index()])
+                }
+                _ => false,
+            }));
+            if wanted.len() == before {
+                break;
             }
-            _ => false,
-        }) {
-            wanted.push(triggers);
             keep = graph.reachable(wanted.iter().copied());
         }
         match destroying {
