@@ -12,6 +12,7 @@
 mod action;
 mod encoding;
 mod ephemeral;
+mod failure;
 mod functions;
 mod list;
 mod nested;
@@ -21,6 +22,7 @@ mod request_tokens;
 mod schemas;
 mod server;
 mod service;
+mod stop;
 mod thing;
 mod unruly;
 mod world;

@@ -1,7 +1,7 @@
 //! `test_nested`: every way to nest blocks and attributes.
 
+use crate::failure::Failure;
 use crate::schemas::{attributes, plain};
-use crate::service::Failure;
 use crate::world::World;
 use std::sync::Arc;
 use values::schema::{

@@ -5,59 +5,20 @@ use crate::encoding::{
     decode, encode, encode_identity, error, internal, meta, module, path_to_wire,
 };
 use crate::ephemeral::Token;
+use crate::failure::Failure;
 use crate::parricide::Parricide;
 use crate::server::Provider;
+use crate::stop::Stop;
 use crate::world::{LoggedCall, World};
 use crate::{
     action, ephemeral, functions, list, nested, offer, request_tokens, schemas, thing, unruly,
 };
 use providers::protocol::tfplugin6 as wire;
-use std::io;
 use std::pin::Pin;
 use std::sync::OnceLock;
-use std::time::Duration;
 use tokio::sync::watch;
 use tonic::{Request, Response, Status};
 use values::{Path, Type, Value};
-
-/// A call that failed: why, and what there is all the same.
-pub(crate) struct Failure {
-    message: String,
-    state: Option<Value>,
-}
-
-impl Failure {
-    pub(crate) fn nothing(message: &str) -> Failure {
-        Failure { message: message.into(), state: None }
-    }
-    pub(crate) fn with(message: &str, state: Value) -> Failure {
-        Failure { message: message.into(), state: Some(state) }
-    }
-}
-
-impl From<io::Error> for Failure {
-    fn from(e: io::Error) -> Failure {
-        Failure { message: format!("The world is broken: {e}"), state: None }
-    }
-}
-
-/// Whether the provider was asked to stop.
-pub(crate) struct Stop(watch::Receiver<bool>);
-
-/// The provider was asked to stop.
-pub(crate) struct Stopped;
-
-impl Stop {
-    /// Waits, unless the provider is asked to stop before.
-    pub(crate) async fn sleep(&self, duration: Duration) -> Result<(), Stopped> {
-        let mut stop = self.0.clone();
-        let stopped = stop.wait_for(|stopped| *stopped);
-        match tokio::time::timeout(duration, stopped).await {
-            Ok(_) => Err(Stopped),
-            Err(_) => Ok(()),
-        }
-    }
-}
 
 /// The provider: unconfigured at first.
 pub(crate) struct Service {

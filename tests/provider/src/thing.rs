@@ -1,7 +1,9 @@
 //! `test_thing`: an object that does what a test asks of it.
 
+use crate::failure::Failure;
 use crate::schemas::{attributes, plain};
-use crate::service::{Failure, Stop, Stopped};
+use crate::stop::Stop;
+use crate::stop::Stopped;
 use crate::world::World;
 use std::collections::BTreeMap;
 use std::io;

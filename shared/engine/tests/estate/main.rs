@@ -20,3 +20,4 @@ mod support;
 mod takeover;
 mod taking_over;
 mod transaction;
+mod world_stage;
