@@ -39,12 +39,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
         "Compresses a string with gzip and encodes the result in Base64.",
         &[STR],
         ParameterType::String,
-        |_, a, _| {
-            let compressed = gzip::compress(text_of(a, 0).as_bytes());
-            let compressed = compressed
-                .map_err(|e| CallError::other(format!("failed to write gzip raw data: {e}")))?;
-            Ok(Value::string(STANDARD.encode(compressed)))
-        },
+        |_, a, _| Ok(Value::string(STANDARD.encode(gzip::compress(text_of(a, 0).as_bytes())))),
     ),
     Function::new(
         "csvdecode",

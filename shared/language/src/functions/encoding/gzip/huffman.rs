@@ -1,0 +1,87 @@
+//! Canonical Huffman codes of bounded length (RFC 1951, section 3.2.2).
+
+use super::bits::Bits;
+
+/// A symbol of an alphabet, and the extra bits that follow its code word.
+#[derive(Clone, Copy)]
+pub(super) struct Symbol {
+    pub(super) index: usize,
+    pub(super) extra: usize,
+    pub(super) extra_width: usize,
+}
+
+impl Symbol {
+    pub(super) const fn plain(index: usize) -> Symbol {
+        Symbol { index, extra: 0, extra_width: 0 }
+    }
+}
+
+/// A code for an alphabet.
+pub(super) struct Code {
+    /// Bits of each symbol's word, 0 where it has none. The last symbol has one.
+    pub(super) lengths: Vec<usize>,
+    words: Vec<usize>,
+}
+
+/// What package-merge chooses among. Of equal weights a package goes first, as in Terraform.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Item {
+    Package,
+    Leaf,
+}
+
+impl Code {
+    pub(super) fn with_lengths(lengths: Vec<usize>) -> Code {
+        let (mut words, mut next) = (vec![0; lengths.len()], 0);
+        for length in 1..=lengths.iter().copied().max().unwrap_or(0) {
+            for index in (0..lengths.len()).filter(|index| lengths[*index] == length) {
+                words[index] = next;
+                next += 1;
+            }
+            next *= 2;
+        }
+        Code { lengths, words }
+    }
+
+    /// The best code for these symbols with words of at most `limit` bits, by package-merge (Larmore and Hirschberg).
+    pub(super) fn optimal(symbols: &[Symbol], limit: usize) -> Code {
+        let alphabet = symbols.iter().map(|symbol| symbol.index + 1).max().unwrap_or(0);
+        let mut counts = vec![0_usize; alphabet];
+        symbols.iter().for_each(|symbol| counts[symbol.index] += 1);
+        let mut rarest_first: Vec<usize> =
+            (0..alphabet).filter(|index| counts[*index] > 0).collect();
+        rarest_first.sort_by_key(|index| counts[*index]);
+        // A lone symbol takes a bit, as if it had a sibling.
+        let forks = rarest_first.len().max(2) - 1;
+
+        let mut rows: Vec<Vec<(usize, Item)>> = Vec::new();
+        for _ in 0..limit.min(forks) {
+            let pairs = rows.last().into_iter().flat_map(|row| row.chunks_exact(2));
+            let packages = pairs.map(|pair| (pair[0].0 + pair[1].0, Item::Package));
+            let leaves = rarest_first.iter().map(|index| (counts[*index], Item::Leaf));
+            let mut row: Vec<_> = packages.chain(leaves).collect();
+            row.sort_unstable();
+            rows.push(row);
+        }
+        let (mut lengths, mut chosen) = (vec![0; alphabet], 2 * forks);
+        for row in rows.iter().rev() {
+            let leaves = row.iter().take(chosen).filter(|(_, item)| *item == Item::Leaf).count();
+            rarest_first[..leaves].iter().for_each(|index| lengths[*index] += 1);
+            chosen = 2 * (chosen - leaves);
+        }
+        Code::with_lengths(lengths)
+    }
+
+    /// Bits that these symbols take.
+    pub(super) fn cost(&self, symbols: &[Symbol]) -> usize {
+        symbols.iter().map(|symbol| self.lengths[symbol.index] + symbol.extra_width).sum()
+    }
+
+    pub(super) fn write(&self, out: &mut Bits, symbol: Symbol) {
+        // Words alone begin with their most significant bit.
+        for bit in (0..self.lengths[symbol.index]).rev() {
+            out.number(self.words[symbol.index] >> bit, 1);
+        }
+        out.number(symbol.extra, symbol.extra_width);
+    }
+}
