@@ -2,6 +2,9 @@
 
 use crate::environment::ProcessEnvironment;
 use async_trait::async_trait;
+use aws_config::default_provider::region::DefaultRegionChain;
+use aws_config::profile::ProfileFileCredentialsProvider;
+use aws_config::provider_config::ProviderConfig;
 use aws_config::{BehaviorVersion, SdkConfig};
 use records::kubernetes::{ClusterAccess, ManagedCluster};
 use runs::stores::StoreSurroundings;
@@ -14,11 +17,15 @@ pub(crate) struct ProcessSurroundings(pub(crate) Arc<ProcessEnvironment>);
 #[async_trait]
 impl StoreSurroundings for ProcessSurroundings {
     async fn aws(&self, profile: Option<&str>) -> SdkConfig {
-        let mut loader = aws_config::defaults(BehaviorVersion::latest());
-        if let Some(profile) = profile {
-            loader = loader.profile_name(profile);
-        }
-        loader.load().await
+        let loader = aws_config::defaults(BehaviorVersion::latest());
+        let Some(profile) = profile else { return loader.load().await };
+        // As in Terraform, a profile that is named goes before keys of the environment, which may be another account's.
+        let region = DefaultRegionChain::builder().profile_name(profile).build().region().await;
+        let credentials = ProfileFileCredentialsProvider::builder()
+            .configure(&ProviderConfig::default().with_region(region.clone()))
+            .profile_name(profile)
+            .build();
+        loader.profile_name(profile).region(region).credentials_provider(credentials).load().await
     }
 
     /// As kubectl looks for it; without any file, this is taken for a Pod.

@@ -9,6 +9,7 @@ use aws_credential_types::Credentials;
 use aws_credential_types::provider::SharedCredentialsProvider;
 use aws_sdk_sts::Client;
 use aws_sdk_sts::error::{DisplayErrorContext, ProvideErrorMetadata};
+use aws_sdk_sts::operation::assume_role::AssumeRoleOutput;
 use engine::identifiers::RunId;
 use records::kubernetes::{ClusterAccess, ManagedCluster};
 use std::sync::Arc;
@@ -59,12 +60,8 @@ impl AssumedRole {
                 (Some(status), code) => failed(format!("STS answers {status} {code}"), aws_request::may_pass(status, code)),
             }
         })?;
-        let given = answer
-            .credentials
+        let credentials = credentials_of(answer)
             .ok_or_else(|| failed("STS gives no credentials".to_owned(), false))?;
-        let (key, secret, token) =
-            (given.access_key_id, given.secret_access_key, given.session_token);
-        let credentials = Credentials::new(key, secret, Some(token), None, "AssumeRole");
         Ok(AssumedRole { credentials, own })
     }
 }
@@ -72,10 +69,7 @@ impl AssumedRole {
 #[async_trait]
 impl StoreSurroundings for AssumedRole {
     async fn aws(&self, _profile: Option<&str>) -> SdkConfig {
-        let credentials = SharedCredentialsProvider::new(self.credentials.clone());
-        let own = self.own.aws(None).await.into_builder();
-        // The process's cache would keep the credentials of every invocation.
-        own.credentials_provider(credentials).identity_cache(IdentityCache::no_cache()).build()
+        with_credentials(self.own.aws(None).await, self.credentials.clone())
     }
 
     fn cluster(&self, context: Option<&str>) -> ClusterAccess {
@@ -89,4 +83,18 @@ impl StoreSurroundings for AssumedRole {
     fn provider_token(&self, cluster: &ManagedCluster) -> Option<String> {
         self.own.provider_token(cluster)
     }
+}
+
+/// The credentials of a session.
+pub(crate) fn credentials_of(answer: AssumeRoleOutput) -> Option<Credentials> {
+    let given = answer.credentials?;
+    let (key, secret, token) = (given.access_key_id, given.secret_access_key, given.session_token);
+    Some(Credentials::new(key, secret, Some(token), None, "AssumeRole"))
+}
+
+/// The same way to AWS, as somebody else.
+pub(crate) fn with_credentials(sdk: SdkConfig, credentials: Credentials) -> SdkConfig {
+    let sdk = sdk.into_builder().credentials_provider(SharedCredentialsProvider::new(credentials));
+    // The process's cache would keep the credentials of every invocation.
+    sdk.identity_cache(IdentityCache::no_cache()).build()
 }

@@ -140,12 +140,11 @@ fn what_was_given_to_init_completes_a_backend() {
     scene.write(".terraform/terraform.tfstate", noted.to_string().as_bytes());
     scene.succeed(&["migrate"]);
     assert_eq!(scene.succeed(&["output", "-raw", "o"]).stdout, "noted");
-    let assumed =
-        noted.to_string().replace("\"assume_role\":null", "\"assume_role\":{\"role_arn\":\"r\"}");
-    scene.write(".terraform/terraform.tfstate", assumed.as_bytes());
+    let unknown = noted.to_string().replace("\"assume_role\":null", "\"sse_customer_key\":\"k\"");
+    scene.write(".terraform/terraform.tfstate", unknown.as_bytes());
     scene
         .run(&["migrate"])
-        .assert_refused("\"assume_role\" of the backend \"s3\" is not known here");
+        .assert_refused("\"sse_customer_key\" of the backend \"s3\" is not known here");
 }
 
 /// Answers one request at a time with the same state, where the password is right.

@@ -1,5 +1,6 @@
 //! The state that Terraform keeps in a backend, read and never written.
 
+mod aws_credentials;
 mod http;
 mod kubernetes;
 mod s3;
@@ -12,6 +13,7 @@ use bytes::Bytes;
 use providers::https::{Https, HttpsError};
 use records::StoreError;
 use records::kubernetes::ClusterError;
+use std::error::Error;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -45,6 +47,14 @@ pub enum BackendError {
     /// No answer came.
     #[error(transparent)]
     Https(#[from] HttpsError),
+    /// The role of `assume_role` is not given.
+    #[error("the role {role} of the backend cannot be assumed: {problem}")]
+    Role {
+        /// Its ARN.
+        role: String,
+        /// Why.
+        problem: String,
+    },
     /// The server refused.
     #[error("{place} could not be read: {problem}")]
     Refused {
@@ -99,4 +109,15 @@ impl BackendReader {
             other => Err(BackendError::Unknown(other.to_owned())),
         }
     }
+}
+
+/// An error with all that led to it.
+fn causes(error: &dyn Error) -> String {
+    let mut text = error.to_string();
+    let mut cause = error.source();
+    while let Some(error) = cause {
+        text.push_str(&format!(": {error}"));
+        cause = error.source();
+    }
+    text
 }

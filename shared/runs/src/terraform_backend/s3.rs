@@ -1,16 +1,14 @@
 //! The backend `s3`: one object for each workspace.
 
-use super::{BackendError, BackendSettings, BackendState};
+use super::{BackendError, BackendSettings, BackendState, aws_credentials, causes};
 use crate::stores::StoreSurroundings;
 use engine::existing_state::DEFAULT_WORKSPACE;
 use records::s3::{S3Connection, S3Settings};
-use std::error::Error;
 
-const USED: [&str; 9] = [
+const USED: [&str; 8] = [
     "bucket",
     "key",
     "region",
-    "profile",
     "endpoint",
     "endpoints",
     "use_path_style",
@@ -18,7 +16,7 @@ const USED: [&str; 9] = [
     "workspace_key_prefix",
 ];
 /// For writers and locks, and checks that are not made here.
-const IGNORED: [&str; 17] = [
+const IGNORED: [&str; 16] = [
     "acl",
     "encrypt",
     "kms_key_id",
@@ -32,7 +30,6 @@ const IGNORED: [&str; 17] = [
     "skip_region_validation",
     "skip_requesting_account_id",
     "skip_s3_checksum",
-    "sts_region",
     "allowed_account_ids",
     "forbidden_account_ids",
     "ec2_metadata_service_endpoint_mode",
@@ -43,20 +40,15 @@ pub(super) async fn read(
     workspace: &str,
     surroundings: &dyn StoreSurroundings,
 ) -> Result<BackendState, BackendError> {
-    settings.check(&USED, &IGNORED)?;
+    settings.check(&[&USED[..], &aws_credentials::USED].concat(), &IGNORED)?;
     let (bucket, key) = (settings.required("bucket")?, settings.required("key")?);
-    let endpoints = settings.texts("endpoints")?;
-    let endpoint = endpoints.into_iter().find(|(name, _)| *name == "s3").map(|(_, url)| url);
-    let endpoint = match endpoint {
-        Some(endpoint) => Some(endpoint),
-        None => settings.text("endpoint")?,
-    };
+    let endpoint = settings.endpoint("s3", "endpoint")?;
     let prefix = settings.text("workspace_key_prefix")?.unwrap_or("env:");
     let key = match workspace {
         DEFAULT_WORKSPACE => key.to_owned(),
         workspace => format!("{prefix}/{workspace}/{key}"),
     };
-    let sdk = surroundings.aws(settings.text("profile")?).await;
+    let sdk = aws_credentials::of(settings, surroundings).await?;
     let connection = S3Connection::new(
         S3Settings {
             region: settings.text("region")?.map(str::to_owned),
@@ -82,15 +74,4 @@ pub(super) async fn read(
         }
     };
     Ok(BackendState { place, file })
-}
-
-/// An error with all that led to it.
-fn causes(error: &dyn Error) -> String {
-    let mut text = error.to_string();
-    let mut cause = error.source();
-    while let Some(error) = cause {
-        text.push_str(&format!(": {error}"));
-        cause = error.source();
-    }
-    text
 }

@@ -127,6 +127,23 @@ impl BackendSettings {
         }
     }
 
+    /// Settings within one.
+    pub(super) fn object(&self, name: &str) -> Result<Option<BackendSettings>, BackendError> {
+        let Some(value) = self.settings.get(name) else { return Ok(None) };
+        let settings = value.as_object().ok_or_else(|| self.wrong(name, "is no object"))?;
+        Ok(Some(BackendSettings::new(self.kind.clone(), settings.clone())))
+    }
+
+    /// The address of a service: among `endpoints`, or under its older name.
+    pub(super) fn endpoint(
+        &self,
+        service: &str,
+        older: &str,
+    ) -> Result<Option<&str>, BackendError> {
+        let named = self.texts("endpoints")?.into_iter().find(|(name, _)| *name == service);
+        Ok(named.map(|(_, address)| address).or(self.text(older)?))
+    }
+
     /// Texts in a list.
     pub(super) fn list(&self, name: &str) -> Result<Vec<&str>, BackendError> {
         let Some(value) = self.settings.get(name) else { return Ok(Vec::new()) };

@@ -1,0 +1,77 @@
+//! Whom a state in a bucket is read as.
+
+use crate::scene::Scene;
+use serde_json::json;
+use test_servers::{Page, Site};
+
+const ROLE: &str = r#"
+    access_key  = "GIVEN"
+    secret_key  = "secret"
+    assume_role = { role_arn = "reader", external_id = "ours", tags = { team = "a" } }"#;
+const SESSION: &str = "<AssumeRoleResponse><AssumeRoleResult><Credentials><AccessKeyId>ASSUMED</AccessKeyId>\
+    <SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken><Expiration>2099-01-01T00:00:00Z</Expiration>\
+    </Credentials></AssumeRoleResult></AssumeRoleResponse>";
+
+/// A configuration that reads a state with these settings, and an AWS that has it.
+fn reading(settings: &str) -> (Scene, Site) {
+    let aws = Site::start_plain();
+    let outputs = json!({"o": {"value": "theirs", "type": "string"}});
+    let state =
+        json!({"version": 4, "serial": 1, "lineage": "l", "outputs": outputs, "resources": []});
+    aws.put("/states/", Page::file(state.to_string()));
+    let address = aws.url("");
+    let main = format!(
+        r#"data "terraform_remote_state" "a" {{
+  backend = "s3"
+  config = {{
+    bucket         = "states"
+    key            = "k"
+    region         = "eu-west-1"
+    use_path_style = true
+    endpoints      = {{ s3 = "{address}", sts = "{address}/sts" }}
+    {settings}
+  }}
+}}
+output "o" {{ value = data.terraform_remote_state.a.outputs.o }}
+"#
+    );
+    (Scene::new(&[("main.tf", &main)]), aws)
+}
+
+#[test]
+fn given_keys_assume_the_role_and_the_role_reads() {
+    let (scene, aws) = reading(ROLE);
+    aws.put("/sts/", Page::file(SESSION));
+    assert!(scene.succeed(&["plan"]).stdout.contains("theirs"));
+    let [assumed, read] = &*aws.take_visits() else { panic!("not two requests") };
+    assert!(assumed.authorization.as_ref().unwrap().contains("=GIVEN/"));
+    let asked = String::from_utf8_lossy(&assumed.body);
+    for field in ["RoleArn=reader", "ExternalId=ours", "Tags.member.1.Key=team"] {
+        assert!(asked.contains(field), "{asked}");
+    }
+    assert!(read.authorization.as_ref().unwrap().contains("=ASSUMED/"));
+}
+
+#[test]
+fn nobody_reads_in_place_of_a_role_that_is_refused() {
+    let (scene, aws) = reading(ROLE);
+    let denied = "<ErrorResponse><Error><Code>AccessDenied</Code></Error></ErrorResponse>";
+    aws.put("/sts/", Page { status: 403, ..Page::file(denied) });
+    scene.run(&["plan"]).assert_refused("AccessDenied");
+    assert_eq!(aws.take_visits().len(), 1);
+}
+
+#[test]
+fn a_profile_goes_before_keys_of_the_environment_and_may_name_a_program() {
+    let (scene, aws) = reading("profile = \"ours\"");
+    scene.write("keys", br#"{"Version": 1, "AccessKeyId": "PROGRAM", "SecretAccessKey": "s"}"#);
+    scene.write("config", b"[profile ours]\ncredential_process = /bin/cat keys\n");
+    let environment = [
+        ("AWS_CONFIG_FILE", "config"),
+        ("AWS_ACCESS_KEY_ID", "OTHER"),
+        ("AWS_SECRET_ACCESS_KEY", "s"),
+    ];
+    let planned = scene.run_with(&["plan"], &environment, "");
+    assert_eq!(planned.code, 0, "{}", planned.stderr);
+    assert!(aws.take_visits()[0].authorization.as_ref().unwrap().contains("=PROGRAM/"));
+}
