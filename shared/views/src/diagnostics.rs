@@ -90,7 +90,8 @@ impl WarningGroup {
     }
 }
 
-/// Writes the result of `validate -json`: whether the configuration is valid, and all diagnostics.
+/// Writes the result of `validate -json`: whether the configuration is valid, and all diagnostics. As in Terraform they
+/// are in the order in which they were found, so that a cause stands before its consequences.
 ///
 /// # Errors
 /// Those of the writer.
@@ -100,14 +101,13 @@ pub fn write_validation(
     out: &mut dyn Write,
 ) -> io::Result<()> {
     let errors = diagnostics.iter().filter(|d| d.is_error()).count();
-    let sorted = diagnostics.clone().sorted(sources);
     let mut text = String::new();
     let mut fields = Fields::begin(&mut text, Escape::Html);
     fields.string("format_version", FORMAT_VERSION);
     fields.bool("valid", errors == 0);
     fields.raw("error_count", errors);
     fields.raw("warning_count", diagnostics.len() - errors);
-    write_array(sorted.iter(), fields.key("diagnostics"), |d, out| push(d, sources, out));
+    write_array(diagnostics.iter(), fields.key("diagnostics"), |d, out| push(d, sources, out));
     fields.end();
     // Terraform indents this document.
     writeln!(out, "{}", indent(&text))

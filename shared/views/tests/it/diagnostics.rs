@@ -30,7 +30,7 @@ fn validation_counts_and_lists() {
     let mut out = Vec::new();
     write_validation(&diagnostics(), &Sources::default(), &mut out).unwrap();
     let json: serde_json::Value = serde_json::from_slice(&out).unwrap();
-    assert_eq!(json["diagnostics"][1]["summary"], "Invalid <value>");
+    assert_eq!(json["diagnostics"][0]["summary"], "Invalid <value>");
     insta::assert_snapshot!(String::from_utf8(out).unwrap());
 }
 
