@@ -79,6 +79,8 @@ pub(super) fn validate(config: &Value) -> Vec<ProviderDiagnostic> {
             } else if !is_object(&settings) {
                 let detail = "an object is required".to_owned();
                 found.push(refusal(&RemoteStateError::Configuration { backend: kind, detail }));
+            } else if let Some(detail) = misnamed_setting(&kind, &settings) {
+                found.push(refusal(&RemoteStateError::Configuration { backend: kind, detail }));
             }
         }
         _ if !is_object(&settings) => {
@@ -94,6 +96,21 @@ pub(super) fn validate(config: &Value) -> Vec<ProviderDiagnostic> {
         found.push(error.at(Path::attribute("defaults")));
     }
     found
+}
+
+/// A setting that a backend does not have, or cannot do without. The reader finds what else is wrong.
+fn misnamed_setting(kind: &str, settings: &Value) -> Option<String> {
+    let names = || settings.as_map().into_iter().flat_map(|all| all.keys()).map(|name| &**name);
+    match kind {
+        "local" => names()
+            .find(|name| !["path", "workspace_dir"].contains(name))
+            .map(|name| format!("unexpected attribute {name:?}")),
+        "s3" => ["bucket", "key"]
+            .into_iter()
+            .find(|required| names().all(|name| name != *required))
+            .map(|name| format!("attribute {name:?} is required")),
+        _ => None,
+    }
 }
 
 pub(super) async fn read(
