@@ -16,7 +16,7 @@ use std::sync::Arc;
 /// Modules of runs; each is read once.
 pub(crate) struct TestedModules<'a> {
     directory: &'a WorkingDirectory,
-    sources: Arc<Sources>,
+    root: &'a Configuration,
     manifest: ModuleManifest,
     known: BTreeMap<PathBuf, Arc<Configuration>>,
 }
@@ -29,10 +29,10 @@ impl<'a> TestedModules<'a> {
     /// Where the manifest of installed modules cannot be read.
     pub(crate) fn new(
         directory: &'a WorkingDirectory,
-        sources: Arc<Sources>,
+        root: &'a Configuration,
     ) -> Result<TestedModules<'a>, Failure> {
         let manifest = directory.manifest()?;
-        Ok(TestedModules { directory, manifest, sources, known: BTreeMap::new() })
+        Ok(TestedModules { directory, manifest, root, known: BTreeMap::new() })
     }
 
     /// The modules of all runs of these files, and what is wrong with them.
@@ -56,6 +56,10 @@ impl<'a> TestedModules<'a> {
                 Err(problems) => diagnostics.extend(problems),
             }
         }
+        if !diagnostics.has_errors() {
+            let tested = |run: &Run| found.get(&run.name).map_or(self.root, Arc::as_ref);
+            diagnostics.extend(file.check_provider_types(|run| &tested(run).root.module));
+        }
         (found, diagnostics)
     }
 
@@ -74,7 +78,7 @@ impl<'a> TestedModules<'a> {
         let options =
             LoadOptions { installed: InstalledModules::Listed(&called), ..LoadOptions::default() };
         let (configuration, diagnostics) =
-            load(&*self.directory.files, &directory, self.sources.clone(), options);
+            load(&*self.directory.files, &directory, self.root.sources.clone(), options);
         if diagnostics.has_errors() {
             return Err(diagnostics);
         }

@@ -22,7 +22,10 @@ use crate::transaction::{Executing, InFlight, Settled};
 use crate::unanswered::Unanswered;
 use jiff::Timestamp;
 use language::diagnostics::{Diagnostic, Diagnostics};
-use language::module::{Configuration, validate_module_arguments, validate_references};
+use language::module::{
+    Configuration, in_declaration_order, validate_module_arguments, validate_passed_providers,
+    validate_references,
+};
 use language::variables::{InputValue, ValueSource};
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
@@ -340,23 +343,26 @@ impl Context {
         configuration: &Arc<Configuration>,
         pool: &Arc<ProviderPool>,
     ) -> Diagnostics {
-        let missing = provisioning::unavailable(configuration);
-        if missing.has_errors() {
-            return missing;
-        }
         // Without what a module asks for, nothing is evaluated.
-        let arguments = validate_module_arguments(configuration);
-        if arguments.has_errors() {
-            return arguments;
+        for check in
+            [provisioning::unavailable, validate_module_arguments, validate_passed_providers]
+        {
+            let missing = check(configuration);
+            if missing.has_errors() {
+                return missing;
+            }
         }
-        let mut diagnostics = validate_references(configuration);
-        diagnostics.extend(planning::impossible_imports(configuration));
+        let mut diagnostics = planning::impossible_imports(configuration);
         let context =
             self.evaluation(configuration, Operation::Validate, Variables::new(), None, pool);
         let options = PlanOptions::default();
         let (_, found) =
             planning::plan(context, options, Arc::default(), Rehearsed::default()).await;
-        diagnostics.extend(found);
+        diagnostics.extend(in_declaration_order(configuration, found));
+        // The walk does not evaluate every expression. After an error it keeps quiet about what depends on it.
+        if !diagnostics.has_errors() {
+            diagnostics.extend(validate_references(configuration));
+        }
         without_repetitions(diagnostics)
     }
 

@@ -519,7 +519,7 @@ pub(crate) fn direct_resources(graph: &Graph<Vertex>, of: VertexId) -> Vec<Confi
 }
 
 /// The expressions of computed keys in an address.
-fn computed_keys(address: &Expression) -> Vec<&Expression> {
+pub(crate) fn computed_keys(address: &Expression) -> Vec<&Expression> {
     match &address.kind {
         ExpressionKind::RelativeTraversal(relative) => computed_keys(&relative.source),
         ExpressionKind::Index(index) => {

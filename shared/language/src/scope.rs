@@ -28,6 +28,17 @@ pub trait Scope {
         Diagnostics::new()
     }
 
+    /// As [`Scope::check`], in the content of a `dynamic` block. That is checked only when blocks are generated from it, so
+    /// no earlier evaluation need have seen it.
+    fn check_generated(&self, reference: &Reference) -> Diagnostics {
+        self.check(reference)
+    }
+
+    /// Whether the content of a `dynamic` block is checked where its collection is unknown.
+    fn checks_unknown_blocks(&self) -> bool {
+        true
+    }
+
     /// The value of the reference's subject as a whole (all instances of a resource or module
     /// call); the evaluator applies the remaining steps.
     ///

@@ -89,7 +89,7 @@ async fn init(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         return Err(invalid_configuration(session, diagnostics, sources));
     }
     session.reporter.diagnostics(&diagnostics, &sources);
-    let tested = tested_modules(session, flags, &sources)?;
+    let tested = tested_modules(session, flags, &source.configuration)?;
     step(session, "initializing_provider_plugin_message", "Initializing provider plugins...");
     let options = Options { upgrade, readonly, records, directories };
     provider_installation::install(session, &source.configuration, &tested, &options).await?;
@@ -108,11 +108,11 @@ async fn init(session: &Session, flags: &Flags) -> Result<u8, Failure> {
 fn tested_modules(
     session: &Session,
     flags: &Flags,
-    sources: &Arc<Sources>,
+    root: &Configuration,
 ) -> Result<Vec<Arc<Configuration>>, Failure> {
+    let sources = &root.sources;
     let (files, mut diagnostics) = test_files(&session.directory, flags, sources);
-    let (modules, found) =
-        TestedModules::new(&session.directory, sources.clone())?.of_files(&files);
+    let (modules, found) = TestedModules::new(&session.directory, root)?.of_files(&files);
     diagnostics.extend(found);
     match diagnostics.has_errors() {
         true => Err(invalid_configuration(session, diagnostics, sources.clone())),

@@ -71,7 +71,7 @@ async fn check(session: &Session, flags: &Flags) -> Result<(Diagnostics, Arc<Sou
         diagnostics
             .extend(expected.filter_map(|named| Some(*parse_expected_failure(named).err()?)));
         let (tested, found) =
-            TestedModules::new(&session.directory, sources.clone())?.of_files(&files);
+            TestedModules::new(&session.directory, &source.configuration)?.of_files(&files);
         diagnostics.extend(found);
         // What came from a registry is not the author's to mend.
         let (installed, root) =

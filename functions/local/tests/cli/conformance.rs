@@ -39,8 +39,11 @@ fn files_are_valid_or_refused_as_terraform_does() {
             .map(|diagnostic| diagnostic["summary"].as_str().unwrap().to_owned())
             .collect();
         let mut expected: Vec<String> = serde_json::from_value(case["errors"].clone()).unwrap();
-        found.sort();
-        expected.sort();
+        // Terraform tells mistakes of independent blocks in any order.
+        if case["ordered"] != true {
+            found.sort();
+            expected.sort();
+        }
         let agree = match fewer {
             true => !found.is_empty() && found.iter().all(|summary| expected.contains(summary)),
             false => found == expected,

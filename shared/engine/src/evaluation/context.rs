@@ -12,7 +12,7 @@ use crate::vertex::Vertex;
 use jiff::Timestamp;
 use language::diagnostics::{Checkable, Diagnostic, Diagnostics};
 use language::evaluate::Evaluation;
-use language::module::{Configuration, ModuleNode, Repetition, Variable};
+use language::module::{Configuration, DependsOn, ModuleNode, Repetition, Variable};
 use language::reads::PartReads;
 use language::source::Span;
 use language::variables::{InputValue, check_variable};
@@ -145,6 +145,12 @@ impl EvalContext {
         !self.report(diagnostics)
     }
 
+    /// Whether a `depends_on` names what can be waited for; else it is reported. Only validation has to ask.
+    pub(crate) fn check_depends_on(&self, module: &ModulePath, depends_on: &DependsOn) -> bool {
+        self.operation != Operation::Validate
+            || self.node(module).is_some_and(|node| !self.report(node.check_depends_on(depends_on)))
+    }
+
     /// Whether a value can be stored and read again; else it is reported.
     pub(crate) fn can_be_stored(&self, value: &Value, place: Span) -> bool {
         if self.operation != Operation::Validate && value.holds_infinity() {
@@ -189,7 +195,7 @@ impl EvalContext {
         })?;
         self.keep_reads(reader, reads);
         match expansion? {
-            expansion if validating => Some(expansion.forget_keys()),
+            _ if validating => Some(Expansion::unknown(repetition)),
             Expansion::Unknown(_) => {
                 self.deferrals
                     .put_off(Obstacle::Vertex(vertex), DeferralReason::InstanceCountUnknown);

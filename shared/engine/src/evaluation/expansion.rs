@@ -90,11 +90,11 @@ impl Expansion {
     }
 
     /// For validation, which looks at a block once, whatever its keys will be.
-    pub(crate) fn forget_keys(self) -> Expansion {
-        match self {
-            Expansion::Count(_) => Expansion::Unknown(UnknownExpansion::Count),
-            Expansion::ForEach(_) => Expansion::Unknown(UnknownExpansion::ForEach),
-            other => other,
+    pub(crate) fn unknown(repetition: &Repetition) -> Expansion {
+        match repetition {
+            Repetition::Single => Expansion::Single,
+            Repetition::Count(_) => Expansion::Unknown(UnknownExpansion::Count),
+            Repetition::ForEach(_) => Expansion::Unknown(UnknownExpansion::ForEach),
         }
     }
 

@@ -21,7 +21,7 @@ pub(crate) use expansion::{
     evaluate_import_for_each, written_key,
 };
 pub(crate) use read_logs::Reader;
-pub(crate) use scope::{ModuleScope, unsupported, unsupported_attribute};
+pub(crate) use scope::{ModuleScope, unsupported_attribute, unsupported_in_block};
 pub(crate) use threads::evaluating;
 pub use threads::worker_threads;
 pub(crate) use working::{Named, Working};

@@ -244,7 +244,7 @@ pub(crate) fn output(context: &EvalContext, path: &ModulePath, name: &Arc<str>) 
         }
         context.working.set_named(module, Named::Output(name.clone()), value);
     }
-    outcome(ok)
+    outcome(ok & context.check_depends_on(path, &output.depends_on))
 }
 
 /// What an output may not do with ephemeral values.
@@ -286,7 +286,7 @@ pub(crate) fn module(context: &EvalContext, path: &ModulePath) -> Walked {
     // Nothing is evaluated or planned in an instance that a test overrides.
     instances.retain(|instance| !override_outputs(context, instance));
     context.working.set_module_instances(path.clone(), instances);
-    outcome(ok)
+    outcome(ok & context.check_depends_on(&parent_path, &call.depends_on))
 }
 
 /// Sets the outputs that a test has for an instance of a module; whether it has any. Those that it leaves out are null.

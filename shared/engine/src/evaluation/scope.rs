@@ -71,11 +71,13 @@ impl<'a> ModuleScope<'a> {
 
     /// The same for `self`.
     fn check_own_attribute(&self, reference: &Reference) -> Option<Diagnostic> {
-        let [TraversalStep::Attribute { name, span }, ..] = reference.remaining() else {
-            return None;
+        let (this, steps) = (self.this.as_ref()?, reference.remaining());
+        let [TraversalStep::Attribute { name, span }, ..] = steps else {
+            // No schema has a place for a key.
+            return unsupported_in_block(&Block::default(), steps);
         };
-        let ty = self.this.as_ref()?.ty();
-        unsupported(name, *span, ty.attributes()?.keys())
+        unsupported(name, *span, this.ty().attributes()?.keys())
+            .or_else(|| follow(this, steps).err().map(|error| *error))
     }
 
     /// While applying, what names one instance does not wait for the others.
@@ -182,7 +184,7 @@ pub(crate) fn unsupported_attribute(
 }
 
 /// That a block has no such attribute as the steps name, where it has none; or that what it has cannot be gone into so.
-fn unsupported_in_block(block: &Block, steps: &[TraversalStep]) -> Option<Diagnostic> {
+pub(crate) fn unsupported_in_block(block: &Block, steps: &[TraversalStep]) -> Option<Diagnostic> {
     let (name, span, rest) = match steps {
         [] => return None,
         [TraversalStep::Attribute { name, span }, rest @ ..] => (name, *span, rest),
@@ -236,7 +238,7 @@ fn unsupported_in_blocks(
 }
 
 /// That an object has no such attribute, where it has none.
-pub(crate) fn unsupported<'k>(
+fn unsupported<'k>(
     name: &Arc<str>,
     at: Span,
     known: impl Iterator<Item = &'k Arc<str>> + Clone,
@@ -262,10 +264,19 @@ fn directory_text(module: &language::module::Module) -> String {
 impl Scope for ModuleScope<'_> {
     /// Every plan validates first, so that later walks need not ask again.
     fn check(&self, reference: &Reference) -> Diagnostics {
-        let mut diagnostics = Diagnostics::new();
-        if !matches!(self.context.operation, Operation::Validate | Operation::Inspect) {
-            return diagnostics;
+        match self.context.operation {
+            Operation::Validate | Operation::Inspect => self.check_generated(reference),
+            Operation::Plan | Operation::Apply => Diagnostics::new(),
         }
+    }
+
+    /// Validation cannot tell whether there will be any; a plan must not leave a mistake to the apply.
+    fn checks_unknown_blocks(&self) -> bool {
+        self.context.operation != Operation::Validate
+    }
+
+    fn check_generated(&self, reference: &Reference) -> Diagnostics {
+        let mut diagnostics = Diagnostics::new();
         let available = Available {
             count: self.data.count_index.is_some(),
             each: self.data.each_key.is_some(),
@@ -291,7 +302,7 @@ impl Scope for ModuleScope<'_> {
                 self.this.clone().unwrap_or_else(Value::dynamic)
             }
             // As in Terraform, not even its type is known: blocks without instances need not fit it.
-            Subject::Resource(_) if self.context.operation == Operation::Validate => Value::dynamic(),
+            Subject::Resource(_) | Subject::SelfObject if self.context.operation == Operation::Validate => Value::dynamic(),
             Subject::Resource(resource) => self.resource(reference, resource),
             Subject::ModuleCall(name) => self.module_call(name),
             Subject::Path(attribute) => Value::string(match attribute {

@@ -78,10 +78,6 @@ pub(crate) fn build(
         if !destroying || resource.resource.mode != ResourceMode::Managed {
             edges.add_resource_edges(id, resource);
         }
-        // As in Terraform, a resource that refers to itself is refused when it is planned.
-        if context.operation == Operation::Validate {
-            edges.graph.disconnect(id, id);
-        }
         // A configuration that is not there is reported where its resources are planned.
         let provider = configuration.provider_for(resource);
         if let Some(address) = provider.filter(|address| is_there(configuration, address)) {
@@ -95,6 +91,14 @@ pub(crate) fn build(
         let providers = imports.filter_map(|i| generated::provider_of(configuration, i));
         for provider in providers.filter(|address| is_there(configuration, address)) {
             edges.add_provider(&provider);
+        }
+    }
+    // As in Terraform, a resource that refers to itself is refused when it is planned.
+    if context.operation == Operation::Validate {
+        for id in edges.graph.ids() {
+            if matches!(edges.graph.vertex(id), Vertex::Resource(_)) {
+                edges.graph.disconnect(id, id);
+            }
         }
     }
     actions::add_vertices(&mut edges, context.operation, mode, options.invoke.as_ref());

@@ -1,12 +1,12 @@
 //! What `ignore_changes` names, in terms of a resource type's schema.
 
 use crate::declared::Declared;
-use crate::evaluation::{EvalContext, unsupported};
+use crate::evaluation::{EvalContext, unsupported_in_block};
 use crate::object_change::all_configurable;
 use language::diagnostics::Diagnostic;
 use language::module::IgnoreChanges;
 use language::syntax::ast::{IndexKey, TraversalStep};
-use values::schema::{AttributeType, Block};
+use values::schema::Block;
 use values::{Path, PathStep, Type, Value};
 
 /// Whether the resource type has all that its block wants ignored; what it has not is reported.
@@ -15,7 +15,7 @@ pub(super) fn check(context: &EvalContext, declared: &Declared) -> bool {
     let IgnoreChanges::Paths(paths) = &block.lifecycle.ignore_changes else { return true };
     let schema = &declared.schema.block;
     let refused: Vec<Diagnostic> =
-        paths.iter().filter_map(|path| refused(&path.steps, schema)).collect();
+        paths.iter().filter_map(|path| unsupported_in_block(schema, &path.steps)).collect();
     if !refused.is_empty() {
         context.report(refused);
         return false;
@@ -38,23 +38,6 @@ fn redundant<'s>(steps: &'s [TraversalStep], schema: &Block) -> Option<&'s str> 
     let [TraversalStep::Attribute { name, .. }] = steps else { return None };
     let attribute = schema.attributes.get(name)?;
     (attribute.computed && !attribute.optional).then_some(&**name)
-}
-
-fn refused(steps: &[TraversalStep], schema: &Block) -> Option<Diagnostic> {
-    let (TraversalStep::Attribute { name, span }, rest) = steps.split_first()? else { return None };
-    let unknown = unsupported(name, *span, schema.attributes.keys().chain(schema.blocks.keys()));
-    if unknown.is_some() {
-        return unknown;
-    }
-    let AttributeType::Plain(ty) = &schema.attributes.get(name)?.ty else { return None };
-    match rest.first()? {
-        TraversalStep::Attribute { span, .. } if ty.is_primitive() => {
-            let ty = ty.friendly_name();
-            let detail = format!("Can't access attributes on a primitive-typed value ({ty}).");
-            Some(Diagnostic::error("Unsupported attribute", detail).at(*span))
-        }
-        _ => None,
-    }
 }
 
 /// The paths whose configuration gives way to the prior object.

@@ -2,7 +2,7 @@
 
 use super::PlanWalk;
 use super::import_key;
-use super::import_targets::impossible_with;
+use super::import_targets;
 use super::refresh::{self, Refreshed, answered};
 use crate::declared::Declared;
 use crate::evaluation::{
@@ -34,12 +34,6 @@ pub(super) async fn targets(
     walk: &Arc<PlanWalk>,
     resource: &ConfigResource,
 ) -> Option<ImportedObjects> {
-    if walk.validating() {
-        let mut imports = walk.plan_graph.imports(&walk.context.configuration, resource);
-        return imports
-            .try_for_each(|import| validate(walk, import))
-            .map(|()| ImportedObjects::new());
-    }
     let asked = walk.options.imports.iter().filter(|(address, _)| {
         address.config() == *resource && !walk.prior.instances.contains_key(address)
     });
@@ -84,22 +78,38 @@ pub(super) async fn targets(
     .await
 }
 
-/// Reports what is wrong with a block, as far as that is known without planning; `None` then.
-fn validate(walk: &PlanWalk, import: &Import) -> Option<()> {
-    let (context, root) = (&walk.context, ModuleInstance::root());
-    let mut data = RepetitionData::default();
-    if let Some(for_each) = &import.for_each {
-        if context.evaluate(&root, &data, None, |e| e.expression(for_each))?.is_wholly_known() {
-            let key = repetitions(walk, import)?.0.pop().and_then(|last| last.each_key);
-            if context
-                .report(key.and_then(|key| impossible_with(&context.configuration, import, &key)))
-            {
-                return None;
-            }
-        }
-        (data.each_key, data.each_value) = (Some(Value::dynamic()), Some(Value::dynamic()));
+/// Whether the import blocks of a resource are right, as far as that is known without planning; else it is reported.
+pub(super) async fn validate(walk: &Arc<PlanWalk>, resource: &ConfigResource) -> bool {
+    if walk.plan_graph.imports(&walk.context.configuration, resource).next().is_none() {
+        return true;
     }
-    context.evaluate(&root, &data, None, |e| import_key::validate(e, &import.by))
+    let (walk, resource) = (walk.clone(), resource.clone());
+    evaluating(move || {
+        let mut imports = walk.plan_graph.imports(&walk.context.configuration, &resource);
+        imports.all(|import| validate_block(&walk, import).is_some())
+    })
+    .await
+}
+
+fn validate_block(walk: &PlanWalk, import: &Import) -> Option<()> {
+    let (context, root) = (&walk.context, ModuleInstance::root());
+    // Reported before the walk.
+    if import_targets::objection(&context.configuration, import).is_some() {
+        return None;
+    }
+    let mut data = RepetitionData::default();
+    if let Some(for_each) = &import.for_each
+        && !context.evaluate(&root, &data, None, |e| e.expression(for_each))?.is_wholly_known()
+    {
+        (data.each_key, data.each_value) = (Some(Value::dynamic()), Some(Value::dynamic()));
+        return context.evaluate(&root, &data, None, |e| import_key::validate(e, &import.by));
+    }
+    repetitions(walk, import)?.0.iter().try_for_each(|data| {
+        context.evaluate(&root, data, None, |e| {
+            import_targets::validate_keys(e, &context.configuration, import)
+        })?;
+        context.evaluate(&root, data, None, |e| import_key::validate(e, &import.by))
+    })
 }
 
 /// The repetitions of an import block, and what they were made of.

@@ -14,12 +14,12 @@ type Unsuitable = (&'static str, Option<Cause>);
 /// `None` after an error, which is among the evaluation's diagnostics.
 pub(super) fn evaluate(evaluation: &mut Evaluation<'_>, by: &ImportBy) -> Option<ImportKey> {
     let (expression, before) = (by.expression(), evaluation.diagnostics.len());
-    let value = evaluation.expression(expression);
+    let value = value_of(evaluation, by);
     if evaluation.diagnostics.iter().skip(before).any(Diagnostic::is_error) {
         return None;
     }
     let (summary, key) = match by {
-        ImportBy::Id(_) => ("Invalid import id argument", identifier(&value)),
+        ImportBy::Id(_) => (INVALID_ID, identifier(&value)),
         ImportBy::Identity(_) => (INVALID_IDENTITY, identity(value)),
     };
     let (problem, cause) = match key {
@@ -36,16 +36,21 @@ pub(super) fn evaluate(evaluation: &mut Evaluation<'_>, by: &ImportBy) -> Option
 
 /// The same while validating, where what is not known yet may still do.
 pub(super) fn validate(evaluation: &mut Evaluation<'_>, by: &ImportBy) {
-    if evaluation.expression(by.expression()).is_wholly_known() && evaluation.diagnostics.is_empty()
-    {
+    if value_of(evaluation, by).is_wholly_known() && evaluation.diagnostics.is_empty() {
         evaluate(evaluation, by);
     }
 }
 
+fn value_of(evaluation: &mut Evaluation<'_>, by: &ImportBy) -> Value {
+    match by {
+        // Numbers and bools have a text, which is what providers get.
+        ImportBy::Id(id) => evaluation.expression_as(id, &Type::String),
+        ImportBy::Identity(identity) => evaluation.expression(identity),
+    }
+}
+
 fn identifier(value: &Value) -> Result<ImportKey, Unsuitable> {
-    // Numbers and bools have a text, which is what providers get.
-    let text = convert(value, &Type::String).ok();
-    Err(match text.as_ref().and_then(Value::as_str) {
+    Err(match value.as_str() {
         _ if value.marks().is_ephemeral() => (
             "The import ID value is unsuitable: it is derived from an ephemeral value.",
             Some(Cause::Ephemeral),
@@ -68,6 +73,7 @@ fn identifier(value: &Value) -> Result<ImportKey, Unsuitable> {
     })
 }
 
+pub(super) const INVALID_ID: &str = "Invalid import id argument";
 pub(super) const INVALID_IDENTITY: &str = "Invalid import identity argument";
 
 fn identity(value: Value) -> Result<ImportKey, Unsuitable> {

@@ -1,9 +1,13 @@
-//! What is wrong with the addresses that import blocks name, before anything is evaluated.
+//! What is wrong with the addresses that import blocks name, before anything is planned.
 
+use super::import_key::INVALID_ID;
+use crate::vertex::computed_keys;
 use language::diagnostics::{Diagnostic, Diagnostics};
-use language::module::{Configuration, Import, Repetition};
+use language::evaluate::Evaluation;
+use language::module::{Configuration, Import, ImportBy, Repetition};
+use language::reference::{Subject, references_in, traversals_in};
 use language::syntax::ast::{Expression, ExpressionKind, IndexKey, TraversalStep};
-use values::{Kind, Value};
+use values::Kind;
 
 const MISSING: &str = "Configuration for import target does not exist";
 
@@ -22,24 +26,80 @@ enum LastKey {
 /// Addresses that nothing can be imported to, whatever their keys come to.
 pub(crate) fn impossible(configuration: &Configuration) -> Diagnostics {
     let imports = configuration.root.module.imports.iter();
-    imports.filter_map(|import| objection(configuration, import, last_key(&import.to))).collect()
+    imports.filter_map(|import| objection(configuration, import)).collect()
 }
 
-/// The same for an address that ends in `each.key`, once one such key is known.
-pub(super) fn impossible_with(
+/// The same for one block.
+pub(super) fn objection(configuration: &Configuration, import: &Import) -> Option<Diagnostic> {
+    let is_computed = !computed_keys(&import.to).is_empty();
+    let (key, is_repeated) = (last_key(&import.to), import.for_each.is_some());
+    if is_computed && !is_repeated {
+        let detail = "Without for_each, the address of an import block can have constant keys alone. Write the key out, or take it from \"each\".";
+        return Some(Diagnostic::error("Invalid expression", detail).at(import.to.span));
+    }
+    let target = &import.target;
+    let would_be_generated = target.module.is_root() && configuration.resource(target).is_none();
+    if would_be_generated && !is_computed && (is_repeated || key != LastKey::None) {
+        let detail = format!(
+            "{target} is not declared, and configuration cannot be generated for an import block with for_each or an instance key. Declare the resource."
+        );
+        return Some(Diagnostic::error(MISSING, detail).at(import.to.span));
+    }
+    unsuitable_target(configuration, import, key).or_else(|| self_reference(import))
+}
+
+/// Checks the computed keys of an address for one element of `for_each`.
+pub(super) fn validate_keys(
+    evaluation: &mut Evaluation<'_>,
     configuration: &Configuration,
     import: &Import,
-    each_key: &Value,
-) -> Option<Diagnostic> {
-    let key = match (last_key(&import.to), each_key.kind()) {
-        (LastKey::EachKey, Kind::String(_)) => LastKey::Text,
-        (LastKey::EachKey, Kind::Number(_)) => LastKey::Number,
-        _ => return None,
-    };
-    objection(configuration, import, key)
+) {
+    let mut last = LastKey::Computed;
+    for key in computed_keys(&import.to) {
+        if let Some(name) = traversals_in(key).iter().find(|name| &*name.root != "each") {
+            let detail = format!(
+                "There is no variable named {:?}. Only \"each.key\" and \"each.value\" can be used in the keys of an import address.",
+                name.root
+            );
+            evaluation
+                .diagnostics
+                .push(Diagnostic::error("Unknown variable", detail).at(name.root_span));
+            return;
+        }
+        let value = evaluation.expression(key).unmark();
+        last = match value.kind() {
+            Kind::String(_) => LastKey::Text,
+            Kind::Number(_) => LastKey::Number,
+            _ if !value.is_known() => LastKey::Computed,
+            _ => {
+                let detail = "Invalid instance key: either a string or an integer is required.";
+                evaluation
+                    .diagnostics
+                    .push(Diagnostic::error("Invalid address", detail).at(key.span));
+                return;
+            }
+        };
+    }
+    if matches!(import.to.kind, ExpressionKind::Index(_)) {
+        evaluation.diagnostics.extend(unsuitable_target(configuration, import, last));
+    }
 }
 
-fn objection(configuration: &Configuration, import: &Import, key: LastKey) -> Option<Diagnostic> {
+fn self_reference(import: &Import) -> Option<Diagnostic> {
+    let ImportBy::Id(id) = &import.by else { return None };
+    let own = Subject::Resource(import.target.resource.clone());
+    let names_it = references_in(id).into_iter().flatten().any(|named| named.subject == own);
+    (names_it && import.target.module.is_root()).then(|| {
+        let detail = "The import ID cannot reference the resource being imported.";
+        Diagnostic::error(INVALID_ID, detail).at(id.span)
+    })
+}
+
+fn unsuitable_target(
+    configuration: &Configuration,
+    import: &Import,
+    key: LastKey,
+) -> Option<Diagnostic> {
     let target = &import.target;
     let block = configuration.resource(target);
     // What the root module lacks may be generated.

@@ -21,6 +21,7 @@ mod replace_triggers;
 mod resource;
 mod targeting;
 mod type_change;
+mod validation;
 mod world;
 
 pub(crate) use data::{read as read_data_source, unread};

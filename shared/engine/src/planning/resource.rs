@@ -2,17 +2,18 @@
 //! any more.
 
 use super::import::{self, ImportedObjects};
-use super::{PlanWalk, data, deletion, ignored, listing, managed, refresh, replace_triggers};
+use super::{
+    PlanWalk, data, deletion, ignored, listing, managed, refresh, replace_triggers, validation,
+};
 use crate::changes::ActionReason;
 use crate::declared::Declared;
 use crate::ephemeral;
-use crate::evaluation::{Expansion, Reader, RepetitionData, evaluating, validate_conditions};
+use crate::evaluation::{Expansion, Reader, RepetitionData};
 use crate::graph::Walked;
-use crate::object_codec::{decode, mark_by_schema};
+use crate::object_codec::decode;
 use crate::plan::{PlanMode, RefreshedInstance, Seen};
 use crate::provider_diagnostics::accepted;
 use crate::provider_meta;
-use crate::provisioning;
 use futures::stream::{self, StreamExt};
 use language::diagnostics::Diagnostic;
 use std::collections::BTreeSet;
@@ -45,7 +46,10 @@ pub(crate) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
     if resource.resource.mode == ResourceMode::List {
         return Box::pin(listing::visit(walk, resource)).await;
     }
-    if resource.resource.mode == ResourceMode::Ephemeral && !walk.validating() {
+    if walk.validating() {
+        return Box::pin(validation::visit(walk, resource)).await;
+    }
+    if resource.resource.mode == ResourceMode::Ephemeral {
         return ephemeral::open(&walk.context, &resource).await;
     }
     let Some(declared) = declared_resource(&walk, &resource) else { return Walked::Failed };
@@ -74,14 +78,10 @@ pub(crate) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
     ok &= undeclared.is_empty();
     wanted.retain(|(address, _)| targeting.includes(address));
     if ok {
-        if walk.validating() {
-            ok = validate_instances(&walk, &declared, wanted).await;
-        } else {
-            ok = plan_instances(&walk, &declared, wanted, imports).await;
-            let gone = recorded.into_iter().filter(|a| !is_wanted(&walk, a)).collect();
-            ok &= delete_all(&walk, gone).await == Walked::Done;
-            ok &= keep_recorded(&walk, &declared, &left_alone).await;
-        }
+        ok = plan_instances(&walk, &declared, wanted, imports).await;
+        let gone = recorded.into_iter().filter(|a| !is_wanted(&walk, a)).collect();
+        ok &= delete_all(&walk, gone).await == Walked::Done;
+        ok &= keep_recorded(&walk, &declared, &left_alone).await;
     }
     if !ok {
         return Walked::Failed;
@@ -181,9 +181,7 @@ fn is_wanted(walk: &PlanWalk, address: &ResourceInstance) -> bool {
 fn declared_resource(walk: &PlanWalk, resource: &ConfigResource) -> Option<Declared> {
     let declared = Declared::of(&walk.context, resource)?;
     let provider = &declared.provider_address.provider;
-    if !walk.validating()
-        && let Some(unwanted) = provider_meta::unwanted(&walk.context, resource, provider)
-    {
+    if let Some(unwanted) = provider_meta::unwanted(&walk.context, resource, provider) {
         walk.context.report([unwanted]);
         return None;
     }
@@ -271,46 +269,6 @@ fn reason_for_deletion(walk: &PlanWalk, address: &ResourceInstance) -> Option<Ac
         (Expansion::ForEach(_), InstanceKey::String(_)) => ActionReason::DeleteBecauseEachKey,
         _ => ActionReason::DeleteBecauseWrongRepetition,
     })
-}
-
-/// Decodes and validates the configuration, as far as it is known without planning.
-async fn validate_instances(
-    walk: &Arc<PlanWalk>,
-    declared: &Arc<Declared>,
-    wanted: Vec<(ResourceInstance, RepetitionData)>,
-) -> bool {
-    let mut ok = true;
-    for (address, data) in wanted {
-        let config = {
-            let (walk, declared, address, data) =
-                (walk.clone(), declared.clone(), address.clone(), data.clone());
-            evaluating(move || configuration(&walk, &declared, &address, &data)).await
-        };
-        let Some(config) = config else {
-            ok = false;
-            continue;
-        };
-        ok &= validate_configuration(walk, declared, &address, &config).await;
-        let unknown = Value::unknown(declared.schema.ty().clone());
-        let unknown = mark_by_schema(&declared.schema, &unknown);
-        walk.context.working.set_instance(&address, unknown.clone());
-        let has_more = declared.block().is_some_and(|block| {
-            let conditions = [&block.lifecycle.preconditions, &block.lifecycle.postconditions];
-            !block.provisioners.is_empty() || conditions.iter().any(|rules| !rules.is_empty())
-        });
-        if has_more {
-            let (walk, declared) = (walk.clone(), declared.clone());
-            ok &= evaluating(move || {
-                let (context, module) = (&walk.context, &address.module);
-                declared.block().is_none_or(|block| {
-                    validate_conditions(context, module, &data, &block.lifecycle, &unknown)
-                        & provisioning::validate(context, module, &data, block, &unknown)
-                })
-            })
-            .await;
-        }
-    }
-    ok
 }
 
 /// The instance's configuration as an object of the schema's type, with marks.

@@ -22,7 +22,12 @@ pub(super) fn value(
         return Value::null(schema.implied_type());
     };
     let expression = &attribute.expression;
-    let value = match place.unknown {
+    if place.is_generated()
+        && (!place.unknown || evaluator.scope.is_some_and(|scope| scope.checks_unknown_blocks()))
+    {
+        evaluator.check_generated(expression, place.locals);
+    }
+    let value = match place.unknown || !evaluator.refused.is_empty() {
         true => Value::dynamic(),
         false => evaluator.evaluate(expression, place.locals),
     };

@@ -13,7 +13,16 @@ use crate::syntax::json::{duplicate_argument, extraneous_property, unpack};
 /// A body whose arguments and blocks are told apart at all levels, as those of the native syntax
 /// are; what does not fit the schema is left out.
 pub fn interpreted<'b>(body: &'b Body, schema: &Block) -> Cow<'b, Body> {
-    interpret(body, schema, &Sources::new(), &mut Diagnostics::new())
+    interpret(body, schema, &Sources::new(), &mut Misfits::default())
+}
+
+/// What does not fit the schema.
+#[derive(Default)]
+pub(super) struct Misfits {
+    /// Members that cannot be what their names say.
+    pub(super) malformed: Diagnostics,
+    /// Members whose names the schema does not have.
+    pub(super) extraneous: Diagnostics,
 }
 
 /// As [`interpreted`], with what does not fit reported.
@@ -21,18 +30,18 @@ pub(super) fn interpret<'b>(
     body: &'b Body,
     schema: &Block,
     sources: &Sources,
-    diagnostics: &mut Diagnostics,
+    misfits: &mut Misfits,
 ) -> Cow<'b, Body> {
     let json = |attribute: &Attribute| attribute.syntax == Syntax::Json;
     match body.attributes.iter().any(json) {
-        true => Cow::Owned(Interpreter { sources, diagnostics }.body(body, schema)),
+        true => Cow::Owned(Interpreter { sources, misfits }.body(body, schema)),
         false => Cow::Borrowed(body),
     }
 }
 
 struct Interpreter<'i> {
     sources: &'i Sources,
-    diagnostics: &'i mut Diagnostics,
+    misfits: &'i mut Misfits,
 }
 
 impl Interpreter<'_> {
@@ -47,15 +56,16 @@ impl Interpreter<'_> {
                 self.argument(attribute, &mut attributes);
             } else if let Some(nested) = schema.blocks.get(name) {
                 let labels: &[&str] = if nested.nesting == Nesting::Map { &["key"] } else { &[] };
-                let found = unpack(attribute, labels, self.diagnostics);
+                let found = unpack(attribute, labels, &mut self.misfits.malformed);
                 blocks.extend(found.into_iter().map(|block| self.block(block, &nested.block)));
             } else if &**name == "dynamic" {
-                let found = unpack(attribute, &["type"], self.diagnostics);
+                let found = unpack(attribute, &["type"], &mut self.misfits.malformed);
                 blocks.extend(found.into_iter().map(|block| self.generator(block, schema)));
             } else {
                 let unused = schema.attributes.keys().filter(|name| body.attribute(name).is_none());
                 let candidates = unused.chain(schema.blocks.keys()).map(|name| &**name);
-                self.diagnostics
+                self.misfits
+                    .extraneous
                     .push(extraneous_property(attribute, candidates.chain(["dynamic"])));
             }
         }
@@ -72,7 +82,7 @@ impl Interpreter<'_> {
     fn argument(&mut self, attribute: &Attribute, attributes: &mut Vec<Attribute>) {
         match attributes.iter().find(|first| first.name == attribute.name) {
             Some(first) => {
-                self.diagnostics.push(duplicate_argument(attribute, first, self.sources));
+                self.misfits.malformed.push(duplicate_argument(attribute, first, self.sources));
             }
             None => attributes.push(attribute.clone()),
         }
@@ -105,12 +115,16 @@ impl Interpreter<'_> {
             if ARGUMENTS.contains(&&*attribute.name) {
                 self.argument(attribute, &mut attributes);
             } else if &*attribute.name == "content" {
-                let found = unpack(attribute, &[], self.diagnostics);
+                let found = unpack(attribute, &[], &mut self.misfits.malformed);
                 blocks.extend(found.into_iter().map(|content| self.block(content, nested)));
             } else {
                 let unused = ARGUMENTS.into_iter().filter(|n| block.body.attribute(n).is_none());
                 let extraneous = extraneous_property(attribute, unused.chain(["content"]));
-                self.diagnostics.push(extraneous);
+                // Beside a collection it is likely the content, misspelt.
+                match block.body.attribute("for_each") {
+                    Some(_) => self.misfits.malformed.push(extraneous),
+                    None => self.misfits.extraneous.push(extraneous),
+                }
             }
         }
         let Body { syntax, span, end_span, .. } = block.body;

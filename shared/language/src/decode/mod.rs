@@ -10,7 +10,6 @@ mod references;
 use values::schema::Block;
 use values::{Marks, Value};
 
-use crate::diagnostics::Diagnostics;
 use crate::evaluate::{Evaluator, Locals};
 use crate::source::Sources;
 use crate::syntax::ast::{Body, with_stack};
@@ -29,9 +28,15 @@ struct Place<'l> {
     marks: Marks,
 }
 
+impl Place<'_> {
+    fn is_generated(self) -> bool {
+        matches!(self.locals, Locals::Within(_))
+    }
+}
+
 /// The object that a body gives; unknown where a reference in it is refused.
 pub(crate) fn body(evaluator: &mut Evaluator<'_>, body: &Body, schema: &Block) -> Value {
-    for traversal in traversals_in_body(body, schema) {
+    for traversal in references::traversals(body, schema, references::Generated::Skipped) {
         evaluator.check_reference(&traversal);
     }
     if !evaluator.refused.is_empty() {
@@ -39,11 +44,14 @@ pub(crate) fn body(evaluator: &mut Evaluator<'_>, body: &Body, schema: &Block) -
     }
     let nowhere = Sources::new();
     let sources = evaluator.scope.map_or(&nowhere, |scope| scope.sources());
-    let mut misplaced = Diagnostics::new();
-    let body = interpret::interpret(body, schema, sources, &mut misplaced);
-    evaluator.diagnostics.extend(misplaced);
+    let mut misfits = interpret::Misfits::default();
+    let body = interpret::interpret(body, schema, sources, &mut misfits);
+    evaluator.diagnostics.extend(misfits.malformed);
     let place = Place { locals: Locals::Outermost, unknown: false, marks: Marks::NONE };
-    block(evaluator, &body, schema, place)
+    let value = block(evaluator, &body, schema, place);
+    // As in the native syntax, what is missing is told first.
+    evaluator.diagnostics.extend(misfits.extraneous);
+    if evaluator.refused.is_empty() { value } else { Value::unknown(schema.implied_type()) }
 }
 
 fn block(evaluator: &mut Evaluator<'_>, body: &Body, schema: &Block, place: Place<'_>) -> Value {

@@ -18,14 +18,32 @@ pub fn references_in_body(body: &Body, schema: &Block) -> Vec<Result<Reference, 
 
 /// Every traversal in a body, dynamic blocks included, but for those from their iterators.
 pub fn traversals_in_body(body: &Body, schema: &Block) -> Vec<Arc<Traversal>> {
+    traversals(body, schema, Generated::Included)
+}
+
+/// Whether the arguments in the content of `dynamic` blocks count.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Generated {
+    Included,
+    Skipped,
+}
+
+pub(super) fn traversals(body: &Body, schema: &Block, generated: Generated) -> Vec<Arc<Traversal>> {
     let mut found = Vec::new();
-    walk(&interpreted(body, schema), schema, None, &mut found);
+    walk(&interpreted(body, schema), schema, generated, None, &mut found);
     found
 }
 
-fn walk(body: &Body, schema: &Block, bound: Option<&Bound<'_>>, found: &mut Vec<Arc<Traversal>>) {
+fn walk(
+    body: &Body,
+    schema: &Block,
+    generated: Generated,
+    bound: Option<&Bound<'_>>,
+    found: &mut Vec<Arc<Traversal>>,
+) {
+    let counts = bound.is_none() || generated == Generated::Included;
     for attribute in &body.attributes {
-        if schema.attributes.contains_key(&attribute.name) {
+        if counts && schema.attributes.contains_key(&attribute.name) {
             expression(&attribute.expression, bound, found);
         }
     }
@@ -50,8 +68,8 @@ fn walk(body: &Body, schema: &Block, bound: Option<&Bound<'_>>, found: &mut Vec<
             _ => continue,
         };
         with_stack(|| match dynamic::generates(block, name) {
-            true => generator(block, name, nested, bound, found),
-            false => walk(&block.body, nested, bound, found),
+            true => generator(block, name, nested, generated, bound, found),
+            false => walk(&block.body, nested, generated, bound, found),
         });
     }
 }
@@ -60,6 +78,7 @@ fn generator(
     block: &ast::Block,
     name: &str,
     schema: &Block,
+    generated: Generated,
     bound: Option<&Bound<'_>>,
     found: &mut Vec<Arc<Traversal>>,
 ) {
@@ -73,7 +92,7 @@ fn generator(
     }
     for content in &block.body.blocks {
         if &*content.type_name == "content" {
-            walk(&content.body, schema, Some(&inner), found);
+            walk(&content.body, schema, generated, Some(&inner), found);
         }
     }
 }

@@ -209,6 +209,21 @@ impl<'a> Evaluator<'a> {
         }
     }
 
+    /// The same for an argument of a generated block, where `locals` has the iterators.
+    pub(crate) fn check_generated(&mut self, expression: &Expression, locals: Locals<'_>) {
+        let Some(scope) = self.scope else { return };
+        visit_traversals(expression, None, &mut |visit| {
+            if let Visit::Traversal(traversal) = visit
+                && matches!(locals.find(&traversal.root), locals::Found::Outside)
+            {
+                match scope.parse(traversal) {
+                    Ok(reference) => self.refused.extend(scope.check_generated(&reference)),
+                    Err(_) => self.check_reference(traversal),
+                }
+            }
+        });
+    }
+
     fn check_parsed(&mut self, parsed: Result<Reference, Box<Diagnostic>>) {
         match (parsed, self.scope) {
             (Err(error), _) => self.refused.push(*error),

@@ -34,7 +34,6 @@ pub(super) fn assemble(
     for file in overriding {
         assembly.merge(file);
     }
-    assembly.check_providers_of_imports();
     (assembly.module, assembly.decoder.diagnostics)
 }
 
@@ -246,24 +245,6 @@ impl Assembly<'_> {
             }
         }
         self.module.imports.push(import);
-    }
-
-    /// A provider of an import block is for a configuration that is still to be written, or is the one that its resource names.
-    fn check_providers_of_imports(&mut self) {
-        let Self { module, decoder, .. } = self;
-        for import in module.imports.iter().filter(|import| import.target.module.is_root()) {
-            let named = import.provider.as_ref().map(|provider| &provider.config);
-            if let Some(span) = import.provider_span
-                && let Some(block) = module.resources.get(&import.target.resource)
-                && block.provider.as_ref().map(|provider| &provider.config) != named
-            {
-                decoder.error(
-                    "Invalid import provider argument",
-                    "The provider argument can only be specified in import blocks that will generate configuration.\n\nUse the provider argument in the target resource block to configure the provider for a resource with explicit provider configuration.",
-                    span,
-                );
-            }
-        }
     }
 
     fn merge(&mut self, file: ModuleFile) {

@@ -350,9 +350,8 @@ impl<'s> Decoder<'s> {
 
     /// The elements of a list that is written out.
     pub(super) fn list<'e>(&mut self, expression: &'e Expression) -> &'e [Expression] {
-        match &expression.without_parentheses().kind {
+        match &expression.kind {
             ExpressionKind::Tuple(elements) => elements,
-            ExpressionKind::Invalid => &[],
             _ => {
                 self.error(
                     "Invalid expression",
@@ -366,10 +365,10 @@ impl<'s> Decoder<'s> {
 
     /// A reference that is written out.
     pub(super) fn traversal(&mut self, expression: &Expression) -> Option<Arc<Traversal>> {
-        if let ExpressionKind::Invalid = expression.kind {
-            return None;
-        }
-        let traversal = static_traversal(expression);
+        // In JSON, `true` and `null` are no names.
+        let is_value = matches!(expression.kind, ExpressionKind::Literal(_))
+            && self.sources.name(expression.span.file).ends_with(".json");
+        let traversal = static_traversal(expression).filter(|_| !is_value);
         if traversal.is_none() {
             self.error("Invalid expression", STATIC_REFERENCE, expression.span);
         }

@@ -1,9 +1,9 @@
 //! Whether every module gets the provider configurations that it expects, and no others.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use indexmap::IndexMap;
-use values::address::ProviderAddress;
+use values::address::{ProviderAddress, ProviderConfigAddress};
 
 use super::module_call::{ModuleCall, PassedProvider};
 use super::provider::LocalProviderConfig;
@@ -16,6 +16,41 @@ use crate::syntax::ast::with_stack;
 pub(super) fn validate(configuration: &Configuration) -> Diagnostics {
     let mut diagnostics = Diagnostics::new();
     validate_node(&configuration.root, None, None, &mut diagnostics);
+    diagnostics
+}
+
+/// Checks that modules have the provider configurations that they pass on. Loading cannot: tests add configurations.
+pub fn validate_passed_providers(configuration: &Configuration) -> Diagnostics {
+    let mut diagnostics = Diagnostics::new();
+    let root = &configuration.root;
+    let address = |node: &ModuleNode, config: &LocalProviderConfig| ProviderConfigAddress {
+        module: node.path.clone(),
+        provider: node.module.provider_for_local_name(&config.local_name),
+        alias: config.alias.clone(),
+    };
+    let required = root.module.settings.required_providers.keys();
+    let implied = required.map(|name| address(root, &LocalProviderConfig::default_of(&**name)));
+    let mut present: BTreeSet<ProviderConfigAddress> =
+        configuration.provider_configs().map(|(address, _)| address).chain(implied).collect();
+    for node in configuration.modules() {
+        for (name, call) in &node.module.module_calls {
+            let Some(child) = node.children.get(name) else { continue };
+            for PassedProvider { in_child, in_parent, .. } in &call.providers {
+                let given = address(node, &in_parent.config);
+                if !present.contains(&given) {
+                    let detail = format!(
+                        "There is no provider configuration {} in {} that could be passed to {}. Declare it in a provider block, or pass it in from the calling module.",
+                        in_parent.config,
+                        module_text(node),
+                        child.path
+                    );
+                    let error = Diagnostic::error(format!("missing provider {given}"), detail);
+                    diagnostics.push(error.at(in_parent.name_span));
+                }
+                present.insert(address(child, &in_child.config));
+            }
+        }
+    }
     diagnostics
 }
 
@@ -48,6 +83,7 @@ fn validate_node(
     let mut check = Check { node, names, diagnostics };
     check.duplicate_requirements();
     check.implied_names();
+    check.providers_of_imports();
     check.passed_down(caller);
     if let Some(caller) = caller {
         check.own_configs(caller, no_configs);
@@ -187,6 +223,24 @@ impl Check<'_, '_> {
         }
     }
 
+    /// A provider of an import block is for a configuration that is still to be written, or is the one that its resource names.
+    fn providers_of_imports(&mut self) {
+        let module = &self.node.module;
+        for import in module.imports.iter().filter(|import| import.target.module.is_root()) {
+            let named = import.provider.as_ref().map(|provider| &provider.config);
+            if let Some(span) = import.provider_span
+                && let Some(block) = module.resources.get(&import.target.resource)
+                && block.provider.as_ref().map(|provider| &provider.config) != named
+            {
+                self.error(
+                    "Invalid import provider argument",
+                    "The provider argument can only be specified in import blocks that will generate configuration.\n\nUse the provider argument in the target resource block to configure the provider for a resource with explicit provider configuration.".to_owned(),
+                    span,
+                );
+            }
+        }
+    }
+
     /// What this module passes to those that it calls.
     fn passed_down(&mut self, caller: Option<Caller<'_>>) {
         let node = self.node;
@@ -289,12 +343,8 @@ impl Check<'_, '_> {
         for passed in &caller.call.providers {
             let (child, given) = (&passed.in_child, &passed.in_parent);
             let name = &child.config;
-            // An alias that the child does not expect says nothing of the provider.
-            let required = match name.alias {
-                Some(_) if !self.names.empty.contains_key(name) => None,
-                _ => self.required(&name.local_name),
-            };
-            let declared = required.is_some();
+            let required = self.required(&name.local_name);
+            let declared = required.is_some() && name.alias.is_none();
             let alias = self.names.aliases.get(name);
             let provider =
                 alias.or(required).cloned().unwrap_or_else(|| default_provider(&name.local_name));

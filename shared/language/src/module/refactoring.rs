@@ -283,7 +283,7 @@ impl Decoder<'_> {
     ) -> Option<Provisioner> {
         const SUMMARY: &str = "Invalid provisioner block";
         let provisioner = self.provisioner(block)?;
-        if let Some((RemovedSubject::Module(_), _)) = from {
+        if !matches!(from, Some((RemovedSubject::Resource(_), _))) {
             self.error(
                 SUMMARY,
                 "Provisioners are valid only when a removed block targets a managed resource.",
@@ -350,9 +350,8 @@ impl Decoder<'_> {
     }
 
     fn import_target(&mut self, to: &Attribute) -> Option<ConfigResource> {
-        let Some(traversal) = with_computed_keys(&to.expression) else {
-            // Says what is wrong with it.
-            self.traversal(&to.expression);
+        let traversal = with_computed_keys(&to.expression).map(Arc::new);
+        let Some(traversal) = traversal.or_else(|| self.traversal(&to.expression)) else {
             self.refuse_import_target(to.span);
             return None;
         };

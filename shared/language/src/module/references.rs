@@ -180,6 +180,14 @@ impl ModuleNode {
         Some(Diagnostic::error("Reference to scoped resource", detail).at(reference.span))
     }
 
+    /// What is wrong with the `depends_on` of a block in this module.
+    pub fn check_depends_on(&self, depends_on: &[Arc<Traversal>]) -> Diagnostics {
+        let mut diagnostics = Diagnostics::new();
+        Validation { node: self, check: None, diagnostics: &mut diagnostics }
+            .depends_on(depends_on);
+        diagnostics
+    }
+
     fn check_variable(&self, name: &Arc<str>) -> Option<(&'static str, String)> {
         if self.module.variables.contains_key(name) {
             return None;

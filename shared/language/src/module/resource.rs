@@ -12,7 +12,7 @@ use super::{
     ActionTrigger, CheckRule, DependsOn, ListArguments, Provisioner, ProvisionerWhen, Repetition,
 };
 use crate::diagnostics::Diagnostic;
-use crate::reference::{Subject, references_in};
+use crate::reference::{Reference, Subject, traversals_in};
 use crate::source::Span;
 use crate::syntax::ast::{Attribute, Block, Body, Expression, TraversalStep};
 
@@ -51,7 +51,7 @@ impl ResourceBlock {
         match &self.provider {
             Some(reference) => reference.config.clone(),
             None => LocalProviderConfig {
-                local_name: self.address.implied_provider().into(),
+                local_name: self.address.implied_provider().to_ascii_lowercase().into(),
                 alias: None,
             },
         }
@@ -437,24 +437,26 @@ impl Decoder<'_> {
     fn check_trigger(&mut self, element: &Expression) -> bool {
         let mut resources = 0;
         let mut refused = Vec::new();
-        for reference in references_in(element) {
-            let reference = match reference {
-                Ok(reference) => reference,
+        for traversal in traversals_in(element) {
+            let is_named = matches!(traversal.steps.first(), Some(TraversalStep::Attribute { .. }));
+            refused.extend(match Reference::parse(&traversal).map(|reference| reference.subject) {
+                Ok(Subject::Resource(_)) => {
+                    resources += 1;
+                    None
+                }
+                Ok(Subject::EachKey | Subject::CountIndex) => None,
+                _ if is_named && &*traversal.root == "each" => Some((
+                    "Invalid each reference in replace_triggered_by expression",
+                    "Only each.key may be used in replace_triggered_by.",
+                )),
+                _ if is_named && &*traversal.root == "count" => Some((
+                    "Invalid count reference in replace_triggered_by expression",
+                    "Only count.index may be used in replace_triggered_by.",
+                )),
                 Err(diagnostic) => {
                     self.diagnostics.push(diagnostic.at(element.span));
                     return false;
                 }
-            };
-            refused.extend(match &reference.subject {
-                Subject::Resource(_) => {
-                    resources += 1;
-                    None
-                }
-                Subject::EachKey | Subject::CountIndex => None,
-                Subject::EachValue => Some((
-                    "Invalid each reference in replace_triggered_by expression",
-                    "Only each.key may be used in replace_triggered_by.",
-                )),
                 _ => Some((
                     "Invalid reference in replace_triggered_by expression",
                     "Only resources, count.index, and each.key may be used in replace_triggered_by.",

@@ -212,10 +212,18 @@ impl Module {
             requirements.entry(self.provider_for_local_name(&local_name)).or_default();
         }
         for import in &self.imports {
-            if let Some(reference) = &import.provider {
-                let provider = self.provider_for_local_name(&reference.config.local_name);
-                requirements.entry(provider).or_default();
-            }
+            let target = &import.target;
+            let local_name = match &import.provider {
+                Some(reference) => &*reference.config.local_name,
+                // Its configuration is still to be generated.
+                None if target.module.is_root()
+                    && !self.resources.contains_key(&target.resource) =>
+                {
+                    target.resource.implied_provider()
+                }
+                None => continue,
+            };
+            requirements.entry(self.provider_for_local_name(local_name)).or_default();
         }
     }
 }

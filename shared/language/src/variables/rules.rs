@@ -63,7 +63,8 @@ pub(super) fn has_valid_message(
 ) -> bool {
     let mut aside = Evaluation::new(evaluation.scope());
     let value = aside.expression(&rule.error_message);
-    if words != RuleWords::Validation && value.is_known() && aside.diagnostics.is_empty() {
+    let is_decided = value.is_known() || convert(&value, &Type::String).is_err();
+    if words != RuleWords::Validation && is_decided && aside.diagnostics.is_empty() {
         message_of(&mut aside, rule, &value, words);
     }
     let valid = !aside.diagnostics.has_errors();

@@ -24,6 +24,7 @@ mod querying;
 mod regressions;
 mod replacement;
 mod resumed;
+mod schema_checks;
 mod secrets;
 mod served;
 mod slices;

@@ -8,6 +8,7 @@ mod decode;
 mod discovery;
 mod mocks;
 mod options;
+mod provider_types;
 mod under_test;
 mod written_values;
 

@@ -1,0 +1,39 @@
+//! An order for diagnostics that are found concurrently.
+
+use super::{Configuration, Module};
+use crate::diagnostics::{Diagnostic, Diagnostics};
+use crate::source::Span;
+
+/// Orders diagnostics by the declaration that they stand in; those of one declaration stay as they were found, and those
+/// without a place come last.
+pub fn in_declaration_order(configuration: &Configuration, found: Diagnostics) -> Diagnostics {
+    if found.len() < 2 {
+        return found;
+    }
+    let start = |span: Span| (span.file, span.start);
+    let mut starts: Vec<_> =
+        configuration.modules().flat_map(|node| declarations(&node.module)).map(start).collect();
+    starts.sort_unstable();
+    let mut found: Vec<Diagnostic> = found.into_iter().collect();
+    found.sort_by_cached_key(|diagnostic| match diagnostic.subject {
+        Some(subject) => starts.partition_point(|declared| *declared <= start(subject)),
+        None => usize::MAX,
+    });
+    found.into_iter().collect()
+}
+
+/// Where each thing begins that is evaluated on its own.
+fn declarations(module: &Module) -> impl Iterator<Item = Span> {
+    let calls = module.module_calls.values();
+    let arguments = calls.clone().flat_map(|call| &call.config.attributes);
+    (calls.map(|call| call.span))
+        .chain(arguments.map(|argument| argument.span))
+        .chain(module.variables.values().map(|variable| variable.span))
+        .chain(module.locals.values().map(|local| local.span))
+        .chain(module.outputs.values().map(|output| output.span))
+        .chain(module.resources.values().map(|resource| resource.span))
+        .chain(module.provider_configs.values().map(|provider| provider.span))
+        .chain(module.checks.values().flat_map(|check| &check.asserts).map(|rule| rule.span))
+        .chain(module.imports.iter().map(|import| import.span))
+        .chain(module.actions.values().map(|action| action.span))
+}

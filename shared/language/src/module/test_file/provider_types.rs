@@ -1,0 +1,66 @@
+//! Which provider a name in a test file stands for: the one that the first run takes it for.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+
+use values::address::ProviderAddress;
+
+use super::{Run, TestFile};
+use crate::diagnostics::{Diagnostic, Diagnostics};
+use crate::module::{LocalProviderConfig, Module};
+use crate::source::Span;
+
+impl TestFile {
+    /// Refuses runs of the root module that would get the configuration of one provider for another. `module_of` gives
+    /// the module that a run tests.
+    pub fn check_provider_types<'m>(&self, module_of: impl Fn(&Run) -> &'m Module) -> Diagnostics {
+        let mut diagnostics = Diagnostics::new();
+        let mut meanings: HashMap<&Arc<str>, ProviderAddress> = HashMap::new();
+        for run in &self.runs {
+            let module = module_of(run);
+            for (in_file, in_module, span) in self.handed_to(run, module) {
+                let wanted = module.provider_for_local_name(in_module);
+                let meant = meanings.entry(in_file).or_insert_with(|| wanted.clone());
+                if *meant != wanted && run.module.is_none() {
+                    let detail = format!(
+                        "The provider {in_file:?} in {} represents \"{meant}\" in an earlier run, but {in_module:?} in the root module represents \"{wanted}\". Give each provider a name of its own in the test file, and pass it with \"providers\".",
+                        self.name
+                    );
+                    diagnostics.push(Diagnostic::error("Provider type mismatch", detail).at(span));
+                }
+            }
+        }
+        diagnostics
+    }
+
+    /// The file's providers that a run hands to its module: the name here, the name there, and where that is said.
+    fn handed_to<'f>(
+        &'f self,
+        run: &'f Run,
+        module: &Module,
+    ) -> Vec<(&'f Arc<str>, &'f Arc<str>, Span)> {
+        if run.providers.is_empty() {
+            let named = self.providers.iter().filter(|(local, _)| {
+                module.settings.required_providers.contains_key(&local.local_name)
+                    || module.provider_configs.contains_key(*local)
+                    || module
+                        .provider_configs
+                        .contains_key(&LocalProviderConfig::default_of(&*local.local_name))
+            });
+            return named
+                .map(|(local, provider)| {
+                    (&local.local_name, &local.local_name, provider.config.span)
+                })
+                .collect();
+        }
+        let passed = run.providers.iter().map(|passed| (&passed.in_parent, &passed.in_child));
+        let names: HashSet<&Arc<str>> =
+            self.providers.keys().map(|local| &local.local_name).collect();
+        passed
+            .filter(|(here, _)| names.contains(&here.config.local_name))
+            .map(|(here, there)| {
+                (&here.config.local_name, &there.config.local_name, here.name_span)
+            })
+            .collect()
+    }
+}
