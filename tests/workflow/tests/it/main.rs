@@ -30,3 +30,4 @@ mod served;
 mod slices;
 mod soak;
 mod unanswered;
+mod upgrades;
