@@ -74,7 +74,7 @@ impl Declared {
         (block.map(|block| &*block.config), block.map(|block| block.span))
     }
 
-    /// The instances in one instance of the module; `None` after an error. While validating, their keys are not known.
+    /// The instances in one instance of the module; `None` after an error.
     pub(crate) async fn expand(
         self: &Arc<Self>,
         context: &Arc<EvalContext>,

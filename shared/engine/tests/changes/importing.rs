@@ -80,9 +80,10 @@ async fn an_object_is_imported_into_a_module() {
 async fn identifiers_must_be_known_texts() {
     let estate = TestEstate::new();
     let with = |id: &str| TEXT.replace("\"known\"", id);
-    for id in ["\"\"", "null", "sensitive(\"x\")", "[]"] {
+    for id in ["\"\"", "null", "sensitive(\"x\")"] {
         assert_eq!(estate.errors(&with(id)).await, ["Invalid import id argument"], "{id}");
     }
+    assert_eq!(estate.errors(&with("[]")).await, ["Incorrect value type"]);
     let unknown = with("terraform_data.other.id") + "resource \"terraform_data\" \"other\" {}";
     assert_eq!(estate.errors(&unknown).await, ["Invalid import id argument"]);
 }
@@ -131,7 +132,10 @@ async fn an_address_that_cannot_be_meant_is_found_by_validation() {
         ("terraform_data.many[\"a\"]", "The target resource does not use for_each."),
         ("terraform_data.each", "The target resource is using for_each."),
         ("terraform_data.each[0]", "The target resource does not use count."),
-        ("terraform_data.none[0]", "The target resource does not use count."),
+        (
+            "terraform_data.none[0]",
+            "terraform_data.none is not declared, and configuration cannot be generated for an import block with for_each or an instance key. Declare the resource.",
+        ),
         (
             "module.m.terraform_data.x",
             "Resource module.m.terraform_data.x not found. Only resources within the root module are eligible for config generation.",
