@@ -121,9 +121,12 @@ fn unsuitable_target(
         (LastKey::Number, Some(Repetition::Count(_)))
         | (LastKey::Text, Some(Repetition::ForEach(_)))
         | (LastKey::EachKey, Some(Repetition::Count(_) | Repetition::ForEach(_)))
-        | (LastKey::None | LastKey::Computed, _) => return None,
+        | (LastKey::Computed, Some(_))
+        | (LastKey::None, _) => return None,
         (LastKey::Number, _) => "The target resource does not use count.",
-        (LastKey::Text | LastKey::EachKey, _) => "The target resource does not use for_each.",
+        (LastKey::Text | LastKey::EachKey | LastKey::Computed, _) => {
+            "The target resource does not use for_each."
+        }
     };
     Some(Diagnostic::error("Invalid import 'to' expression", detail).at(import.to.span))
 }

@@ -177,7 +177,7 @@ impl Decoder<'_> {
     }
 
     pub(super) fn passed_providers(&mut self, expression: &Expression) -> Vec<PassedProvider> {
-        let items = match &expression.without_parentheses().kind {
+        let items = match &expression.kind {
             ExpressionKind::Object(items) => items,
             ExpressionKind::Invalid => return Vec::new(),
             _ => {
