@@ -111,7 +111,10 @@ def files(cases):
         with prepared(case) as directory:
             _, out, _ = terraform(["validate", "-json"], directory)
             found = json.loads(out)["diagnostics"]
-            answers.append({"errors": [one["summary"] for one in found if one["severity"] == "error"]})
+            errors = [one["summary"] for one in found if one["severity"] == "error"]
+            recorded = case.get("errors", [])
+            same = not case.get("ordered") and sorted(errors) == sorted(recorded)
+            answers.append({"errors": recorded if same else errors})
     return answers
 
 
