@@ -10,6 +10,7 @@ use crate::evaluation::report_unread_data;
 use crate::graph::Walked;
 use crate::hooks::HookObject;
 use crate::object::{Object, ObjectStatus, StoredIdentity};
+use crate::object_codec::mark_by_configuration;
 use crate::planning::{read_data_source, unread};
 use crate::record::body::{Claim, ClaimedAction, ClaimedObject};
 use crate::recorder::{Call, CallRefused, Step};
@@ -56,7 +57,7 @@ async fn change(walk: &Arc<ApplyWalk>, address: &ResourceInstance) -> bool {
 enum Work {
     /// A call of the provider.
     Call { plan: FinalPlan, token: Option<String> },
-    /// To record what the world has: an earlier call came to it.
+    /// To record what the world has: an earlier call came to it, or only its sensitivity changes.
     Accept(Box<Object>),
     /// None: what was not known while planning came to what there is.
     Nothing(FinalPlan),
@@ -170,9 +171,17 @@ impl Target {
         token: Option<String>,
     ) -> Option<Work> {
         let plan = self.final_plan(change, config, &Basis::Planned).await?;
-        Some(match change.action == Action::Update && plan.is_no_change() {
+        if change.action != Action::Update || !plan.changes_nothing() {
+            return Some(Work::Call { plan, token });
+        }
+        Some(match plan.is_no_change() {
             true => Work::Nothing(plan),
-            false => Work::Call { plan, token },
+            // What is sensitive is the record's to know, and no provider's.
+            false => Work::Accept(Box::new(self.answered(
+                plan.planned,
+                plan.private,
+                plan.identity.as_ref(),
+            ))),
         })
     }
 
@@ -196,7 +205,8 @@ impl Target {
         }
         let recorded = self.walk.records.get(&self.address).current;
         match settling.settle(claim, recorded.as_ref()).await {
-            Outcome::There(object) => {
+            Outcome::There(mut object) => {
+                object.value = mark_by_configuration(&self.schema, config, &object.value);
                 let plan = self.final_plan(change, config, &Basis::World(&object)).await?;
                 match plan.changes_nothing() {
                     true => Some(Work::Accept(object)),
@@ -238,7 +248,9 @@ impl Target {
         let mut pause = patience.shortest_pause;
         loop {
             let now = match self.read_world(&known).await {
-                Ok(Some(now)) => now,
+                Ok(Some(now)) => {
+                    Object { value: mark_by_configuration(&self.schema, config, &now.value), ..now }
+                }
                 Ok(None) => {
                     self.is_gone().await;
                     return None;
@@ -329,7 +341,7 @@ impl Target {
         self.walk.members.note_doubt(&self.address);
     }
 
-    /// Records what an earlier call came to.
+    /// Records a change that needs no call.
     async fn accept(self: &Arc<Self>, change: &ResourceInstanceChange, found: Object) -> bool {
         let action = match change.action {
             Action::Update => Action::Update,

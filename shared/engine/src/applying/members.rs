@@ -212,6 +212,12 @@ impl Members {
         let current = member.state.current.as_ref();
         let replaced = current != at_first;
         match (part, change.action) {
+            // Until the replacement has begun, what it replaces is still the current object.
+            (Part::Destroy(Some(_)), Action::CreateThenDelete)
+                if put_aside(&member.standing).is_none() =>
+            {
+                false
+            }
             (Part::Destroy(Some(key)), _) => !member.state.deposed.contains_key(key),
             (Part::Destroy(None), _) => current.is_none() || replaced,
             (Part::Change, Action::CreateThenDelete) => {

@@ -13,10 +13,10 @@ use crate::hashing::HashMap;
 use crate::object_change::without_unknowns;
 use crate::object_codec::{mark_by_schema, resource_schema};
 use crate::plan::PlanMode;
-use crate::planning::named_value;
+use crate::planning::{is_change, named_value};
 use crate::recorder::{OutputsWritten, RecordError};
 use crate::state::{InstanceState, OutputState, State};
-use crate::vertex::{ConfigurationEdges, Vertex};
+use crate::vertex::{ConfigurationEdges, Vertex, direct_resources};
 use language::diagnostics::Diagnostic;
 use providers::TypedSchema;
 use std::collections::{BTreeMap, BTreeSet};
@@ -55,7 +55,9 @@ async fn derive_and_write(
             true => own.clone(),
             false => {
                 let working = evaluate(walk, moved).await;
-                collect(walk, &working, ending).unwrap_or_else(|| own.clone())
+                let mut derived = collect(walk, &working, ending).unwrap_or_else(|| own.clone());
+                respect_others(walk, own, &now.state, &mut derived);
+                derived
             }
         };
         let left = left_alone(&walk.plan.previous.outputs, own, &outputs);
@@ -72,6 +74,30 @@ async fn derive_and_write(
             "Other runs wrote them each time. The instances are recorded; run `plumb apply` again."
                 .into(),
     })
+}
+
+/// Others may have applied a newer configuration. So outputs that this run has no part in are not derived by its older one, and
+/// what they have made sensitive stays so.
+fn respect_others(walk: &ApplyWalk, own: &Outputs, now: &State, derived: &mut Outputs) {
+    let changes = walk.plan.changes.resources.iter().filter(|change| is_change(change));
+    let changed: BTreeSet<ConfigResource> = changes.map(|change| change.address.config()).collect();
+    let (configuration, mut graph) = (&*walk.context.configuration, Graph::new());
+    ConfigurationEdges { configuration, graph: &mut graph }.add_named_values();
+    let is_sensitive = |output: &OutputState| output.value.marks().is_sensitive();
+    for (name, value) in own {
+        let previous = walk.plan.previous.outputs.get(name);
+        let vertex = graph.id(&Vertex::Output(configuration.root.path.clone(), name.clone()));
+        let inputs = vertex.map(|id| direct_resources(&graph, id)).unwrap_or_default();
+        if previous.is_some_and(|previous| previous.value == *value)
+            && !inputs.iter().any(|input| changed.contains(input))
+        {
+            derived.insert(name.clone(), value.clone());
+        } else if now.outputs.get(name).is_some_and(is_sensitive)
+            && !previous.is_some_and(is_sensitive)
+        {
+            derived.entry(name.clone()).and_modify(|value| *value = value.clone().sensitive());
+        }
+    }
 }
 
 /// Outputs that stay as they are recorded if they are as this run planned from: what it did and what others did has

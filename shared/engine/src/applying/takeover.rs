@@ -5,7 +5,7 @@ use super::settling::{Outcome, Settling};
 use crate::context::Context;
 use crate::evaluation::EvalContext;
 use crate::object::{DeposedKey, Object, ObjectStatus, StoredObject};
-use crate::object_codec::{encode, resource_schema};
+use crate::object_codec::{encode, mark_by_configuration, resource_schema};
 use crate::plan::Plan;
 use crate::planning::with_providers;
 use crate::provider_meta::running_for;
@@ -126,6 +126,11 @@ pub(crate) async fn settle(
         }
         Outcome::There(object) => {
             let mut object = with_dependencies(*object, claim);
+            // The world does not know what is sensitive; the configuration of the plan at hand is the best witness.
+            for change in plan.changes.resources.iter().filter(|change| change.address == *address)
+            {
+                object.value = mark_by_configuration(schema, &change.after, &object.value);
+            }
             if claim.provisioners.is_some() {
                 object.status = ObjectStatus::Tainted;
             }

@@ -81,7 +81,7 @@ fn plan_read(
         after,
         requires_replace: Vec::new(),
         private: Arc::default(),
-        dependencies: dependencies(walk, declared),
+        dependencies: super::dependencies::to_record(walk, &declared.resource),
         create_before_destroy: false,
     };
     walk.context.environment.hook(|h| h.post_diff(&change));
@@ -96,7 +96,10 @@ fn keep_read(
     value: Value,
     config: &Value,
 ) {
-    let object = Object { dependencies: dependencies(walk, declared), ..Object::of(value) };
+    let object = Object {
+        dependencies: super::dependencies::to_record(walk, &declared.resource),
+        ..Object::of(value)
+    };
     walk.outcome.refreshed(
         address.clone(),
         RefreshedInstance {
@@ -113,10 +116,6 @@ fn keep_read(
 pub(crate) fn unread(schema: &TypedSchema, config: &Value) -> Value {
     let planned = planned_unknown(&schema.block, &config.unmark_deep());
     without_unknowns(&mark_by_configuration(schema, config, &planned))
-}
-
-fn dependencies(walk: &PlanWalk, declared: &Declared) -> Arc<[values::address::ConfigResource]> {
-    walk.plan_graph.dependencies.get(&declared.resource).cloned().unwrap_or_default()
 }
 
 /// Whether something that it names or depends on is about to change: then what would be read now may

@@ -12,11 +12,10 @@ use crate::plan::PlanMode;
 use crate::state::State;
 use crate::vertex::{ConfigurationEdges, Vertex, direct_resources, references_in_body};
 use language::diagnostics::Diagnostic;
-use language::module::{Configuration, Import, ModuleNode, ResourceBlock};
+use language::module::{Configuration, Import, ResourceBlock};
 use language::reference::{Reference, Subject, references_in};
-use language::syntax::ast::Traversal;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, RwLock};
 use values::address::{ConfigResource, ProviderConfigAddress, ResourceInstance, ResourceMode};
 
 /// What follows from the shape of the graph.
@@ -25,6 +24,8 @@ pub(crate) struct PlanGraph {
     pub(crate) recorded: BTreeMap<ConfigResource, Vec<ResourceInstance>>,
     /// What each resource refers to, not through other resources.
     pub(crate) dependencies: HashMap<ConfigResource, Arc<[ConfigResource]>>,
+    /// The same as records get them, for the resources that have been planned.
+    pub(super) dependencies_to_record: RwLock<HashMap<ConfigResource, Arc<[ConfigResource]>>>,
     /// Resources whose replacement is created first: because they say so, or something that depends
     /// on them does.
     pub(crate) create_before_destroy: HashSet<ConfigResource>,
@@ -139,6 +140,7 @@ pub(crate) fn build(
         imports,
         recorded,
         dependencies,
+        dependencies_to_record: RwLock::default(),
         create_before_destroy,
         data_depends_on,
         targeting: Targeting::default(),
@@ -202,19 +204,17 @@ fn data_depends_on(
         let Some(block) = node.module.resources.get(&resource.resource) else { continue };
         let edges = ConfigurationEdges { configuration, graph };
         let (mut direct, mut through) = (BTreeSet::new(), Vec::new());
-        let mut depends = |node: &ModuleNode, depends: &[Arc<Traversal>]| {
-            for named in depends {
-                match Reference::parse(named).map(|reference| reference.subject) {
-                    Ok(Subject::Resource(on)) => {
-                        direct.insert(on.in_module(&node.path));
-                    }
-                    _ => through.extend(edges.depended(node, std::slice::from_ref(named))),
+        for named in block.depends_on.iter() {
+            match Reference::parse(named).map(|reference| reference.subject) {
+                Ok(Subject::Resource(on)) => {
+                    direct.insert(on.in_module(&node.path));
                 }
+                _ => through.extend(edges.depended(node, std::slice::from_ref(named))),
             }
-        };
-        depends(node, &block.depends_on);
+        }
+        // Unlike its own `depends_on`, that of a module counts with all that lies behind what it names.
         for (caller, named) in edges.module_depends_on(&resource.module) {
-            depends(&caller, &named);
+            through.extend(edges.depended(&caller, &named));
         }
         // What it is read by may be known while what it names is not made yet.
         direct.extend(references_of_block(block).iter().filter_map(|reference| {

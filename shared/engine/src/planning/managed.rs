@@ -241,8 +241,7 @@ async fn plan_change(
         deletion::refuse_prevented(walk, address, Some(block.span));
         return None;
     }
-    let dependencies =
-        walk.plan_graph.dependencies.get(&declared.resource).cloned().unwrap_or_default();
+    let dependencies = super::dependencies::to_record(walk, &declared.resource);
     Some(ResourceInstanceChange {
         address: address.clone(),
         previous_address: walk.origin(address),

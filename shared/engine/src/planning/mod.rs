@@ -4,6 +4,7 @@ mod actions;
 mod data;
 mod deferring;
 mod deletion;
+mod dependencies;
 mod generated;
 mod generated_text;
 mod graph;

@@ -102,7 +102,14 @@ impl Subject<'_> {
             (Some(_), Some(_)) if !values => Vec::new(),
             (Some(planned), Some(actual)) => {
                 let (planned, actual) = (&planned.value, &actual.value);
-                differences(self.block, planned, actual, self.ignored)
+                // What its own resource ignores, another change may have been planned from.
+                let is_read = |path: &Path| {
+                    matches!(self.looked_at, LookedAt::Paths(_))
+                        && self.matters(path, planned, actual)
+                };
+                let ignored: Vec<Path> =
+                    self.ignored.iter().filter(|path| !is_read(path)).cloned().collect();
+                differences(self.block, planned, actual, &ignored)
                     .into_iter()
                     .filter(|found| self.is_changed || self.matters(&found.path, planned, actual))
                     .map(|found| self.changed(&thing, found))

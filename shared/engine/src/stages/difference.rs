@@ -69,6 +69,7 @@ impl Comparison<'_> {
         if planned.kind() == actual.kind() || self.ignored.iter().any(|i| path.starts_with(i)) {
             return;
         }
+        let before = self.found.len();
         stacker::maybe_grow(RED_ZONE, STACK, || match (planned.kind(), actual.kind()) {
             (Kind::Object(a), Kind::Object(b)) => {
                 self.members(shape, a, b, path, context, PathStep::Attribute)
@@ -89,6 +90,13 @@ impl Comparison<'_> {
             }
             _ => self.report(&planned, &actual, path, context),
         });
+        // Keys are a part of the secret, and paths are shown.
+        let has_keys =
+            matches!((planned.kind(), shape), (Kind::Map(..), _) | (Kind::Object(_), Shape::Plain));
+        if context.sensitive && has_keys && self.found.len() > before {
+            self.found.truncate(before);
+            self.report(&planned, &actual, path, context);
+        }
     }
 
     fn members(

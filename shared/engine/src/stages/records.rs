@@ -3,6 +3,7 @@ use crate::changes::Action;
 use crate::estate::{EstateReading, RecordFacts};
 use crate::record::body::{Claim, ClaimState, Doubt, TransactionBody, WrittenBy};
 use crate::saved_plan::{SavedPlan, SetMember};
+use crate::state::InstanceState;
 use crate::transaction::{Fate, Others};
 use crate::verdict::{Outcome, RejectCode, Stage, Verdict};
 use std::collections::BTreeSet;
@@ -47,6 +48,8 @@ pub fn check_records(plan: &SavedPlan, reading: &EstateReading, others: &Others)
     }
     verdicts.extend(doubtful_dependents(plan, reading, &deleted));
     verdicts.extend(new_dependents(plan, reading));
+    verdicts.extend(newly_protected(plan, reading));
+    verdicts.extend(lost_dependencies(plan, reading));
     verdicts.extend(new_instances(plan, reading));
     if verdicts.is_empty() {
         let message = format!(
@@ -222,39 +225,93 @@ fn doubtful_dependents(
     verdicts
 }
 
-/// What was written since and depends on something that the plan deletes.
+/// That a record is not what the plan may count on, with who wrote it.
+fn written_since(reading: &EstateReading, address: &ResourceInstance, and: &str) -> Verdict {
+    let by = reading.records.get(address).map_or_else(String::new, |facts| {
+        format!(" by the run {} of {}", facts.written_by.run, facts.written_by.principal)
+    });
+    let message = format!("it was written{by} since the plan was made, and {and}");
+    Verdict::reject(Stage::Records, RejectCode::Stale, message).on(address).remedy(PLAN_AGAIN)
+}
+
+fn dependencies(instance: &InstanceState) -> impl Iterator<Item = &ConfigResource> {
+    let objects = instance.current.iter().chain(instance.deposed.values());
+    objects.flat_map(|object| object.dependencies.iter())
+}
+
+/// What was written since and depends on something that the plan deletes, or on a name that it gives up.
 fn new_dependents(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
+    let renamed = plan.plan.moves.iter().filter(|(now, was)| now.config() != was.config());
+    let renamed: BTreeSet<ConfigResource> = renamed.map(|(_, was)| was.config()).collect();
     let deleted = deleted_resources(plan);
-    if deleted.is_empty() {
-        return Vec::new();
+    let others = reading
+        .state
+        .instances
+        .iter()
+        .filter(|(address, _)| !plan.write_set.contains_key(*address));
+    let verdicts = others.filter_map(|(address, instance)| {
+        // A dependency that comes without a change of the object leaves the revision as it is.
+        let known = plan
+            .plan
+            .previous
+            .instances
+            .get(address)
+            .filter(|known| known.revision == instance.revision);
+        let mut going = dependencies(instance)
+            .filter(|on| deleted.contains(*on) || renamed.contains(*on))
+            .peekable();
+        going.peek()?;
+        let known: BTreeSet<_> = known.into_iter().flat_map(|known| dependencies(known)).collect();
+        let on = going.find(|on| !known.contains(on))?;
+        let does = if deleted.contains(on) { "deletes" } else { "moves" };
+        Some(written_since(reading, address, &format!("depends on {on}, which the plan {does}")))
+    });
+    verdicts.collect()
+}
+
+/// What the plan changes, and has got `prevent_destroy` since. That, too, leaves the revision as it is.
+fn newly_protected(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
+    let protected = |instance: &InstanceState| {
+        instance.current.as_ref().is_some_and(|object| object.prevent_destroy)
+    };
+    let newly = plan.write_set.keys().filter(|address| {
+        let both =
+            plan.plan.previous.instances.get(*address).zip(reading.state.instances.get(*address));
+        both.is_some_and(|(then, now)| {
+            then.revision == now.revision && !protected(then) && protected(now)
+        })
+    });
+    newly.map(|address| written_since(reading, address, "has prevent_destroy now")).collect()
+}
+
+/// Resources that are gone altogether, and that a change depends on without reading them, as by `depends_on`.
+fn lost_dependencies(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
+    let made = plan
+        .plan
+        .changes
+        .resources
+        .iter()
+        .filter(|change| change.action != Action::NoOp && !change.after.is_null());
+    let mut lost: BTreeSet<&ConfigResource> =
+        made.flat_map(|change| change.dependencies.iter()).collect();
+    // Members of the sets are judged by their revisions.
+    for address in
+        reading.state.instances.keys().chain(plan.write_set.keys()).chain(plan.read_set.keys())
+    {
+        lost.remove(&address.config());
     }
-    let mut verdicts = Vec::new();
-    for (address, instance) in &reading.state.instances {
-        let known = plan.plan.previous.instances.get(address);
-        if known.is_some_and(|known| known.revision == instance.revision)
-            || plan.write_set.contains_key(address)
-        {
-            continue;
-        }
-        let objects = instance.current.iter().chain(instance.deposed.values());
-        let dependency = objects
-            .flat_map(|object| object.dependencies.iter())
-            .find(|dependency| deleted.contains(*dependency));
-        if let Some(dependency) = dependency {
-            let by = reading.records.get(address).map_or_else(String::new, |f| {
-                format!(" by the run {} of {}", f.written_by.run, f.written_by.principal)
-            });
-            let message = format!(
-                "it was written{by} since the plan was made, and depends on {dependency}, which the plan deletes"
-            );
-            verdicts.push(
-                Verdict::reject(Stage::Records, RejectCode::Stale, message)
-                    .on(address)
-                    .remedy(PLAN_AGAIN),
-            );
-        }
-    }
-    verdicts
+    let managed = plan
+        .plan
+        .previous
+        .instances
+        .keys()
+        .filter(|address| address.resource.mode == ResourceMode::Managed);
+    managed
+        .filter(|address| lost.contains(&address.config()))
+        .map(|address| {
+            written_since(reading, address, "is gone, while a planned change depends on it")
+        })
+        .collect()
 }
 
 /// Instances that were recorded since, of resources whose set of instances the plan looked at.
@@ -269,14 +326,9 @@ fn new_instances(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
             && plan.key_sets.contains(&address.containing())
     });
     new.map(|address| {
-        let by = reading.records.get(address).map_or_else(String::new, |facts| {
-            format!(" by the run {} of {}", facts.written_by.run, facts.written_by.principal)
-        });
-        let message = format!(
-            "it was written{by} since the plan was made, and the plan rests on which instances of {} there are",
-            address.containing()
-        );
-        Verdict::reject(Stage::Records, RejectCode::Stale, message).on(address).remedy(PLAN_AGAIN)
+        let and =
+            format!("the plan rests on which instances of {} there are", address.containing());
+        written_since(reading, address, &and)
     })
     .collect()
 }

@@ -16,6 +16,7 @@ mod identities;
 mod interrupted;
 mod killed;
 mod main_job;
+mod overtaken;
 mod partial_results;
 mod programs;
 mod provider_meta;

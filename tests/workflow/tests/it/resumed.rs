@@ -231,3 +231,39 @@ fn a_plan_tells_of_what_was_cut_off_although_it_does_not_touch_it() {
     assert!(said.contains("A change was cut off"), "{said}");
     assert!(said.contains("died while it changed test_thing.one"), "{said}");
 }
+
+#[test]
+fn what_is_moved_and_replaced_by_creating_first_is_deleted_all_the_same() {
+    let after = r#"
+resource "test_thing" "new" {
+  name = "a"
+  kind = "other"
+  lifecycle { create_before_destroy = true }
+}
+moved {
+  from = test_thing.old
+  to   = test_thing.new
+}
+"#;
+    let estate = planned("resource \"test_thing\" \"old\" { name = \"a\" }\n", after);
+    // At each write, where every third point is tried.
+    die_and_go_on(
+        &estate,
+        |point| Death::Write(point.div_ceil(3)),
+        |death, estate| assert_eq!(estate.names(), ["a"], "{death:?}"),
+    );
+}
+
+#[test]
+fn an_update_that_was_cut_off_is_recorded_with_what_is_sensitive() {
+    let thing =
+        |tags: &str| format!("resource \"test_thing\" \"a\" {{\nname = \"a\"\ntags = {tags}\n}}\n");
+    let estate = planned(&thing("null"), &thing("{ a = sensitive(\"canary\") }"));
+    die_and_go_on(
+        &estate,
+        |point| Death::Call(point.div_ceil(3)),
+        |death, estate| {
+            assert!(!estate.succeed(&["show"]).stdout.contains("canary"), "{death:?}");
+        },
+    );
+}

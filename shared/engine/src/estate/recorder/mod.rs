@@ -249,8 +249,9 @@ impl EstateRecorder {
             .map_err(|error| unwritable(address, &error))?;
         // What is not claimed gives way to whoever wrote it meanwhile.
         let yields = matches!(kind, Kind::Refresh);
+        let vacant = yields && self.is_vacant(address, &slot).await;
         let expected = match &state.version {
-            Some(planned) if yields && self.own_claim(&slot).is_none() => planned,
+            Some(planned) if yields && !vacant && self.own_claim(&slot).is_none() => planned,
             _ => &slot.version,
         };
         if slot.stray.is_some() {
@@ -294,6 +295,17 @@ impl EstateRecorder {
                 Err(self.spilled(address, &key, &encoded, &error))
             }
         }
+    }
+
+    /// Whether a data source's record is a tombstone or shell that nobody works on: plans take it for absent, whatever its version.
+    async fn is_vacant(&self, address: &ResourceInstance, slot: &Slot) -> bool {
+        if address.resource.mode != ResourceMode::Data || !slot.revision.0.is_empty() {
+            return false;
+        }
+        let Some(claim) = slot.carried.as_ref().and_then(|facts| facts.claim.as_ref()) else {
+            return true;
+        };
+        matches!(self.estate.read_header().await, Ok(Some(header)) if !header.under_way.contains(&claim.transaction))
     }
 
     /// Remembers what a record says since it was written.

@@ -68,8 +68,8 @@ macro_rules! groups {
 }
 
 groups!(
-    conditions, crossings, failures, files, keys, lifecycle, mixed, modules, moves, nested, orders,
-    provider, rules, state, types, values
+    conditions, crossings, failures, files, indirect, keys, lifecycle, mixed, modules, moves,
+    nested, orders, provider, rules, state, types, values
 );
 
 #[test]
