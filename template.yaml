@@ -1015,6 +1015,11 @@ Resources:
                 Effect: Allow
                 Action: [events:PutEvents]
                 Resource: {Fn::Sub: "arn:${AWS::Partition}:events:${AWS::Region}:${AWS::AccountId}:event-bus/default"}
+              # Step Functions asks for this while it creates the state machine.
+              - Sid: HearOfTheirEnds
+                Effect: Allow
+                Action: [events:PutTargets, events:PutRule, events:DescribeRule]
+                Resource: {Fn::Sub: "arn:${AWS::Partition}:events:${AWS::Region}:${AWS::AccountId}:rule/StepFunctionsGetEventsForStepFunctionsExecutionRule"}
               - Sid: ReadSweeps
                 Effect: Allow
                 Action: [s3:GetObject]
@@ -1085,10 +1090,6 @@ Resources:
             Resource:
               - {Fn::Sub: "arn:${AWS::Partition}:states:${AWS::Region}:${AWS::AccountId}:execution:${Run.Name}:*"}
               - {Fn::Sub: "arn:${AWS::Partition}:states:${AWS::Region}:${AWS::AccountId}:execution:${Run.Name}/*"}
-          - Sid: HearOfTheirEnds
-            Effect: Allow
-            Action: [events:PutTargets, events:PutRule, events:DescribeRule]
-            Resource: {Fn::Sub: "arn:${AWS::Partition}:events:${AWS::Region}:${AWS::AccountId}:rule/StepFunctionsGetEventsForStepFunctionsExecutionRule"}
 
   HttpApi:
     Type: AWS::ApiGatewayV2::Api

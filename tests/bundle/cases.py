@@ -71,6 +71,8 @@ data "test_thing" "unknown" {{
 def forks(scene, estate):
     """A fork's pull request plans nothing; one of the repository itself plans, and its comment is kept up to date."""
     scene.github.branches["change"] = scene.commit(estate, "", "next")
+    status, said = scene.plumb("ada", estate, "submit", "-follow", "next")
+    assert status == 0, said
     words = scene.github.commit({"README.md": "Words."}, "change")
     [run] = scene.pull_request(words, base="next")[1]["runs"]
     assert scene.wait(estate, run, "nothing_to_do")["code"] == "untouched"

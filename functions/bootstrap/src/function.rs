@@ -12,6 +12,7 @@ use runs::local_deployment::Handover;
 use runs::provider_mirror::UnpackedChecksums;
 use runs::stores::StoreSurroundings;
 use std::ffi::OsString;
+use std::fs::{File, TryLockError};
 use std::path::PathBuf;
 use std::sync::Arc;
 use tokio::sync::OnceCell;
@@ -22,8 +23,6 @@ const SCRATCH: &str = "plumbline";
 const PACKAGE_ROOM: u64 = 256 << 20;
 /// Megabytes that they may take.
 const PACKAGE_ROOM_VARIABLE: &str = "PLUMB_PROVIDER_STORAGE_MB";
-/// What Lambda calls the environment of this process, and no other.
-const ENVIRONMENT_VARIABLE: &str = "AWS_LAMBDA_LOG_STREAM_NAME";
 /// The address of the deployment's API, for links.
 const API_VARIABLE: &str = "PLUMB_API";
 
@@ -32,20 +31,22 @@ pub struct Function {
     /// What handlers begin with.
     pub environment: FunctionEnvironment,
     surroundings: Arc<Surroundings>,
+    _scratch_lock: Option<File>,
 }
 
 impl Function {
     /// The function that this process is.
     pub(crate) fn from_process() -> Function {
-        let inherited: Vec<(OsString, OsString)> = std::env::vars_os().collect();
+        let mut inherited: Vec<(OsString, OsString)> = std::env::vars_os().collect();
         let text = inherited.iter().filter_map(|(k, v)| Some((k.to_str()?, v.to_str()?)));
         let variables: std::collections::BTreeMap<String, String> =
             text.map(|(k, v)| (k.to_owned(), v.to_owned())).collect();
         let room = variables.get(PACKAGE_ROOM_VARIABLE).and_then(|text| text.parse::<u64>().ok());
-        // Bundles and packages are removed by who put them there: environments that share a machine, as stand-ins for Lambda have
-        // them, share no folder.
-        let own = variables.get(ENVIRONMENT_VARIABLE).map(|name| folder_name(name));
-        let scratch = std::env::temp_dir().join(SCRATCH).join(own.unwrap_or_default());
+        let (scratch, scratch_lock) = take_scratch();
+        // Lambda has none, and providers keep caches there.
+        if !variables.contains_key("HOME") {
+            inherited.push(("HOME".into(), scratch.clone().into()));
+        }
         let surroundings = Arc::new(Surroundings::default());
         let program = std::env::current_exe().unwrap_or_else(|_| PathBuf::from("bootstrap"));
         let environment = FunctionEnvironment {
@@ -62,7 +63,7 @@ impl Function {
             local: None,
             handover: Handover::default(),
         };
-        Function { environment, surroundings }
+        Function { environment, surroundings, _scratch_lock: scratch_lock }
     }
 
     /// Region and credentials of the function.
@@ -76,9 +77,19 @@ impl Function {
     }
 }
 
-/// A name as one part of a path.
-fn folder_name(name: &str) -> String {
-    name.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '-' }).collect()
+/// The first folder that no other process holds. In Lambda that is the same for every function, as paths in plans need it; stand-ins
+/// for Lambda run several on one machine.
+fn take_scratch() -> (PathBuf, Option<File>) {
+    let mut number = 0;
+    loop {
+        let folder = std::env::temp_dir().join(SCRATCH).join(number.to_string());
+        // Whoever needs the folder says what is wrong with it.
+        let lock = std::fs::create_dir_all(&folder).and_then(|()| File::open(&folder)).ok();
+        match lock.as_ref().map(File::try_lock) {
+            Some(Err(TryLockError::WouldBlock)) => number += 1,
+            _ => return (folder, lock),
+        }
+    }
 }
 
 /// The role of the function, found out once.

@@ -77,8 +77,11 @@ pub async fn put_by_digest(
     folder: &str,
     content: Bytes,
 ) -> Result<ArtifactReference, ArtifactError> {
-    let key = format!("{folder}/{}", digest(&content));
-    put(store, &key, content).await
+    let digest = digest(&content);
+    let key = format!("{folder}/{digest}");
+    // The same bytes may be there, and about to expire.
+    store.put(&Key::new(key.as_str())?, content, PutMode::Overwrite).await?;
+    Ok(ArtifactReference { key, digest })
 }
 
 /// Reads a content, and believes it only if it is what the reference says.

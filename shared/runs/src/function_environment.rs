@@ -3,7 +3,7 @@
 
 use crate::artifact::{self, ArtifactError, ArtifactReference};
 use crate::assumed_role::RoleError;
-use crate::bundle::{ArchiveLayout, Bounds, BundleError, BundleFiles, BundleFolder};
+use crate::bundle::{ArchiveLayout, Bounds, BundleError, BundleFiles};
 use crate::deployment::{self, Deployment, DeploymentError};
 use crate::deployment_stores::DeploymentStores;
 use crate::estate_inputs::EstateInputs;
@@ -40,8 +40,6 @@ use std::sync::Arc;
 
 /// How many instances are worked on at once.
 const PARALLELISM: usize = 10;
-/// How many bundles stay unpacked.
-const BUNDLES: usize = 4;
 /// Where a directory keeps records by default. A bundle has none.
 const STORE: &str = ".plumb";
 /// `store.kubernetes` as an inline table, where the records are there and all else stays in the bucket.
@@ -92,7 +90,7 @@ pub enum FunctionEnvironmentError {
     /// The bundle has none, or it has no such estate.
     #[error(
         "{file} in the bundle has no estate {estate:?}, so that its directory is not known; add [estates.{estate}] to the \
-         repository's {file}",
+         repository's {file}, and commit that file",
         file = project::FILE
     )]
     NoEstate {
@@ -283,7 +281,7 @@ impl FunctionEnvironment {
         }
     }
 
-    /// Unpacks a bundle, unless an earlier invocation has, and finds the estate in it.
+    /// Unpacks a bundle in place of the last one, and finds the estate in it.
     ///
     /// # Errors
     /// Where it is gone or altered, or does not have the estate.
@@ -293,13 +291,12 @@ impl FunctionEnvironment {
         reference: &ArtifactReference,
         estate: &EstateName,
     ) -> Result<OpenBundle, FunctionEnvironmentError> {
-        let folder = BundleFolder::new(self.scratch.join("bundles"), BUNDLES);
-        if let Some(root) = folder.find(&reference.digest) {
-            return find_estate(root, estate);
-        }
         let archive = artifact::get(artifacts, reference).await?;
         let files = BundleFiles::from_archive(&*archive, ArchiveLayout::Stored, Bounds::default())?;
-        find_estate(folder.unpack(&reference.digest, &files)?, estate)
+        // Always the same path, since `abspath` and `path.cwd` put it into plans; and afresh, since providers write there.
+        let root = self.scratch.join("bundle");
+        files.replace(&root)?;
+        find_estate(root, estate)
     }
 
     /// Everything that a handler needs.
@@ -328,7 +325,8 @@ impl FunctionEnvironment {
         let packages = provider_mirror::install(&*mirror, &bundle.locks, &folder).await?;
         let timeouts = PluginTimeouts::default();
         let host =
-            PluginHost::new(self.watchdog.clone(), inputs.environment(&self.inherited), timeouts);
+            PluginHost::new(self.watchdog.clone(), inputs.environment(&self.inherited), timeouts)
+                .in_directory(bundle.directory.clone());
         let files = bundle.files();
         let estates = KnownEstates {
             working_directory: bundle.directory.clone(),
@@ -358,7 +356,11 @@ impl FunctionEnvironment {
             environment: Environment {
                 files,
                 working_directory: bundle.directory.clone(),
-                home_directory: None,
+                home_directory: self
+                    .inherited
+                    .iter()
+                    .find(|(name, _)| name == "HOME")
+                    .map(|(_, home)| home.into()),
                 clock,
                 random,
                 providers: Arc::new(providers),

@@ -20,23 +20,24 @@ const ATTEMPTS: u32 = 8;
 /// Folders and files from the repository's top, each with the day since the epoch on which it was last seen in use.
 type UsedPaths = BTreeMap<String, i64>;
 
-/// Whether a change of these files concerns an estate. It costs one read where the estate's `paths` do not say so.
+/// Whether a change of these files concerns an estate. It costs one read where the estate's `paths` do not say so, and is
+/// `None` where nothing has been noted of the estate then.
 pub(crate) async fn touches(
     states: &RunStates,
     estate: &EstateReference,
     settings: &DeployedEstate,
     files: &[String],
-) -> Result<bool, StoreError> {
+) -> Result<Option<bool>, StoreError> {
     let changed = |path: &String| {
         let path = Path::new(path).strip_prefix(".").unwrap_or(Path::new(path));
         files.iter().any(|file| Path::new(file).starts_with(path))
     };
     if settings.paths.is_empty() || settings.paths.iter().any(changed) {
-        return Ok(!files.is_empty());
+        return Ok(Some(!files.is_empty()));
     }
-    let Some(record) = states.store().get(&key(estate)?).await? else { return Ok(false) };
+    let Some(record) = states.store().get(&key(estate)?).await? else { return Ok(None) };
     // The run that this begins replaces what cannot be read.
-    Ok(decoded(&record).is_none_or(|used| used.keys().any(changed)))
+    Ok(Some(decoded(&record).is_none_or(|used| used.keys().any(changed))))
 }
 
 /// Notes what a commit of an estate uses.

@@ -12,6 +12,7 @@ use crate::{CommandEnd, CommandError, CommandRequest, Commands, ShowLine, StopSi
 use crate::{ProviderError, StartFailure};
 use async_trait::async_trait;
 use std::ffi::OsString;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 use values::address::ProviderAddress;
@@ -40,6 +41,7 @@ impl Default for PluginTimeouts {
 pub struct PluginHost {
     watchdog: Arc<Watchdog>,
     environment: Vec<(OsString, OsString)>,
+    directory: Option<PathBuf>,
     timeouts: PluginTimeouts,
     living: Mutex<Vec<Weak<Process>>>,
 }
@@ -54,9 +56,18 @@ impl PluginHost {
         PluginHost {
             watchdog: Arc::new(Watchdog::new(watchdog)),
             environment: environment.into_iter().collect(),
+            directory: None,
             timeouts,
             living: Mutex::default(),
         }
+    }
+
+    /// Has plugins work in a root module's folder instead of this process's: they take relative paths against it. Their programs
+    /// need absolute paths then.
+    #[must_use]
+    pub fn in_directory(mut self, directory: PathBuf) -> PluginHost {
+        self.directory = Some(directory);
+        self
     }
 
     /// Starts a plugin and connects to it.
@@ -83,10 +94,16 @@ impl PluginHost {
         ];
         let environment = self.environment.iter().cloned();
         let environment = environment.chain(own.map(|(k, v)| (k.into(), v.into())));
-        let (process, mut stdout) =
-            Process::spawn(&self.watchdog, address, &command.program, &command.args, environment)
-                .await
-                .map_err(failed)?;
+        let (process, mut stdout) = Process::spawn(
+            &self.watchdog,
+            address,
+            &command.program,
+            &command.args,
+            self.directory.as_deref(),
+            environment,
+        )
+        .await
+        .map_err(failed)?;
         let process = Arc::new(process);
         self.remember(&process);
         let limit = self.timeouts.start;

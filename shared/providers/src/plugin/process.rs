@@ -31,6 +31,7 @@ impl Process {
         provider: &ProviderAddress,
         program: &Path,
         args: &[OsString],
+        directory: Option<&Path>,
         environment: impl Iterator<Item = (OsString, OsString)>,
     ) -> Result<(Process, BufReader<ChildStdout>), StartFailure> {
         let refused = |e: std::io::Error| StartFailure::Spawn {
@@ -38,6 +39,9 @@ impl Process {
             detail: e.to_string(),
         };
         let mut command = watchdog.gate(program, args);
+        if let Some(directory) = directory {
+            command.current_dir(directory);
+        }
         command
             .env_clear()
             .envs(environment)

@@ -80,7 +80,7 @@ impl Api<'_> {
                 let Some(files) = files else { return Some(estate) };
                 let touched = used_paths::touches(&self.states, &estate, settings, files).await;
                 // No host repeats a delivery: in doubt, the estate is planned.
-                touched.unwrap_or(true).then_some(estate)
+                matches!(touched, Ok(Some(true)) | Err(_)).then_some(estate)
             });
         }
         let touched: Vec<_> = iter(looks).buffered(AT_ONCE).collect().await;
@@ -92,7 +92,8 @@ impl Api<'_> {
         for state in states {
             self.execute(state).await?;
         }
-        for state in states {
+        // A pull request ends nothing, and has a run for every estate.
+        for state in states.iter().filter(|state| state.mode != Mode::Plan) {
             self.finish(&state.estate).await?;
         }
         let runs: Vec<&str> = states.iter().map(|state| state.run.as_str()).collect();
@@ -176,7 +177,8 @@ pub(super) fn by(principal: &Principal) -> Author {
 fn run_of(commit: &Commit, estate: &EstateReference, mode: Mode, before: Option<&str>) -> RunId {
     let mode = mode.to_string();
     let parts = [&*commit.repository, &*commit.sha, estate.0.as_str(), &*mode];
-    digest(&parts.into_iter().chain(before).collect::<Vec<_>>())
+    let request = commit.pull_request.map(|number| number.to_string());
+    digest(&parts.into_iter().chain(request.as_deref()).chain(before).collect::<Vec<_>>())
 }
 
 pub(super) fn digest(parts: &[&str]) -> RunId {

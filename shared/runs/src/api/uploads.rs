@@ -1,11 +1,10 @@
 //! Bundles that come with a request. They are kept as they come: `fetch` unpacks them, and holds no right to approve.
 
 use super::{Api, ApiError};
-use crate::artifact::{self, ArtifactError, ArtifactReference};
+use crate::artifact::{self, ArtifactReference};
 use crate::run_reference::EstateReference;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use records::{Key, PutMode};
 
 /// Bytes of an uploaded bundle: in base64 it has to fit into the 6 MB of a function's event.
 pub const LARGEST_UPLOAD: usize = 4 << 20;
@@ -23,12 +22,7 @@ impl Api<'_> {
         if archive.len() > LARGEST_UPLOAD {
             return Err(ApiError::UploadTooLarge { bytes: archive.len() });
         }
-        let digest = artifact::digest(&archive);
-        let key = Key::new(format!("{FOLDER}/{digest}")).map_err(ArtifactError::from)?;
         let stores = self.environment.stores(&estate.0).await?;
-        // The same bytes may be there, and about to expire.
-        let kept = stores.artifacts.put(&key, archive.into(), PutMode::Overwrite).await;
-        kept.map_err(ArtifactError::from)?;
-        Ok(ArtifactReference { key: key.to_string(), digest })
+        Ok(artifact::put_by_digest(&*stores.artifacts, FOLDER, archive.into()).await?)
     }
 }

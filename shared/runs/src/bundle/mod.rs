@@ -9,7 +9,6 @@ mod folder;
 mod links;
 
 pub use archive::{ArchiveLayout, Bounds};
-pub use folder::BundleFolder;
 pub(crate) use folder::folder_files;
 
 use bytes::Bytes;

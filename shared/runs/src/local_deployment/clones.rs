@@ -59,12 +59,15 @@ impl Repository for LocalClone {
 
     async fn commit_at(&self, kind: RefKind, name: &str) -> Result<String, HostError> {
         let reference = format!("refs/{}/{name}", kind.namespace());
-        let said =
-            self.git(&["rev-list", "-1", "--ignore-missing", &reference, "--"], SAID).await?;
-        match String::from_utf8_lossy(&said).trim() {
-            "" => Err(self.failed(format!("has no {reference}"), HostErrorKind::Absent)),
-            sha => Ok(sha.to_owned()),
+        // Listed first: as a revision, a name that ends in `-gHASH` would be that commit.
+        let listed = self
+            .git(&["for-each-ref", "--count=1", "--format=%(refname)", &reference], SAID)
+            .await?;
+        if listed.trim_ascii() != reference.as_bytes() {
+            return Err(self.failed(format!("has no {reference}"), HostErrorKind::Absent));
         }
+        let sha = self.git(&["rev-list", "-1", &reference, "--"], SAID).await?;
+        Ok(String::from_utf8_lossy(sha.trim_ascii()).into_owned())
     }
 
     async fn compare(&self, base: &str, head: &str) -> Result<Comparison, HostError> {

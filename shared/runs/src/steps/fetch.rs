@@ -14,9 +14,9 @@ use crate::source::{self, Source};
 use crate::{project, used_paths};
 use engine::Variables;
 use language::diagnostics::{Diagnostic, Diagnostics};
-use language::module::Configuration;
+use language::module::{Configuration, ModuleSource};
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::PathBuf;
 
 /// Bytes of an archive as it comes, which are held in memory.
 const LARGEST_ARCHIVE: u64 = 128 << 20;
@@ -68,6 +68,9 @@ async fn pin(
     repository: &dyn Repository,
     revision: &Revision,
 ) -> Result<Commit, StepError> {
+    if let Some(commit) = &step.state.resolved {
+        return Ok(commit.clone());
+    }
     let found = repository::resolve(repository, revision, step.run.mode).await?;
     step.note(Told::default(), |state| {
         state.resolved.get_or_insert_with(|| found.clone());
@@ -89,7 +92,7 @@ async fn touches_estate(
     }
     let Some(files) = repository::proposed_files(repository, commit).await else { return Ok(true) };
     let touched = used_paths::touches(&step.states, &step.run.estate, settings, &files).await;
-    Ok(touched.map_err(RunStateError::from)?)
+    Ok(touched.map_err(RunStateError::from)?.unwrap_or(true))
 }
 
 async fn make_bundle(
@@ -137,10 +140,17 @@ async fn make_bundle(
 
 /// The folders of an estate's modules that are in the repository, its files of values, and the file that names these.
 fn used(bundle: &OpenBundle, source: &Source) -> BTreeSet<String> {
-    let read = source.bundle.files.keys().map(|name| Path::new(&**name));
-    read.filter(|file| !file.starts_with(".terraform"))
-        .filter_map(Path::parent)
-        .chain(bundle.settings.var_files.iter().map(AsRef::as_ref))
+    // By their calls, since a module that is missing concerns the estate too.
+    let called = source.configuration.modules().flat_map(|node| {
+        node.module.module_calls.values().filter_map(|call| match &call.source {
+            Some(ModuleSource::Local(path)) => Some(node.module.directory.join(&**path)),
+            _ => None,
+        })
+    });
+    called
+        .filter(|folder| !normal(folder).starts_with(".terraform"))
+        .chain([PathBuf::new()])
+        .chain(bundle.settings.var_files.iter().map(PathBuf::from))
         .map(|path| normal(&bundle.settings.directory.join(path)).to_string_lossy().into_owned())
         .chain([project::FILE.to_owned()])
         .collect()

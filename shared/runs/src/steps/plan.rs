@@ -80,7 +80,7 @@ async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
         };
         verdicts.extend(gate.evaluate(&outcome.saved).await);
     }
-    let told = match verdicts.is_empty() {
+    let told = match verdicts.is_empty() || diagnostics.has_errors() {
         true => told,
         false => told.verdicts(outcome.saved.id.as_str(), &verdicts)?,
     };

@@ -3,7 +3,7 @@
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use proptest::prelude::*;
-use runs::bundle::{ArchiveLayout, Bounds, BundleError, BundleFiles, BundleFolder};
+use runs::bundle::{ArchiveLayout, Bounds, BundleError, BundleFiles};
 use std::io::Write;
 use tar::{EntryType, Header};
 
@@ -141,23 +141,6 @@ fn what_is_no_archive_is_refused() {
     let cut = &whole[..whole.len() / 2];
     let refused = BundleFiles::from_archive(cut, ArchiveLayout::Plain, Bounds::default());
     assert!(matches!(refused, Err(BundleError::Damaged(_))), "{refused:?}");
-}
-
-#[test]
-fn unpacked_bundles_stay_while_there_is_room() {
-    let folder = tempfile::tempdir().unwrap();
-    let bundles = BundleFolder::new(folder.path().join("bundles"), 2);
-    let files: BundleFiles = [("network/main.tf", "x")].into_iter().collect();
-    let first = bundles.unpack("aa", &files).unwrap();
-    assert_eq!(std::fs::read_to_string(first.join("network/main.tf")).unwrap(), "x");
-    // What was cut off while it was unpacked is not found, and makes way.
-    std::fs::create_dir_all(folder.path().join("bundles/bb.partial/junk")).unwrap();
-    assert_eq!(bundles.find("bb"), None);
-    bundles.unpack("bb", &files).unwrap();
-    bundles.unpack("cc", &files).unwrap();
-    assert!(bundles.find("cc").is_some());
-    let left = std::fs::read_dir(folder.path().join("bundles")).unwrap().count();
-    assert_eq!(left, 2);
 }
 
 proptest! {

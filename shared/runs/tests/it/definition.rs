@@ -296,3 +296,12 @@ fn waiting_ends_no_later_than_plans_expire() {
     let longest = states()["WaitForApproval"]["TimeoutSeconds"].as_i64().unwrap();
     assert!(longest <= engine::saved_plan::DEFAULT_EXPIRY);
 }
+
+#[test]
+fn a_throttled_apply_waits_for_longer_than_several_others_take() {
+    let retrier = &states()["Apply"]["Retry"][0];
+    assert_eq!(retrier["ErrorEquals"], json!(["Lambda.TooManyRequestsException"]));
+    let [attempts, pause] =
+        ["MaxAttempts", "MaxDelaySeconds"].map(|name| retrier[name].as_u64().unwrap());
+    assert!(attempts * pause / 2 > 4 * 900);
+}

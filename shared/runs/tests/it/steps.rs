@@ -552,3 +552,17 @@ async fn what_is_handed_on_is_as_small_for_ten_thousand_resources() {
         assert!(answer.len() < 8_192, "{answer}");
     }
 }
+
+#[tokio::test]
+async fn every_commit_is_unpacked_afresh_at_the_same_path() {
+    let scene = scene(DEPLOYMENT);
+    let main = r#"resource "terraform_data" "a" { input = [path.cwd, fileexists("left")] }"#;
+    let files = [("plumb.toml", PLUMB), ("network/main.tf", main), ("README.md", "")];
+    let run = success(scene.fetch(&scene.begin("r1", Mode::Deploy).await, &files[..2]).await);
+    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
+    scene.approve(&run).await;
+    success(scene.apply(&run).await);
+    let run = success(scene.fetch(&scene.begin("r2", Mode::Deploy).await, &files).await);
+    std::fs::write(scene.environment.scratch.join("bundle/network/left"), "").unwrap();
+    assert!(matches!(scene.plan(&run).await, Answer::NothingToDo { .. }));
+}

@@ -231,3 +231,24 @@ fn an_apply_that_was_killed_with_the_server_goes_on_when_it_is_started_again() {
     let history = clone.succeed(clone.plumb(&["-chdir=network", "runs", "show", run]));
     assert!(history.contains("grace"), "{history}");
 }
+
+#[test]
+fn providers_work_in_the_folder_of_the_fetched_root_module() {
+    let clone = Clone::new();
+    clone.write("network/main.tf", &chain(Path::new("relative")));
+    clone.succeed(clone.git(&[
+        "-c",
+        "user.name=ada",
+        "-c",
+        "user.email=ada@example.com",
+        "commit",
+        "-qam",
+        "a",
+    ]));
+    let serving = clone.serve();
+    let begun = clone.ask(&serving, "ada", &["submit", "-json", "main"]);
+    clone.reaches(&serving, begun["run"].as_str().unwrap(), "told");
+    let mut places = std::fs::read_dir(clone.path().join(".plumb/serve/scratch")).unwrap();
+    assert!(places.any(|place| place.unwrap().path().join("bundle/network/relative").is_dir()));
+    assert!(!clone.path().join("relative").exists());
+}

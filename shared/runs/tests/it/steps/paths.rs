@@ -77,3 +77,14 @@ async fn a_module_is_forgotten_once_the_branch_has_long_done_without_it() {
         assert_eq!(is_planned(&scene, files).await, planned, "after {days} days");
     }
 }
+
+#[tokio::test]
+async fn what_is_not_known_yet_or_is_missing_concerns_an_estate() {
+    let scene = scene(&format!("{DEPLOYMENT}paths = ['network']"));
+    assert!(is_planned(&scene, json!([{"filename": "README.md"}])).await);
+    let files =
+        [("plumb.toml", PLUMB), ("network/main.tf", "module \"a\" { source = \"../forgotten\" }")];
+    let fetched = scene.fetch(&scene.begin("r1", Mode::Deploy).await, &files).await;
+    assert!(matches!(fetched, Answer::Failed { .. }));
+    assert!(is_planned(&scene, json!([{"filename": "forgotten/main.tf"}])).await);
+}
