@@ -117,9 +117,21 @@ pub(crate) async fn proposed_files(
     commit: &Commit,
 ) -> Option<Vec<String>> {
     let base = repository.commit_at(RefKind::Branch, &commit.branch).await.ok()?;
-    match repository.compare(&base, &commit.sha).await.ok()? {
+    changed_files(repository, &base, &commit.sha).await
+}
+
+/// The files that its branch has changed since a commit; `None` where it has not moved on, or that cannot be told.
+pub(crate) async fn later_files(
+    repository: &dyn Repository,
+    commit: &Commit,
+) -> Option<Vec<String>> {
+    let head = repository.commit_at(RefKind::Branch, &commit.branch).await.ok();
+    changed_files(repository, &commit.sha, &head.filter(|head| *head != commit.sha)?).await
+}
+
+async fn changed_files(repository: &dyn Repository, base: &str, head: &str) -> Option<Vec<String>> {
+    match repository.compare(base, head).await.ok()? {
         Comparison::Ahead { files } => files,
-        // It was merged meanwhile.
         Comparison::Contained => None,
     }
 }

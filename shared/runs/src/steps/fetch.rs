@@ -1,13 +1,13 @@
 //! Fetching: a commit in, a bundle out.
 
 use super::tell::Told;
-use super::{ModuleNetwork, Step, StepError, modules, step};
+use super::{ModuleNetwork, SUPERSEDED, Step, StepError, modules, step};
 use crate::artifact;
 use crate::bundle::{ArchiveLayout, Bounds, BundleFiles};
 use crate::function_environment::{FunctionEnvironment, OpenBundle};
 use crate::remote_state::normal;
 use crate::repository::{self, Repositories, Repository, RepositoryError};
-use crate::run_reference::{Answer, Invocation};
+use crate::run_reference::{Answer, Invocation, Mode};
 use crate::run_source::{Commit, Revision, RunSource};
 use crate::run_state::{RunStateError, Status, UNTOUCHED};
 use crate::source::{self, Source};
@@ -59,7 +59,30 @@ async fn work(
     }
     let archive = repository.archive(&commit.sha, LARGEST_ARCHIVE).await;
     let archive = archive.map_err(RepositoryError::from)?;
-    make_bundle(step, network, &archive, ArchiveLayout::OneFolder).await
+    let answer = make_bundle(step, network, &archive, ArchiveLayout::OneFolder).await?;
+    // Only now is it noted what this commit uses.
+    if is_outdated_push(step, &*repository).await? {
+        let why = format!(
+            "The branch has changed this estate again since this push, so that applying it would go back. Unless a newer run is \
+             under way, start one: plumb submit -apply {}",
+            commit.branch
+        );
+        return step.failed(SUPERSEDED, Told::default().line(&why)).await;
+    }
+    Ok(answer)
+}
+
+/// Whether a later push concerns the estate too: deliveries come in any order, and may be sent again days later.
+async fn is_outdated_push(step: &Step<'_>, repository: &dyn Repository) -> Result<bool, StepError> {
+    let (RunSource::Commit(commit), Mode::Deploy) = (&step.state.source, step.run.mode) else {
+        return Ok(false);
+    };
+    let Some(files) = repository::later_files(repository, commit).await else { return Ok(false) };
+    let deployment = step.environment.deployment().await?;
+    let touched =
+        used_paths::touches(&step.states, &step.run.estate, step.settings(&deployment)?, &files)
+            .await;
+    Ok(touched.map_err(RunStateError::from)? == Some(true))
 }
 
 /// The commit of a revision: the first that any attempt of this step has noted.
