@@ -255,7 +255,13 @@ impl Resumed {
     ) -> Result<Executing, TransactionError> {
         self.transaction.members = Arc::new(members);
         let reading = self.transaction.estate.read().await?;
-        Ok(self.transaction.executing(reading, spill).await)
+        let executing = self.transaction.executing(reading, spill).await;
+        // Suspended since it took the lease, this may have read what a takeover has left, and would record its moves and
+        // imports over that. A takeover fences before it strips a claim, so that this write fails then.
+        if executing.progress().members.len() < executing.transaction.members.len() {
+            executing.transaction.lease.change(|_| {}).await?;
+        }
+        Ok(executing)
     }
 
     /// Which invocation of the transaction this is, from 2.

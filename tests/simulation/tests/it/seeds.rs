@@ -17,6 +17,11 @@ fn the_same_seed_takes_the_same_course() {
 }
 
 #[test]
+fn an_invocation_that_is_taken_over_before_it_reads_records_no_move_again() {
+    assert_eq!(failure(9_033_621, None), None);
+}
+
+#[test]
 fn what_must_always_hold_holds_for_every_seed() {
     let number = |name: &str| std::env::var(name).ok().and_then(|text| text.parse().ok());
     let first = number("SIMULATION_FIRST").unwrap_or(1);
