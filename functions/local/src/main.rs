@@ -35,6 +35,10 @@ use invocation::Invocation;
 use std::ffi::OsString;
 use std::process::ExitCode;
 
+/// Plans are made of small values that one thread allocates and another frees, at which the C library's allocator is slow.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// The hidden argument with which this program watches over plugins.
 const WATCHDOG: &str = "__watchdog";
 

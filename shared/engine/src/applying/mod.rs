@@ -327,7 +327,7 @@ pub(crate) async fn apply(
     });
     if !has_cycles(&walk_state.context, &graph) {
         end_after_use(&mut graph, walk_state.context.environment.parallelism);
-        walk(&graph, &walk_state, walk_state.context.environment.parallelism, visit, Vertex::role)
+        walk(graph, &walk_state, walk_state.context.environment.parallelism, visit, Vertex::role)
             .await;
     }
     walk_state.tell_of_failures_and_doubts();

@@ -107,15 +107,18 @@ impl Estate {
             ..State::default()
         };
         reading.header = header;
+        // Keys come nearly in the order of addresses, from which maps are built faster than one entry at a time.
+        let (mut records, mut instances) =
+            (Vec::with_capacity(bodies.len()), Vec::with_capacity(bodies.len()));
         for (key, record) in bodies {
             match self.keys.kind(&key) {
                 Some(KeyKind::Instance) => {
                     let (address, facts, instance) =
                         self.read_instance(&key, record, &mut shared)?;
                     if let Some(instance) = instance {
-                        state.instances.insert(address.clone(), Arc::new(instance));
+                        instances.push((address.clone(), Arc::new(instance)));
                     }
-                    reading.records.insert(address, facts);
+                    records.push((address, facts));
                 }
                 Some(KeyKind::Output) => {
                     let (name, output) = read_output(&key, record)?;
@@ -142,6 +145,8 @@ impl Estate {
                 }
             }
         }
+        reading.records = records.into_iter().collect();
+        state.instances = instances.into_iter().collect();
         void_moved_sources(&mut reading.records, &mut state);
         reading.state = Arc::new(state);
         Ok(reading)

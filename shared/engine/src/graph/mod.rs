@@ -4,7 +4,7 @@ mod walk;
 
 pub(crate) use walk::{Role, Walked, walk};
 
-use crate::hashing::HashMap;
+use crate::hashing::{HashMap, HashSet};
 use std::collections::BTreeSet;
 use std::hash::Hash;
 
@@ -121,6 +121,19 @@ impl<V: Clone + Eq + Hash> Graph<V> {
             pending.extend(self.dependencies(id).filter(|d| !seen[d.index()]));
         }
         seen
+    }
+
+    /// The same one by one, at a cost that does not grow with the rest of the graph.
+    pub(crate) fn reached(
+        &self,
+        from: impl IntoIterator<Item = VertexId>,
+    ) -> impl Iterator<Item = &V> {
+        let (mut pending, mut seen) = (Vec::from_iter(from), HashSet::default());
+        std::iter::from_fn(move || {
+            let id = std::iter::from_fn(|| pending.pop()).find(|id| seen.insert(*id))?;
+            pending.extend(self.dependencies(id));
+            Some(self.vertex(id))
+        })
     }
 
     /// The graph of the vertices for which `keep` is true.

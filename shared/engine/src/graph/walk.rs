@@ -40,34 +40,43 @@ const WAITING: usize = 64;
 ///
 /// The graph must have no cycles. Returns when nothing is left to visit or in flight.
 pub(crate) async fn walk<V, S, F>(
-    graph: &Graph<V>,
+    graph: impl Into<Arc<Graph<V>>>,
     shared: &Arc<S>,
     parallelism: usize,
-    visit: impl Fn(Arc<S>, V) -> F,
-    role: impl Fn(&V) -> Role,
+    visit: fn(Arc<S>, V) -> F,
+    role: fn(&V) -> Role,
 ) where
-    V: Clone + Eq + Hash,
+    V: Clone + Eq + Hash + Send + Sync + 'static,
+    S: Send + Sync + 'static,
     F: Future<Output = Walked> + Send + 'static,
 {
-    let mut schedule = Schedule::new(graph, parallelism, role);
-    let mut running: JoinSet<(VertexId, Walked)> = JoinSet::new();
-    let at_once = parallelism.saturating_add(WAITING);
-    loop {
-        while running.len() < at_once
-            && let Some(id) = schedule.next(running.is_empty())
-        {
-            let visited = visit(shared.clone(), graph.vertex(id).clone());
-            running.spawn(async move { (id, visited.await) });
+    let (graph, shared): (Arc<Graph<V>>, _) = (graph.into(), shared.clone());
+    // A task of its own: the caller may be on a thread outside the runtime, which the end of every visit would have to wake.
+    let mut scheduling = JoinSet::new();
+    scheduling.spawn(async move {
+        let mut schedule = Schedule::new(&graph, parallelism, role);
+        let mut running = JoinSet::new();
+        let at_once = parallelism.saturating_add(WAITING);
+        loop {
+            while running.len() < at_once
+                && let Some(id) = schedule.next(running.is_empty())
+            {
+                let visited = visit(shared.clone(), graph.vertex(id).clone());
+                running.spawn(async move { (id, visited.await) });
+            }
+            let Some((id, outcome)) = next_to_end(&mut running).await else { return };
+            schedule.release(id, outcome);
         }
-        match running.join_next().await {
-            None => return,
-            Some(Ok((id, outcome))) => schedule.release(id, outcome),
-            // A panic in a vertex is a bug of ours: it must not pass for a finished walk.
-            Some(Err(e)) => match e.try_into_panic() {
-                Ok(panic) => std::panic::resume_unwind(panic),
-                Err(_) => return,
-            },
-        }
+    });
+    next_to_end(&mut scheduling).await;
+}
+
+/// `None` where no task is left, or the runtime is going away.
+async fn next_to_end<T: 'static>(tasks: &mut JoinSet<T>) -> Option<T> {
+    match tasks.join_next().await? {
+        Ok(result) => Some(result),
+        // A panic in a vertex is a bug of ours: it must not pass for a finished walk.
+        Err(error) => std::panic::resume_unwind(error.try_into_panic().ok()?),
     }
 }
 
@@ -177,7 +186,7 @@ mod tests {
             seen.lock().unwrap().push(v);
             if v == "b" { Walked::Failed } else { Walked::Done }
         };
-        walk(&g, &seen, 10, visit, |v| if *v == "close" { Role::CleansUp } else { Role::Works })
+        walk(g, &seen, 10, visit, |v| if *v == "close" { Role::CleansUp } else { Role::Works })
             .await;
         let mut seen = seen.lock().unwrap().clone();
         assert_eq!(seen[0], "a");

@@ -180,12 +180,9 @@ fn create_before_destroy(
     });
     let asked: Vec<VertexId> =
         asked.filter_map(|r| graph.id(&Vertex::Resource(r.clone()))).collect();
-    let reached = graph.reachable(asked);
     graph
-        .ids()
-        .zip(reached)
-        .filter(|(_, reached)| *reached)
-        .filter_map(|(id, _)| match graph.vertex(id) {
+        .reached(asked)
+        .filter_map(|vertex| match vertex {
             Vertex::Resource(r) if r.resource.mode == ResourceMode::Managed => Some(r.clone()),
             _ => None,
         })
@@ -228,10 +225,8 @@ fn data_depends_on(
             // A change of anything behind it may make a condition hold.
             through.push(Vertex::Resource(resource.clone()));
         }
-        let ids: Vec<VertexId> = through.iter().filter_map(|v| graph.id(v)).collect();
-        let reached = graph.reachable(ids);
-        let reached = graph.ids().zip(reached).filter(|(_, reached)| *reached);
-        let reached = reached.filter_map(|(id, _)| match graph.vertex(id) {
+        let reached = graph.reached(through.iter().filter_map(|vertex| graph.id(vertex)));
+        let reached = reached.filter_map(|vertex| match vertex {
             Vertex::Resource(r) => Some(r.clone()),
             _ => None,
         });

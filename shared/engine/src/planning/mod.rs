@@ -293,8 +293,17 @@ async fn walked(
         || has_cycles(&walk_state.context, &graph);
     if !errored {
         close(&mut graph, walk_state.context.environment.parallelism);
-        walk(&graph, &walk_state, walk_state.context.environment.parallelism, visit, Vertex::role)
-            .await;
+    }
+    let graph = Arc::new(graph);
+    if !errored {
+        walk(
+            graph.clone(),
+            &walk_state,
+            walk_state.context.environment.parallelism,
+            visit,
+            Vertex::role,
+        )
+        .await;
     }
     Planning { behind: Behind::find(&walk_state, &graph), walk: walk_state, errored }
 }

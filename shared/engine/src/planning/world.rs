@@ -135,7 +135,7 @@ pub(crate) async fn with_providers(
     working.finish_instances(values.into_keys());
     let reading = Arc::new(Reading { walk: walk_state, configuring, found: Mutex::default() });
     walk(
-        &graph,
+        graph,
         &reading,
         reading.walk.context.environment.parallelism,
         Reading::visit,
