@@ -9,6 +9,7 @@ mod context;
 mod declared;
 mod declared_action;
 pub mod deferral;
+pub mod dependents;
 pub mod doubles;
 pub mod editing;
 mod environment;

@@ -1,5 +1,6 @@
 //! What the changes of a plan looked at, by path.
 
+use crate::dependents::SelfReferringModules;
 use std::collections::{BTreeMap, BTreeSet};
 use values::address::{AbsoluteResource, ResourceInstance};
 use values::{Path, Value};
@@ -12,6 +13,8 @@ pub struct Reads {
     pub instances: BTreeMap<ResourceInstance, LookedAt>,
     /// Resources of which it was looked at which instances there are.
     pub key_sets: BTreeSet<AbsoluteResource>,
+    /// Modules of the configuration whose instances may refer to each other.
+    pub self_referring_modules: SelfReferringModules,
 }
 
 /// What was looked at of one instance.

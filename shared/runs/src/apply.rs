@@ -121,6 +121,7 @@ pub async fn apply(
         plan: saved.id.clone(),
         plan_digest: digest,
         expires: saved.expires,
+        self_referring_modules: saved.self_referring_modules.clone(),
         run,
         principal,
         approved_by,

@@ -162,6 +162,7 @@ impl Editor<'_> {
         let random = &*self.estate.random();
         let plan = PlanId::new(random);
         let request = TransactionRequest {
+            self_referring_modules: Default::default(),
             plan: plan.clone(),
             plan_digest: UNSAVED.into(),
             // For as long as a request of it may be on its way.

@@ -112,6 +112,7 @@ pub async fn plan(workplace: &Workplace, request: PlanRequest) -> Result<PlanOut
         write_set,
         read_set,
         key_sets,
+        self_referring_modules: std::mem::take(&mut plan.reads.self_referring_modules),
         ignored: ignored(&plan, configuration),
         ephemeral_variables,
         options: recorded_options,

@@ -62,6 +62,7 @@ impl Edits {
             write_set: self.members(reading).into_keys().map(member).collect(),
             read_set: BTreeMap::new(),
             key_sets: self.whole.clone(),
+            self_referring_modules: Default::default(),
             ignored: BTreeMap::new(),
             ephemeral_variables: BTreeSet::new(),
             options: RecordedOptions::default(),

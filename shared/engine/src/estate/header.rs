@@ -1,4 +1,5 @@
 use super::{Estate, EstateError, Swapped, swap};
+use crate::dependents::SelfReferringModules;
 use crate::identifiers::{PlanId, WriteId, hexadecimal};
 use crate::record::body::{EstateBody, FORMAT, Seal, UnknownFields, decode, encode};
 use crate::state::Lineage;
@@ -34,6 +35,7 @@ pub struct EstateHeader {
     pub serial: u64,
     /// Transactions that have begun and not ended.
     pub under_way: Vec<PlanId>,
+    pub(crate) self_referring_modules: SelfReferringModules,
     pub(crate) sealed: Option<Seal>,
     pub(crate) version: Version,
     pub(crate) unknown: UnknownFields,
@@ -45,6 +47,7 @@ impl EstateHeader {
             lineage: Lineage(body.lineage.into()),
             serial: body.serial,
             under_way: body.under_way,
+            self_referring_modules: body.self_referring_modules,
             sealed: body.sealed,
             version,
             unknown: body.unknown,
@@ -57,6 +60,7 @@ impl EstateHeader {
             lineage: self.lineage.0.to_string(),
             serial: self.serial,
             under_way: self.under_way.clone(),
+            self_referring_modules: self.self_referring_modules.clone(),
             sealed: self.sealed.clone(),
             unknown: self.unknown.clone(),
         }
@@ -129,6 +133,7 @@ impl Estate {
             lineage: Lineage(hexadecimal(&*self.random).into()),
             serial: 0,
             under_way: Vec::new(),
+            self_referring_modules: SelfReferringModules::default(),
             sealed: None,
             version: Version::absent(),
             unknown: UnknownFields::new(),

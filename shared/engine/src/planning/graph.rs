@@ -5,6 +5,7 @@ use super::actions;
 use super::generated;
 use super::targeting::Targeting;
 use crate::declared::is_there;
+use crate::dependents::SelfReferringModules;
 use crate::evaluation::{EvalContext, Operation};
 use crate::graph::{Graph, VertexId};
 use crate::hashing::{HashMap, HashSet};
@@ -31,6 +32,8 @@ pub(crate) struct PlanGraph {
     pub(crate) create_before_destroy: HashSet<ConfigResource>,
     /// For data sources that name managed resources, or depend on them: those that must not be about to change.
     pub(crate) data_depends_on: HashMap<ConfigResource, BTreeSet<ConfigResource>>,
+    /// Modules of the configuration whose instances may refer to each other.
+    pub(super) self_referring_modules: SelfReferringModules,
     /// What alone is planned.
     pub(crate) targeting: Targeting,
     /// Where among the import blocks those of each resource are.
@@ -143,6 +146,7 @@ pub(crate) fn build(
         dependencies_to_record: RwLock::default(),
         create_before_destroy,
         data_depends_on,
+        self_referring_modules: self_referring_modules(configuration, &graph),
         targeting: Targeting::default(),
     };
     if !targets.is_empty() {
@@ -167,6 +171,28 @@ pub(crate) fn build(
         false => graph,
     };
     (plan_graph, graph)
+}
+
+fn self_referring_modules(
+    configuration: &Configuration,
+    graph: &Graph<Vertex>,
+) -> SelfReferringModules {
+    let repeated = configuration.modules().flat_map(|caller| {
+        let calls = caller.module.module_calls.iter();
+        let repeated = calls.filter(|(_, call)| call.count().or(call.for_each()).is_some());
+        repeated.filter_map(|(name, _)| caller.children.get(name))
+    });
+    let self_referring = repeated.filter(|node| {
+        let variables = node
+            .module
+            .variables
+            .keys()
+            .filter_map(|name| graph.id(&Vertex::Variable(node.path.clone(), name.clone())));
+        graph
+            .reached(variables)
+            .any(|vertex| matches!(vertex, Vertex::Output(module, _) if *module == node.path))
+    });
+    self_referring.map(|node| &node.path).collect()
 }
 
 fn create_before_destroy(

@@ -7,6 +7,7 @@
 use super::PlanWalk;
 use crate::actions::ActionInvocation;
 use crate::changes::{Action, ActionReason, ResourceInstanceChange};
+use crate::dependents::Leaving;
 use crate::evaluation::{Expansion, Named, Reader};
 use crate::hashing::{HashMap, HashSet};
 use crate::reads::{LookedAt, ReadPath, Reads};
@@ -120,20 +121,15 @@ impl Search<'_> {
 
     /// What depends on something that goes may not appear or change meanwhile.
     fn dependents(&mut self, changes: &[ResourceInstanceChange]) {
-        let deletes = |c: &&ResourceInstanceChange| {
-            c.deposed.is_none() && (c.action == Action::Delete || c.action.is_replace())
-        };
-        let names = |c: &ResourceInstanceChange| {
-            [Some(c.address.config()), c.previous_address.as_ref().map(ResourceInstance::config)]
-        };
-        let deleted: HashSet<_> =
-            changes.iter().filter(deletes).flat_map(names).flatten().collect();
+        let deleted = Leaving::deleted_by(changes, &self.walk.plan_graph.self_referring_modules);
         if deleted.is_empty() {
             return;
         }
         for (address, instance) in &self.walk.prior.instances {
             let mut objects = instance.current.iter().chain(instance.deposed.values());
-            if objects.any(|object| object.dependencies.iter().any(|d| deleted.contains(d))) {
+            if objects
+                .any(|object| object.dependencies.iter().any(|on| deleted.is_meant(address, on)))
+            {
                 self.found.entry(address.clone()).or_default().existence = true;
             }
         }
@@ -377,7 +373,11 @@ impl Search<'_> {
             let looked_at = found.looked_at(value.as_ref());
             (address, looked_at)
         });
-        Reads { instances: instances.collect(), key_sets: self.key_sets }
+        Reads {
+            instances: instances.collect(),
+            key_sets: self.key_sets,
+            self_referring_modules: self.walk.plan_graph.self_referring_modules.clone(),
+        }
     }
 }
 

@@ -13,6 +13,7 @@ pub use sets::{read_set, write_set};
 pub use signing::{HmacKey, PlanDigest, PlanSignature, PlanSigner, PlanVerifier, SigningError};
 
 use crate::changes::Action;
+use crate::dependents::SelfReferringModules;
 use crate::identifiers::PlanId;
 use crate::plan::Plan;
 use crate::reads::LookedAt;
@@ -30,7 +31,7 @@ use values::Path;
 use values::address::{AbsoluteResource, ProviderAddress, ResourceInstance, ResourceMode};
 
 /// The format of plan files that this version reads and writes.
-pub const FORMAT: u16 = 2;
+pub const FORMAT: u16 = 3;
 /// How long a plan may be applied, in seconds, where nothing else is said.
 pub const DEFAULT_EXPIRY: i64 = 24 * 60 * 60;
 /// The version of this engine: a plan is applied by the version that made it.
@@ -63,6 +64,8 @@ pub struct SavedPlan {
     pub read_set: BTreeMap<ResourceInstance, SetMember>,
     /// Resources of which the changes rest on which instances there are.
     pub key_sets: BTreeSet<AbsoluteResource>,
+    /// Modules of the configuration whose instances may refer to each other.
+    pub self_referring_modules: SelfReferringModules,
     /// Attributes that the configuration wants ignored (`ignore_changes`), where there are any.
     pub ignored: BTreeMap<ResourceInstance, Vec<Path>>,
     /// Root variables whose values are ephemeral: named, never kept; to be given again.

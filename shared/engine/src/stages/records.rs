@@ -1,5 +1,6 @@
 use super::PLAN_AGAIN;
 use crate::changes::Action;
+use crate::dependents::{Leaving, SelfReferringModules};
 use crate::estate::{EstateReading, RecordFacts};
 use crate::record::body::{Claim, ClaimState, Doubt, TransactionBody, WrittenBy};
 use crate::saved_plan::{SavedPlan, SetMember};
@@ -33,11 +34,11 @@ pub fn check_records(plan: &SavedPlan, reading: &EstateReading, others: &Others)
             verdicts.push(doubtful(address, doubt));
         }
     }
-    let deleted = names(&deleted_resources(plan));
+    let deleted = deleted(plan, reading);
     for stray in &reading.strays {
         if plan.write_set.contains_key(&stray.address)
             || plan.read_set.contains_key(&stray.address)
-            || stray.dependencies.iter().any(|resource| deleted.contains(resource))
+            || deleted.meant_among(&stray.address, &stray.dependencies).is_some()
         {
             let message = format!(
                 "a result of the run {} of {} is kept in {}, since its record had been changed by another run",
@@ -47,7 +48,7 @@ pub fn check_records(plan: &SavedPlan, reading: &EstateReading, others: &Others)
         }
     }
     verdicts.extend(doubtful_dependents(plan, reading, &deleted));
-    verdicts.extend(new_dependents(plan, reading));
+    verdicts.extend(new_dependents(plan, reading, &deleted));
     verdicts.extend(newly_protected(plan, reading));
     verdicts.extend(lost_dependencies(plan, reading));
     verdicts.extend(new_instances(plan, reading));
@@ -143,14 +144,14 @@ pub(crate) fn foreign_claims<'r>(
     plan: &SavedPlan,
     reading: &'r EstateReading,
 ) -> Vec<(&'r ResourceInstance, &'r Claim)> {
-    let deleted = names(&deleted_resources(plan));
+    let deleted = deleted(plan, reading);
     let in_the_way = |(address, facts): (&'r ResourceInstance, &'r RecordFacts)| {
         let claim = facts.claim.as_ref().filter(|claim| claim.transaction != plan.id)?;
         let managed = address.resource.mode == ResourceMode::Managed;
         let ours = plan.write_set.contains_key(address)
             || (managed && plan.read_set.contains_key(address))
             || plan.key_sets.contains(&address.containing());
-        let depends = || claim.dependencies.iter().any(|resource| deleted.contains(resource));
+        let depends = || deleted.meant_among(address, &claim.dependencies).is_some();
         (ours || depends()).then_some((address, claim))
     };
     reading.records.iter().filter_map(in_the_way).collect()
@@ -181,28 +182,24 @@ fn abandoned(address: &ResourceInstance, claim: &Claim, by: &TransactionBody) ->
     Verdict::new(Stage::Records, Outcome::Warn, message).on(address).remedy(remedy)
 }
 
-/// By every name that a dependent may know: what is moved and deleted has two.
-fn deleted_resources(plan: &SavedPlan) -> BTreeSet<ConfigResource> {
-    let deletes = |action: Action| action == Action::Delete || action.is_replace();
-    let changes = plan.plan.changes.resources.iter();
-    changes
-        .filter(|change| deletes(change.action) && change.deposed.is_none())
-        .flat_map(|change| [Some(&change.address), change.previous_address.as_ref()])
-        .flatten()
-        .map(ResourceInstance::config)
-        .collect()
+fn deleted<'p>(plan: &'p SavedPlan, reading: &EstateReading) -> Leaving<'p> {
+    Leaving::deleted_by(&plan.plan.changes.resources, &self_referring(plan, reading))
 }
 
-/// As records write them.
-fn names(resources: &BTreeSet<ConfigResource>) -> BTreeSet<String> {
-    resources.iter().map(ToString::to_string).collect()
+/// Those of the plan's configuration, and those that others have applied.
+fn self_referring(plan: &SavedPlan, reading: &EstateReading) -> SelfReferringModules {
+    let mut modules = plan.self_referring_modules.clone();
+    if let Some(header) = &reading.header {
+        modules.include(&header.self_referring_modules);
+    }
+    modules
 }
 
 /// Objects that may exist, and would depend on something that the plan deletes.
 fn doubtful_dependents(
     plan: &SavedPlan,
     reading: &EstateReading,
-    deleted: &BTreeSet<String>,
+    deleted: &Leaving<'_>,
 ) -> Vec<Verdict> {
     if deleted.is_empty() {
         return Vec::new();
@@ -210,8 +207,7 @@ fn doubtful_dependents(
     let mut verdicts = Vec::new();
     for (address, facts) in &reading.records {
         let Some(doubt) = &facts.doubt else { continue };
-        let on = doubt.dependencies.iter().find(|resource| deleted.contains(*resource));
-        let Some(on) = on else { continue };
+        let Some(on) = deleted.meant_among(address, &doubt.dependencies) else { continue };
         // Said already.
         if plan.write_set.contains_key(address) || plan.read_set.contains_key(address) {
             continue;
@@ -240,10 +236,13 @@ fn dependencies(instance: &InstanceState) -> impl Iterator<Item = &ConfigResourc
 }
 
 /// What was written since and depends on something that the plan deletes, or on a name that it gives up.
-fn new_dependents(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
+fn new_dependents(
+    plan: &SavedPlan,
+    reading: &EstateReading,
+    deleted: &Leaving<'_>,
+) -> Vec<Verdict> {
     let renamed = plan.plan.moves.iter().filter(|(now, was)| now.config() != was.config());
-    let renamed: BTreeSet<ConfigResource> = renamed.map(|(_, was)| was.config()).collect();
-    let deleted = deleted_resources(plan);
+    let renamed = Leaving::new(renamed.map(|(_, was)| was), &self_referring(plan, reading));
     let others = reading
         .state
         .instances
@@ -258,12 +257,12 @@ fn new_dependents(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
             .get(address)
             .filter(|known| known.revision == instance.revision);
         let mut going = dependencies(instance)
-            .filter(|on| deleted.contains(*on) || renamed.contains(*on))
+            .filter(|on| deleted.is_meant(address, on) || renamed.is_meant(address, on))
             .peekable();
         going.peek()?;
         let known: BTreeSet<_> = known.into_iter().flat_map(|known| dependencies(known)).collect();
         let on = going.find(|on| !known.contains(on))?;
-        let does = if deleted.contains(on) { "deletes" } else { "moves" };
+        let does = if deleted.is_meant(address, on) { "deletes" } else { "moves" };
         Some(written_since(reading, address, &format!("depends on {on}, which the plan {does}")))
     });
     verdicts.collect()

@@ -28,6 +28,7 @@ pub use progress::{MemberProgress, Progress, Standing};
 pub use settling::{InFlight, Settled, Settler};
 pub use terms::Terms;
 
+use crate::dependents::SelfReferringModules;
 use crate::estate::{Estate, EstateHeader, EstateReading, EstateRecorder, RecorderStart, Spill};
 use crate::identifiers::{PlanId, Principal, RunId, WriteId};
 use crate::record::body::{
@@ -49,6 +50,8 @@ pub struct TransactionRequest {
     pub plan_digest: String,
     /// When it expires, seconds since the epoch.
     pub expires: i64,
+    /// Those of its configuration. The estate's record names them before the first claim, for whoever judges its dependencies.
+    pub self_referring_modules: SelfReferringModules,
     /// The run.
     pub run: RunId,
     /// Who started it.
@@ -114,6 +117,7 @@ impl Transaction {
         let phase = lease.body().await.phase;
         let header = estate
             .change_header(estate.read_header().await?, |header| {
+                header.self_referring_modules.include(&request.self_referring_modules);
                 if !header.under_way.contains(&plan) {
                     header.serial += 1;
                     header.under_way.push(plan.clone());

@@ -201,6 +201,7 @@ pub(crate) fn plan() -> SavedPlan {
         )]
         .into(),
         key_sets: [address("test_thing.b").containing()].into(),
+        self_referring_modules: Default::default(),
         ignored: [(address("test_thing.a"), vec![Path::attribute("ports")])].into(),
         ephemeral_variables: BTreeSet::new(),
         options: RecordedOptions {

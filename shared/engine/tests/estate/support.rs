@@ -89,6 +89,7 @@ pub(crate) fn instance(id: &str) -> InstanceState {
 
 pub(crate) fn request(plan: &str, run: &str) -> TransactionRequest {
     TransactionRequest {
+        self_referring_modules: Default::default(),
         plan: PlanId::from_stored(plan),
         plan_digest: format!("digest of {plan}"),
         expires: NOW + DAY,

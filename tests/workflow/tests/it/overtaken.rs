@@ -77,3 +77,50 @@ fn drift_in_a_sensitive_map_shows_no_keys() {
     refused.assert_failed(&["test_thing.x.tags"]);
     assert!(!refused.said().contains("canary"), "{}", refused.said());
 }
+
+/// Two instances of a module in which `app` refers to `database`.
+fn tenants(peer: &str) -> String {
+    format!(
+        "module \"m\" {{\nsource = \"./m\"\nfor_each = toset([\"a\", \"b\"])\npeer = {peer}\n}}\n"
+    )
+}
+
+/// With the plans `a` and `b`, each of which replaces the database of one tenant.
+fn planned_for_each_tenant() -> Estate {
+    let estate = Estate::new(&tenants("null"));
+    let module = r#"
+        variable "peer" {}
+        resource "terraform_data" "database" {}
+        resource "terraform_data" "app" { input = [terraform_data.database.id, var.peer] }
+        output "database" { value = terraform_data.database.id }
+    "#;
+    estate.write("m/main.tf", module);
+    estate.succeed(&["get"]);
+    estate.succeed(APPLY);
+    for key in ["a", "b"] {
+        estate.succeed(&[
+            "plan",
+            &format!("-replace=module.m[{key:?}].terraform_data.database"),
+            &format!("-out={key}"),
+        ]);
+    }
+    estate
+}
+
+#[test]
+fn replacements_in_different_instances_of_a_module_both_apply() {
+    let estate = planned_for_each_tenant();
+    estate.succeed(&["apply", "a"]);
+    estate.succeed(&["apply", "b"]);
+    estate.assert_settled();
+}
+
+#[test]
+fn an_instance_of_a_module_that_has_come_to_refer_to_another_is_its_dependent() {
+    let estate = planned_for_each_tenant();
+    estate.configure(&tenants(r#"each.key == "b" ? module.m["a"].database : null"#));
+    estate.succeed(APPLY);
+    estate
+        .run(&["apply", "a"])
+        .assert_failed(&[r#"module.m["b"].terraform_data.app"#, "which the plan deletes"]);
+}

@@ -1,4 +1,5 @@
 use super::{Body, UnknownFields};
+use crate::dependents::SelfReferringModules;
 use crate::identifiers::{PlanId, WriteId};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -17,6 +18,9 @@ pub struct EstateBody {
     /// Transactions that have begun and not ended.
     #[serde(default)]
     pub under_way: Vec<PlanId>,
+    /// Modules whose instances referred to each other in any transaction so far.
+    #[serde(default, skip_serializing_if = "SelfReferringModules::is_empty")]
+    pub self_referring_modules: SelfReferringModules,
     /// Why nothing may be planned or changed here.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sealed: Option<Seal>,

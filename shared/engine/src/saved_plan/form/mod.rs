@@ -10,6 +10,7 @@ mod value;
 use super::{Bundle, LockedProvider, RecordedOptions, SavedPlan, SavedPlanError};
 use crate::checks::{CheckForm, from_forms, to_forms};
 use crate::deferral::DeferralReason;
+use crate::dependents::SelfReferringModules;
 use crate::identifiers::PlanId;
 use crate::moving::moved_state;
 use crate::plan::{Plan, PlanMode};
@@ -71,6 +72,7 @@ pub(super) struct PlanForm {
     write_set: SetForm,
     read_set: SetForm,
     key_sets: Vec<String>,
+    self_referring_modules: SelfReferringModules,
     ignored: BTreeMap<String, Vec<PathForm>>,
     ephemeral_variables: BTreeSet<Arc<str>>,
     options: RecordedOptions,
@@ -149,6 +151,7 @@ impl PlanForm {
             write_set: from_set(&saved.write_set)?,
             read_set: from_set(&saved.read_set)?,
             key_sets: saved.key_sets.iter().map(ToString::to_string).collect(),
+            self_referring_modules: saved.self_referring_modules.clone(),
             ignored: ignored.collect::<Result<_, _>>()?,
             ephemeral_variables,
             options: saved.options.clone(),
@@ -285,6 +288,7 @@ impl PlanForm {
             write_set: into_set(self.write_set)?,
             read_set: into_set(self.read_set)?,
             key_sets: key_sets.collect::<Result<_, _>>()?,
+            self_referring_modules: self.self_referring_modules,
             ignored: ignored.collect::<Result<_, _>>()?,
             ephemeral_variables: self.ephemeral_variables,
             options: self.options,
