@@ -136,7 +136,8 @@ impl EvalContext {
         let Some(node) = self.node(&module.path()) else { return false };
         let data = RepetitionData::default();
         let scope = ModuleScope::new(self, node, module, &data, None);
-        let (outcomes, diagnostics) = check_variable(&scope, module, variable, subject);
+        let (outcomes, reads, diagnostics) = check_variable(&scope, module, variable, subject);
+        self.keep_reads(Reader::Validation(module.clone(), variable.name.clone()), reads.into());
         for (place, outcome) in outcomes.iter().enumerate() {
             let (status, problem) = CheckStatus::of(outcome);
             let object = Checkable::Variable(variable.name.clone());

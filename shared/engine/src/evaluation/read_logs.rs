@@ -14,6 +14,8 @@ use values::address::{
 pub(crate) enum Reader {
     /// A variable, local or output.
     Named(ModuleInstance, Named),
+    /// The validations of a variable.
+    Validation(ModuleInstance, Arc<str>),
     /// `count` or `for_each` of a resource.
     Expansion(AbsoluteResource),
     /// `count` or `for_each` of a call, in an instance of the calling module.

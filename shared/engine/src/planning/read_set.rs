@@ -173,12 +173,17 @@ impl Search<'_> {
 
     /// Whether a value is declared to be of this run alone.
     fn is_ephemeral(&self, reader: &Reader) -> bool {
-        let Reader::Named(module, named) = reader else { return false };
-        let Some(node) = self.walk.context.node(&module.path()) else { return false };
-        match named {
-            Named::Variable(name) => node.module.variables.get(name).is_some_and(|v| v.ephemeral),
-            Named::Output(name) => node.module.outputs.get(name).is_some_and(|o| o.ephemeral),
-            Named::Local(_) => false,
+        let node = |module: &ModuleInstance| self.walk.context.node(&module.path());
+        match reader {
+            Reader::Named(module, Named::Variable(name)) | Reader::Validation(module, name) => {
+                node(module)
+                    .and_then(|node| node.module.variables.get(name))
+                    .is_some_and(|v| v.ephemeral)
+            }
+            Reader::Named(module, Named::Output(name)) => node(module)
+                .and_then(|node| node.module.outputs.get(name))
+                .is_some_and(|o| o.ephemeral),
+            _ => false,
         }
     }
 
@@ -236,7 +241,12 @@ impl Search<'_> {
     fn read(&mut self, reader: &Reader, read: &Read, path: Steps, extent: Extent) {
         let module = module_of(reader);
         match &read.subject {
-            Subject::Variable(name) if !module.is_root() => {
+            Subject::Variable(name) => {
+                self.visit(
+                    Reader::Validation(module.clone(), name.clone()),
+                    Steps::new(),
+                    Extent::Value,
+                );
                 let named = Named::Variable(name.clone());
                 self.visit(Reader::Named(module, named), path, extent);
             }
@@ -254,8 +264,7 @@ impl Search<'_> {
                 }
             }
             // What was given to this run, or follows from the address.
-            Subject::Variable(_)
-            | Subject::Path(_)
+            Subject::Path(_)
             | Subject::Terraform(_)
             | Subject::CountIndex
             | Subject::EachKey
@@ -476,7 +485,9 @@ fn module_of(reader: &Reader) -> ModuleInstance {
         Reader::Named(module, Named::Variable(_)) => {
             module.parent().unwrap_or_else(ModuleInstance::root)
         }
-        Reader::Named(module, _) | Reader::Call(module, _) => module.clone(),
+        Reader::Named(module, _) | Reader::Validation(module, _) | Reader::Call(module, _) => {
+            module.clone()
+        }
         Reader::Expansion(resource) => resource.module.clone(),
         Reader::Instance(address) => address.module.clone(),
         Reader::Action(address) => address.module.clone(),

@@ -56,6 +56,20 @@ async fn assert_reads(more: &str, arguments: &str, expected: &[&str]) {
 }
 
 #[tokio::test]
+async fn what_a_variable_that_is_used_was_validated_against() {
+    let variable = r#"
+variable "zone" {
+  default = "z"
+  validation {
+    condition     = var.zone == terraform_data.other.output.zone
+    error_message = "Another zone."
+  }
+}"#;
+    assert_reads(variable, "input = var.zone", &["terraform_data.other [.output.zone]"]).await;
+    assert_reads(variable, "input = 1", &[]).await;
+}
+
+#[tokio::test]
 async fn what_a_command_is_run_with_once_the_instance_is_made() {
     let provisioners = r#"
   provisioner "local-exec" {

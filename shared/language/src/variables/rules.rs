@@ -1,5 +1,6 @@
 //! Conditions, evaluated: whether they hold, and what is said where they do not.
 
+use crate::reads::ReadLog;
 use values::address::ModuleInstance;
 use values::convert::convert;
 use values::{Type, Value};
@@ -254,13 +255,14 @@ fn message_of(
 
 /// Evaluates the validations of a variable of `module` in a scope in which the variable has its final value.
 /// `subject` is where the value was given, or the variable's declaration in a root module. What each came to, in their
-/// order, and what is to be reported.
+/// order, what they looked at, and what is to be reported.
 pub fn check_variable(
     scope: &dyn Scope,
     module: &ModuleInstance,
     variable: &Variable,
     subject: Span,
-) -> (Vec<RuleOutcome>, Diagnostics) {
+) -> (Vec<RuleOutcome>, ReadLog, Diagnostics) {
+    let mut reads = ReadLog::new();
     let mut diagnostics = Diagnostics::new();
     let mut outcomes = Vec::with_capacity(variable.validations.len());
     for rule in &variable.validations {
@@ -270,6 +272,7 @@ pub fn check_variable(
             RuleOutcome::Fail(_) => evaluation.describe(&rule.condition, None),
             _ => Vec::new(),
         };
+        reads.append(evaluation.reads);
         diagnostics.extend(evaluation.diagnostics);
         if let RuleOutcome::Fail(message) = &outcome {
             let place = scope.sources().range(rule.span);
@@ -285,5 +288,5 @@ pub fn check_variable(
         }
         outcomes.push(outcome);
     }
-    (outcomes, diagnostics)
+    (outcomes, reads, diagnostics)
 }
