@@ -8,11 +8,13 @@ use engine::identifiers::PlanId;
 use engine::plan::{Plan, RefreshedInstance};
 use engine::saved_plan::{ENGINE_VERSION, PlanVerifier, SavedPlan, UnverifiedPlan};
 use engine::stages::{AuthenticityFacts, Facts, Waiver, World, validate_saved_plan};
+use engine::state::State;
 use engine::transaction::{Others, Transaction, TransactionError};
 use engine::verdict::Verdict;
 use language::diagnostics::Diagnostics;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use values::Marks;
 use values::address::ResourceInstance;
 
 /// What the stages of a plan came to.
@@ -58,7 +60,9 @@ pub async fn validate(
     let world = match genuine {
         true => {
             let saved = plan.contents_for_showing();
-            Some(read_world(workplace, saved, &with_ephemeral(saved, ephemeral)).await)
+            let recorded =
+                records.as_ref().map_or(&saved.plan.previous, |(reading, _)| &reading.state);
+            Some(read_world(workplace, saved, &with_ephemeral(saved, ephemeral), recorded).await)
         }
         false => None,
     };
@@ -99,7 +103,12 @@ pub(crate) fn with_ephemeral(saved: &SavedPlan, given: Variables) -> Cow<'_, Pla
 }
 
 /// Reads what a plan rests on from the world; `plan` is that of `saved`, [`with_ephemeral`] values.
-pub(crate) async fn read_world(workplace: &Workplace, saved: &SavedPlan, plan: &Plan) -> ReadWorld {
+pub(crate) async fn read_world(
+    workplace: &Workplace,
+    saved: &SavedPlan,
+    plan: &Plan,
+    recorded: &State,
+) -> ReadWorld {
     let (source, mut diagnostics) = source::from_bundle(&saved.bundle);
     if diagnostics.has_errors() {
         return (BTreeMap::new(), diagnostics);
@@ -109,7 +118,16 @@ pub(crate) async fn read_world(workplace: &Workplace, saved: &SavedPlan, plan: &
         return (BTreeMap::new(), diagnostics);
     }
     let context = workplace.unobserved();
-    let (world, found) = context.read_world(&source.configuration, plan, &addresses).await;
+    let (mut world, found) = context.read_world(&source.configuration, plan, &addresses).await;
     diagnostics.extend(found);
+    // Another run may have put a secret where the plan knows of none.
+    for (address, read) in &mut world {
+        let stored = recorded.instances.get(address).and_then(|instance| instance.current.as_ref());
+        if let Some((object, stored)) = read.current.as_mut().zip(stored) {
+            object.value = object
+                .value
+                .mark_paths(stored.sensitive_paths.iter().map(|path| (path, Marks::SENSITIVE)));
+        }
+    }
     (world, diagnostics)
 }

@@ -16,9 +16,10 @@ use crate::record::body::{Claim, ClaimedAction, ClaimedObject};
 use crate::recorder::{Call, CallRefused, Step};
 use crate::stop::StopLevel;
 use providers::{ApplyResourceRequest, ProviderSchema};
+use std::collections::BTreeSet;
 use std::sync::Arc;
-use values::Value;
 use values::address::{ResourceInstance, ResourceMode};
+use values::{Path, Value};
 
 pub(crate) async fn visit(walk: Arc<ApplyWalk>, address: ResourceInstance) -> Walked {
     let _turn = walk.members.turn(&address).await;
@@ -444,7 +445,12 @@ impl Target {
         let reaches_outside = self.provider.reaches_outside();
         if !plan.creates() {
             let update = Call::new(ClaimedObject::Current, ClaimedAction::Update);
-            return Call { provisioners, reaches_outside, ..update };
+            return Call {
+                provisioners,
+                reaches_outside,
+                becomes_sensitive: newly_sensitive(change),
+                ..update
+            };
         }
         let random = &*self.walk.context.environment.random;
         let replaces = change.action == Action::CreateThenDelete;
@@ -496,4 +502,19 @@ impl Target {
 /// What is recorded of a data source.
 fn read_object(value: Value, change: &ResourceInstanceChange) -> Object {
     Object { dependencies: change.dependencies.clone(), ..Object::of(value) }
+}
+
+/// The parts of the object as it is that a change makes sensitive, or adds something sensitive to.
+fn newly_sensitive(change: &ResourceInstanceChange) -> Vec<Path> {
+    let sensitive = |value: &Value| -> BTreeSet<Path> {
+        let marked = value.marked_paths().into_iter();
+        marked.filter(|(_, marks)| marks.is_sensitive()).map(|(path, _)| path).collect()
+    };
+    let existing = |path: &Path| {
+        let mut path = path.clone();
+        while path.get(&change.before).is_none() && path.0.pop().is_some() {}
+        path
+    };
+    let paths: BTreeSet<Path> = sensitive(&change.after).iter().map(existing).collect();
+    paths.difference(&sensitive(&change.before)).cloned().collect()
 }

@@ -244,3 +244,30 @@ fn a_broken_rule_is_told_without_the_sensitive_value() {
         assert!(!ran.said().contains("hush"), "{}", ran.said());
     }
 }
+
+#[test]
+fn a_secret_that_an_update_has_put_in_before_it_was_killed_is_not_shown_as_drift() {
+    let thing = |tags: &str| {
+        format!("resource \"test_thing\" \"a\" {{\nname = \"a\"\ntags = {{ {tags} }}\n}}")
+    };
+    let planned = Estate::new(&thing("a = 1"));
+    planned.succeed(&["apply", "-auto-approve"]);
+    planned.configure(&thing("a = 1, b = sensitive(\"hush\")"));
+    planned.succeed(&["plan", "-out=plan"]);
+    let killed_after = |calls: usize| {
+        let estate = planned.copy();
+        let ran = estate.run_with(
+            &["apply", "plan"],
+            &[("TEST_PROVIDER_KILL_PARENT_AFTER", &calls.to_string())],
+        );
+        assert!(ran.was_killed());
+        estate
+    };
+    let so_far = planned.calls().iter().filter(|call| call.phase != "started").count();
+    let mut deaths = (so_far + 1..).map(killed_after);
+    let estate = deaths.find(|estate| estate.thing("a")["tags"]["b"] == "hush").unwrap();
+    let drift = estate.succeed(&["plan", "-refresh-only"]).said();
+    assert!(drift.contains("tags") && !drift.contains("hush"), "{drift}");
+    estate.succeed(&["apply", "plan"]);
+    estate.assert_settled();
+}

@@ -80,6 +80,9 @@ impl EstateRecorder {
         {
             state.deposed.insert(key.clone(), object);
         }
+        if let Some(object) = &mut state.current {
+            object.sensitive_paths.extend_from_slice(&call.becomes_sensitive);
+        }
         // An instance that the plan does not list has no claim, and its record tells nothing.
         let announced = self.own_claim(&slot).filter(|_| call.needs_announcement());
         if let Some(mut claim) = announced {
@@ -294,13 +297,11 @@ impl From<&Claim> for Call {
     /// The call that a claim tells of.
     fn from(claim: &Claim) -> Call {
         Call {
-            object: claim.object.clone(),
-            action: claim.action,
             put_aside: claim.put_aside.as_deref().map(DeposedKey::from_stored),
             token: claim.token.clone(),
             import_identity: claim.import_identity.clone(),
             provisioners: claim.provisioners,
-            reaches_outside: true,
+            ..Call::new(claim.object.clone(), claim.action)
         }
     }
 }
