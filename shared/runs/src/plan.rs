@@ -69,6 +69,7 @@ pub async fn plan(workplace: &Workplace, request: PlanRequest) -> Result<PlanOut
         replace: options.replace.iter().map(ToString::to_string).collect(),
         skip_refresh: !options.refresh,
         archive_digest: None,
+        written_files_digest: None,
     };
     let (mut plan, mut diagnostics) =
         workplace.context().plan(configuration, variables, reading.state.clone(), options).await;

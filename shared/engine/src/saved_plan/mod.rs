@@ -157,6 +157,8 @@ pub struct RecordedOptions {
     pub skip_refresh: bool,
     /// The digest of the stored archive that a function planned in: scripts and templates are there, and not in the plan.
     pub archive_digest: Option<String>,
+    /// Likewise of the files that providers wrote there while planning, if any.
+    pub written_files_digest: Option<String>,
 }
 
 /// A plan file cannot be written or read.

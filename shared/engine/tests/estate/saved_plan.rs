@@ -206,6 +206,7 @@ pub(crate) fn plan() -> SavedPlan {
         ephemeral_variables: BTreeSet::new(),
         options: RecordedOptions {
             archive_digest: Some("ab12".into()),
+            written_files_digest: Some("cd34".into()),
             targets: vec!["test_thing.a".into()],
             ..RecordedOptions::default()
         },

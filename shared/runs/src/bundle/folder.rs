@@ -17,6 +17,23 @@ impl BundleFiles {
         self.write_to(folder)
     }
 
+    /// The files of a folder that are not among these, or differ.
+    pub(crate) fn changed_in(&self, folder: &Path) -> Result<BundleFiles, BundleError> {
+        let found = folder_files(folder, Bounds::default())?.into_iter();
+        let found = found.map(|(path, file)| (path.to_string_lossy().into_owned(), file));
+        let files = found.filter(|(path, file)| self.get(path) != Some(file)).collect();
+        Ok(BundleFiles { files, left_out: Vec::new() })
+    }
+
+    /// Writes all files into a folder, in place of those with the same path.
+    pub(crate) fn write_over(&self, folder: &Path) -> Result<(), BundleError> {
+        for (path, _) in self.iter() {
+            // What cannot be removed is reported where it is written.
+            let _ = fs::remove_file(folder.join(path));
+        }
+        self.write_to(folder)
+    }
+
     /// Writes all files into a folder, which is made if it is not there.
     ///
     /// # Errors
@@ -66,7 +83,14 @@ pub(crate) fn folder_files(
                 return Err(BundleError::TooLarge { limit: bounds.entries, unit: "entries" });
             }
             let path = folder.join(entry.file_name());
-            let metadata = fs::metadata(&at).map_err(|e| failed(&at, e))?;
+            let metadata = match fs::metadata(&at) {
+                Ok(metadata) if metadata.is_dir() || metadata.is_file() => metadata,
+                Err(error) if error.kind() != io::ErrorKind::NotFound => {
+                    return Err(failed(&at, error));
+                }
+                // A socket, a pipe, or a link to nothing.
+                _ => continue,
+            };
             if metadata.is_dir() {
                 let target = fs::canonicalize(&at).map_err(|e| failed(&at, e))?;
                 if !whole.starts_with(target) {

@@ -35,8 +35,7 @@ async fn work(step: &mut Step<'_>, deadline: Deadline) -> Result<Answer, StepErr
     let policy = deployment.approvals(&estate.0);
     let approved_by =
         approval::require(&step.states, policy, &estate, &step.run.run, &plan).await?;
-    let bytes = step.plan_file().await?;
-    let bundle = step.bundle().await?;
+    let (bytes, bundle) = step.planned().await?;
     let settings = step.settings(&deployment)?;
     let inputs = step.inputs(settings, &settings.apply).await?;
     let workplace =

@@ -15,6 +15,7 @@ mod tell;
 mod validate;
 mod variables;
 mod workload;
+mod written_files;
 
 pub use apply::apply;
 pub use error::StepError;
@@ -69,11 +70,14 @@ struct Step<'a> {
 
 impl Step<'_> {
     /// The bundle that the run has fetched.
+    fn bundle_reference(&self) -> Result<&ArtifactReference, StepError> {
+        self.run.bundle.as_ref().ok_or(StepError::MissingReference { what: "bundle" })
+    }
+
+    /// Unpacks it.
     async fn bundle(&self) -> Result<OpenBundle, StepError> {
-        let bundle = self.run.bundle.as_ref();
-        let reference = bundle.ok_or(StepError::MissingReference { what: "bundle" })?;
         let (artifacts, estate) = (&*self.stores.artifacts, &self.run.estate.0);
-        Ok(self.environment.open_bundle(artifacts, reference, estate).await?)
+        Ok(self.environment.open_bundle(artifacts, self.bundle_reference()?, estate).await?)
     }
 
     /// What a deployment says of the run's estate.
@@ -100,18 +104,23 @@ impl Step<'_> {
         self.run.plan.as_ref().ok_or(StepError::MissingReference { what: "plan" })
     }
 
-    /// The file of the run's plan, if it is the plan that an approval names and was made in the run's bundle. The references
-    /// may come from a run's state, which whatever runs while planning can write.
-    async fn plan_file(&self) -> Result<Bytes, StepError> {
+    /// The file of the run's plan and the bundle as planning has left it, if it is the plan that an approval names and was made in
+    /// that bundle. The references may come from a run's state, which whatever runs while planning can write.
+    async fn planned(&self) -> Result<(Bytes, OpenBundle), StepError> {
         let reference = self.plan()?;
         let bytes = artifact::get(&*self.stores.artifacts, &reference.artifact).await?;
         let plan = UnverifiedPlan::parse(&bytes).map_err(RunError::from)?;
-        let made_in = plan.contents_for_showing().options.archive_digest.as_ref();
-        let bundle = self.run.bundle.as_ref().map(|bundle| &bundle.digest);
-        match plan.digest().to_string() == reference.plan_digest && made_in == bundle {
-            true => Ok(bytes),
-            false => Err(StepError::Mismatched),
+        let options = &plan.contents_for_showing().options;
+        if plan.digest().to_string() != reference.plan_digest
+            || options.archive_digest.as_ref() != Some(&self.bundle_reference()?.digest)
+        {
+            return Err(StepError::Mismatched);
         }
+        let bundle = self.bundle().await?;
+        if let Some(digest) = options.written_files_digest.clone() {
+            written_files::restore(self, &bundle, &reference.artifact.key, digest).await?;
+        }
+        Ok((bytes, bundle))
     }
 
     /// Changes the run's state, and keeps what a person is told with it.

@@ -1,9 +1,9 @@
 //! Planning: a bundle in, a saved plan out.
 
 use super::tell::Told;
-use super::variables;
 use super::workload::{self, Workload};
 use super::{Step, StepError, step};
+use super::{variables, written_files};
 use crate::artifact;
 use crate::error::RunError;
 use crate::function_environment::FunctionEnvironment;
@@ -110,9 +110,10 @@ async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
         return Ok(Answer::NothingToDo { run: step.run.clone() });
     }
     let told = told.saved(&outcome.saved);
-    let encoded = outcome.saved.encode(&environment.key().await?).await.map_err(RunError::from)?;
     let id = outcome.saved.id.clone();
     let key = format!("{}/plans/{}", encode(estate.as_str()), encode(id.as_str()));
+    outcome.saved.options.written_files_digest = written_files::keep(step, &bundle, &key).await?;
+    let encoded = outcome.saved.encode(&environment.key().await?).await.map_err(RunError::from)?;
     let artifact = artifact::put(&*step.stores.artifacts, &key, encoded.bytes).await?;
     let plan = PlanReference { id, plan_digest: encoded.digest.to_string(), artifact };
     step.run.plan = Some(plan.clone());

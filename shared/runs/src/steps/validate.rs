@@ -28,8 +28,7 @@ pub async fn validate(
 async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
     let (environment, estate) = (step.environment, step.run.estate.0.clone());
     let plan = step.plan()?.clone();
-    let bytes = step.plan_file().await?;
-    let bundle = step.bundle().await?;
+    let (bytes, bundle) = step.planned().await?;
     let deployment = environment.deployment().await?;
     let settings = step.settings(&deployment)?;
     let inputs = step.inputs(settings, &settings.plan).await?;

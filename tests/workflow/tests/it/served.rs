@@ -197,6 +197,16 @@ impl Clone {
         last
     }
 
+    /// The run.
+    fn submit_and_approve(&self, serving: &Serving, revision: &str) -> String {
+        let begun = self.ask(serving, "ada", &["submit", "-apply", "-json", revision]);
+        let run = begun["run"].as_str().unwrap();
+        let waiting = self.reaches(serving, run, "waiting_for_approval");
+        let digest = format!("-digest={}", waiting["plan_digest"].as_str().unwrap());
+        self.ask(serving, "grace", &["approve", "-json", &digest, run]);
+        run.to_owned()
+    }
+
     fn world(&self) -> World {
         World::open(self.path().join("world")).unwrap()
     }
@@ -207,11 +217,7 @@ fn an_apply_that_was_killed_with_the_server_goes_on_when_it_is_started_again() {
     let clone = Clone::new();
     let serving = clone.serve();
     let head = clone.succeed(clone.git(&["rev-parse", "HEAD"]));
-    let begun = clone.ask(&serving, "ada", &["submit", "-apply", "-json", head.trim()]);
-    let run = begun["run"].as_str().unwrap();
-    let waiting = clone.reaches(&serving, run, "waiting_for_approval");
-    let digest = format!("-digest={}", waiting["plan_digest"].as_str().unwrap());
-    clone.ask(&serving, "grace", &["approve", "-json", &digest, run]);
+    let run = &*clone.submit_and_approve(&serving, head.trim());
     let creating = |phase: &str| {
         let calls = clone.world().calls().unwrap_or_default();
         calls.iter().filter(|call| call.call == "create" && call.phase == phase).count()
@@ -233,9 +239,19 @@ fn an_apply_that_was_killed_with_the_server_goes_on_when_it_is_started_again() {
 }
 
 #[test]
-fn providers_work_in_the_folder_of_the_fetched_root_module() {
+fn providers_work_in_the_fetched_root_module_and_find_what_they_wrote_while_planning() {
     let clone = Clone::new();
-    clone.write("network/main.tf", &chain(Path::new("relative")));
+    // The provider logs its calls there. While applying, it has not planned this one when the command runs.
+    let check = r#"
+        resource "terraform_data" "check" {
+          provisioner "local-exec" { command = "grep -rq planned-earlier relative" }
+        }
+        resource "test_thing" "last" {
+          name       = "planned-earlier"
+          depends_on = [terraform_data.check]
+        }
+    "#;
+    clone.write("network/main.tf", &(chain(Path::new("relative")) + check));
     clone.succeed(clone.git(&[
         "-c",
         "user.name=ada",
@@ -246,9 +262,7 @@ fn providers_work_in_the_folder_of_the_fetched_root_module() {
         "a",
     ]));
     let serving = clone.serve();
-    let begun = clone.ask(&serving, "ada", &["submit", "-json", "main"]);
-    clone.reaches(&serving, begun["run"].as_str().unwrap(), "told");
-    let mut places = std::fs::read_dir(clone.path().join(".plumb/serve/scratch")).unwrap();
-    assert!(places.any(|place| place.unwrap().path().join("bundle/network/relative").is_dir()));
+    let run = clone.submit_and_approve(&serving, "main");
+    clone.reaches(&serving, &run, "applied");
     assert!(!clone.path().join("relative").exists());
 }

@@ -1,0 +1,42 @@
+//! Files that providers write while planning, such as the zip of an `archive_file`. Later steps run on other machines and need
+//! them, so they are kept beside the plan, which names their digest.
+
+use super::{Step, StepError};
+use crate::artifact::{self, ArtifactReference};
+use crate::bundle::{ArchiveLayout, Bounds, BundleFiles};
+use crate::function_environment::OpenBundle;
+
+/// Stores what is new or changed in the folder of a bundle, and answers its digest; `None` where nothing is.
+pub(super) async fn keep(
+    step: &Step<'_>,
+    bundle: &OpenBundle,
+    plan_key: &str,
+) -> Result<Option<String>, StepError> {
+    let written = read(step, step.bundle_reference()?).await?.changed_in(&bundle.root)?;
+    if written.iter().next().is_none() {
+        return Ok(None);
+    }
+    let kept =
+        artifact::put(&*step.stores.artifacts, &key(plan_key), written.to_archive()?).await?;
+    Ok(Some(kept.digest))
+}
+
+/// Writes them into the folder of the same bundle.
+pub(super) async fn restore(
+    step: &Step<'_>,
+    bundle: &OpenBundle,
+    plan_key: &str,
+    digest: String,
+) -> Result<(), StepError> {
+    let written = read(step, &ArtifactReference { key: key(plan_key), digest }).await?;
+    Ok(written.write_over(&bundle.root)?)
+}
+
+fn key(plan_key: &str) -> String {
+    format!("{plan_key}.files")
+}
+
+async fn read(step: &Step<'_>, reference: &ArtifactReference) -> Result<BundleFiles, StepError> {
+    let archive = artifact::get(&*step.stores.artifacts, reference).await?;
+    Ok(BundleFiles::from_archive(&*archive, ArchiveLayout::Stored, Bounds::default())?)
+}
