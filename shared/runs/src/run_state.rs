@@ -159,6 +159,9 @@ pub struct RunState {
     /// The commit that `fetch` found for a source that is a revision. It stays, wherever the ref moves.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resolved: Option<Commit>,
+    /// The commit that its push has followed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub before: Option<String>,
     /// Who is behind it.
     pub author: Author,
     /// Who wrote the commits of its push, as their host calls them: logins, or addresses of e-mail where it knows no login.
@@ -256,6 +259,8 @@ pub struct NewRun {
     pub mode: Mode,
     /// Its configuration.
     pub source: RunSource,
+    /// The commit that its push has followed.
+    pub before: Option<String>,
     /// Who is behind it.
     pub author: Author,
     /// Who wrote the commits of its push, as their host calls them.
@@ -378,6 +383,7 @@ impl RunStates {
             mode: new.mode,
             source: new.source,
             resolved: None,
+            before: new.before,
             author: new.author,
             authors: new.authors,
             status: Status::Requested,

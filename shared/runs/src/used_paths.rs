@@ -20,24 +20,37 @@ const ATTEMPTS: u32 = 8;
 /// Folders and files from the repository's top, each with the day since the epoch on which it was last seen in use.
 type UsedPaths = BTreeMap<String, i64>;
 
-/// Whether a change of these files concerns an estate. It costs one read where the estate's `paths` do not say so, and is
-/// `None` where nothing has been noted of the estate then.
+/// Whether a change concerns an estate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Touched {
+    Yes,
+    No,
+    /// It is outside the estate's `paths`, and nothing is noted yet of what else that uses.
+    Unknown,
+}
+
+/// Judges a change of these files. It costs one read where the estate's `paths` do not decide.
 pub(crate) async fn touches(
     states: &RunStates,
     estate: &EstateReference,
     settings: &DeployedEstate,
     files: &[String],
-) -> Result<Option<bool>, StoreError> {
+) -> Result<Touched, StoreError> {
     let changed = |path: &String| {
         let path = Path::new(path).strip_prefix(".").unwrap_or(Path::new(path));
         files.iter().any(|file| Path::new(file).starts_with(path))
     };
     if settings.paths.is_empty() || settings.paths.iter().any(changed) {
-        return Ok(Some(!files.is_empty()));
+        return Ok(if files.is_empty() { Touched::No } else { Touched::Yes });
     }
-    let Some(record) = states.store().get(&key(estate)?).await? else { return Ok(None) };
+    let Some(record) = states.store().get(&key(estate)?).await? else {
+        return Ok(Touched::Unknown);
+    };
     // The run that this begins replaces what cannot be read.
-    Ok(Some(decoded(&record).is_none_or(|used| used.keys().any(changed))))
+    Ok(match decoded(&record) {
+        Some(used) if !used.keys().any(changed) => Touched::No,
+        _ => Touched::Yes,
+    })
 }
 
 /// Notes what a commit of an estate uses.

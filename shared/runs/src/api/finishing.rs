@@ -182,9 +182,22 @@ fn newer_push<'s>(states: &'s [RunState], older: &RunState) -> Option<&'s RunSta
         let is_push = state.mode == Mode::Deploy && matches!(state.author, Author::Login(_));
         is_push && state.source.branch() == Some(branch)
     });
-    let newest = pushes.max_by_key(|push| push.requested)?;
+    let mut pushes: Vec<&RunState> = pushes.collect();
+    pushes.sort_by_key(|push| push.requested);
+    let newest = *pushes.iter().rfind(|push| !is_delivered_late(push, &pushes))?;
     // Of two in one second nobody knows which is the newer one.
     (newest.requested > older.requested).then_some(newest)
+}
+
+/// Whether a push was delivered after the one that followed it. A forced push back to an earlier commit looks the same, but
+/// itself follows that one or a later one.
+fn is_delivered_late(push: &RunState, pushes: &[&RunState]) -> bool {
+    let follows = |later: &RunState, earlier: &RunState| {
+        earlier.commit().is_some_and(|commit| later.before.as_ref() == Some(&commit.sha))
+    };
+    let successor =
+        pushes.iter().position(|other| other.requested < push.requested && follows(other, push));
+    successor.is_some_and(|at| !pushes[at..].iter().any(|other| follows(push, other)))
 }
 
 /// Whether nobody has agreed to a run yet, and it has not given way already.

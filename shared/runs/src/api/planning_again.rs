@@ -72,6 +72,7 @@ fn again(last: RunState, asked: &PlanAgain) -> NewRun {
         estate: last.estate,
         mode: Mode::Plan,
         source: last.source,
+        before: None,
         author: Author::Login(asked.login.clone()),
         // Nothing of it is ever applied.
         authors: BTreeSet::new(),

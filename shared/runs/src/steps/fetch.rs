@@ -5,13 +5,14 @@ use super::{ModuleNetwork, SUPERSEDED, Step, StepError, modules, step};
 use crate::artifact;
 use crate::bundle::{ArchiveLayout, Bounds, BundleFiles};
 use crate::function_environment::{FunctionEnvironment, OpenBundle};
+use crate::project;
 use crate::remote_state::normal;
 use crate::repository::{self, Repositories, Repository, RepositoryError};
 use crate::run_reference::{Answer, Invocation, Mode};
 use crate::run_source::{Commit, Revision, RunSource};
 use crate::run_state::{RunStateError, Status, UNTOUCHED};
 use crate::source::{self, Source};
-use crate::{project, used_paths};
+use crate::used_paths::{self, Touched};
 use engine::Variables;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::{Configuration, ModuleSource};
@@ -82,7 +83,7 @@ async fn is_outdated_push(step: &Step<'_>, repository: &dyn Repository) -> Resul
     let touched =
         used_paths::touches(&step.states, &step.run.estate, step.settings(&deployment)?, &files)
             .await;
-    Ok(touched.map_err(RunStateError::from)? == Some(true))
+    Ok(touched.map_err(RunStateError::from)? == Touched::Yes)
 }
 
 /// The commit of a revision: the first that any attempt of this step has noted.
@@ -115,7 +116,7 @@ async fn touches_estate(
     }
     let Some(files) = repository::proposed_files(repository, commit).await else { return Ok(true) };
     let touched = used_paths::touches(&step.states, &step.run.estate, settings, &files).await;
-    Ok(touched.map_err(RunStateError::from)?.unwrap_or(true))
+    Ok(touched.map_err(RunStateError::from)? != Touched::No)
 }
 
 async fn make_bundle(

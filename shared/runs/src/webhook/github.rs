@@ -41,6 +41,7 @@ struct Repository {
 struct Push {
     #[serde(rename = "ref")]
     reference: String,
+    before: Option<String>,
     after: String,
     #[serde(default)]
     forced: bool,
@@ -183,7 +184,7 @@ impl<'a> GitHubWebhook<'a> {
             login: push.sender.login,
             authors,
             mode: Mode::Deploy,
-            before: None,
+            before: push.before,
         }))
     }
 

@@ -40,6 +40,7 @@ struct Project {
 struct Push {
     #[serde(rename = "ref")]
     reference: String,
+    before: Option<String>,
     after: String,
     user_username: String,
     #[serde(default)]
@@ -180,7 +181,7 @@ impl<'a> GitLabWebhook<'a> {
             login: push.user_username,
             authors,
             mode: Mode::Deploy,
-            before: None,
+            before: push.before,
         }))
     }
 

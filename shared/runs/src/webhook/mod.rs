@@ -36,7 +36,7 @@ pub struct Trigger {
     pub authors: BTreeSet<String>,
     /// Whether to go on to an approval, or to end with the plan.
     pub mode: Mode,
-    /// The commit that a pull request had before. Where a forced push takes it back to an earlier one, that is planned anew.
+    /// The commit that the branch or pull request had before. Where a forced push takes it back to an earlier one, that is planned anew.
     pub before: Option<String>,
 }
 

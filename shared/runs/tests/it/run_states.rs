@@ -41,6 +41,7 @@ fn new(run: &str, estate_name: &str, author: Author) -> NewRun {
         estate: estate(estate_name),
         mode: Mode::Deploy,
         source: RunSource::Commit(commit),
+        before: None,
         author,
         authors: BTreeSet::new(),
         bundle: None,

@@ -126,6 +126,7 @@ impl Scene {
             estate: EstateReference(EstateName::new("network").unwrap()),
             mode,
             source,
+            before: None,
             author: Author::Login("ada".into()),
             authors: BTreeSet::new(),
             bundle: None,

@@ -255,6 +255,22 @@ async fn a_newer_push_supersedes_what_nobody_has_agreed_to_yet_and_nothing_that_
     }
 }
 
+#[tokio::test]
+async fn a_push_that_is_delivered_late_supersedes_nothing_and_one_that_is_forced_back_does() {
+    let scene = scene().await;
+    let deliver = async |before: &str, after: &str| {
+        scene.clock.advance(1);
+        let mut pushed = push(&after.repeat(40), &["network/a.tf"]);
+        pushed["before"] = json!(before.repeat(40));
+        runs(&github(&scene, "push", &pushed).await).remove(0)
+    };
+    let newest = deliver("b", "c").await;
+    deliver("a", "b").await;
+    assert_eq!(scene.state(&newest, "network").await.superseded_by, None);
+    let back = RunId::from_stored(deliver("c", "b").await);
+    assert_eq!(scene.state(&newest, "network").await.superseded_by, Some(back));
+}
+
 pub(super) fn gitlab_delivery(event: &str, token: Option<&str>, payload: &Value) -> ApiRequest {
     let mut headers = vec![("x-gitlab-event".to_owned(), event.to_owned())];
     headers.extend(token.map(|token| ("x-gitlab-token".to_owned(), token.to_owned())));
