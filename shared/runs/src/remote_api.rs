@@ -78,6 +78,11 @@ impl RemoteApiError {
 }
 
 impl RemoteApi {
+    /// Where it is.
+    pub fn address(&self) -> &str {
+        &self.address
+    }
+
     /// The API at an address, as the stack's output `Api` has it.
     pub fn new(https: Arc<dyn Https>, address: &str, authorization: Authorization) -> RemoteApi {
         let address = address.trim_end_matches('/').to_owned();

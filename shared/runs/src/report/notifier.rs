@@ -1,9 +1,10 @@
 //! Who is told of a run.
 
 use super::{Report, SweepReport, comment, comment::marker, status_line};
-use crate::repository::HostErrorKind;
+use crate::repository::{HostError, HostErrorKind};
 use crate::repository_host::RepositoryHost;
 use crate::run_reference::Mode;
+use crate::run_source::Commit;
 use crate::run_state::{Status, UNTOUCHED};
 use async_trait::async_trait;
 use std::sync::Arc;
@@ -59,36 +60,49 @@ impl CommitState {
 /// Tells the host of the repository: the commit's status, and a comment on its pull request.
 pub struct HostNotifier(pub Arc<dyn RepositoryHost>);
 
-#[async_trait]
-impl Notifier for HostNotifier {
-    async fn notify(&self, report: &Report) -> Result<(), NotifyError> {
-        let Some(commit) = &report.commit else { return Ok(()) };
-        let failed = |error: &dyn std::fmt::Display| NotifyError {
-            to: commit.repository.clone(),
-            problem: error.to_string(),
+impl HostNotifier {
+    async fn set_status(&self, commit: &Commit, report: &Report) -> Result<(), HostError> {
+        let context = match (report.mode, commit.pull_request) {
+            // A plan that somebody asks for must not pass for the end of the run that would apply the commit.
+            (Mode::Plan, None) => format!("plumbline/{}/plan", report.estate),
+            _ => format!("plumbline/{}", report.estate),
         };
-        let context = format!("plumbline/{}", report.estate);
         let (state, line) = (CommitState::of(report.status), status_line(report));
-        let told = self.0.set_status(commit, &context, state, &line, report.link.as_deref()).await;
-        told.map_err(|error| failed(&error))?;
+        self.0.set_status(commit, &context, state, &line, report.link.as_deref()).await
+    }
+
+    async fn keep_comment(&self, commit: &Commit, report: &Report) -> Result<(), HostError> {
         // What a pull request has brought is approved and applied by a later run, of which its readers hear in the same place.
         let number = match commit.pull_request {
             None if report.mode == Mode::Plan => None,
             None => match self.0.pull_request_of(commit).await {
                 // Who gives a token for statuses alone wants no comments.
                 Err(error) if error.kind == HostErrorKind::Forbidden => None,
-                found => found.map_err(|error| failed(&error))?,
+                found => found?,
             },
             number => number,
         };
         let Some(number) = number else { return Ok(()) };
-        let existing = self.0.find_comment(number, &marker(&report.estate)).await;
-        let existing = existing.map_err(|error| failed(&error))?;
+        let existing = self.0.find_comment(number, &marker(&report.estate)).await?;
         // An untouched estate gets no comment, but the plan of an earlier commit must not stay.
         if existing.is_none() && report.code.as_deref() == Some(UNTOUCHED) {
             return Ok(());
         }
-        self.0.put_comment(number, existing, &comment(report)).await.map_err(|error| failed(&error))
+        self.0.put_comment(number, existing, &comment(report)).await
+    }
+}
+
+#[async_trait]
+impl Notifier for HostNotifier {
+    async fn notify(&self, report: &Report) -> Result<(), NotifyError> {
+        let Some(commit) = &report.commit else { return Ok(()) };
+        let status = self.set_status(commit, report).await;
+        // Also where the status is refused, as GitLab refuses one that is pending already.
+        let comment = self.keep_comment(commit, report).await;
+        status.and(comment).map_err(|error| NotifyError {
+            to: commit.repository.clone(),
+            problem: error.to_string(),
+        })
     }
 
     async fn notify_of_sweep(&self, _report: &SweepReport) -> Result<(), NotifyError> {

@@ -16,6 +16,7 @@ use engine::PlanOptions;
 use engine::existing_state::NewEstate;
 use engine::plan::PlanMode;
 use engine::record::key::encode;
+use engine::verdict::Outcome;
 use views::PlanView;
 use views::verdicts::PlanVerdicts;
 
@@ -82,6 +83,10 @@ async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
     }
     let told = match verdicts.is_empty() || diagnostics.has_errors() {
         true => told,
+        // Their text ends with whether the plan can be applied, which nobody asks here.
+        false if !asked && verdicts.iter().all(|verdict| verdict.outcome == Outcome::Pass) => {
+            told.checked(&verdicts)
+        }
         false => told.verdicts(outcome.saved.id.as_str(), &verdicts)?,
     };
     if diagnostics.has_errors() {

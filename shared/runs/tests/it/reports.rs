@@ -329,3 +329,15 @@ async fn gitlab_finds_refs_and_compares_commits() {
         assert_eq!(gitlab.compare("a", "b").await.unwrap(), expected);
     }
 }
+
+#[tokio::test]
+async fn a_requested_plan_leaves_the_status_of_the_push_alone() {
+    let host = Arc::new(Host::default());
+    let github = GitHub::new(host.clone(), "github.com/acme/infra", None, None);
+    let commit = Some(Commit { pull_request: None, ..commit("github.com/acme/infra") });
+    HostNotifier(Arc::new(github))
+        .notify(&Report { commit, ..report(Status::Told, "") })
+        .await
+        .unwrap();
+    assert!(host.asked.lock().unwrap()[0].2.contains("plumbline/network/plan"));
+}

@@ -102,7 +102,7 @@ async fn looked_at(
     }
     if !flags.switch("input", session.environment.input()) {
         let detail = format!(
-            "Nobody can be asked. Name the digest of the plan that you looked at: plumb {verb} -remote=… -digest={digest} {run}"
+            "Nobody can be asked. Name the digest of the plan that you looked at: add -digest={digest}"
         );
         return Err(UsageError::other("No digest", detail).into());
     }

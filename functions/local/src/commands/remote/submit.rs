@@ -50,7 +50,10 @@ async fn begin_run(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let begun = sent(session, &api, &body).await?;
     let run = text(&begun, "run");
     show(session, flags, &begun, |_| {
-        format!("The run {run} has begun. What becomes of it: plumb runs show -remote=… {run}\n")
+        format!(
+            "The run {run} has begun. What becomes of it: plumb runs show -remote={} {run}\n",
+            api.address()
+        )
     });
     match flags.switch("follow", false) {
         true => follow(session, flags, &api, run, "").await,
@@ -83,7 +86,7 @@ async fn sent(session: &Session, api: &RemoteApi, body: &Value) -> Result<Value,
         true => Failure::error(
             "The deployment does not answer",
             format!(
-                "{error}. Whether the run has begun is not known: plumb runs list -remote=… shows it if it has. Sent anew it would be another run."
+                "{error}. Whether the run has begun is not known: plumb runs list -remote={} shows it if it has. Sent anew it would be another run.", api.address()
             ),
         ),
         false => refused(error),
