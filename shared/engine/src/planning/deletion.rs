@@ -179,8 +179,9 @@ impl Target {
     ) -> bool {
         let block = walk.context.configuration.resource(&address.config());
         let action = removal::action(walk, address);
-        let prevented = object.prevent_destroy
-            || block.is_some_and(|b| b.lifecycle.prevent_destroy == Some(true));
+        // The record speaks for a block that is gone.
+        let prevented =
+            block.map_or(object.prevent_destroy, |b| b.lifecycle.prevent_destroy == Some(true));
         if prevented && deposed.is_none() && action == Action::Delete {
             refuse_prevented(walk, address, block.map(|b| b.span));
             return false;
@@ -240,14 +241,15 @@ impl Target {
 
 /// The refusal to destroy what is protected.
 pub(crate) fn refuse_prevented(walk: &PlanWalk, address: &ResourceInstance, place: Option<Span>) {
-    let mut diagnostic = Diagnostic::error(
-        "Instance cannot be destroyed",
-        format!(
+    let detail = match place {
+        Some(_) => format!(
             "Resource {address} has lifecycle.prevent_destroy set, but the plan calls for this resource to be destroyed. To avoid this error and continue with the plan, either disable lifecycle.prevent_destroy or reduce the scope of the plan using the -target option."
         ),
-    );
-    if let Some(place) = place {
-        diagnostic = diagnostic.at(place);
-    }
+        None => format!(
+            "Resource {address} had lifecycle.prevent_destroy set when it was last applied, and deleting its block does not lift that. To destroy it, restore the block without prevent_destroy and apply before deleting it. To keep the object, add a \"removed\" block with destroy = false."
+        ),
+    };
+    let mut diagnostic = Diagnostic::error("Instance cannot be destroyed", detail);
+    diagnostic.subject = place;
     walk.fail(address, diagnostic);
 }

@@ -221,9 +221,11 @@ fn prevent_destroy_outlives_its_block() {
     let estate = Estate::new(&protected(true));
     estate.succeed(&["apply", "-auto-approve"]);
     estate.configure("");
-    estate
-        .run(&["apply", "-auto-approve"])
-        .assert_failed(&["test_thing.database", "prevent_destroy"]);
+    estate.run(&["apply", "-auto-approve"]).assert_failed(&[
+        "test_thing.database",
+        "prevent_destroy",
+        "restore",
+    ]);
     estate.run(&["destroy", "-auto-approve"]).assert_failed(&["test_thing.database"]);
     assert_eq!(estate.names(), ["database"]);
     estate.configure(&protected(false));
