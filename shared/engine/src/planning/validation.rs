@@ -25,8 +25,14 @@ pub(super) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
     let data = Expansion::unknown(&block.repetition).data(&InstanceKey::None);
     for module in walk.modules(&resource.module).iter() {
         let address = resource.resource.absolute(module).instance(InstanceKey::None);
-        ok &= arguments(&walk, &declared, &address, &data).await;
-        ok &= conditions_and_provisioners(&walk, &declared, address, &data).await;
+        let instance = Arc::new(AnyInstance {
+            walk: walk.clone(),
+            declared: declared.clone(),
+            address,
+            data: data.clone(),
+        });
+        ok &= instance.arguments().await;
+        ok &= instance.conditions_and_provisioners().await;
     }
     if ok && replace_triggers::check(context, &declared) { Walked::Done } else { Walked::Failed }
 }
@@ -46,43 +52,42 @@ async fn repetition(walk: &Arc<PlanWalk>, resource: &ConfigResource) -> bool {
     .await
 }
 
-/// Whether the arguments, and what is ignored of them, suit the schema and the provider.
-async fn arguments(
-    walk: &Arc<PlanWalk>,
-    declared: &Arc<Declared>,
-    address: &ResourceInstance,
-    data: &RepetitionData,
-) -> bool {
-    let config = {
-        let (walk, declared, address, data) =
-            (walk.clone(), declared.clone(), address.clone(), data.clone());
-        evaluating(move || configuration(&walk, &declared, &address, &data)).await
-    };
-    let Some(config) = config else { return false };
-    ignored::check(&walk.context, declared)
-        & validate_configuration(walk, declared, address, &config).await
+/// What stands for all instances of a resource, whose keys validation does not know.
+struct AnyInstance {
+    walk: Arc<PlanWalk>,
+    declared: Arc<Declared>,
+    address: ResourceInstance,
+    data: RepetitionData,
 }
 
-async fn conditions_and_provisioners(
-    walk: &PlanWalk,
-    declared: &Arc<Declared>,
-    address: ResourceInstance,
-    data: &RepetitionData,
-) -> bool {
-    let has_any = declared.block().is_some_and(|block| {
-        let conditions = [&block.lifecycle.preconditions, &block.lifecycle.postconditions];
-        !block.provisioners.is_empty() || conditions.iter().any(|rules| !rules.is_empty())
-    });
-    if !has_any {
-        return true;
+impl AnyInstance {
+    /// Whether the arguments, and what is ignored of them, suit the schema and the provider.
+    async fn arguments(self: &Arc<Self>) -> bool {
+        let own = self.clone();
+        let config =
+            evaluating(move || configuration(&own.walk, &own.declared, &own.address, &own.data));
+        let Some(config) = config.await else { return false };
+        ignored::check(&self.walk.context, &self.declared)
+            & validate_configuration(&self.walk, &self.declared, &self.address, &config).await
     }
-    let this = mark_by_schema(&declared.schema, &Value::unknown(declared.schema.ty().clone()));
-    let (context, declared, data) = (walk.context.clone(), declared.clone(), data.clone());
-    evaluating(move || {
-        declared.block().is_none_or(|block| {
-            validate_conditions(&context, &address.module, &data, &block.lifecycle, &this)
-                & provisioning::validate(&context, &address.module, &data, block, &this)
+
+    async fn conditions_and_provisioners(self: Arc<Self>) -> bool {
+        let has_any = self.declared.block().is_some_and(|block| {
+            let conditions = [&block.lifecycle.preconditions, &block.lifecycle.postconditions];
+            !block.provisioners.is_empty() || conditions.iter().any(|rules| !rules.is_empty())
+        });
+        if !has_any {
+            return true;
+        }
+        evaluating(move || {
+            let AnyInstance { walk, declared, address, data } = &*self;
+            let this =
+                mark_by_schema(&declared.schema, &Value::unknown(declared.schema.ty().clone()));
+            declared.block().is_none_or(|block| {
+                validate_conditions(&walk.context, &address.module, data, &block.lifecycle, &this)
+                    & provisioning::validate(&walk.context, &address.module, data, block, &this)
+            })
         })
-    })
-    .await
+        .await
+    }
 }
