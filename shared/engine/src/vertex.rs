@@ -384,7 +384,13 @@ impl ConfigurationEdges<'_> {
         for expression in block.count().into_iter().chain(block.for_each()).chain(lists) {
             self.refer(id, &node, expression);
         }
-        self.refer_body(id, &node, &block.config);
+        match (resource.resource.mode, block.count().or(block.for_each())) {
+            // It may have no instances.
+            (ResourceMode::Managed | ResourceMode::Data, Some(_)) => {
+                self.refer_to_others(id, &node, &block.config, resource);
+            }
+            _ => self.refer_body(id, &node, &block.config),
+        }
         self.depend(id, &node, &block.depends_on);
         let lifecycle = &block.lifecycle;
         for expression in &lifecycle.replace_triggered_by {

@@ -321,6 +321,7 @@ fn provisioners_that_cannot_be_run_are_refused_by_name() {
 
     let unknown = scene(&resource("chef-solo", "command = \"x\""));
     unknown.run(&["validate"]).assert_refused("Missing required provisioner plugin");
+    assert_eq!(unknown.run(&["plan"]).stderr.matches("Missing required provisioner").count(), 1);
     let missing = scene(&resource("local-exec", "quiet = true"));
     missing.run(&["validate"]).assert_refused("The argument \"command\" is required");
     let both = scene(&resource("remote-exec", "inline = [\"a\"]\n    script = \"b\""));

@@ -26,8 +26,8 @@ pub(crate) struct ModuleScope<'a> {
     module: &'a ModuleInstance,
     data: &'a RepetitionData,
     this: Option<Value>,
-    /// The resource whose name means `self`.
-    own: Option<&'a Resource>,
+    /// The instance that is `self`, and is found under the name of its resource.
+    own: Option<&'a ResourceInstance>,
     /// The `check` block that the expression stands in.
     check: Option<Arc<str>>,
 }
@@ -48,9 +48,9 @@ impl<'a> ModuleScope<'a> {
         ModuleScope { check: Some(name.clone()), ..self }
     }
 
-    /// The same for provisioners of an instance, which may call it by its name where it has no key.
+    /// The same for provisioners of an instance, which may call it by its name where it is the only one.
     pub(crate) fn provisioning(self, address: &'a ResourceInstance) -> ModuleScope<'a> {
-        ModuleScope { own: (address.key == InstanceKey::None).then_some(&address.resource), ..self }
+        ModuleScope { own: Some(address), ..self }
     }
 
     fn missing(reference: &Reference, summary: &str, detail: String) -> Diagnostics {
@@ -82,6 +82,11 @@ impl<'a> ModuleScope<'a> {
 
     /// While applying, what names one instance does not wait for the others.
     fn resource(&self, reference: &Reference, resource: &Resource) -> Value {
+        if let (Some(own), Some(this)) = (self.own, &self.this)
+            && own.resource == *resource
+        {
+            return super::Expansion::of_keys([own.key.clone()]).collect(|_| this.clone());
+        }
         let (working, resource) = (&self.context.working, resource.absolute(self.module));
         let one = || match self.context.operation {
             Operation::Apply => {
@@ -297,9 +302,6 @@ impl Scope for ModuleScope<'_> {
             Subject::Local(name) => named(Named::Local(name.clone())),
             Subject::Resource(resource) if resource.mode == ResourceMode::Ephemeral => {
                 self.ephemeral(reference, resource)?
-            }
-            Subject::Resource(resource) if self.own == Some(resource) => {
-                self.this.clone().unwrap_or_else(Value::dynamic)
             }
             // As in Terraform, not even its type is known: blocks without instances need not fit it.
             Subject::Resource(_) | Subject::SelfObject if self.context.operation == Operation::Validate => Value::dynamic(),

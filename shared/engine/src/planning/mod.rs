@@ -20,6 +20,7 @@ mod refresh;
 mod removal;
 mod replace_triggers;
 mod resource;
+mod self_references;
 mod targeting;
 mod type_change;
 mod validation;

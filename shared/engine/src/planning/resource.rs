@@ -3,7 +3,8 @@
 
 use super::import::{self, ImportedObjects};
 use super::{
-    PlanWalk, data, deletion, ignored, listing, managed, refresh, replace_triggers, validation,
+    PlanWalk, data, deletion, ignored, listing, managed, refresh, replace_triggers,
+    self_references, validation,
 };
 use crate::changes::ActionReason;
 use crate::declared::Declared;
@@ -70,6 +71,9 @@ pub(crate) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
     }
     for module in walk.modules(&resource.module).iter() {
         warn_of_incomplete_requests(&walk, &resource.resource.absolute(module), &wanted);
+    }
+    if !wanted.is_empty() {
+        ok &= !walk.context.report(declared.block().and_then(self_references::in_arguments));
     }
     let Some(imports) = import::targets(&walk, &resource).await else { return Walked::Failed };
     let undeclared: Vec<ResourceInstance> =

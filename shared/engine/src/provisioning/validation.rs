@@ -5,7 +5,6 @@ use crate::evaluation::{EvalContext, RepetitionData};
 use crate::plan::PlanMode;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::{Configuration, Provisioner, ProvisionerWhen, ResourceBlock};
-use language::reference::{Subject, references_in};
 use std::collections::BTreeSet;
 use values::Value;
 use values::address::ModuleInstance;
@@ -36,43 +35,18 @@ pub(crate) fn unsupported(configuration: &Configuration, mode: PlanMode) -> Diag
         PlanMode::Destroy => p.when == ProvisionerWhen::Destroy,
         PlanMode::RefreshOnly => false,
     };
-    let refused = |provisioner: &Provisioner| match &*provisioner.kind {
-        kind @ (FILE | REMOTE_EXEC) => Some(not_supported(kind)),
-        kind if schema(kind).is_none() => Some(not_available(kind)),
-        _ => None,
-    };
-    let all = configuration.modules().flat_map(|node| {
-        let module = &node.module;
-        let declared = module.resources.values().flat_map(|block| &block.provisioners);
-        declared.chain(module.removed.iter().flat_map(|removed| &removed.provisioners))
-    });
-    let refused = all.filter(may_run).filter_map(|p| Some(refused(p)?.at(p.kind_span)));
-    let mut refused: Diagnostics = refused.collect();
-    if mode == PlanMode::Normal {
-        let blocks = configuration.modules().flat_map(|node| node.module.resources.values());
-        let repeated = blocks.filter(|block| block.count().or(block.for_each()).is_some());
-        refused.extend(repeated.flat_map(referring_to_themselves));
+    let mut refused = Diagnostics::new();
+    for node in configuration.modules() {
+        let declared = node.module.resources.values().flat_map(|block| &block.provisioners);
+        let removed = node.module.removed.iter().flat_map(|removed| &removed.provisioners);
+        let all = declared.chain(removed.clone()).filter(may_run);
+        let remote = all.filter(|p| matches!(&*p.kind, FILE | REMOTE_EXEC));
+        refused.extend(remote.map(|p| not_supported(&p.kind).at(p.kind_span)));
+        // Validation has reported those of resources.
+        let unknown = removed.filter(may_run).filter(|p| schema(&p.kind).is_none());
+        refused.extend(unknown.map(|p| not_available(&p.kind).at(p.kind_span)));
     }
     refused
-}
-
-/// What provisioners of a create refer to their own resource by: its instances together have no value before all have run.
-fn referring_to_themselves(block: &ResourceBlock) -> Vec<Diagnostic> {
-    let created = block.provisioners.iter().filter(|p| p.when == ProvisionerWhen::Create);
-    let references = created
-        .flat_map(|p| &p.config.attributes)
-        .flat_map(|attribute| references_in(&attribute.expression).into_iter().flatten());
-    let own = references.filter(
-        |r| matches!(&r.subject, Subject::Resource(resource) if *resource == block.address),
-    );
-    let detail = format!(
-        "Provisioners run before {} can be referred to by its name. Use \"self\", which is the object that they run on.",
-        block.address
-    );
-    own.map(|reference| {
-        Diagnostic::error("Self-referential block", detail.clone()).at(reference.span)
-    })
-    .collect()
 }
 
 fn not_supported(kind: &str) -> Diagnostic {
