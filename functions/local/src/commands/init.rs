@@ -138,10 +138,12 @@ fn invalid_configuration(
 
 /// Backends are not used; a misspelt one is a mistake all the same.
 fn check_backend(settings: &Settings, sources: &Arc<Sources>) -> Result<(), Failure> {
-    match settings.backend().and_then(|backend| backend.unknown_kind("Unsupported backend type")) {
-        Some(error) => Err(Failure::Diagnostics(error.into(), sources.clone())),
-        None => Ok(()),
-    }
+    let Some(backend) = settings.backend() else { return Ok(()) };
+    let errors = match backend.unknown_kind("Unsupported backend type") {
+        Some(error) => error.into(),
+        None => backend.invalid_arguments(),
+    };
+    if errors.has_errors() { Err(Failure::Diagnostics(errors, sources.clone())) } else { Ok(()) }
 }
 
 /// What a `cloud` block and the environment leave out of where its state is, in Terraform's words.

@@ -9,7 +9,7 @@ use values::address::ProviderAddress;
 use super::decoder::{BlockSchema, Decoder, block, labelled, optional};
 use super::provider::LocalProviderConfig;
 use super::provider_name::{normalize, parse_source};
-use crate::diagnostics::Diagnostic;
+use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::evaluate::constant;
 use crate::source::Span;
 use crate::syntax::ast::{
@@ -94,6 +94,21 @@ impl Backend {
         let detail = || format!("There is no backend type named \"{}\".", self.kind);
         let unknown = !Backend::KINDS.contains(&&*self.kind);
         unknown.then(|| Diagnostic::error(summary, detail()).at(self.kind_span))
+    }
+
+    /// Arguments that are not constant, or that the `local` backend does not have. Passing over them would mean looking
+    /// for existing state in the wrong place.
+    pub fn invalid_arguments(&self) -> Diagnostics {
+        let mut errors = Diagnostics::new();
+        for Attribute { name, name_span, expression, .. } in &self.config.attributes {
+            if &*self.kind == "local" && !matches!(&**name, "path" | "workspace_dir") {
+                let detail = format!("An argument named {name:?} is not expected here.");
+                errors.push(Diagnostic::error("Unsupported argument", detail).at(*name_span));
+            } else {
+                errors.extend(constant(expression).1);
+            }
+        }
+        errors
     }
 }
 
