@@ -343,16 +343,17 @@ impl Context {
         configuration: &Arc<Configuration>,
         pool: &Arc<ProviderPool>,
     ) -> Diagnostics {
+        let mut diagnostics = Diagnostics::new();
         // Without what a module asks for, nothing is evaluated.
         for check in
             [provisioning::unavailable, validate_module_arguments, validate_passed_providers]
         {
-            let missing = check(configuration);
-            if missing.has_errors() {
-                return missing;
+            diagnostics.extend(check(configuration));
+            if diagnostics.has_errors() {
+                return diagnostics;
             }
         }
-        let mut diagnostics = planning::impossible_imports(configuration);
+        diagnostics.extend(planning::impossible_imports(configuration));
         let context =
             self.evaluation(configuration, Operation::Validate, Variables::new(), None, pool);
         let options = PlanOptions::default();

@@ -10,7 +10,7 @@ use language::decode::{interpreted, references_in_body};
 use language::diagnostics::Diagnostic;
 use language::module::{Configuration, Module, Repetition};
 use language::reference::{Reference, Subject, references_in};
-use language::syntax::ast::{Body, Expression, IndexKey, TraversalStep};
+use language::syntax::ast::{Expression, IndexKey, TraversalStep};
 use std::collections::{BTreeMap, BTreeSet};
 use values::address::{InstanceKey, ModuleInstance, Resource};
 use values::{Number, Path, PathStep, Value};
@@ -187,13 +187,7 @@ impl<'a> Walk<'a> {
                 || (&*block.type_name == "dynamic"
                     && block.labels.first().is_some_and(|label| label.text == *name))
         });
-        let part = Body {
-            attributes: Vec::new(),
-            blocks: produced.cloned().collect(),
-            syntax: body.syntax,
-            span: body.span,
-            end_span: body.end_span,
-        };
+        let part = body.with_content(Vec::new(), produced.cloned().collect());
         let references = references_in_body(&part, &schema.block);
         self.references(module, Some(resource), references);
     }

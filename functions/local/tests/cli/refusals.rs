@@ -124,3 +124,55 @@ fn flags_that_terraform_takes_everywhere_are_taken() {
         scene.succeed(arguments);
     }
 }
+
+#[test]
+fn a_backend_that_does_not_say_where_its_state_is_fails_init() {
+    for (argument, summary) in
+        [("path = var.p", "Variables not allowed"), ("pth = \"p\"", "Unsupported argument")]
+    {
+        let text = format!("terraform {{\n  backend \"local\" {{ {argument} }}\n}}\n");
+        let scene = Scene::new(&[("main.tf", &text)]);
+        scene.run(&["init"]).assert_refused(summary);
+        scene.succeed(&["init", "-backend=false"]);
+    }
+}
+
+#[test]
+fn a_sensitive_identifier_is_refused_only_where_an_import_would_show_it() {
+    let import = "import {\n  to = terraform_data.a\n  id = sensitive(upper(\"secret\"))\n}\n";
+    let scene = Scene::new(&[ONE, ("import.tf", import)]);
+    scene.run(&["plan"]).assert_refused("nonsensitive()");
+    scene.succeed(&["import", "terraform_data.a", "x"]);
+    assert!(!scene.succeed(&["plan"]).stdout.contains("SECRET"));
+}
+
+#[test]
+fn what_an_overridden_block_ignores_is_a_warning() {
+    let scene = Scene::new(&[
+        ("main.tf", "resource \"terraform_data\" \"a\" { inpt = 1 }\n"),
+        ("call.tf", "module \"m\" {\n  source = \"./m\"\n  size = 1\n}\n"),
+        ("override.tf", "resource \"terraform_data\" \"a\" {}\nmodule \"m\" {}\n"),
+        ("m/main.tf", ""),
+    ]);
+    scene.succeed(&["init"]);
+    assert_eq!(scene.succeed(&["validate", "-json"]).json()["warning_count"], 2);
+    scene.succeed(&["apply", "-auto-approve"]);
+}
+
+#[test]
+fn hiding_the_message_about_a_sensitive_variable_adds_no_error() {
+    let text = r#"
+variable "v" {
+  sensitive = true
+  validation {
+    condition     = var.v == "right"
+    error_message = "Not ${var.v}."
+  }
+}
+"#;
+    let ran = Scene::new(&[("main.tf", text)]).run(&["plan", "-json", "-var=v=SECRET"]);
+    let errors = ran.messages().into_iter().filter(|message| message["@level"] == "error");
+    let errors: Vec<_> = errors.map(|error| error["diagnostic"]["summary"].clone()).collect();
+    assert_eq!(errors, ["Invalid value for variable"]);
+    assert!(!ran.stdout.contains("SECRET"));
+}

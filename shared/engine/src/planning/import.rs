@@ -1,7 +1,7 @@
 //! `import` blocks: which objects are taken over by which instances, and reading them.
 
 use super::PlanWalk;
-use super::import_key;
+use super::import_key::{self, Purpose};
 use super::import_targets;
 use super::refresh::{self, Refreshed, answered};
 use crate::declared::Declared;
@@ -15,6 +15,7 @@ use language::diagnostics::{Diagnostic, Diagnostics};
 use language::evaluate::Evaluation;
 use language::module::{Configuration, Import};
 use language::reads::PartReads;
+use language::reference::references_in;
 use language::syntax::ast::{Expression, ExpressionKind, TraversalStep};
 use providers::{ImportResourceRequest, ImportedResource};
 use std::collections::BTreeMap;
@@ -49,18 +50,25 @@ pub(super) async fn targets(
     let (walk, resource) = (walk.clone(), resource.clone());
     evaluating(move || {
         let mut found = asked.clone();
+        let is_taken = |address: &ResourceInstance| {
+            walk.prior.instances.contains_key(address) || asked.contains_key(address)
+        };
         for import in walk.plan_graph.imports(&walk.context.configuration, &resource) {
             let (repetitions, all) = repetitions(&walk, import)?;
             for data in repetitions {
+                check_element(&walk, import, &data)?;
                 let (address, key, reads) =
                     walk.context.evaluate(&ModuleInstance::root(), &data, None, |evaluation| {
-                        let (address, key) = target(evaluation, import)?;
+                        let address = address(evaluation, &import.to)?;
+                        let purpose =
+                            if is_taken(&address) { Purpose::Check } else { Purpose::Import };
+                        let key = import_key::evaluate(evaluation, &import.by, purpose)?;
                         Some((address, key, std::mem::take(&mut evaluation.reads)))
                     })??;
                 let reader = Reader::Import(address.clone());
                 walk.context.keep_reads(reader.clone(), all.clone());
                 walk.context.logs.add(&reader, reads);
-                if walk.prior.instances.contains_key(&address) || asked.contains_key(&address) {
+                if is_taken(&address) {
                     continue;
                 }
                 if found.insert(address.clone(), key).is_some() {
@@ -97,18 +105,27 @@ fn validate_block(walk: &PlanWalk, import: &Import) -> Option<()> {
     if import_targets::objection(&context.configuration, import).is_some() {
         return None;
     }
-    let mut data = RepetitionData::default();
+    let data = RepetitionData::default();
     if let Some(for_each) = &import.for_each
         && !context.evaluate(&root, &data, None, |e| e.expression(for_each))?.is_wholly_known()
     {
-        (data.each_key, data.each_value) = (Some(Value::dynamic()), Some(Value::dynamic()));
-        return context.evaluate(&root, &data, None, |e| import_key::validate(e, &import.by));
+        return Some(());
     }
     repetitions(walk, import)?.0.iter().try_for_each(|data| {
-        context.evaluate(&root, data, None, |e| {
-            import_targets::validate_keys(e, &context.configuration, import)
-        })?;
+        check_element(walk, import, data)?;
         context.evaluate(&root, data, None, |e| import_key::validate(e, &import.by))
+    })
+}
+
+/// Checks the keys of the address, and the references of the identifier, for one element. Plans do so too: validation
+/// sees no element of a `for_each` that it does not know.
+fn check_element(walk: &PlanWalk, import: &Import, data: &RepetitionData) -> Option<()> {
+    walk.context.evaluate(&ModuleInstance::root(), data, None, |evaluation| {
+        import_targets::validate_keys(evaluation, &walk.context.configuration, import);
+        for reference in references_in(import.by.expression()).into_iter().flatten() {
+            let refused = evaluation.scope().check_generated(&reference);
+            evaluation.diagnostics.extend(refused);
+        }
     })
 }
 
@@ -130,7 +147,7 @@ pub(super) fn target(
     import: &Import,
 ) -> Option<(ResourceInstance, ImportKey)> {
     let address = address(evaluation, &import.to)?;
-    Some((address, import_key::evaluate(evaluation, &import.by)?))
+    Some((address, import_key::evaluate(evaluation, &import.by, Purpose::Import)?))
 }
 
 /// One name or evaluated key of an address.

@@ -17,8 +17,6 @@ enum LastKey {
     None,
     Number,
     Text,
-    /// `each.key`: a number or a text.
-    EachKey,
     /// It has to be evaluated.
     Computed,
 }
@@ -45,10 +43,14 @@ pub(super) fn objection(configuration: &Configuration, import: &Import) -> Optio
         );
         return Some(Diagnostic::error(MISSING, detail).at(import.to.span));
     }
+    if is_repeated && configuration.resource(target).is_some() {
+        // Its keys are checked for each element, of which there may be none.
+        return self_reference(import);
+    }
     unsuitable_target(configuration, import, key).or_else(|| self_reference(import))
 }
 
-/// Checks the computed keys of an address for one element of `for_each`.
+/// Checks the keys of an address for one element of `for_each`.
 pub(super) fn validate_keys(
     evaluation: &mut Evaluation<'_>,
     configuration: &Configuration,
@@ -80,9 +82,10 @@ pub(super) fn validate_keys(
             }
         };
     }
-    if matches!(import.to.kind, ExpressionKind::Index(_)) {
-        evaluation.diagnostics.extend(unsuitable_target(configuration, import, last));
+    if !matches!(import.to.kind, ExpressionKind::Index(_)) {
+        last = last_key(&import.to);
     }
+    evaluation.diagnostics.extend(unsuitable_target(configuration, import, last));
 }
 
 fn self_reference(import: &Import) -> Option<Diagnostic> {
@@ -120,13 +123,10 @@ fn unsuitable_target(
         (LastKey::None, Some(Repetition::ForEach(_))) => "The target resource is using for_each.",
         (LastKey::Number, Some(Repetition::Count(_)))
         | (LastKey::Text, Some(Repetition::ForEach(_)))
-        | (LastKey::EachKey, Some(Repetition::Count(_) | Repetition::ForEach(_)))
         | (LastKey::Computed, Some(_))
         | (LastKey::None, _) => return None,
         (LastKey::Number, _) => "The target resource does not use count.",
-        (LastKey::Text | LastKey::EachKey | LastKey::Computed, _) => {
-            "The target resource does not use for_each."
-        }
+        (LastKey::Text | LastKey::Computed, _) => "The target resource does not use for_each.",
     };
     Some(Diagnostic::error("Invalid import 'to' expression", detail).at(import.to.span))
 }
@@ -135,7 +135,6 @@ fn last_key(to: &Expression) -> LastKey {
     match &to.kind {
         ExpressionKind::ScopeTraversal(traversal) => of_steps(&traversal.steps),
         ExpressionKind::RelativeTraversal(traversal) => of_steps(&traversal.steps),
-        ExpressionKind::Index(index) if is_each_key(&index.key) => LastKey::EachKey,
         _ => LastKey::Computed,
     }
 }
@@ -147,10 +146,4 @@ fn of_steps(steps: &[TraversalStep]) -> LastKey {
         Some(TraversalStep::Index { key: IndexKey::String(_), .. }) => LastKey::Text,
         Some(TraversalStep::Index { .. } | TraversalStep::Splat { .. }) => LastKey::Computed,
     }
-}
-
-fn is_each_key(key: &Expression) -> bool {
-    let ExpressionKind::ScopeTraversal(traversal) = &key.kind else { return false };
-    let is_key = |step: &TraversalStep| matches!(step, TraversalStep::Attribute { name, .. } if &**name == "key");
-    &*traversal.root == "each" && matches!(&*traversal.steps, [step] if is_key(step))
 }

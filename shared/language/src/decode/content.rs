@@ -76,11 +76,13 @@ pub(super) fn check(evaluator: &mut Evaluator<'_>, body: &Body, schema: &Block, 
     for attribute in &body.attributes {
         let known = schema.attributes.contains_key(&attribute.name);
         if !known {
-            evaluator.diagnostics.push(unsupported_argument(attribute, body, schema));
+            evaluator
+                .diagnostics
+                .push(body.extraneous(unsupported_argument(attribute, body, schema)));
         }
     }
     for block in &body.blocks {
-        check_block(evaluator, block, schema, forms);
+        check_block(evaluator, body, block, schema, forms);
     }
 }
 
@@ -107,6 +109,7 @@ fn unsupported_argument(attribute: &ast::Attribute, body: &Body, schema: &Block)
 
 fn check_block(
     evaluator: &mut Evaluator<'_>,
+    body: &Body,
     block: &ast::Block,
     schema: &Block,
     forms: &Forms<'_>,
@@ -139,13 +142,9 @@ fn check_block(
             " Did you mean to define argument {name:?}? If so, use the equals sign to assign it a value."
         );
     }
-    evaluator.diagnostics.push(
-        Diagnostic::error(
-            "Unsupported block type",
-            format!("Blocks of type {name:?} are not expected here.{hint}"),
-        )
-        .at(block.type_span),
-    );
+    let detail = format!("Blocks of type {name:?} are not expected here.{hint}");
+    let error = Diagnostic::error("Unsupported block type", detail).at(block.type_span);
+    evaluator.diagnostics.push(body.extraneous(error));
 }
 
 fn check_labels(evaluator: &mut Evaluator<'_>, block: &ast::Block, names: &[&str]) {

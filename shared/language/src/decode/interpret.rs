@@ -64,9 +64,8 @@ impl Interpreter<'_> {
             } else {
                 let unused = schema.attributes.keys().filter(|name| body.attribute(name).is_none());
                 let candidates = unused.chain(schema.blocks.keys()).map(|name| &**name);
-                self.misfits
-                    .extraneous
-                    .push(extraneous_property(attribute, candidates.chain(["dynamic"])));
+                let error = extraneous_property(attribute, candidates.chain(["dynamic"]));
+                self.misfits.extraneous.push(body.extraneous(error));
             }
         }
         // Blocks of the native syntax beside such members are those that an override replaces.
@@ -75,8 +74,7 @@ impl Interpreter<'_> {
         };
         let native = body.blocks.iter().filter(|block| !replaced(&block.type_name));
         blocks.extend(native.cloned());
-        let Body { syntax, span, end_span, .. } = *body;
-        Body { attributes, blocks, syntax, span, end_span }
+        body.with_content(attributes, blocks)
     }
 
     fn argument(&mut self, attribute: &Attribute, attributes: &mut Vec<Attribute>) {
@@ -127,8 +125,7 @@ impl Interpreter<'_> {
                 }
             }
         }
-        let Body { syntax, span, end_span, .. } = block.body;
-        let body = Body { attributes, blocks, syntax, span, end_span };
+        let body = block.body.with_content(attributes, blocks);
         ast::Block { body, ..block }
     }
 }

@@ -13,7 +13,8 @@ use crate::diagnostics::Diagnostic;
 use crate::reference::{Subject, references_in};
 use crate::source::Span;
 use crate::syntax::ast::{
-    Attribute, Block, Body, Expression, ExpressionKind, IndexKey, Syntax, TraversalStep,
+    Attribute, Block, Body, Composition, Expression, ExpressionKind, IndexKey, Syntax,
+    TraversalStep,
 };
 
 /// An action.
@@ -160,8 +161,14 @@ impl Decoder<'_> {
         self.check_identifier(&ty.text, "Invalid action type", ty.span);
         self.check_identifier(&name.text, "Invalid action name", name.span);
         let Body { syntax, span: body_span, end_span, .. } = block.body;
-        let mut config =
-            Body { attributes: Vec::new(), blocks: Vec::new(), syntax, span: body_span, end_span };
+        let mut config = Body {
+            attributes: Vec::new(),
+            blocks: Vec::new(),
+            syntax,
+            span: body_span,
+            end_span,
+            composition: Composition::Written,
+        };
         let mut content = self.content(block.body, &ACTION);
         let repetition = self.repetition(&mut content);
         let provider = content

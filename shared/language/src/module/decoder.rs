@@ -9,7 +9,8 @@ use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::evaluate::constant;
 use crate::source::{FileId, Sources, Span};
 use crate::syntax::ast::{
-    Attribute, Block, Body, Expression, ExpressionKind, Syntax, Traversal, TraversalStep,
+    Attribute, Block, Body, Composition, Expression, ExpressionKind, Syntax, Traversal,
+    TraversalStep,
 };
 use crate::syntax::json::{duplicate_argument, extraneous_property, unpack};
 use crate::syntax::{is_identifier, parse_traversal, suggest};
@@ -469,8 +470,7 @@ pub(super) fn static_traversal(expression: &Expression) -> Option<Arc<Traversal>
 
 /// A body that nobody else holds; what is left behind is empty.
 pub(super) fn take_body(body: &mut Arc<Body>) -> Body {
-    let Body { syntax, span, end_span, .. } = **body;
-    let empty = Body { attributes: Vec::new(), blocks: Vec::new(), syntax, span, end_span };
+    let empty = body.with_content(Vec::new(), Vec::new());
     match Arc::get_mut(body) {
         Some(body) => std::mem::replace(body, empty),
         None => empty,
@@ -479,16 +479,8 @@ pub(super) fn take_body(body: &mut Arc<Body>) -> Body {
 
 /// Replaces what an override file gives anew: arguments by name, blocks by type.
 pub(super) fn merge_override(base: &mut Arc<Body>, mut overriding: Body) {
-    if overriding.attributes.is_empty() && overriding.blocks.is_empty() {
-        return;
-    }
-    let mut merged = Body {
-        attributes: base.attributes.clone(),
-        blocks: Vec::new(),
-        syntax: base.syntax,
-        span: base.span,
-        end_span: base.end_span,
-    };
+    let mut merged = base.with_content(base.attributes.clone(), Vec::new());
+    merged.composition = Composition::Merged;
     let given = std::mem::take(&mut overriding.attributes);
     // A member of JSON may occur many times, as blocks do: all replace all.
     merged.attributes.retain(|known| !given.iter().any(|given| given.name == known.name));

@@ -10,7 +10,7 @@ use super::settings::VersionRequirement;
 use super::source_address::{ModuleSource, SourceError};
 use super::{DependsOn, Repetition};
 use crate::source::Span;
-use crate::syntax::ast::{Block, Body, Expression, ExpressionKind, Syntax};
+use crate::syntax::ast::{Block, Body, Composition, Expression, ExpressionKind, Syntax};
 
 /// A call of a child module.
 #[derive(Clone, Debug)]
@@ -52,6 +52,7 @@ impl ModuleCall {
                 syntax: Syntax::Native,
                 span,
                 end_span: span,
+                composition: Composition::Written,
             }),
             repetition: Repetition::Single,
             providers: Vec::new(),

@@ -6,7 +6,7 @@ use super::Connection;
 use super::decoder::{BlockSchema, Decoder, block, optional};
 use crate::reference::traversals_in;
 use crate::source::Span;
-use crate::syntax::ast::{Block, Body, TraversalStep};
+use crate::syntax::ast::{Block, Body, Composition, TraversalStep};
 
 /// A command that runs when a resource was created or is destroyed.
 #[derive(Clone, Debug)]
@@ -56,6 +56,7 @@ impl Provisioner {
             (None, None) => return None,
         };
         let mut merged = Body::clone(around);
+        merged.composition = Composition::Merged;
         merged.attributes.retain(|attribute| own.attribute(&attribute.name).is_none());
         merged.attributes.extend(own.attributes.iter().cloned());
         merged.blocks.extend(own.blocks.iter().cloned());

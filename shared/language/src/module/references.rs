@@ -90,18 +90,14 @@ fn check_arguments(call: &ModuleCall, child: &Module, diagnostics: &mut Diagnost
         let free = child.variables.keys().map(|name| &**name);
         if attribute.syntax == Syntax::Json {
             let free = free.filter(|name| body.attribute(name).is_none());
-            diagnostics.push(extraneous_property(attribute, free));
+            diagnostics.push(body.extraneous(extraneous_property(attribute, free)));
             continue;
         }
         let hint = suggest(name, free.filter(|name| body.attribute(name).is_none()))
             .map_or_else(String::new, |near| format!(" Did you mean \"{near}\"?"));
-        diagnostics.push(
-            Diagnostic::error(
-                "Unsupported argument",
-                format!("An argument named \"{name}\" is not expected here.{hint}"),
-            )
-            .at(attribute.name_span),
-        );
+        let detail = format!("An argument named \"{name}\" is not expected here.{hint}");
+        let error = Diagnostic::error("Unsupported argument", detail).at(attribute.name_span);
+        diagnostics.push(body.extraneous(error));
     }
     for block in &body.blocks {
         let name = &block.type_name;
@@ -111,13 +107,9 @@ fn check_arguments(call: &ModuleCall, child: &Module, diagnostics: &mut Diagnost
             ),
             false => String::new(),
         };
-        diagnostics.push(
-            Diagnostic::error(
-                "Unsupported block type",
-                format!("Blocks of type \"{name}\" are not expected here.{hint}"),
-            )
-            .at(block.type_span),
-        );
+        let detail = format!("Blocks of type \"{name}\" are not expected here.{hint}");
+        let error = Diagnostic::error("Unsupported block type", detail).at(block.type_span);
+        diagnostics.push(body.extraneous(error));
     }
 }
 
@@ -343,11 +335,9 @@ impl<'c> Validation<'c, '_> {
             self.rules(&output.preconditions, Available::NOTHING);
         }
         for import in &module.imports {
-            if let Some(for_each) = &import.for_each {
-                self.expression(for_each, Available::NOTHING);
-            }
-            let available = Available { each: import.for_each.is_some(), ..Available::NOTHING };
-            self.expression(import.by.expression(), available);
+            // The rest of a repeated block is checked for each element, of which there may be none.
+            let expression = import.for_each.as_ref().unwrap_or(import.by.expression());
+            self.expression(expression, Available::NOTHING);
         }
         for check in module.checks.values() {
             self.check = Some(&check.name);

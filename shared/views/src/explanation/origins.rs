@@ -12,9 +12,7 @@ use language::diagnostics::Diagnostic;
 use language::module::{Repetition, ResourceBlock};
 use language::reference::{Reference, Subject, references_in};
 use language::source::Span;
-use language::syntax::ast::{
-    Body, Expression, ExpressionKind, IndexKey, ObjectItem, TraversalStep,
-};
+use language::syntax::ast::{Expression, ExpressionKind, IndexKey, ObjectItem, TraversalStep};
 use language::variables::ValueSource;
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -406,13 +404,7 @@ impl Scene<'_> {
         });
         let produced: Vec<_> = produced.cloned().collect();
         let place = self.place(produced.first()?.header_span());
-        let part = Body {
-            attributes: Vec::new(),
-            blocks: produced,
-            syntax: body.syntax,
-            span: body.span,
-            end_span: body.end_span,
-        };
+        let part = body.with_content(Vec::new(), produced);
         Some((Some(place), references_in_body(&part, &schema.block)))
     }
 

@@ -11,7 +11,7 @@ use super::super::decoder::{BAD_IDENTIFIER, BlockSchema, Decoder, block, labelle
 use super::super::provider::ProviderConfig;
 use super::{Mock, Override, OverrideTarget, TestProvider, Values};
 use crate::source::Span;
-use crate::syntax::ast::{Attribute, Block, Body};
+use crate::syntax::ast::{Attribute, Block, Body, Composition};
 use crate::syntax::is_identifier;
 
 const PROVIDER: BlockSchema = BlockSchema {
@@ -126,8 +126,14 @@ impl Decoder<'_> {
         let known_in_plan = self.override_during(content.take("override_during")).unwrap_or(false);
         let source = content.take("source").and_then(|a| self.literal_string(&a.expression));
         let mock = self.mocks(content.blocks, known_in_plan);
-        let empty =
-            Body { attributes: Vec::new(), blocks: Vec::new(), syntax, span: body_span, end_span };
+        let empty = Body {
+            attributes: Vec::new(),
+            blocks: Vec::new(),
+            syntax,
+            span: body_span,
+            end_span,
+            composition: Composition::Written,
+        };
         let config = ProviderConfig {
             local_name: label.text,
             alias,

@@ -185,5 +185,5 @@ fn evaluated(body: &Body, evaluate: &mut dyn FnMut(&Expression) -> Option<values
         Block { body, ..block.clone() }
     });
     let blocks = blocks.collect();
-    Body { attributes, blocks, syntax: body.syntax, span: body.span, end_span: body.end_span }
+    body.with_content(attributes, blocks)
 }

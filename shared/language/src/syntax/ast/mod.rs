@@ -15,7 +15,7 @@ pub use expressions::{
     Binary, BinaryOperator, Conditional, Expression, ExpressionKind, ForObject, ForTuple,
     FunctionCall, Index, Literal, ObjectItem, ObjectKey, Splat, SplatForm, Unary, UnaryOperator,
 };
-pub use statements::{Attribute, Block, Body, Label};
+pub use statements::{Attribute, Block, Body, Composition, Label};
 pub use templates::{Template, TemplateFor, TemplateIf, TemplatePart};
 pub use traversals::{IndexKey, RelativeTraversal, Traversal, TraversalStep};
 

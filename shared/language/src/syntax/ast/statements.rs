@@ -1,6 +1,7 @@
 //! Files and blocks: bodies, arguments, blocks and their labels.
 
 use super::{Expression, Syntax, with_stack};
+use crate::diagnostics::Diagnostic;
 use crate::source::Span;
 use std::sync::Arc;
 
@@ -20,9 +21,38 @@ pub struct Body {
     pub span: Span,
     /// The empty range at the end; in JSON the closing brace.
     pub end_span: Span,
+    /// Whether it was put together from several.
+    pub composition: Composition,
+}
+
+/// How a body came about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Composition {
+    /// It is one block or file.
+    Written,
+    /// One block overrides another.
+    Merged,
 }
 
 impl Body {
+    /// The same place with other content.
+    pub fn with_content(&self, attributes: Vec<Attribute>, blocks: Vec<Block>) -> Body {
+        let Body { syntax, span, end_span, composition, .. } = *self;
+        Body { attributes, blocks, syntax, span, end_span, composition }
+    }
+
+    /// How an argument or block that does not belong here is reported. Terraform ignores those of a merged body, so
+    /// working configurations have them.
+    pub(crate) fn extraneous(&self, mut error: Diagnostic) -> Diagnostic {
+        match self.composition {
+            Composition::Written => error,
+            Composition::Merged => {
+                error.detail.push_str(" It is ignored, since this block is merged with another.");
+                error.as_warning()
+            }
+        }
+    }
+
     /// The attribute with that name.
     pub fn attribute(&self, name: &str) -> Option<&Attribute> {
         self.attributes.iter().find(|attribute| &*attribute.name == name)
@@ -39,13 +69,7 @@ impl Body {
 
 impl Clone for Body {
     fn clone(&self) -> Self {
-        with_stack(|| Self {
-            attributes: self.attributes.clone(),
-            blocks: self.blocks.clone(),
-            syntax: self.syntax,
-            span: self.span,
-            end_span: self.end_span,
-        })
+        with_stack(|| self.with_content(self.attributes.clone(), self.blocks.clone()))
     }
 }
 

@@ -4,7 +4,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use super::super::ast::{
-    Attribute, Block, Body, Expression, ExpressionKind, Label, Literal, Syntax, with_stack,
+    Attribute, Block, Body, Composition, Expression, ExpressionKind, Label, Literal, Syntax,
+    with_stack,
 };
 use super::super::suggest;
 use crate::diagnostics::{Diagnostic, Diagnostics};
@@ -118,7 +119,14 @@ pub(super) fn body_of(value: &Expression, diagnostics: &mut Diagnostics) -> Body
         _ => value.start_span(),
     };
     let (blocks, syntax) = (Vec::new(), Syntax::Json);
-    Body { attributes, blocks, syntax, span: value.span, end_span }
+    Body {
+        attributes,
+        blocks,
+        syntax,
+        span: value.span,
+        end_span,
+        composition: Composition::Written,
+    }
 }
 
 fn last_byte(span: Span) -> Span {

@@ -10,7 +10,7 @@ mod parser;
 mod scanner;
 mod text;
 
-use super::ast::{Attribute, Body, Expression, ExpressionKind, Syntax};
+use super::ast::{Attribute, Body, Composition, Expression, ExpressionKind, Syntax};
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::source::{FileId, OutlineEntry, Sources, Span};
 
@@ -33,6 +33,7 @@ pub fn parse_json_body(sources: &Sources, file: FileId) -> (Body, Diagnostics) {
         syntax: Syntax::Json,
         span,
         end_span: span,
+        composition: Composition::Written,
     };
     (body, diagnostics)
 }

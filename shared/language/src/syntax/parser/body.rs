@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::Parser;
 use crate::diagnostics::Diagnostic;
-use crate::syntax::ast::{Attribute, Block, Body, Label, Syntax};
+use crate::syntax::ast::{Attribute, Block, Body, Composition, Label, Syntax};
 use crate::syntax::literal::{quote, unescape};
 use crate::syntax::token::{Token, TokenKind};
 
@@ -78,6 +78,7 @@ impl Parser<'_> {
             syntax: Syntax::Native,
             span: self.span_between(start, last),
             end_span,
+            composition: Composition::Written,
         }
     }
 
@@ -219,6 +220,7 @@ impl Parser<'_> {
             syntax: Syntax::Native,
             span,
             end_span: span,
+            composition: Composition::Written,
         }
     }
 
@@ -274,7 +276,14 @@ impl Parser<'_> {
                 let span = attribute.span;
                 let end_span = span.end_point();
                 let syntax = Syntax::Native;
-                Body { attributes: vec![attribute], blocks: Vec::new(), syntax, span, end_span }
+                Body {
+                    attributes: vec![attribute],
+                    blocks: Vec::new(),
+                    syntax,
+                    span,
+                    end_span,
+                    composition: Composition::Written,
+                }
             }
             None => self.empty_body(open),
         }

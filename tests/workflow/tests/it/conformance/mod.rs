@@ -69,7 +69,7 @@ macro_rules! groups {
 
 groups!(
     conditions, crossings, failures, files, indirect, keys, lifecycle, mixed, modules, moves,
-    nested, orders, provider, rules, state, types, values
+    nested, orders, provider, rules, state, tolerated, types, values
 );
 
 #[test]
