@@ -13,8 +13,7 @@ use crate::diagnostics::Diagnostic;
 use crate::reference::{Subject, references_in};
 use crate::source::Span;
 use crate::syntax::ast::{
-    Attribute, Block, Body, Composition, Expression, ExpressionKind, IndexKey, Syntax,
-    TraversalStep,
+    Attribute, Block, Body, Expression, ExpressionKind, IndexKey, Syntax, TraversalStep,
 };
 
 /// An action.
@@ -160,15 +159,7 @@ impl Decoder<'_> {
         let (ty, name) = (ty.clone(), name.clone());
         self.check_identifier(&ty.text, "Invalid action type", ty.span);
         self.check_identifier(&name.text, "Invalid action name", name.span);
-        let Body { syntax, span: body_span, end_span, .. } = block.body;
-        let mut config = Body {
-            attributes: Vec::new(),
-            blocks: Vec::new(),
-            syntax,
-            span: body_span,
-            end_span,
-            composition: Composition::Written,
-        };
+        let mut config = block.body.with_content(Vec::new(), Vec::new());
         let mut content = self.content(block.body, &ACTION);
         let repetition = self.repetition(&mut content);
         let provider = content

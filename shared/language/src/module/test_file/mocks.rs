@@ -11,7 +11,7 @@ use super::super::decoder::{BAD_IDENTIFIER, BlockSchema, Decoder, block, labelle
 use super::super::provider::ProviderConfig;
 use super::{Mock, Override, OverrideTarget, TestProvider, Values};
 use crate::source::Span;
-use crate::syntax::ast::{Attribute, Block, Body, Composition};
+use crate::syntax::ast::{Attribute, Block, Body};
 use crate::syntax::is_identifier;
 
 const PROVIDER: BlockSchema = BlockSchema {
@@ -105,8 +105,7 @@ impl Decoder<'_> {
     pub(super) fn mock_provider(&mut self, block: Block) -> Option<MockBlock> {
         let span = block.header_span();
         let label = block.labels.first()?.clone();
-        let (syntax, body_span, end_span) =
-            (block.body.syntax, block.body.span, block.body.end_span);
+        let empty = block.body.with_content(Vec::new(), Vec::new());
         let mut content = self.content(block.body, &PROVIDER);
         if !self.check_provider_name(&label.text, span) {
             return None;
@@ -126,14 +125,6 @@ impl Decoder<'_> {
         let known_in_plan = self.override_during(content.take("override_during")).unwrap_or(false);
         let source = content.take("source").and_then(|a| self.literal_string(&a.expression));
         let mock = self.mocks(content.blocks, known_in_plan);
-        let empty = Body {
-            attributes: Vec::new(),
-            blocks: Vec::new(),
-            syntax,
-            span: body_span,
-            end_span,
-            composition: Composition::Written,
-        };
         let config = ProviderConfig {
             local_name: label.text,
             alias,
