@@ -97,7 +97,7 @@ fn tenants(peer: &str) -> String {
 
 /// With the plans `a` and `b`, each of which replaces the database of one tenant.
 fn planned_for_each_tenant() -> Estate {
-    let estate = Estate::new(&tenants("null"));
+    let estate = Estate::new(&tenants("tostring(null)"));
     let module = r#"
         variable "peer" {}
         resource "terraform_data" "database" {}
