@@ -34,12 +34,19 @@ pub struct StoredObject {
 }
 
 impl StoredObject {
+    /// A value of this object with the marks that were recorded and those of its schema, and no others. One that was read from the
+    /// world may have parts that the record lacks and calls sensitive, since an update was about to add them.
+    pub(crate) fn marked(&self, value: &Value, schema: &Block) -> Value {
+        let value = value.unmark_deep();
+        let by_schema = schema.sensitive_paths(&value);
+        let sensitive = self.sensitive_paths.iter().chain(&by_schema);
+        value.mark_paths(sensitive.map(|path| (path, Marks::SENSITIVE)))
+    }
+
     /// The object with the value that its attributes were decoded to, which is marked as it was recorded and as its schema says.
     pub fn decoded(&self, value: &Value, schema: &Block) -> Object {
-        let by_schema = schema.sensitive_paths(value);
-        let sensitive = self.sensitive_paths.iter().chain(&by_schema);
         Object {
-            value: value.mark_paths(sensitive.map(|path| (path, Marks::SENSITIVE))),
+            value: self.marked(value, schema),
             identity: self.identity.clone(),
             private: self.private.clone(),
             dependencies: self.dependencies.clone(),

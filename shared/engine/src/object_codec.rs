@@ -40,7 +40,7 @@ pub(crate) fn mark_by_configuration(schema: &TypedSchema, config: &Value, value:
 }
 
 /// The paths of a value that are marked sensitive, but not by its schema.
-fn paths_beyond_schema(schema: &TypedSchema, value: &Value) -> Vec<Path> {
+pub(crate) fn paths_beyond_schema(schema: &TypedSchema, value: &Value) -> Vec<Path> {
     if value.deep_marks().is_empty() {
         return Vec::new();
     }

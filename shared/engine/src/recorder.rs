@@ -30,9 +30,9 @@ pub struct Call {
     pub action: ClaimedAction,
     /// Before a create: the current object is put aside under this key, in the same write.
     pub put_aside: Option<DeposedKey>,
-    /// Before an update: these parts of the current object are recorded as sensitive, in the same write. Whoever reads the
+    /// Before an update: what is sensitive afterwards is recorded so already, in the same write. Whoever reads the
     /// world before the result is recorded finds the new values.
-    pub becomes_sensitive: Vec<Path>,
+    pub sensitive_paths: Vec<Path>,
     /// A request token by which the provider finds what it was asked to create.
     pub token: Option<String>,
     /// An identity, fixed by the configuration, by which what is created can be imported.
@@ -50,7 +50,7 @@ impl Call {
             object,
             action,
             put_aside: None,
-            becomes_sensitive: Vec::new(),
+            sensitive_paths: Vec::new(),
             token: None,
             import_identity: None,
             provisioners: None,

@@ -308,7 +308,7 @@ impl Check<'_> {
         // Where the records reject, the world is not asked.
         let reread = self.reread && !records.iter().any(Verdict::is_reject);
         let world = match reread {
-            true => Some(read_world(workplace, saved, self.plan, &reading.state).await),
+            true => Some(read_world(workplace, saved, self.plan).await),
             false => None,
         };
         let read = world.as_ref().map_or(World::NotRead, |(world, _)| World::Read(world));

@@ -14,8 +14,7 @@ use engine::verdict::Verdict;
 use language::diagnostics::Diagnostics;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use values::Marks;
-use values::address::ResourceInstance;
+use values::address::{ResourceInstance, ResourceMode};
 
 /// What the stages of a plan came to.
 #[derive(Clone, Debug)]
@@ -60,9 +59,14 @@ pub async fn validate(
     let world = match genuine {
         true => {
             let saved = plan.contents_for_showing();
-            let recorded =
-                records.as_ref().map_or(&saved.plan.previous, |(reading, _)| &reading.state);
-            Some(read_world(workplace, saved, &with_ephemeral(saved, ephemeral), recorded).await)
+            let (mut world, said) =
+                read_world(workplace, saved, &with_ephemeral(saved, ephemeral)).await;
+            conceal_overtaken(
+                &mut world,
+                saved,
+                records.as_ref().ok().map(|(reading, _)| &*reading.state),
+            );
+            Some((world, said))
         }
         false => None,
     };
@@ -89,6 +93,25 @@ pub async fn validate(
     Ok(ValidateOutcome { plan: id, verdicts: validation.verdicts, diagnostics, passes })
 }
 
+/// Masks the objects whose records are not known to be as planned: another run may have put a secret where the plan knows of none.
+fn conceal_overtaken(
+    world: &mut BTreeMap<ResourceInstance, RefreshedInstance>,
+    saved: &SavedPlan,
+    recorded: Option<&State>,
+) {
+    let managed =
+        world.iter_mut().filter(|(address, _)| address.resource.mode == ResourceMode::Managed);
+    for (address, read) in managed {
+        let address = saved.plan.moves.get(address).unwrap_or(address);
+        let revision = |state: &State| Some(state.instances.get(address)?.revision.clone());
+        if recorded.map(revision) != Some(revision(&saved.plan.previous)) {
+            for object in read.current.iter_mut().chain(read.deposed.values_mut()) {
+                object.value = object.value.clone().sensitive();
+            }
+        }
+    }
+}
+
 pub(crate) type ReadWorld = (BTreeMap<ResourceInstance, RefreshedInstance>, Diagnostics);
 
 /// A plan with the values of its ephemeral variables, which providers may be configured with.
@@ -103,12 +126,7 @@ pub(crate) fn with_ephemeral(saved: &SavedPlan, given: Variables) -> Cow<'_, Pla
 }
 
 /// Reads what a plan rests on from the world; `plan` is that of `saved`, [`with_ephemeral`] values.
-pub(crate) async fn read_world(
-    workplace: &Workplace,
-    saved: &SavedPlan,
-    plan: &Plan,
-    recorded: &State,
-) -> ReadWorld {
+pub(crate) async fn read_world(workplace: &Workplace, saved: &SavedPlan, plan: &Plan) -> ReadWorld {
     let (source, mut diagnostics) = source::from_bundle(&saved.bundle);
     if diagnostics.has_errors() {
         return (BTreeMap::new(), diagnostics);
@@ -118,16 +136,7 @@ pub(crate) async fn read_world(
         return (BTreeMap::new(), diagnostics);
     }
     let context = workplace.unobserved();
-    let (mut world, found) = context.read_world(&source.configuration, plan, &addresses).await;
+    let (world, found) = context.read_world(&source.configuration, plan, &addresses).await;
     diagnostics.extend(found);
-    // Another run may have put a secret where the plan knows of none.
-    for (address, read) in &mut world {
-        let stored = recorded.instances.get(address).and_then(|instance| instance.current.as_ref());
-        if let Some((object, stored)) = read.current.as_mut().zip(stored) {
-            object.value = object
-                .value
-                .mark_paths(stored.sensitive_paths.iter().map(|path| (path, Marks::SENSITIVE)));
-        }
-    }
     (world, diagnostics)
 }

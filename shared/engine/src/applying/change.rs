@@ -10,16 +10,15 @@ use crate::evaluation::report_unread_data;
 use crate::graph::Walked;
 use crate::hooks::HookObject;
 use crate::object::{Object, ObjectStatus, StoredIdentity};
-use crate::object_codec::mark_by_configuration;
+use crate::object_codec::{mark_by_configuration, paths_beyond_schema};
 use crate::planning::{read_data_source, unread};
 use crate::record::body::{Claim, ClaimedAction, ClaimedObject};
 use crate::recorder::{Call, CallRefused, Step};
 use crate::stop::StopLevel;
 use providers::{ApplyResourceRequest, ProviderSchema};
-use std::collections::BTreeSet;
 use std::sync::Arc;
+use values::Value;
 use values::address::{ResourceInstance, ResourceMode};
-use values::{Path, Value};
 
 pub(crate) async fn visit(walk: Arc<ApplyWalk>, address: ResourceInstance) -> Walked {
     let _turn = walk.members.turn(&address).await;
@@ -448,7 +447,7 @@ impl Target {
             return Call {
                 provisioners,
                 reaches_outside,
-                becomes_sensitive: newly_sensitive(change),
+                sensitive_paths: paths_beyond_schema(&self.schema, &plan.planned),
                 ..update
             };
         }
@@ -502,19 +501,4 @@ impl Target {
 /// What is recorded of a data source.
 fn read_object(value: Value, change: &ResourceInstanceChange) -> Object {
     Object { dependencies: change.dependencies.clone(), ..Object::of(value) }
-}
-
-/// The parts of the object as it is that a change makes sensitive, or adds something sensitive to.
-fn newly_sensitive(change: &ResourceInstanceChange) -> Vec<Path> {
-    let sensitive = |value: &Value| -> BTreeSet<Path> {
-        let marked = value.marked_paths().into_iter();
-        marked.filter(|(_, marks)| marks.is_sensitive()).map(|(path, _)| path).collect()
-    };
-    let existing = |path: &Path| {
-        let mut path = path.clone();
-        while path.get(&change.before).is_none() && path.0.pop().is_some() {}
-        path
-    };
-    let paths: BTreeSet<Path> = sensitive(&change.after).iter().map(existing).collect();
-    paths.difference(&sensitive(&change.before)).cloned().collect()
 }

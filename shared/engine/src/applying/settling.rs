@@ -48,10 +48,14 @@ impl Settling<'_> {
     }
 
     async fn changed(&self, recorded: &StoredObject) -> Outcome {
-        match decode(self.provider, self.schema, self.address, recorded).await {
+        let mut outcome = match decode(self.provider, self.schema, self.address, recorded).await {
             Ok((object, _)) => self.read(&object).await,
             Err(errors) => Outcome::NotNow(errors),
+        };
+        if let Outcome::There(now) = &mut outcome {
+            now.value = recorded.marked(&now.value, &self.schema.block);
         }
+        outcome
     }
 
     async fn read(&self, known: &Object) -> Outcome {

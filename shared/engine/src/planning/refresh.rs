@@ -87,7 +87,11 @@ pub(crate) async fn refresh(
         hooks.hook(|h| h.post_refresh(&object, &recorded.value, &after));
         return Some(Refreshed { recorded, now });
     }
-    read_object(walk, provider, schema, address, deposed, recorded).await
+    let mut found = read_object(walk, provider, schema, address, deposed, recorded).await?;
+    if let Some(now) = found.now.as_mut().filter(|_| !stored.sensitive_paths.is_empty()) {
+        now.value = stored.marked(&now.value, &schema.block);
+    }
+    Some(found)
 }
 
 /// Decodes a recorded object; `None` after an error.

@@ -80,12 +80,17 @@ fn drift_in_a_sensitive_map_shows_no_keys() {
 
 #[test]
 fn a_secret_that_another_apply_has_put_in_is_in_no_verdict() {
-    let estate = planned(&thing("x", ""), &thing("x", "size = 2"));
-    estate.configure(&thing("x", "tags = { a = sensitive(\"canary\") }"));
-    estate.succeed(APPLY);
-    let refused = estate.run(&["validate", "-plan=plan"]);
-    refused.assert_failed(&["test_thing.x.tags"]);
-    assert!(!refused.said().contains("canary"), "{}", refused.said());
+    let secret = thing("x", "tags = { a = sensitive(\"canary\") }");
+    let moved =
+        secret.replacen("\"x\"", "\"z\"", 1) + "moved {\nfrom = test_thing.x\nto = test_thing.z\n}";
+    for theirs in [secret, moved] {
+        let estate = planned(&thing("x", ""), &thing("x", "size = 2"));
+        estate.configure(&theirs);
+        estate.succeed(APPLY);
+        let refused = estate.run(&["validate", "-plan=plan"]);
+        refused.assert_failed(&["test_thing.x.tags"]);
+        assert!(!refused.said().contains("canary"), "{}", refused.said());
+    }
 }
 
 /// Two instances of a module in which `app` refers to `database`.

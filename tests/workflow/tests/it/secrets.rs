@@ -248,7 +248,9 @@ fn a_broken_rule_is_told_without_the_sensitive_value() {
 #[test]
 fn a_secret_that_an_update_has_put_in_before_it_was_killed_is_not_shown_as_drift() {
     let thing = |tags: &str| {
-        format!("resource \"test_thing\" \"a\" {{\nname = \"a\"\ntags = {{ {tags} }}\n}}")
+        format!(
+            "resource \"test_thing\" \"a\" {{\nname = \"a\"\ntags = {{ {tags} }}\n}}\noutput \"plain\" {{ value = test_thing.a.tags.a }}"
+        )
     };
     let planned = Estate::new(&thing("a = 1"));
     planned.succeed(&["apply", "-auto-approve"]);

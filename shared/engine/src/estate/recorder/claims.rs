@@ -3,7 +3,7 @@
 use super::messages::not_begun;
 use super::{EstateRecorder, Kind, Mark, Slot, lock};
 use crate::estate::{Swapped, swap_instance};
-use crate::hashing::HashMap;
+use crate::hashing::{HashMap, HashSet};
 use crate::identifiers::hexadecimal;
 use crate::object::DeposedKey;
 use crate::record::body::{
@@ -81,7 +81,10 @@ impl EstateRecorder {
             state.deposed.insert(key.clone(), object);
         }
         if let Some(object) = &mut state.current {
-            object.sensitive_paths.extend_from_slice(&call.becomes_sensitive);
+            let known: HashSet<_> = object.sensitive_paths.iter().cloned().collect();
+            object
+                .sensitive_paths
+                .extend(call.sensitive_paths.iter().filter(|path| !known.contains(*path)).cloned());
         }
         // An instance that the plan does not list has no claim, and its record tells nothing.
         let announced = self.own_claim(&slot).filter(|_| call.needs_announcement());
