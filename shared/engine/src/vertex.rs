@@ -4,7 +4,7 @@ use crate::declared::is_there;
 use crate::evaluation::written_key;
 use crate::graph::{Graph, Role, VertexId};
 use crate::object::DeposedKey;
-use language::module::{Configuration, ModuleNode, ProvisionerWhen};
+use language::module::{Configuration, ModuleNode, ProvisionerWhen, ResourceBlock};
 use language::reference::{Reference, Subject, references_in};
 use language::syntax::ast::{Body, Expression, ExpressionKind, Traversal, TraversalStep};
 use std::fmt;
@@ -286,26 +286,12 @@ impl ConfigurationEdges<'_> {
             match &reference.subject {
                 // An output is waited for alone.
                 Subject::ModuleCall(name) if output_named(reference.remaining()).is_none() => {
-                    let path = node.path.child(name.clone());
-                    let inside = self.configuration.modules().filter(|m| {
-                        m.path.0.len() >= path.0.len() && m.path.0[..path.0.len()] == *path.0
-                    });
-                    for module in inside {
-                        found.extend(
-                            module
-                                .module
-                                .resources
-                                .keys()
-                                .map(|resource| Vertex::Resource(resource.in_module(&module.path))),
-                        );
-                        found.extend(
-                            module
-                                .module
-                                .outputs
-                                .keys()
-                                .map(|output| Vertex::Output(module.path.clone(), output.clone())),
-                        );
-                    }
+                    found.extend(
+                        node.children
+                            .get(name)
+                            .into_iter()
+                            .flat_map(|child| contents(child, &|_| true)),
+                    );
                 }
                 _ => found.extend(self.targets(node, [reference])),
             }
@@ -342,13 +328,11 @@ impl ConfigurationEdges<'_> {
                         Some(output) if child.module.outputs.contains_key(&**output) => {
                             found.push(Vertex::Output(child.path.clone(), output.clone()));
                         }
-                        _ => {
-                            found.extend(
-                                child.module.outputs.keys().map(|output| {
-                                    Vertex::Output(child.path.clone(), output.clone())
-                                }),
-                            )
-                        }
+                        // As in Terraform, whoever does not name an output waits for the whole module. Its checks come last of all, and
+                        // what is ephemeral is opened for those alone who use it.
+                        _ => found.extend(contents(child, &|block| {
+                            block.check.is_none() && block.address.mode != ResourceMode::Ephemeral
+                        })),
                     }
                 }
                 _ => {}
@@ -544,4 +528,14 @@ fn output_named(steps: &[TraversalStep]) -> Option<&Arc<str>> {
         [TraversalStep::Index { .. }, TraversalStep::Attribute { name, .. }, ..] => Some(name),
         _ => None,
     }
+}
+
+/// The outputs, and the resources that are wanted, of a module and all below it.
+fn contents(node: &ModuleNode, wanted: &dyn Fn(&ResourceBlock) -> bool) -> Vec<Vertex> {
+    let resources = node.module.resources.values().filter(|block| wanted(block));
+    let resources = resources.map(|block| Vertex::Resource(block.address.in_module(&node.path)));
+    let outputs =
+        node.module.outputs.keys().map(|name| Vertex::Output(node.path.clone(), name.clone()));
+    let below = node.children.values().flat_map(|child| contents(child, wanted));
+    resources.chain(outputs).chain(below).collect()
 }
