@@ -189,15 +189,17 @@ fn newer_push<'s>(states: &'s [RunState], older: &RunState) -> Option<&'s RunSta
     (newest.requested > older.requested).then_some(newest)
 }
 
-/// Whether a push was delivered after the one that followed it. A forced push back to an earlier commit looks the same, but
-/// itself follows that one or a later one.
+/// Whether a push fills the gap between two that were delivered before it. Its successor alone does not tell: a forced push back
+/// to an earlier commit has one too, and must end the runs of what it has taken away.
 fn is_delivered_late(push: &RunState, pushes: &[&RunState]) -> bool {
     let follows = |later: &RunState, earlier: &RunState| {
         earlier.commit().is_some_and(|commit| later.before.as_ref() == Some(&commit.sha))
     };
-    let successor =
-        pushes.iter().position(|other| other.requested < push.requested && follows(other, push));
-    successor.is_some_and(|at| !pushes[at..].iter().any(|other| follows(push, other)))
+    let earlier = pushes.iter().filter(|other| other.requested < push.requested);
+    let since_predecessor: Vec<_> =
+        earlier.clone().rev().take_while(|other| !follows(push, other)).collect();
+    since_predecessor.len() < earlier.count()
+        && since_predecessor.iter().any(|other| follows(other, push))
 }
 
 /// Whether nobody has agreed to a run yet, and it has not given way already.

@@ -264,10 +264,12 @@ async fn a_push_that_is_delivered_late_supersedes_nothing_and_one_that_is_forced
         pushed["before"] = json!(before.repeat(40));
         runs(&github(&scene, "push", &pushed).await).remove(0)
     };
+    deliver("9", "a").await;
     let newest = deliver("b", "c").await;
     deliver("a", "b").await;
     assert_eq!(scene.state(&newest, "network").await.superseded_by, None);
-    let back = RunId::from_stored(deliver("c", "b").await);
+    // From a commit that has no run of this estate.
+    let back = RunId::from_stored(deliver("d", "b").await);
     assert_eq!(scene.state(&newest, "network").await.superseded_by, Some(back));
 }
 
