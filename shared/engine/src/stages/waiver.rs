@@ -60,3 +60,10 @@ impl std::str::FromStr for Waiver {
         Err(whole)
     }
 }
+
+/// From the same text.
+impl<'de> serde::Deserialize<'de> for Waiver {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Waiver, D::Error> {
+        String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
+    }
+}

@@ -14,7 +14,9 @@ pub use principals::{Action, PrincipalTable};
 use crate::project::{Approvals, PolicyTable};
 use crate::repository_host::HostKind;
 use crate::state_mirror::MirrorTable;
+use engine::identifiers::Principal;
 use engine::record::key::EstateName;
+use engine::stages::Waiver;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
@@ -80,6 +82,9 @@ pub struct DeployedEstate {
     pub approvals: Option<Approvals>,
     /// What looks at its plans before anybody is asked to approve them.
     pub policy: Option<PolicyTable>,
+    /// What may differ between plan and apply, as `-accept-drift` names it: data sources that answer anew at every read.
+    #[serde(default)]
+    pub accept_drift: Vec<Waiver>,
     /// Values of root variables, before those of the repository's files.
     #[serde(default)]
     pub variables: BTreeMap<String, Input>,
@@ -97,6 +102,16 @@ pub struct DeployedEstate {
     pub modules: ModulesTable,
     /// Where its state is kept as a file of Terraform, too. No commit says so: the file holds every secret of the records.
     pub mirror: Option<MirrorTable>,
+}
+
+impl DeployedEstate {
+    /// The drift that it accepts, as verdicts and journals tell of it.
+    pub(crate) fn waivers(&self) -> Vec<Waiver> {
+        self.accept_drift
+            .iter()
+            .map(|waiver| waiver.clone().by(Principal::from_stored(OBJECT)))
+            .collect()
+    }
 }
 
 fn main() -> String {

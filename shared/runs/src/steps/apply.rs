@@ -63,7 +63,7 @@ async fn work(step: &mut Step<'_>, deadline: Deadline) -> Result<Answer, StepErr
         approved_by,
         deadline: Some(deadline),
         ephemeral: given.values,
-        waivers: &[],
+        waivers: &settings.waivers(),
         spill: None,
     };
     let mut outcome = match crate::apply::apply(&workplace, request).await {

@@ -41,7 +41,9 @@ async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
     if found.has_errors() {
         return step.misconfigured(&found, &source).await;
     }
-    let outcome = crate::validate::validate(&workplace, &bytes, &key, given.values, &[]).await?;
+    let outcome =
+        crate::validate::validate(&workplace, &bytes, &key, given.values, &settings.waivers())
+            .await?;
     let mut told = Told::default();
     // Where another run made the plan, this one's report has to show it; and what providers say may repeat its secrets.
     let shown = step.run.mode == Mode::Apply;
@@ -69,6 +71,12 @@ async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
         return Ok(Answer::Busy { run: step.run.clone(), until });
     }
     let view = PlanVerdicts { plan: plan.id.as_str(), verdicts: &outcome.verdicts };
+    let told = match view.code() {
+        Some(RejectCode::Drifted) => told.line(
+            "What differs at every read belongs in the estate's accept_drift in deployment.toml.",
+        ),
+        _ => told,
+    };
     let code = view.code().unwrap_or(RejectCode::Stale).as_str().to_owned();
     step.note(told, |state| state.code = Some(code.clone())).await?;
     Ok(Answer::Rejected { run: step.run.clone(), code })

@@ -1,5 +1,6 @@
 //! The steps of a run, in one process on a directory: references in, references out.
 
+mod accepted_drift;
 mod eks;
 mod hosted;
 mod inputs;
