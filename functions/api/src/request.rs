@@ -46,3 +46,28 @@ pub(crate) fn of(event: ApiGatewayV2httpRequest) -> ApiRequest {
         ..ApiRequest::default()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    #[test]
+    fn the_principal_is_who_the_authorizer_names() {
+        for (authorizer, expected) in [
+            (
+                json!({"iam": {"userArn": "arn:aws:iam::1:user/ada"}}),
+                Some("arn:aws:iam::1:user/ada"),
+            ),
+            (
+                json!({"jwt": {"claims": {"iss": "https://id.example", "sub": "ada"}}}),
+                Some("https://id.example#ada"),
+            ),
+            (json!({"jwt": {"claims": {"sub": "ada"}}}), None),
+            (json!(null), None),
+        ] {
+            let event = json!({"requestContext": {"authorizer": authorizer, "timeEpoch": 0, "http": {"method": "GET"}}});
+            let request = super::of(serde_json::from_str(&event.to_string()).unwrap());
+            assert_eq!(request.principal.as_ref().map(|principal| principal.as_str()), expected);
+        }
+    }
+}
