@@ -10,6 +10,7 @@ use crate::sweep::{self, SweepReference};
 use crate::used_paths::{self, Touched};
 use crate::webhook::{Asked, Delivery, GitHubWebhook, GitLabWebhook, Trigger, WebhookError};
 use engine::identifiers::{Principal, RunId};
+use futures::future::ready;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use serde_json::json;
 use sha2::{Digest, Sha256};
@@ -48,20 +49,22 @@ impl Api<'_> {
         };
         let Trigger { commit, files, login, authors, mode, before } = trigger;
         let touched = self.touched(&commit, files.as_deref()).await?;
-        let runs = touched.into_iter().map(|estate| NewRun {
-            run: run_of(&commit, &estate, mode, before.as_deref()),
-            estate,
-            mode,
-            source: RunSource::Commit(commit.clone()),
-            before: before.clone(),
-            author: Author::Login(login.clone()),
-            authors: authors.clone(),
-            bundle: None,
-            plan: None,
-        });
+        let mut begun = Vec::new();
         // All are written down before one is begun: whoever comes next finishes what this request is kept from.
-        let begun = together(runs.map(|run| self.states.begin(run)).collect()).await?;
-        let begun: Vec<RunState> = begun.into_iter().map(|(state, _)| state).collect();
+        for estate in touched {
+            let new = NewRun {
+                run: run_of(&commit, &estate, mode, before.as_deref()),
+                estate,
+                mode,
+                source: RunSource::Commit(commit.clone()),
+                before: before.clone(),
+                author: Author::Login(login.clone()),
+                authors: authors.clone(),
+                bundle: None,
+                plan: None,
+            };
+            begun.push(self.states.begin(new).await?.0);
+        }
         self.executed(&begun).await
     }
 
@@ -87,10 +90,13 @@ impl Api<'_> {
 
     /// Begins the executions of runs, and finishes what is left of others: a push ends what older ones would apply.
     pub(super) async fn executed(&self, states: &[RunState]) -> Result<ApiResponse, ApiError> {
-        together(states.iter().map(|state| self.execute(state)).collect()).await?;
+        for state in states {
+            self.execute(state).await?;
+        }
         // A pull request ends nothing, and has a run for every estate.
-        let pushes = states.iter().filter(|state| state.mode != Mode::Plan);
-        together(pushes.map(|state| self.finish(&state.estate)).collect()).await?;
+        for state in states.iter().filter(|state| state.mode != Mode::Plan) {
+            self.finish(&state.estate).await?;
+        }
         let runs: Vec<&str> = states.iter().map(|state| state.run.as_str()).collect();
         Ok(ApiResponse::json(202, &json!({"runs": runs})))
     }
@@ -124,7 +130,8 @@ impl Api<'_> {
         let known: BTreeSet<&RunId> = runs.iter().collect();
         let estates_of_looks = looks.iter().map(|look| look.estate.clone()).collect();
         let begun = looks.into_iter().filter(|look| known.contains(&look.run));
-        together(begun.map(|look| self.states.begin(look)).collect()).await?;
+        let begun = iter(begun.map(|look| self.states.begin(look)));
+        begun.buffer_unordered(AT_ONCE).try_for_each(|_| ready(Ok(()))).await?;
         let list = sweep::key(&id).map_err(RunStateError::from)?;
         let sweep = SweepReference { runs: self.environment.runs_location(&list)?, id };
         self.executions.start(sweep.id.as_str(), &json!({"drift": sweep})).await?;
@@ -132,11 +139,6 @@ impl Api<'_> {
         let _ = self.finish_many(estates_of_looks, TornOff::AFTER_A_WHILE).await;
         Ok(runs)
     }
-}
-
-/// Does the work for many estates, [`AT_ONCE`] at a time, up to the first error.
-async fn together<T, E>(work: Vec<impl Future<Output = Result<T, E>>>) -> Result<Vec<T>, E> {
-    iter(work).buffered(AT_ONCE).try_collect().await
 }
 
 /// A look for drift at an estate, at the branch's commit as its host knows it then.
