@@ -2,6 +2,7 @@
 
 use super::instance_records::stored;
 use super::{ApplyWalk, Ending, outputs};
+use crate::changes::Action;
 use crate::object_codec::resource_schema;
 use crate::state::InstanceState;
 use language::diagnostics::Diagnostic;
@@ -63,7 +64,10 @@ async fn write_refreshed(walk: &ApplyWalk) {
         if let Some(object) = &refreshed.current {
             let mut object = object.clone();
             if let Some(change) = change.filter(|c| !c.after.is_null()) {
-                object.dependencies = change.dependencies.clone();
+                // An object whose change was not made still refers to what it did.
+                if change.action == Action::NoOp {
+                    object.dependencies = change.dependencies.clone();
+                }
                 object.create_before_destroy = change.create_before_destroy;
             }
             if let Some(block) = walk.context.configuration.resource(&address.config()) {

@@ -22,6 +22,11 @@ fn an_invocation_that_is_taken_over_before_it_reads_records_no_move_again() {
 }
 
 #[test]
+fn an_update_that_was_never_begun_leaves_the_dependencies_as_they_are() {
+    assert_eq!(failure(20_070_965, None), None);
+}
+
+#[test]
 fn what_must_always_hold_holds_for_every_seed() {
     let number = |name: &str| std::env::var(name).ok().and_then(|text| text.parse().ok());
     let first = number("SIMULATION_FIRST").unwrap_or(1);
