@@ -197,6 +197,7 @@ fn keys() -> Option<EstateKeys> {
 fn courses(scene: &Scene) -> BTreeMap<Key, Course> {
     let inner = scene.scheduler.lock();
     let mut courses = BTreeMap::<Key, Course>::new();
+    let mut moved_away = BTreeSet::new();
     let mut last = BTreeMap::<Key, InstanceBody>::new();
     for (place, written) in inner.world.storage.history.iter().enumerate() {
         if !written.key.as_str().contains("/r/i/") {
@@ -207,7 +208,10 @@ fn courses(scene: &Scene) -> BTreeMap<Key, Course> {
             last.remove(&written.key);
             continue;
         };
-        let Ok(body) = decode::<InstanceBody>(&written.key, body) else { continue };
+        let Ok(mut body) = decode::<InstanceBody>(&written.key, body) else { continue };
+        if moved_away.contains(&body.revision) {
+            body.revision.clear();
+        }
         let before = last.insert(written.key.clone(), body.clone());
         let revision = before.as_ref().map_or("", |before| &before.revision);
         if revision != body.revision {
@@ -227,6 +231,19 @@ fn courses(scene: &Scene) -> BTreeMap<Key, Course> {
         }
         let epoch = course.epochs.len() - 1;
         course.by_version.insert(written.version.as_str().to_owned(), epoch);
+        // The source of a move is absent from the write of its target on, however much later its own record says so.
+        if let Some(from) = body.moved_from.filter(|from| !from.revision.is_empty())
+            && let Some((key, source)) =
+                last.iter_mut().find(|(_, source)| source.revision == from.revision)
+            && let Some(course) = courses.get_mut(key)
+        {
+            moved_away.insert(std::mem::take(&mut source.revision));
+            course.epochs.push(Epoch {
+                writer: body.written_by.transaction,
+                begun: place,
+                absent: true,
+            });
+        }
     }
     courses
 }

@@ -27,6 +27,11 @@ fn an_update_that_was_never_begun_leaves_the_dependencies_as_they_are() {
 }
 
 #[test]
+fn the_source_of_a_move_that_was_left_half_done_may_be_created_anew() {
+    assert_eq!(failure(20_055_515, None), None);
+}
+
+#[test]
 fn what_must_always_hold_holds_for_every_seed() {
     let number = |name: &str| std::env::var(name).ok().and_then(|text| text.parse().ok());
     let first = number("SIMULATION_FIRST").unwrap_or(1);
