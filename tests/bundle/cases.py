@@ -343,7 +343,7 @@ def as_app(scene, estate):
     sha = scene.commit(estate, ONE % 1)
     status, said = scene.plumb("ada", estate, "submit", "-follow", sha)
     assert status == 0 and "1 to add" in said, said
-    scene.reported(sha, estate, "success")
+    scene.reported(sha, f"{estate}/plan", "success")
     return "a GitHub App fetches a commit and sets its status"
 
 
