@@ -19,12 +19,16 @@ use values::address::{
 pub(crate) enum Vertex {
     /// The values of a variable in all instances of its module.
     Variable(ModulePath, Arc<str>),
+    /// The validations of a variable, which what refers to it waits for.
+    Validation(ModulePath, Arc<str>),
     /// The values of a local in all instances of its module.
     Local(ModulePath, Arc<str>),
     /// The values of an output in all instances of its module.
     Output(ModulePath, Arc<str>),
     /// The expansion of a module's call.
     Module(ModulePath),
+    /// All that is in a module, and below it, is done: what refers to it as a whole waits for this.
+    WholeModule(ModulePath),
     /// The assertions of a check block in all instances of its module.
     Check(ModulePath, Arc<str>),
     /// Applying: all changes are made, so that check blocks may look at what came of them.
@@ -112,6 +116,10 @@ impl fmt::Display for Vertex {
                 within(module)?;
                 write!(f, "var.{name}{}", if module.is_root() { "" } else { " (expand)" })
             }
+            Vertex::Validation(module, name) => {
+                within(module)?;
+                write!(f, "var.{name} (validation)")
+            }
             Vertex::Local(module, name) => {
                 within(module)?;
                 write!(f, "local.{name} (expand)")
@@ -121,9 +129,10 @@ impl fmt::Display for Vertex {
                 write!(f, "output.{name} (expand)")
             }
             Vertex::Module(path) => write!(f, "{path} (expand)"),
+            Vertex::WholeModule(path) => write!(f, "{path} (close)"),
             Vertex::Check(module, name) => {
                 within(module)?;
-                write!(f, "check.{name}")
+                write!(f, "check.{name} (expand)")
             }
             Vertex::Settled => write!(f, "changes (done)"),
             Vertex::Provider(address) => write!(f, "{address}"),
@@ -203,20 +212,50 @@ impl ConfigurationEdges<'_> {
                 self.depend(id, node, &call.depends_on);
             }
         }
+        for node in nodes.iter().filter(|node| !node.path.is_root()) {
+            self.add_whole_module(node);
+        }
+    }
+
+    /// What is ephemeral is opened for those alone who use it, and what checks read is read last of all: neither is waited for.
+    fn add_whole_module(&mut self, node: &ModuleNode) {
+        let (path, module) = (&node.path, &node.module);
+        let resources = module
+            .resources
+            .values()
+            .filter(|block| block.check.is_none() && block.address.mode != ResourceMode::Ephemeral);
+        let parts = resources
+            .map(|block| Vertex::Resource(block.address.in_module(path)))
+            .chain(module.variables.keys().map(|name| valid_variable(node, name)))
+            .chain(module.locals.keys().map(|name| Vertex::Local(path.clone(), name.clone())))
+            .chain(module.outputs.keys().map(|name| Vertex::Output(path.clone(), name.clone())))
+            .chain(node.children.values().map(|child| Vertex::WholeModule(child.path.clone())))
+            .chain([Vertex::Module(path.clone())]);
+        let id = self.graph.add(Vertex::WholeModule(path.clone()));
+        self.wait_for(id, parts);
+    }
+
+    /// Makes checks that read nothing part of their modules, so that they are planned wherever these are as a whole.
+    pub(crate) fn add_checks_to_modules(&mut self) {
+        for node in self.configuration.modules() {
+            let Some(id) = self.graph.id(&Vertex::WholeModule(node.path.clone())) else { continue };
+            let checks = node.module.checks.iter().filter(|(_, check)| check.data.is_none());
+            self.wait_for(
+                id,
+                checks.map(|(name, _)| Vertex::Check(node.path.clone(), name.clone())),
+            );
+        }
     }
 
     fn add_variable_edges(&mut self, id: VertexId, node: &ModuleNode, name: &Arc<str>) {
         let Some(variable) = node.module.variables.get(name) else { return };
         for rule in &variable.validations {
-            for expression in [&rule.condition, &rule.error_message] {
-                // A validation looks at its own variable, which is what it validates.
-                for target in self.targets(node, references_in(expression).into_iter().flatten()) {
-                    if target != Vertex::Variable(node.path.clone(), name.clone()) {
-                        let on = self.graph.add(target);
-                        self.graph.connect(id, on);
-                    }
-                }
-            }
+            let validation = self.graph.add(Vertex::Validation(node.path.clone(), name.clone()));
+            self.refer(validation, node, &rule.condition);
+            self.refer(validation, node, &rule.error_message);
+            // It alone looks at its variable before that is valid.
+            self.graph.disconnect(validation, validation);
+            self.graph.connect(validation, id);
         }
         let (Some(parent), Some(call)) = (node.path.parent(), node.path.name()) else { return };
         let Some(parent) = self.configuration.get(&parent).cloned() else { return };
@@ -237,65 +276,37 @@ impl ConfigurationEdges<'_> {
         }
     }
 
-    /// Makes a vertex wait for all that an expression refers to.
-    pub(crate) fn refer(&mut self, id: VertexId, node: &ModuleNode, expression: &Expression) {
-        let references = references_in(expression).into_iter().flatten();
-        for target in self.targets(node, references) {
+    fn wait_for(&mut self, id: VertexId, targets: impl IntoIterator<Item = Vertex>) {
+        for target in targets {
             let on = self.graph.add(target);
             self.graph.connect(id, on);
         }
+    }
+
+    /// Makes a vertex wait for all that an expression refers to.
+    pub(crate) fn refer(&mut self, id: VertexId, node: &ModuleNode, expression: &Expression) {
+        self.wait_for(id, self.targets(node, references_in(expression).into_iter().flatten()));
     }
 
     /// Makes a vertex wait for all that a body refers to, whatever its schema.
     pub(crate) fn refer_body(&mut self, id: VertexId, node: &ModuleNode, body: &Body) {
-        for target in self.targets(node, references_in_body(body)) {
-            let on = self.graph.add(target);
-            self.graph.connect(id, on);
-        }
-    }
-
-    /// The same without `own`: such references are refused where they cannot be carried out.
-    fn refer_to_others(
-        &mut self,
-        id: VertexId,
-        node: &ModuleNode,
-        body: &Body,
-        own: &ConfigResource,
-    ) {
-        let targets = self.targets(node, references_in_body(body)).into_iter();
-        for target in targets.filter(|target| !target.is_value_of(own)) {
-            let on = self.graph.add(target);
-            self.graph.connect(id, on);
-        }
+        self.wait_for(id, self.targets(node, references_in_body(body)));
     }
 
     /// Makes a vertex wait for what `depends_on` names.
     pub(crate) fn depend(&mut self, id: VertexId, node: &ModuleNode, depends: &[Arc<Traversal>]) {
-        for target in self.depended(node, depends) {
-            if *self.graph.vertex(id) != target {
-                let on = self.graph.add(target);
-                self.graph.connect(id, on);
-            }
-        }
+        self.wait_for(id, self.depended(node, depends));
     }
 
-    /// What `depends_on` names: of a module, everything in it.
+    /// What `depends_on` names: of a module, also what is ephemeral.
     pub(crate) fn depended(&self, node: &ModuleNode, depends: &[Arc<Traversal>]) -> Vec<Vertex> {
-        let mut found = Vec::new();
-        for reference in depends.iter().filter_map(|t| Reference::parse(t).ok()) {
-            match &reference.subject {
-                // An output is waited for alone.
-                Subject::ModuleCall(name) if output_named(reference.remaining()).is_none() => {
-                    found.extend(
-                        node.children
-                            .get(name)
-                            .into_iter()
-                            .flat_map(|child| contents(child, &|_| true)),
-                    );
-                }
-                _ => found.extend(self.targets(node, [reference])),
-            }
-        }
+        let mut found = self.targets(node, depends.iter().filter_map(|t| Reference::parse(t).ok()));
+        let modules = found.iter().filter_map(|vertex| match vertex {
+            Vertex::WholeModule(path) => self.configuration.get(path),
+            _ => None,
+        });
+        let opened: Vec<Vertex> = modules.flat_map(|module| ephemeral_resources(module)).collect();
+        found.extend(opened);
         found
     }
 
@@ -308,9 +319,7 @@ impl ConfigurationEdges<'_> {
         let mut found = Vec::new();
         for reference in references {
             match &reference.subject {
-                Subject::Variable(name) => {
-                    found.push(Vertex::Variable(node.path.clone(), name.clone()));
-                }
+                Subject::Variable(name) => found.push(valid_variable(node, name)),
                 Subject::Local(name) => {
                     found.push(Vertex::Local(node.path.clone(), name.clone()));
                 }
@@ -328,11 +337,8 @@ impl ConfigurationEdges<'_> {
                         Some(output) if child.module.outputs.contains_key(&**output) => {
                             found.push(Vertex::Output(child.path.clone(), output.clone()));
                         }
-                        // As in Terraform, whoever does not name an output waits for the whole module. Its checks come last of all, and
-                        // what is ephemeral is opened for those alone who use it.
-                        _ => found.extend(contents(child, &|block| {
-                            block.check.is_none() && block.address.mode != ResourceMode::Ephemeral
-                        })),
+                        // As in Terraform, whoever does not name an output waits for the whole module.
+                        _ => found.push(Vertex::WholeModule(child.path.clone())),
                     }
                 }
                 _ => {}
@@ -357,8 +363,7 @@ impl ConfigurationEdges<'_> {
         }
     }
 
-    /// All edges of a resource's block: its own references, and those that its module's callers
-    /// impose by `depends_on`. Destroying evaluates no configuration and needs none of them.
+    /// All edges of a resource's block. Destroying evaluates no configuration and needs none of them.
     pub(crate) fn add_resource_edges(&mut self, id: VertexId, resource: &ConfigResource) {
         let Some(node) = self.configuration.get(&resource.module).cloned() else { return };
         let own = self.module_vertex(&node.path);
@@ -368,38 +373,28 @@ impl ConfigurationEdges<'_> {
         for expression in block.count().into_iter().chain(block.for_each()).chain(lists) {
             self.refer(id, &node, expression);
         }
-        match (resource.resource.mode, block.count().or(block.for_each())) {
-            // It may have no instances.
-            (ResourceMode::Managed | ResourceMode::Data, Some(_)) => {
-                self.refer_to_others(id, &node, &block.config, resource);
-            }
-            _ => self.refer_body(id, &node, &block.config),
-        }
-        self.depend(id, &node, &block.depends_on);
         let lifecycle = &block.lifecycle;
         for expression in &lifecycle.replace_triggered_by {
             self.refer(id, &node, expression);
         }
-        for rule in lifecycle.preconditions.iter().chain(&lifecycle.postconditions) {
-            for expression in [&rule.condition, &rule.error_message] {
-                for target in self.targets(&node, references_in(expression).into_iter().flatten()) {
-                    if !target.is_value_of(resource) {
-                        let on = self.graph.add(target);
-                        self.graph.connect(id, on);
-                    }
-                }
+        let rules = lifecycle.preconditions.iter().chain(&lifecycle.postconditions);
+        let conditions = rules.flat_map(|rule| [&rule.condition, &rule.error_message]);
+        let mut references: Vec<Reference> = conditions.flat_map(references_in).flatten().collect();
+        references.extend(references_in_provisioners(block));
+        match resource.resource.mode {
+            ResourceMode::Managed | ResourceMode::Data => {
+                references.extend(references_in_body(&block.config))
+            }
+            ResourceMode::Ephemeral | ResourceMode::List => {
+                self.refer_body(id, &node, &block.config)
             }
         }
-        // What runs while it is destroyed refers to nothing but itself.
-        let created = block.provisioners.iter().filter(|p| p.when == ProvisionerWhen::Create);
-        let connections = created.clone().filter_map(|p| p.connection.as_ref());
-        let connections = connections.chain(&block.connection).map(|c| &c.config);
-        for body in connections.chain(created.map(|p| &p.config)) {
-            self.refer_to_others(id, &node, body, resource);
-        }
-        for (caller, depends) in self.module_depends_on(&resource.module) {
-            self.depend(id, &caller, &depends);
-        }
+        // Whether it can name itself depends on its instances.
+        let targets = self
+            .targets(&node, references)
+            .into_iter()
+            .chain(self.depended(&node, &block.depends_on));
+        self.wait_for(id, targets.filter(|target| !target.is_value_of(resource)));
     }
 
     /// Makes resources wait for what the identifiers of their imported objects refer to.
@@ -485,6 +480,17 @@ pub(crate) fn references_in_body(body: &Body) -> Vec<Reference> {
     own.flatten().chain(inner).collect()
 }
 
+/// All that is referred to once an object is created. What runs while it is destroyed refers to nothing but itself.
+pub(crate) fn references_in_provisioners(block: &ResourceBlock) -> Vec<Reference> {
+    let created = block.provisioners.iter().filter(|p| p.when == ProvisionerWhen::Create);
+    let connections = created.clone().filter_map(|p| p.connection.as_ref());
+    let connections = connections.chain(&block.connection).map(|c| &c.config);
+    connections
+        .chain(created.map(|p| &p.config))
+        .flat_map(|body| references_in_body(body))
+        .collect()
+}
+
 /// The resources that a vertex depends on, itself or through values, providers and ephemeral resources, but not
 /// through other resources.
 pub(crate) fn direct_resources(graph: &Graph<Vertex>, of: VertexId) -> Vec<ConfigResource> {
@@ -530,12 +536,18 @@ fn output_named(steps: &[TraversalStep]) -> Option<&Arc<str>> {
     }
 }
 
-/// The outputs, and the resources that are wanted, of a module and all below it.
-fn contents(node: &ModuleNode, wanted: &dyn Fn(&ResourceBlock) -> bool) -> Vec<Vertex> {
-    let resources = node.module.resources.values().filter(|block| wanted(block));
-    let resources = resources.map(|block| Vertex::Resource(block.address.in_module(&node.path)));
-    let outputs =
-        node.module.outputs.keys().map(|name| Vertex::Output(node.path.clone(), name.clone()));
-    let below = node.children.values().flat_map(|child| contents(child, wanted));
-    resources.chain(outputs).chain(below).collect()
+/// After which vertex a variable may be used.
+fn valid_variable(node: &ModuleNode, name: &Arc<str>) -> Vertex {
+    match node.module.variables.get(name).is_none_or(|variable| variable.validations.is_empty()) {
+        true => Vertex::Variable(node.path.clone(), name.clone()),
+        false => Vertex::Validation(node.path.clone(), name.clone()),
+    }
+}
+
+/// Those of a module and all below it.
+fn ephemeral_resources(node: &ModuleNode) -> Vec<Vertex> {
+    let own =
+        node.module.resources.keys().filter(|resource| resource.mode == ResourceMode::Ephemeral);
+    let below = node.children.values().flat_map(|child| ephemeral_resources(child));
+    own.map(|resource| Vertex::Resource(resource.in_module(&node.path))).chain(below).collect()
 }

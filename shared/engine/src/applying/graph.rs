@@ -50,6 +50,9 @@ fn assemble(
     let mut edges = ConfigurationEdges { configuration, graph: &mut graph };
     let destroying = plan.mode == PlanMode::Destroy;
     edges.add_named_values();
+    if !destroying {
+        edges.add_checks_to_modules();
+    }
     let unchecked = unchecked(plan);
     // Also what nothing uses is checked, as in Terraform.
     let checks_all = !destroying && !plan.is_partial();
@@ -101,17 +104,13 @@ fn assemble(
                     false => checked && checks_all,
                 }
             }
-            Vertex::Check(..) => !destroying && !plan.is_partial(),
+            Vertex::Check(..) => checks_all,
             // As in Terraform, also what nothing uses: its conditions may say something.
             Vertex::Resource(resource) if resource.resource.mode == ResourceMode::Ephemeral => {
-                !destroying && !plan.is_partial()
+                checks_all
             }
             Vertex::Resource(resource) => unchecked.contains_key(resource),
-            Vertex::Variable(path, name) => {
-                let variable = configuration.get(path).and_then(|n| n.module.variables.get(name));
-                let checked = variable.is_some_and(|variable| !variable.validations.is_empty());
-                checked && checks_all
-            }
+            Vertex::Validation(..) => checks_all,
             _ => false,
         })
         .collect();

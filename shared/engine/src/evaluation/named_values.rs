@@ -36,17 +36,35 @@ pub(crate) fn variable(context: &EvalContext, path: &ModulePath, name: &Arc<str>
             continue;
         };
         context.working.set_named(module, Named::Variable(name.clone()), value);
-        if !variable.validations.is_empty() {
-            let subject = place(context, module, variable);
-            ok &= context.check_variable(module, variable, subject);
-        }
-        // Validation evaluates blocks that may have no instances, as with `count = var.name == null ? 0 : 1`: they must
-        // not meet the value that keeps them from having any.
-        if context.operation == Operation::Validate {
-            context.working.set_named(module, Named::Variable(name.clone()), any_value(variable));
+        if variable.validations.is_empty() {
+            forget_while_validating(context, module, variable);
         }
     }
     outcome(ok)
+}
+
+pub(crate) fn validation(context: &EvalContext, path: &ModulePath, name: &Arc<str>) -> Walked {
+    let Some(variable) = context.node(path).and_then(|n| n.module.variables.get(name)) else {
+        return Walked::Failed;
+    };
+    let mut ok = true;
+    for module in context.working.module_instances(path).iter() {
+        ok &= context.check_variable(module, variable, place(context, module, variable));
+        forget_while_validating(context, module, variable);
+    }
+    outcome(ok)
+}
+
+/// Validation evaluates blocks that may have no instances, as with `count = var.name == null ? 0 : 1`: they must
+/// not meet the value that keeps them from having any.
+fn forget_while_validating(context: &EvalContext, module: &ModuleInstance, variable: &Variable) {
+    if context.operation == Operation::Validate {
+        context.working.set_named(
+            module,
+            Named::Variable(variable.name.clone()),
+            any_value(variable),
+        );
+    }
 }
 
 /// What its declaration alone says of a variable.

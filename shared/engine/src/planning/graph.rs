@@ -91,6 +91,7 @@ pub(crate) fn build(
     }
     if !destroying {
         edges.add_import_edges();
+        edges.add_checks_to_modules();
         let imports = generated::without_resource(configuration);
         let providers = imports.filter_map(|i| generated::provider_of(configuration, i));
         for provider in providers.filter(|address| is_there(configuration, address)) {
@@ -163,7 +164,7 @@ pub(crate) fn build(
             });
             // Root variables are checked in every mode, as a person who destroys expects.
             let variables = graph.ids().filter(
-                |id| matches!(graph.vertex(*id), Vertex::Variable(path, _) if path.is_root()),
+                |id| matches!(graph.vertex(*id), Vertex::Variable(path, _) | Vertex::Validation(path, _) if path.is_root()),
             );
             let keep = graph.reachable(deleting.chain(variables).collect::<Vec<_>>());
             graph.retain(&keep)

@@ -348,6 +348,7 @@ async fn evaluate(walk: Arc<PlanWalk>, vertex: Vertex) -> Walked {
 pub(crate) fn named_value(context: &EvalContext, vertex: &Vertex) -> Walked {
     match vertex {
         Vertex::Variable(path, name) => named_values::variable(context, path, name),
+        Vertex::Validation(path, name) => named_values::validation(context, path, name),
         Vertex::Local(path, name) => named_values::local(context, path, name),
         Vertex::Output(path, name) => named_values::output(context, path, name),
         Vertex::Module(path) => named_values::module(context, path),
