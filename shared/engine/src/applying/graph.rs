@@ -12,6 +12,7 @@ use crate::graph::{Graph, VertexId};
 use crate::hashing::{HashMap, HashSet};
 use crate::object::DeposedKey;
 use crate::plan::{Plan, PlanMode};
+use crate::planning::leading_instance;
 use crate::transaction::Progress;
 use crate::vertex::{ConfigurationEdges, Replaced, Vertex, Work, direct_resources};
 use language::module::Configuration;
@@ -82,6 +83,7 @@ fn assemble(
         }
     }
     add_invocations(&mut edges, plan);
+    follow_leading_instances(configuration, &mut graph);
     deletion_order::order(&mut graph, &plan.prior, &parts);
     settle_before_checks(configuration, &mut graph);
     if !changed.is_empty() {
@@ -196,6 +198,19 @@ fn order_through_unchanged(
         waits.extend(dependencies.filter_map(|on| Some((id, graph.id(&Vertex::Resource(on))?))));
     }
     graph.connect_where_acyclic(&waits);
+}
+
+/// Instances wait for the one of their own resource that they name.
+fn follow_leading_instances(configuration: &Configuration, graph: &mut Graph<Vertex>) {
+    for id in graph.ids() {
+        if let Vertex::Change(address) = graph.vertex(id)
+            && let Some(key) = configuration.resource(&address.config()).and_then(leading_instance)
+            && key != address.key
+            && let Some(leading) = graph.id(&Vertex::Change(address.containing().instance(key)))
+        {
+            graph.connect(id, leading);
+        }
+    }
 }
 
 /// What check blocks read is read after all changes, so that it is what came of them.

@@ -3,8 +3,10 @@
 use super::ApplyWalk;
 use super::check_results::check_unchanged;
 use super::commit::schema;
+use crate::changes::Action;
 use crate::evaluation::{Expansion, RepetitionData, evaluate_expansion, evaluating};
 use crate::graph::Walked;
+use crate::planning::leading_instance;
 use language::module::Repetition;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -37,12 +39,24 @@ pub(crate) async fn expand(walk: Arc<ApplyWalk>, resource: ConfigResource) -> Wa
         match expansion {
             Some(expansion) => {
                 let absolute = resource.resource.absolute(module);
+                show_leading_instance(&walk, &absolute);
                 walk.context.working.set_expansion(absolute, expansion);
             }
             None => ok = false,
         }
     }
     if ok { Walked::Done } else { Walked::Failed }
+}
+
+/// Provisioners may look at an instance that stays as it is before its resource is put together.
+fn show_leading_instance(walk: &ApplyWalk, resource: &AbsoluteResource) {
+    let block = walk.context.configuration.resource(&resource.config());
+    if let Some(address) = block.and_then(leading_instance).map(|key| resource.instance(key))
+        && walk.change(&address).is_none_or(|change| change.action == Action::NoOp)
+        && let Some(value) = value_of(walk, &address)
+    {
+        walk.context.working.set_instance(&address, value);
+    }
 }
 
 /// The keys of the planned instances in one module instance.

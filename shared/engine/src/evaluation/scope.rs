@@ -48,7 +48,7 @@ impl<'a> ModuleScope<'a> {
         ModuleScope { check: Some(name.clone()), ..self }
     }
 
-    /// The same for provisioners of an instance, which may call it by its name where it is the only one.
+    /// The same for provisioners of an instance, which may call it by its name.
     pub(crate) fn provisioning(self, address: &'a ResourceInstance) -> ModuleScope<'a> {
         ModuleScope { own: Some(address), ..self }
     }
@@ -82,16 +82,16 @@ impl<'a> ModuleScope<'a> {
 
     /// While applying, what names one instance does not wait for the others.
     fn resource(&self, reference: &Reference, resource: &Resource) -> Value {
+        let key = || reference.remaining().first().and_then(written_key);
         if let (Some(own), Some(this)) = (self.own, &self.this)
             && own.resource == *resource
+            && key().is_none_or(|key| key == own.key)
         {
             return super::Expansion::of_keys([own.key.clone()]).collect(|_| this.clone());
         }
         let (working, resource) = (&self.context.working, resource.absolute(self.module));
         let one = || match self.context.operation {
-            Operation::Apply => {
-                working.resource_at(&resource, written_key(reference.remaining().first()?)?)
-            }
+            Operation::Apply => working.resource_at(&resource, key()?),
             _ => None,
         };
         working.resource(&resource).or_else(one).unwrap_or_else(Value::dynamic)

@@ -105,9 +105,6 @@ pub(crate) async fn plan(
             return check_rules(context, &address.module, &data, Some(&kept), object, rules);
         }
         if creates {
-            if context.report(super::self_references::in_provisioners(context, block, &address)) {
-                return false;
-            }
             look_at_provisioners(context, &reader, &address, &data, block, &kept);
         }
         check_rules_for(&reader, context, &address.module, &data, Some(&kept), object, rules)

@@ -34,6 +34,7 @@ pub use ignored::ignored_paths;
 pub(crate) use import::without_configuration as imported_but_not_declared;
 pub(crate) use import_targets::impossible as impossible_imports;
 pub(crate) use listing::query;
+pub(crate) use self_references::leading_instance;
 pub use targeting::Target;
 pub(crate) use world::{by_providers, read_world, with_providers};
 

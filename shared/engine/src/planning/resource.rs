@@ -29,10 +29,10 @@ pub(crate) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
     let recorded = walk.plan_graph.recorded.get(&resource).cloned().unwrap_or_default();
     let (recorded, left_alone): (Vec<_>, Vec<_>) =
         recorded.into_iter().partition(|address| targeting.includes(address));
-    let Some(declared) = walk.context.configuration.resource(&resource) else {
+    let Some(block) = walk.context.configuration.resource(&resource) else {
         return delete_all(&walk, recorded).await;
     };
-    if walk.options.mode == PlanMode::Destroy && declared.address.mode == ResourceMode::Managed {
+    if walk.options.mode == PlanMode::Destroy && block.address.mode == ResourceMode::Managed {
         let mut walked = delete_all(&walk, recorded.clone()).await;
         if !left_alone.is_empty() {
             let Some(declared) = declared_resource(&walk, &resource) else { return Walked::Failed };
@@ -64,6 +64,7 @@ pub(crate) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
             continue;
         };
         let absolute = resource.resource.absolute(module);
+        ok &= !walk.context.report(self_references::refusals(block, &absolute, &expansion));
         for key in expansion.keys() {
             wanted.push((absolute.instance(key.clone()), expansion.data(&key)));
         }
@@ -71,9 +72,6 @@ pub(crate) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
     }
     for module in walk.modules(&resource.module).iter() {
         warn_of_incomplete_requests(&walk, &resource.resource.absolute(module), &wanted);
-    }
-    if !wanted.is_empty() {
-        ok &= !walk.context.report(declared.block().and_then(self_references::in_arguments));
     }
     let Some(imports) = import::targets(&walk, &resource).await else { return Walked::Failed };
     let undeclared: Vec<ResourceInstance> =

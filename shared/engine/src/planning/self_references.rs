@@ -1,47 +1,64 @@
-//! Repeated resources that name themselves. Whether that can work depends on their instances, which the graph does not know.
+//! Resources that name themselves. Whether that can work depends on their instances, which the graph does not know.
 
-use crate::evaluation::{EvalContext, Expansion};
-use crate::vertex::references_in_body;
+use crate::evaluation::{Expansion, written_key};
+use crate::vertex::{references_in_body, references_in_provisioners};
 use language::diagnostics::Diagnostic;
-use language::module::{ProvisionerWhen, ResourceBlock};
-use language::reference::Subject;
-use language::source::Span;
-use language::syntax::ast::Body;
-use values::address::ResourceInstance;
+use language::module::ResourceBlock;
+use language::reference::{Reference, Subject};
+use std::collections::BTreeSet;
+use values::address::{AbsoluteResource, InstanceKey};
 
-const SUMMARY: &str = "Self-referential block";
-
-/// The refusal of arguments that name their own resource, for a block that has instances.
-pub(super) fn in_arguments(block: &ResourceBlock) -> Option<Diagnostic> {
-    // Any other is a cycle of the graph.
-    block.count().or(block.for_each())?;
-    let place = own_name(block, &block.config)?;
-    let detail = format!("Configuration for {} may not refer to itself.", block.address);
-    Some(Diagnostic::error(SUMMARY, detail).at(place))
-}
-
-/// The same for the provisioners of an instance to be created. An only instance is all that the name stands for; several
-/// have no value together before all have been provisioned.
-pub(super) fn in_provisioners(
-    context: &EvalContext,
+/// Why the instances of a block cannot be planned. Arguments never name their own resource; provisioners and `depends_on`
+/// may name one instance, for which the others wait.
+pub(super) fn refusals(
     block: &ResourceBlock,
-    address: &ResourceInstance,
-) -> Option<Diagnostic> {
-    let created = block.provisioners.iter().filter(|p| p.when == ProvisionerWhen::Create);
-    let place = created.map(|p| &p.config).find_map(|body| own_name(block, body))?;
-    match &*context.working.expansion(&address.resource.absolute(&address.module))? {
-        Expansion::Single | Expansion::Count(1) => return None,
-        Expansion::ForEach(instances) if instances.len() == 1 => return None,
-        _ => {}
+    resource: &AbsoluteResource,
+    expansion: &Expansion,
+) -> Vec<Diagnostic> {
+    let arguments = own(block, references_in_body(&block.config));
+    let all = [arguments.clone(), ordering(block)].concat();
+    let Some(first) = all.first() else { return Vec::new() };
+    let named: BTreeSet<InstanceKey> = all
+        .iter()
+        .flat_map(|reference| match key(reference) {
+            Some(key) if expansion.contains(&key) => vec![key],
+            _ => expansion.keys(),
+        })
+        .collect();
+    let detail = format!("Configuration for {} may not refer to itself.", block.address);
+    match named.len() {
+        0 => Vec::new(),
+        1 => arguments
+            .iter()
+            .map(|reference| {
+                Diagnostic::error("Self-referential block", detail.clone()).at(reference.span)
+            })
+            .collect(),
+        _ => {
+            let names: Vec<String> =
+                named.into_iter().map(|key| resource.instance(key).to_string()).collect();
+            let detail = format!(
+                "{detail} Its instances would wait for each other. In a provisioner, \"self\" is the object that it runs on."
+            );
+            vec![Diagnostic::error(format!("Cycle: {}", names.join(", ")), detail).at(first.span)]
+        }
     }
-    let detail = format!(
-        "Provisioners run before the instances of {} can be referred to by its name. Use \"self\", which is the object that they run on.",
-        block.address
-    );
-    Some(Diagnostic::error(SUMMARY, detail).at(place))
 }
 
-fn own_name(block: &ResourceBlock, body: &Body) -> Option<Span> {
-    let own = Subject::Resource(block.address.clone());
-    references_in_body(body).into_iter().find(|named| named.subject == own).map(|named| named.span)
+/// The instance that the others of a block wait for.
+pub(crate) fn leading_instance(block: &ResourceBlock) -> Option<InstanceKey> {
+    ordering(block).iter().find_map(key)
+}
+
+fn ordering(block: &ResourceBlock) -> Vec<Reference> {
+    let depended = block.depends_on.iter().filter_map(|named| Reference::parse(named).ok());
+    own(block, depended.chain(references_in_provisioners(block)))
+}
+
+fn own(block: &ResourceBlock, references: impl IntoIterator<Item = Reference>) -> Vec<Reference> {
+    references.into_iter().filter(|named| matches!(&named.subject, Subject::Resource(resource) if *resource == block.address)).collect()
+}
+
+fn key(reference: &Reference) -> Option<InstanceKey> {
+    reference.remaining().first().and_then(written_key)
 }
