@@ -59,9 +59,21 @@ impl<'a> PlanView<'a> {
 
     /// Whether applying would change anything.
     pub fn is_applyable(&self) -> bool {
-        let drifted = self.plan.mode == PlanMode::RefreshOnly && !self.plan.drift.is_empty();
-        let imports = !self.imports.is_empty();
-        self.plan.complete && (drifted || imports || !self.plan.changes.is_empty())
+        let Plan { changes, drift, .. } = self.plan;
+        self.plan.complete
+            && match self.plan.mode {
+                // It creates nothing, so that what is unknown stays so.
+                PlanMode::RefreshOnly => {
+                    drift.iter().any(|change| change.action != Action::NoOp)
+                        || !changes.actions.all.is_empty()
+                        || changes.outputs.values().any(|change| {
+                            change.action != Action::NoOp && change.after.is_wholly_known()
+                        })
+                }
+                PlanMode::Normal | PlanMode::Destroy => {
+                    !self.imports.is_empty() || !changes.is_empty()
+                }
+            }
     }
 
     /// The changes that a reader may know of, in the order of their addresses. Data sources that

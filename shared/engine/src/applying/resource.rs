@@ -131,20 +131,18 @@ fn put_together(walk: &ApplyWalk, resource: &ConfigResource) {
     }
 }
 
-/// Of what is not there, only the type is known.
+/// Of an only instance that is not there, only the type is known.
 fn stand_in(walk: &ApplyWalk, resource: &ConfigResource, absolute: &AbsoluteResource) {
     let working = &walk.context.working;
     let Some(expansion) = working.expansion(absolute) else { return };
-    if resource.resource.mode == ResourceMode::Ephemeral {
+    if resource.resource.mode == ResourceMode::Ephemeral || *expansion != Expansion::Single {
         return;
     }
     let Some(provider) = walk.context.configuration.provider_for(resource) else { return };
-    for key in expansion.keys() {
-        let address = absolute.instance(key);
-        if working.instance(&address).is_none()
-            && let Some(schema) = schema(walk, &address, &provider.provider)
-        {
-            working.set_instance(&address, Value::unknown(schema.ty().clone()));
-        }
+    let address = absolute.instance(InstanceKey::None);
+    if working.instance(&address).is_none()
+        && let Some(schema) = schema(walk, &address, &provider.provider)
+    {
+        working.set_instance(&address, Value::unknown(schema.ty().clone()));
     }
 }

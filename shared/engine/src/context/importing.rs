@@ -45,6 +45,7 @@ impl Context {
         let options = PlanOptions {
             mode: PlanMode::RefreshOnly,
             refresh: false,
+            absent: planning::AbsentInstances::Unknown,
             imports: [(address.clone(), Arc::from(id))].into(),
             targets: vec![Target::Instance(address.clone())],
             ..PlanOptions::default()

@@ -80,6 +80,23 @@ impl Expansion {
         expansion
     }
 
+    /// Without the instances that do not exist; numbers keep their places up to the highest that does.
+    pub(crate) fn existing(&self, exists: impl Fn(InstanceKey) -> bool) -> Expansion {
+        match self {
+            Expansion::Count(count) => Expansion::Count(
+                (0..*count)
+                    .rfind(|index| exists(InstanceKey::Int(*index)))
+                    .map_or(0, |last| last + 1),
+            ),
+            Expansion::ForEach(all) => {
+                let mut all = all.clone();
+                all.retain(|key, _| exists(InstanceKey::String(key.clone())));
+                Expansion::ForEach(all)
+            }
+            Expansion::Single | Expansion::Unknown(_) => self.clone(),
+        }
+    }
+
     pub(crate) fn keys(&self) -> Vec<InstanceKey> {
         match self {
             Expansion::Single => vec![InstanceKey::None],

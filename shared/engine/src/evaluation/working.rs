@@ -125,15 +125,18 @@ impl Working {
     pub(crate) fn instance(&self, address: &ResourceInstance) -> Option<Value> {
         read(&self.instances).get(address).cloned()
     }
-    /// Puts the instances of a resource together, so that references cost nothing more.
+    /// Puts the instances of a resource together, so that references cost nothing more. Those that are neither there nor
+    /// planned are left out.
     pub(crate) fn finish_resource(&self, resource: &AbsoluteResource) {
         let Some(expansion) = self.expansion(resource) else { return };
         let value = {
             let instances = read(&self.instances);
-            expansion.collect(|key: &InstanceKey| {
-                let address = resource.instance(key.clone());
-                instances.get(&address).cloned().unwrap_or_else(Value::dynamic)
-            })
+            expansion.existing(|key| instances.contains_key(&resource.instance(key))).collect(
+                |key: &InstanceKey| {
+                    let address = resource.instance(key.clone());
+                    instances.get(&address).cloned().unwrap_or_else(Value::dynamic)
+                },
+            )
         };
         self.set_resource(resource.clone(), value);
     }

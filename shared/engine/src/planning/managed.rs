@@ -4,7 +4,7 @@ use super::ignored::ignored_paths;
 use super::import::{self, ImportedObjects};
 use super::refresh::{self, Refreshed, note_drift, refresh};
 use super::resource::{configuration, validate_configuration};
-use super::{PlanWalk, deletion, replace_triggers, type_change};
+use super::{AbsentInstances, PlanWalk, deletion, replace_triggers, type_change};
 use crate::changes::{Action, ActionReason, ResourceInstanceChange};
 use crate::declared::Declared;
 use crate::evaluation::{
@@ -21,7 +21,7 @@ use language::module::{ProvisionerWhen, ResourceBlock};
 use providers::PlanResourceResponse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use values::address::ResourceInstance;
+use values::address::{InstanceKey, ResourceInstance};
 use values::{Path, Type, Value};
 
 /// Reads, evaluates and plans one instance; whether that worked.
@@ -76,7 +76,12 @@ pub(crate) async fn plan(
             Some(object) => object.value.clone(),
             None => Value::unknown(declared.schema.ty().clone()),
         };
-        walk.context.working.set_instance(address, value.clone());
+        if now.is_some()
+            || address.key == InstanceKey::None
+            || walk.options.absent == AbsentInstances::Unknown
+        {
+            walk.context.working.set_instance(address, value.clone());
+        }
         return check_conditions(walk, declared, address, data, value).await;
     }
     let change = plan_change(walk, declared, address, data, current.as_ref()).await;

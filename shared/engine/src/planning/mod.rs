@@ -85,6 +85,8 @@ pub struct PlanOptions {
     pub invoke: Option<ActionInstance>,
     /// What conditions come to that do not hold.
     pub conditions: UnmetConditions,
+    /// What a refresh-only plan makes of instances without an object.
+    pub absent: AbsentInstances,
     /// Whether what cannot be planned yet is left to a later plan.
     pub deferral: Deferral,
 }
@@ -97,6 +99,16 @@ pub enum UnmetConditions {
     WarnWhereNothingChanges,
     /// Errors in every plan.
     Fail,
+}
+
+/// What expressions see of instances that `count` or `for_each` declares, and that are not created yet or gone.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum AbsentInstances {
+    /// Nothing, as in Terraform: it is an error to name one.
+    #[default]
+    LeftOut,
+    /// Unknown values, so that they keep nothing else from being read.
+    Unknown,
 }
 
 impl PlanOptions {
@@ -138,6 +150,7 @@ impl Default for PlanOptions {
             query: None,
             invoke: None,
             conditions: UnmetConditions::default(),
+            absent: AbsentInstances::default(),
             deferral: Deferral::Refused,
         }
     }

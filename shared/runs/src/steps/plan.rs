@@ -15,6 +15,7 @@ use crate::source;
 use engine::PlanOptions;
 use engine::existing_state::NewEstate;
 use engine::plan::PlanMode;
+use engine::planning::AbsentInstances;
 use engine::record::key::encode;
 use engine::verdict::Outcome;
 use views::PlanView;
@@ -55,7 +56,8 @@ async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
     let request = PlanRequest {
         source,
         variables: given.values,
-        options: PlanOptions { mode, ..PlanOptions::default() },
+        // That an object is gone is to be reported, whatever names it.
+        options: PlanOptions { mode, absent: AbsentInstances::Unknown, ..PlanOptions::default() },
         new_estate: NewEstate::NotDeclared,
         expiry: workplace.terms.plan_expiry,
     };
