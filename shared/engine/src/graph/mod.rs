@@ -110,6 +110,17 @@ impl<V: Clone + Eq + Hash> Graph<V> {
         dependents
     }
 
+    /// All that depends on the given vertices, directly or not, themselves included.
+    pub(crate) fn depending(&self, mut pending: Vec<VertexId>) -> Vec<bool> {
+        let (dependents, mut seen) = (self.dependents(), vec![false; self.len()]);
+        while let Some(id) = pending.pop() {
+            if !std::mem::replace(&mut seen[id.index()], true) {
+                pending.extend(&dependents[id.index()]);
+            }
+        }
+        seen
+    }
+
     /// All that the given vertices depend on, directly or not, themselves included.
     pub(crate) fn reachable(&self, from: impl IntoIterator<Item = VertexId>) -> Vec<bool> {
         let mut seen = vec![false; self.vertices.len()];

@@ -134,44 +134,42 @@ pub(crate) fn build(
             Some((resource.clone(), Arc::from(direct_resources(&graph, id))))
         })
         .collect();
-    let create_before_destroy = create_before_destroy(context, &graph, &declared);
+
     let data_depends_on = data_depends_on(context, &mut graph, &declared);
     let mut imports = HashMap::<_, Vec<_>>::default();
     for (at, import) in configuration.root.module.imports.iter().enumerate() {
         imports.entry(import.target.clone()).or_default().push(at);
     }
-    let mut plan_graph = PlanGraph {
+    let self_referring_modules = self_referring_modules(configuration, &graph);
+    let mut targeting = Targeting::default();
+    if !targets.is_empty() {
+        let keep;
+        (targeting, keep) = Targeting::select(targets, &graph, mode, previous);
+        graph = graph.retain(&keep);
+    } else if destroying && context.operation == Operation::Plan {
+        graph = for_deletions(graph, resources);
+    }
+    let plan_graph = PlanGraph {
         imports,
         recorded,
         dependencies,
         dependencies_to_record: RwLock::default(),
-        create_before_destroy,
+        create_before_destroy: create_before_destroy(context, &graph, &declared),
         data_depends_on,
-        self_referring_modules: self_referring_modules(configuration, &graph),
-        targeting: Targeting::default(),
-    };
-    if !targets.is_empty() {
-        let (targeting, keep) = Targeting::select(targets, &graph, mode, previous);
-        plan_graph.targeting = targeting;
-        return (plan_graph, graph.retain(&keep));
-    }
-    let graph = match destroying && context.operation == Operation::Plan {
-        true => {
-            let deleting = resources.into_iter().filter(|id| match graph.vertex(*id) {
-                // A data source leaves nothing to delete; it is read where a provider needs it.
-                Vertex::Resource(r) => r.resource.mode == ResourceMode::Managed,
-                _ => false,
-            });
-            // Root variables are checked in every mode, as a person who destroys expects.
-            let variables = graph.ids().filter(
-                |id| matches!(graph.vertex(*id), Vertex::Variable(path, _) | Vertex::Validation(path, _) if path.is_root()),
-            );
-            let keep = graph.reachable(deleting.chain(variables).collect::<Vec<_>>());
-            graph.retain(&keep)
-        }
-        false => graph,
+        self_referring_modules,
+        targeting,
     };
     (plan_graph, graph)
+}
+
+/// What it takes to plan the deletion of these resources.
+fn for_deletions(graph: Graph<Vertex>, resources: Vec<VertexId>) -> Graph<Vertex> {
+    // A data source leaves nothing to delete; it is read where a provider needs it.
+    let deleting = resources.into_iter().filter(|id| matches!(graph.vertex(*id), Vertex::Resource(r) if r.resource.mode == ResourceMode::Managed));
+    // Root variables are checked in every mode, as a person who destroys expects.
+    let variables = graph.ids().filter(|id| matches!(graph.vertex(*id), Vertex::Variable(path, _) | Vertex::Validation(path, _) if path.is_root()));
+    let keep = graph.reachable(deleting.chain(variables));
+    graph.retain(&keep)
 }
 
 fn self_referring_modules(

@@ -200,20 +200,17 @@ fn deleted(targets: &[Target], prior: &State) -> HashSet<ResourceInstance> {
 
 /// Root outputs that come from planned resources alone are brought up to date with them.
 fn keep_outputs(graph: &Graph<Vertex>, keep: &mut [bool]) {
-    let planned = keep.to_vec();
-    let outputs = graph
-        .ids()
-        .filter(|id| matches!(graph.vertex(*id), Vertex::Output(module, _) if module.is_root()));
-    for output in outputs {
-        let reached = graph.reachable([output]);
-        let of = |id: &VertexId| reached[id.index()];
-        let is_resource = |id: &VertexId| matches!(graph.vertex(*id), Vertex::Resource(_));
-        let mut resources = graph.ids().filter(of).filter(is_resource).peekable();
-        if resources.peek().is_some() && resources.all(|id| planned[id.index()]) {
-            for id in graph.ids().filter(of) {
-                keep[id.index()] = true;
-            }
-        }
+    let resources = graph.ids().filter(|id| matches!(graph.vertex(*id), Vertex::Resource(_)));
+    let (planned, left_out): (Vec<VertexId>, Vec<VertexId>) =
+        resources.partition(|id| keep[id.index()]);
+    let (of_planned, of_left_out) = (graph.depending(planned), graph.depending(left_out));
+    let outputs = graph.ids().filter(|id| {
+        matches!(graph.vertex(*id), Vertex::Output(module, _) if module.is_root())
+            && of_planned[id.index()]
+            && !of_left_out[id.index()]
+    });
+    for (kept, needed) in keep.iter_mut().zip(graph.reachable(outputs)) {
+        *kept |= needed;
     }
 }
 
