@@ -10,7 +10,7 @@ mod references;
 use values::schema::Block;
 use values::{Marks, Value};
 
-use crate::evaluate::{Evaluator, Locals};
+use crate::evaluate::{Evaluator, Locals, ReferenceCheck};
 use crate::source::Sources;
 use crate::syntax::ast::{Body, with_stack};
 
@@ -36,9 +36,11 @@ impl Place<'_> {
 
 /// The object that a body gives; unknown where a reference in it is refused.
 pub(crate) fn body(evaluator: &mut Evaluator<'_>, body: &Body, schema: &Block) -> Value {
+    let mut check = ReferenceCheck::new(evaluator.scope);
     for traversal in references::traversals(body, schema, references::Generated::Skipped) {
-        evaluator.check_reference(&traversal);
+        check.add(&traversal);
     }
+    evaluator.refused.extend(check.errors());
     if !evaluator.refused.is_empty() {
         return Value::unknown(schema.implied_type());
     }

@@ -12,6 +12,7 @@ mod locals;
 mod object;
 mod operators;
 mod provider_call;
+mod reference_check;
 mod snapshot;
 mod splat;
 mod template;
@@ -24,13 +25,14 @@ use values::{Number, Type, Value};
 
 use crate::diagnostics::{Cause, Diagnostic, Diagnostics};
 use crate::reads::{OpenRead, PartReads, ReadLog};
-use crate::reference::{Reference, Visit, visit_traversals};
+use crate::reference::{Visit, visit_traversals};
 use crate::scope::Scope;
 use crate::syntax::JsonString;
 use crate::syntax::ast::{Body, Expression, ExpressionKind, Literal, with_stack};
 
 pub(crate) use for_expression::elements;
 pub(crate) use locals::{Binding, Frame, Locals, Origin};
+pub(crate) use reference_check::ReferenceCheck;
 pub use traversal::follow;
 pub use type_function::{ConsoleResult, type_text};
 
@@ -184,52 +186,30 @@ impl<'a> Evaluator<'a> {
 
     /// Refuses references that cannot be resolved, whichever way evaluation would go.
     fn check_references(&mut self, expression: &Expression) {
+        let mut check = ReferenceCheck::new(self.scope);
         visit_traversals(expression, None, &mut |visit| {
             if let Visit::Traversal(traversal) = visit {
-                self.check_reference(traversal);
+                check.add(traversal);
             }
         });
-    }
-
-    pub(crate) fn check_reference(
-        &mut self,
-        traversal: &std::sync::Arc<crate::syntax::ast::Traversal>,
-    ) {
-        let parsed = match self.scope {
-            Some(scope) => scope.parse(traversal),
-            None => Reference::parse(traversal),
-        };
-        let second = parsed.is_err().then(|| Reference::with_empty_name(traversal)).flatten();
-        self.check_parsed(parsed);
-        if let Some(second) = second {
-            let before = self.refused.len();
-            self.check_parsed(second);
-            // As in Terraform, a name that is not written has no place.
-            self.refused.iter_mut().skip(before).for_each(|error| error.subject = None);
-        }
+        self.refused.extend(check.errors());
     }
 
     /// The same for an argument of a generated block, where `locals` has the iterators.
     pub(crate) fn check_generated(&mut self, expression: &Expression, locals: Locals<'_>) {
         let Some(scope) = self.scope else { return };
+        let mut malformed = ReferenceCheck::new(self.scope);
         visit_traversals(expression, None, &mut |visit| {
             if let Visit::Traversal(traversal) = visit
                 && matches!(locals.find(&traversal.root), locals::Found::Outside)
             {
                 match scope.parse(traversal) {
                     Ok(reference) => self.refused.extend(scope.check_generated(&reference)),
-                    Err(_) => self.check_reference(traversal),
+                    Err(_) => malformed.add(traversal),
                 }
             }
         });
-    }
-
-    fn check_parsed(&mut self, parsed: Result<Reference, Box<Diagnostic>>) {
-        match (parsed, self.scope) {
-            (Err(error), _) => self.refused.push(*error),
-            (Ok(reference), Some(scope)) => self.refused.extend(scope.check(&reference)),
-            (Ok(_), None) => {}
-        }
+        self.refused.extend(malformed.errors());
     }
 
     fn converted(&mut self, value: Value, expression: &Expression, ty: &Type) -> Value {

@@ -1,0 +1,70 @@
+//! References that cannot be resolved, whichever way evaluation would go.
+
+use std::sync::Arc;
+
+use crate::diagnostics::Diagnostic;
+use crate::reference::{Reference, Subject};
+use crate::scope::Scope;
+use crate::syntax::ast::Traversal;
+
+/// The check of all references in one expression or body.
+pub(crate) struct ReferenceCheck<'a> {
+    scope: Option<&'a dyn Scope>,
+    errors: Vec<(Fault, Diagnostic)>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Fault {
+    /// It is no reference.
+    Malformed,
+    /// There is no such resource or module, or it has no such part.
+    NoObject,
+    /// There is no such variable, local value, `count` or `each`.
+    NoValue,
+}
+
+impl<'a> ReferenceCheck<'a> {
+    pub(crate) fn new(scope: Option<&'a dyn Scope>) -> Self {
+        ReferenceCheck { scope, errors: Vec::new() }
+    }
+
+    pub(crate) fn add(&mut self, traversal: &Arc<Traversal>) {
+        let parsed = match self.scope {
+            Some(scope) => scope.parse(traversal),
+            None => Reference::parse(traversal),
+        };
+        let second = parsed.is_err().then(|| Reference::with_empty_name(traversal)).flatten();
+        self.add_parsed(parsed);
+        if let Some(second) = second {
+            let before = self.errors.len();
+            self.add_parsed(second);
+            // As in Terraform, a name that is not written has no place.
+            self.errors.iter_mut().skip(before).for_each(|(_, error)| error.subject = None);
+        }
+    }
+
+    fn add_parsed(&mut self, parsed: Result<Reference, Box<Diagnostic>>) {
+        match (parsed, self.scope) {
+            (Err(error), _) => self.errors.push((Fault::Malformed, *error)),
+            (Ok(reference), Some(scope)) => {
+                let fault = match reference.subject {
+                    Subject::Resource(_) | Subject::ModuleCall(_) | Subject::SelfObject => {
+                        Fault::NoObject
+                    }
+                    _ => Fault::NoValue,
+                };
+                self.errors.extend(scope.check(&reference).into_iter().map(|error| (fault, error)));
+            }
+            (Ok(_), None) => {}
+        }
+    }
+
+    /// As in Terraform, values are looked for once all objects are found.
+    pub(crate) fn errors(self) -> impl Iterator<Item = Diagnostic> {
+        let objects_found = self.errors.iter().all(|(fault, _)| *fault != Fault::NoObject);
+        self.errors
+            .into_iter()
+            .filter(move |(fault, _)| objects_found || *fault != Fault::NoValue)
+            .map(|(_, error)| error)
+    }
+}
