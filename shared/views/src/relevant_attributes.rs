@@ -5,7 +5,7 @@
 
 use crate::plan_view::RelevantAttribute;
 use engine::changes::Action;
-use engine::plan::Plan;
+use engine::plan::{Plan, PlanMode};
 use language::decode::{interpreted, references_in_body};
 use language::diagnostics::Diagnostic;
 use language::module::{Configuration, Module, Repetition};
@@ -37,6 +37,21 @@ pub fn relevant_attributes(configuration: &Configuration, plan: &Plan) -> Vec<Re
     for (name, _) in outputs {
         if let Some(output) = configuration.root.module.outputs.get(name) {
             walk.expression(&root, None, &output.expression);
+        }
+    }
+    // Outputs of called modules are not recorded, so that each counts as changed.
+    let planned = plan
+        .changes
+        .resources
+        .iter()
+        .filter(|change| !change.after.is_null())
+        .map(|change| &change.address);
+    let read = plan.refreshed.keys().filter(|_| plan.mode == PlanMode::RefreshOnly);
+    let modules: BTreeSet<&ModuleInstance> =
+        planned.chain(read).map(|address| &address.module).collect();
+    for module in modules.into_iter().filter(|module| !module.is_root() && !plan.targeted) {
+        for output in walk.module(module).into_iter().flat_map(|module| module.outputs.values()) {
+            walk.expression(module, None, &output.expression);
         }
     }
     while let Some(pending) = walk.waiting.pop() {
