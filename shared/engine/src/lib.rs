@@ -58,6 +58,8 @@ pub use applying::{Applied, ApplyOptions, Ending, Patience, ProviderSettler};
 pub use context::{Context, Variables};
 pub use environment::Environment;
 pub use evaluation::worker_threads;
-pub use planning::{GeneratedResource, PlanOptions, Target, UnmetConditions, ignored_paths};
+pub use planning::{
+    AbsentInstances, GeneratedResource, PlanOptions, Target, UnmetConditions, ignored_paths,
+};
 pub use stop::{Deadline, Stop, StopCause, StopLevel};
 pub use unanswered::Unanswered;
