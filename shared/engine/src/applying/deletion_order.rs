@@ -1,4 +1,4 @@
-//! The order around deletions, by what recorded objects depend on, directly or not.
+//! The order around deletions, by what objects depend on, directly or not: as it is recorded, and as it is configured by now.
 //!
 //! A dependent is deleted before what it depends on; a dependency is changed after its dependents are deleted, and
 //! deleted before its dependents are changed. Where the replacement comes first, the deletion waits for those changes.
@@ -6,10 +6,10 @@
 use crate::changes::ResourceInstanceChange;
 use crate::graph::{Graph, VertexId};
 use crate::hashing::{HashMap, HashSet};
-use crate::state::State;
+use crate::plan::Plan;
 use crate::vertex::{Instances, Replaced, Vertex, Work};
 use std::collections::{BTreeMap, BTreeSet};
-use values::address::{ConfigResource, InstanceKey, ProviderConfigAddress};
+use values::address::{ConfigResource, InstanceKey, ProviderConfigAddress, ResourceInstance};
 
 const DELETED_FIRST: Work = Work::Deletion(Replaced::After);
 const DELETED_LAST: Work = Work::Deletion(Replaced::Before);
@@ -44,33 +44,88 @@ struct Group<'a> {
 type Groups<'a> = BTreeMap<Instances, Group<'a>>;
 type Neighbours = HashMap<ConfigResource, BTreeSet<ConfigResource>>;
 
+/// What resources depend on, in both directions.
+#[derive(Default)]
+struct Relations {
+    dependencies: Neighbours,
+    dependents: Neighbours,
+}
+
+impl Relations {
+    /// Whether any of it is new.
+    fn add(&mut self, address: &ResourceInstance, dependencies: &[ConfigResource]) -> bool {
+        let mut is_new = false;
+        for dependency in dependencies {
+            if self.dependencies.entry(address.config()).or_default().insert(dependency.clone()) {
+                self.dependents.entry(dependency.clone()).or_default().insert(address.config());
+                is_new = true;
+            }
+        }
+        is_new
+    }
+}
+
 /// Adds the edges. The graph has all others already.
-pub(super) fn order(graph: &mut Graph<Vertex>, recorded: &State, parts: &[Part<'_>]) {
+pub(super) fn order(graph: &mut Graph<Vertex>, plan: &Plan, parts: &[Part<'_>]) {
     if parts.iter().all(|part| part.work == Work::Change) {
         return;
     }
-    let groups = grouped(parts);
-    let mut across_providers = Vec::new();
-    for (dependent, dependency) in pairs(recorded, &groups) {
-        let upwards = DEPENDENCY_WAITS.map(|works| (dependency, dependent, works));
-        let downwards = DEPENDENT_WAITS.map(|works| (dependent, dependency, works));
-        for (waiting, awaited, (own, other)) in upwards.into_iter().chain(downwards) {
-            let (from, on) = (&groups[waiting], &groups[awaited]);
-            let (Some(waiters), Some(all)) = (from.parts.get(&own), on.parts.get(&other)) else {
-                continue;
-            };
-            let done = joined(graph, Vertex::Done(awaited.clone(), other), all);
-            for waiter in waiters {
-                match from.provider == on.provider {
-                    true => graph.connect(*waiter, done),
-                    false => across_providers.push((*waiter, done)),
-                }
-            }
+    let (groups, mut relations) = (grouped(parts), Relations::default());
+    for (address, instance) in &plan.prior.instances {
+        for object in instance.current.iter().chain(instance.deposed.values()) {
+            relations.add(address, &object.dependencies);
         }
     }
-    // A provider whose configuration comes from what is replaced may leave no order at all: then what providers need
-    // goes first.
-    graph.connect_where_acyclic(&across_providers);
+    let mut where_possible = deposed_after_change(graph, parts);
+    for (dependent, dependency) in pairs(&relations, &groups) {
+        let edges = edges(graph, &groups, dependent, dependency);
+        match groups[dependent].provider == groups[dependency].provider {
+            true => edges.into_iter().for_each(|(from, on)| graph.connect(from, on)),
+            // A provider whose configuration comes from what is replaced may leave no order at all: then what providers need
+            // goes first.
+            false => where_possible.extend(edges),
+        }
+    }
+    // The configuration may have turned a dependency round: then the records go first.
+    let mut has_new = false;
+    for change in &plan.changes.resources {
+        has_new |= relations.add(&change.address, &change.dependencies);
+    }
+    if has_new {
+        for (dependent, dependency) in pairs(&relations, &groups) {
+            where_possible.extend(edges(graph, &groups, dependent, dependency));
+        }
+    }
+    graph.connect_where_acyclic(&where_possible);
+}
+
+/// An object that an earlier apply has deposed may be the last that works: it stays until its successor is in place.
+fn deposed_after_change(graph: &Graph<Vertex>, parts: &[Part<'_>]) -> Vec<(VertexId, VertexId)> {
+    let deposed = parts.iter().filter(|part| part.change.deposed.is_some());
+    deposed
+        .filter_map(|part| Some((part.id, graph.id(&Vertex::Change(part.change.address.clone()))?)))
+        .collect()
+}
+
+/// What waits for what between two groups.
+fn edges(
+    graph: &mut Graph<Vertex>,
+    groups: &Groups<'_>,
+    dependent: &Instances,
+    dependency: &Instances,
+) -> Vec<(VertexId, VertexId)> {
+    let upwards = DEPENDENCY_WAITS.map(|works| (dependency, dependent, works));
+    let downwards = DEPENDENT_WAITS.map(|works| (dependent, dependency, works));
+    let mut edges = Vec::new();
+    for (waiting, awaited, (own, other)) in upwards.into_iter().chain(downwards) {
+        if let (Some(waiters), Some(all)) =
+            (groups[waiting].parts.get(&own), groups[awaited].parts.get(&other))
+        {
+            let done = joined(graph, Vertex::Done(awaited.clone(), other), all);
+            edges.extend(waiters.iter().map(|waiter| (*waiter, done)));
+        }
+    }
+    edges
 }
 
 /// One vertex to wait for instead of many, so that m parts wait for n by m + n edges.
@@ -102,26 +157,21 @@ fn grouped<'a>(parts: &[Part<'a>]) -> Groups<'a> {
 }
 
 /// Dependents with their dependencies, where one of the two has deletions.
-fn pairs<'g>(recorded: &State, groups: &'g Groups<'_>) -> BTreeSet<(&'g Instances, &'g Instances)> {
-    let (mut dependencies, mut dependents) = (Neighbours::default(), Neighbours::default());
-    for (address, instance) in &recorded.instances {
-        let objects = instance.current.iter().chain(instance.deposed.values());
-        for dependency in objects.flat_map(|object| object.dependencies.iter()) {
-            if dependencies.entry(address.config()).or_default().insert(dependency.clone()) {
-                dependents.entry(dependency.clone()).or_default().insert(address.config());
-            }
-        }
-    }
+fn pairs<'g>(
+    relations: &Relations,
+    groups: &'g Groups<'_>,
+) -> BTreeSet<(&'g Instances, &'g Instances)> {
+    let Relations { dependencies, dependents } = relations;
     let in_module_instances = groups.keys().filter(|instances| instances.module.is_some());
     let search = Search { groups, repeated: in_module_instances.map(|of| &of.resource).collect() };
     let mut pairs = BTreeSet::new();
     for (own, group) in groups {
         for work in group.parts.keys().filter(|work| **work != Work::Change) {
             pairs.extend(
-                search.around(own, *work, &dependencies).into_iter().map(|other| (own, other)),
+                search.around(own, *work, dependencies).into_iter().map(|other| (own, other)),
             );
             pairs.extend(
-                search.around(own, *work, &dependents).into_iter().map(|other| (other, own)),
+                search.around(own, *work, dependents).into_iter().map(|other| (other, own)),
             );
         }
     }

@@ -84,7 +84,7 @@ fn assemble(
     }
     add_invocations(&mut edges, plan);
     follow_leading_instances(configuration, &mut graph);
-    deletion_order::order(&mut graph, &plan.prior, &parts);
+    deletion_order::order(&mut graph, plan, &parts);
     settle_before_checks(configuration, &mut graph);
     if !changed.is_empty() {
         order_through_unchanged(configuration, &mut graph, &changed);

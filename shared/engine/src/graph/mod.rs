@@ -64,12 +64,16 @@ impl<V: Clone + Eq + Hash> Graph<V> {
         self.dependencies[from.index()].insert(on);
     }
 
-    /// Adds these edges, which are new, but for those that would close a cycle; earlier ones go first.
+    /// Adds these edges, but for those that would close a cycle; earlier ones go first.
     pub(crate) fn connect_where_acyclic(&mut self, edges: &[(VertexId, VertexId)]) {
+        let edges: Vec<_> = edges
+            .iter()
+            .filter(|(from, on)| !self.dependencies[from.index()].contains(on))
+            .collect();
         if edges.is_empty() {
             return;
         }
-        for (from, on) in edges {
+        for (from, on) in &edges {
             self.connect(*from, *on);
         }
         // Only an edge within a cycle needs a search of its own.

@@ -229,9 +229,7 @@ impl Target {
             requires_replace: Vec::new(),
             private,
             dependencies: object.dependencies.clone(),
-            create_before_destroy: object.create_before_destroy
-                || deposed.is_some()
-                    && walk.plan_graph.create_before_destroy.contains(&address.config()),
+            create_before_destroy: object.create_before_destroy || deposed.is_some(),
         };
         walk.context.environment.hook(|h| h.post_diff(&change));
         walk.outcome.change(change);
