@@ -39,15 +39,15 @@ pub(crate) async fn plan(
     }
     let Some(deposed) = plan_deposed(walk, address, &stored).await else { return false };
     let mut now = None;
-    let mut provider = None;
+
     if let Some(object) = &stored.current {
         let Some(target) = Target::of(walk, object, address) else { return false };
         let Some(found) = target.find(walk, address, None, object).await else {
             return false;
         };
-        note_drift(walk, &object.provider, &target.schema, address, &found);
+        note_drift(walk, &target.address, &target.schema, address, &found);
         now = found.now;
-        provider = Some(object.provider.clone());
+
         if walk.options.mode == PlanMode::RefreshOnly {
             if let Some(object) = &now {
                 walk.context.working.set_instance(address, object.value.clone());
@@ -58,8 +58,8 @@ pub(crate) async fn plan(
             return false;
         }
     }
-    let provider = provider.or_else(|| stored.deposed.values().next().map(|o| o.provider.clone()));
-    if let Some(provider) = provider {
+    if let Some(object) = stored.current.iter().chain(stored.deposed.values()).next() {
+        let provider = provider_of(walk, address, object);
         if let (PlanMode::Destroy, Some(object)) = (walk.options.mode, &now) {
             walk.context.working.set_instance(address, object.value.clone());
         }
@@ -114,6 +114,18 @@ pub(crate) async fn plan_deposed(
     Some(found)
 }
 
+/// A resource that is still declared may have been given another configuration of its provider meanwhile.
+fn provider_of(
+    walk: &PlanWalk,
+    address: &ResourceInstance,
+    object: &StoredObject,
+) -> ProviderConfigAddress {
+    walk.context
+        .configuration
+        .provider_for(&address.config())
+        .unwrap_or_else(|| object.provider.clone())
+}
+
 /// The provider and schema of a recorded object, whether or not its resource is still declared.
 struct Target {
     address: ProviderConfigAddress,
@@ -125,9 +137,7 @@ struct Target {
 impl Target {
     fn of(walk: &PlanWalk, object: &StoredObject, address: &ResourceInstance) -> Option<Target> {
         let context = &walk.context;
-        // The resource may have been given another configuration of its provider meanwhile.
-        let declared = context.configuration.provider_for(&address.config());
-        let provider_address = declared.unwrap_or_else(|| object.provider.clone());
+        let provider_address = provider_of(walk, address, object);
         if !provider_is_configured(context, &provider_address, address) {
             return None;
         }
