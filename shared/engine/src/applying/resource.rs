@@ -7,8 +7,7 @@ use crate::changes::Action;
 use crate::evaluation::{Expansion, RepetitionData, evaluate_expansion, evaluating};
 use crate::graph::Walked;
 use crate::planning::leading_instance;
-use language::module::Repetition;
-use std::collections::BTreeMap;
+
 use std::sync::Arc;
 use values::Value;
 use values::address::{
@@ -71,25 +70,8 @@ pub(super) fn planned_expansion(
         .iter()
         .take_while(|address| address.module == *module)
         .filter(|address| value_of(walk, address).is_some())
-        .map(|address| &address.key);
-    match block.map(|b| &b.repetition) {
-        Some(Repetition::Count(_)) => Expansion::Count(
-            keys.filter_map(|key| match key {
-                InstanceKey::Int(i) => Some(i + 1),
-                _ => None,
-            })
-            .max()
-            .unwrap_or(0),
-        ),
-        Some(Repetition::ForEach(_)) => Expansion::ForEach(
-            keys.filter_map(|key| match key {
-                InstanceKey::String(k) => Some((k.clone(), Value::dynamic())),
-                _ => None,
-            })
-            .collect::<BTreeMap<_, _>>(),
-        ),
-        _ => Expansion::Single,
-    }
+        .map(|address| address.key.clone());
+    block.map_or(Expansion::Single, |block| Expansion::unknown(&block.repetition).with_keys(keys))
 }
 
 /// The plan's value of an instance that does not change. One that is deleted is still there for
@@ -121,7 +103,7 @@ fn put_together(walk: &ApplyWalk, resource: &ConfigResource) {
         if working.instance(address).is_none()
             && let Some(value) = value_of(walk, address)
         {
-            working.set_instance(address, value);
+            working.keep_instance(address, value);
         }
     }
     for module in working.module_instances(&resource.module).iter() {

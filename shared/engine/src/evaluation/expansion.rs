@@ -63,38 +63,36 @@ impl RepetitionData {
 impl Expansion {
     /// What has these keys, whatever the configuration says by now. The values of `each` are not known.
     pub(crate) fn of_keys(keys: impl IntoIterator<Item = InstanceKey>) -> Expansion {
-        let mut expansion = Expansion::Single;
+        let keys = Vec::from_iter(keys);
+        let kind = match keys.iter().rfind(|key| **key != InstanceKey::None) {
+            Some(InstanceKey::Int(_)) => UnknownExpansion::Count,
+            Some(_) => UnknownExpansion::ForEach,
+            None => return Expansion::Single,
+        };
+        Expansion::Unknown(kind).with_keys(keys.into_iter())
+    }
+
+    /// The same kind with these keys, as far as they are of that kind. Numbers keep their places up to the highest.
+    pub(crate) fn with_keys(&self, keys: impl Iterator<Item = InstanceKey>) -> Expansion {
+        let mut expansion = match self {
+            Expansion::Single => return Expansion::Single,
+            Expansion::Count(_) | Expansion::Unknown(UnknownExpansion::Count) => {
+                Expansion::Count(0)
+            }
+            Expansion::ForEach(_) | Expansion::Unknown(UnknownExpansion::ForEach) => {
+                Expansion::ForEach(BTreeMap::new())
+            }
+        };
         for key in keys {
             match (key, &mut expansion) {
-                (InstanceKey::None, _) => {}
                 (InstanceKey::Int(i), Expansion::Count(n)) => *n = (*n).max(i.saturating_add(1)),
-                (InstanceKey::Int(i), _) => expansion = Expansion::Count(i.saturating_add(1)),
                 (InstanceKey::String(key), Expansion::ForEach(map)) => {
                     map.insert(key, Value::dynamic());
                 }
-                (InstanceKey::String(key), _) => {
-                    expansion = Expansion::ForEach(BTreeMap::from([(key, Value::dynamic())]));
-                }
+                _ => {}
             }
         }
         expansion
-    }
-
-    /// Without the instances that do not exist; numbers keep their places up to the highest that does.
-    pub(crate) fn existing(&self, exists: impl Fn(InstanceKey) -> bool) -> Expansion {
-        match self {
-            Expansion::Count(count) => Expansion::Count(
-                (0..*count)
-                    .rfind(|index| exists(InstanceKey::Int(*index)))
-                    .map_or(0, |last| last + 1),
-            ),
-            Expansion::ForEach(all) => {
-                let mut all = all.clone();
-                all.retain(|key, _| exists(InstanceKey::String(key.clone())));
-                Expansion::ForEach(all)
-            }
-            Expansion::Single | Expansion::Unknown(_) => self.clone(),
-        }
     }
 
     pub(crate) fn keys(&self) -> Vec<InstanceKey> {

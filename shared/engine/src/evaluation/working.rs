@@ -22,6 +22,7 @@ pub(crate) struct Working {
     action_expansions: RwLock<HashMap<AbsoluteAction, Arc<Expansion>>>,
     resources: RwLock<HashMap<AbsoluteResource, Value>>,
     instances: RwLock<HashMap<ResourceInstance, Value>>,
+    kept: RwLock<HashMap<AbsoluteResource, Vec<InstanceKey>>>,
 }
 
 /// How the calls in one module instance expand, by their names.
@@ -122,21 +123,30 @@ impl Working {
     pub(crate) fn set_instance(&self, address: &ResourceInstance, value: Value) {
         write(&self.instances).insert(address.clone(), value);
     }
+    /// The same for one that stays whether or not its resource still expands to it.
+    pub(crate) fn keep_instance(&self, address: &ResourceInstance, value: Value) {
+        write(&self.kept).entry(address.containing()).or_default().push(address.key.clone());
+        self.set_instance(address, value);
+    }
     pub(crate) fn instance(&self, address: &ResourceInstance) -> Option<Value> {
         read(&self.instances).get(address).cloned()
     }
     /// Puts the instances of a resource together, so that references cost nothing more. Those that are neither there nor
     /// planned are left out.
     pub(crate) fn finish_resource(&self, resource: &AbsoluteResource) {
-        let Some(expansion) = self.expansion(resource) else { return };
+        let Some(expansion) =
+            self.expansion(resource).filter(|known| !matches!(**known, Expansion::Unknown(_)))
+        else {
+            return;
+        };
+        let kept = read(&self.kept).get(resource).cloned().unwrap_or_default();
         let value = {
             let instances = read(&self.instances);
-            expansion.existing(|key| instances.contains_key(&resource.instance(key))).collect(
-                |key: &InstanceKey| {
-                    let address = resource.instance(key.clone());
-                    instances.get(&address).cloned().unwrap_or_else(Value::dynamic)
-                },
-            )
+            let value = |key: &InstanceKey| instances.get(&resource.instance(key.clone()));
+            let keys = expansion.keys().into_iter().chain(kept).filter(|key| value(key).is_some());
+            expansion
+                .with_keys(keys)
+                .collect(|key| value(key).cloned().unwrap_or_else(Value::dynamic))
         };
         self.set_resource(resource.clone(), value);
     }

@@ -50,7 +50,7 @@ pub(crate) async fn plan(
 
         if walk.options.mode == PlanMode::RefreshOnly {
             if let Some(object) = &now {
-                walk.context.working.set_instance(address, object.value.clone());
+                walk.context.working.keep_instance(address, object.value.clone());
             }
         } else if let Some(object) = &now
             && !target.plan(walk, address, None, object, reason).await

@@ -128,7 +128,7 @@ async fn keep_recorded(
                     kept.deposed.insert(key.clone(), object);
                 }
                 None => {
-                    walk.context.working.set_instance(address, object.value.clone());
+                    walk.context.working.keep_instance(address, object.value.clone());
                     kept.current = Some(object);
                 }
             }
