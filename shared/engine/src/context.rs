@@ -85,18 +85,25 @@ impl Context {
             let mut diagnostics = self.checked(configuration, &pool).await;
             diagnostics.extend(options.contradiction());
             diagnostics.extend(provisioning::unsupported(configuration, mode));
-            diagnostics.extend(planning::removed_but_declared(configuration));
-            diagnostics.extend(planning::imported_but_not_declared(configuration));
+            diagnostics.extend(planning::contradicting_blocks(configuration, &options));
             let now = self.environment.clock.now();
+            let mut rehearsed = Rehearsed::default();
+            let is_empty = previous.instances.is_empty() && previous.outputs.is_empty();
+            if mode == PlanMode::Destroy
+                && options.refresh
+                && !is_empty
+                && !diagnostics.has_errors()
+            {
+                let (variables, options) = (variables.clone(), options.clone());
+                match self.rehearsed(configuration, variables, previous.clone(), options, now).await
+                {
+                    Ok(found) => rehearsed = found,
+                    Err(errors) => diagnostics.extend(errors),
+                }
+            }
             if diagnostics.has_errors() {
                 let plan = Plan::empty(mode, now.as_second(), previous.clone());
-                return (plan, diagnostics);
-            }
-            let mut rehearsed = Rehearsed::default();
-            if mode == PlanMode::Destroy && options.refresh && !previous.outputs.is_empty() {
-                let (variables, options) = (variables.clone(), options.clone());
-                rehearsed =
-                    self.rehearsed(configuration, variables, previous.clone(), options, now).await;
+                return (plan, without_repetitions(diagnostics));
             }
             let variables = variables.clone();
             let context =
@@ -328,7 +335,7 @@ impl Context {
         previous: Arc<State>,
         options: PlanOptions,
         now: Timestamp,
-    ) -> Rehearsed {
+    ) -> Result<Rehearsed, Diagnostics> {
         let pool = self.pool();
         let (unobserved, operation) = (self.unobserved(), Operation::Plan);
         let context = unobserved.evaluation(configuration, operation, variables, Some(now), &pool);

@@ -70,10 +70,24 @@ impl<'a> PlanView<'a> {
                             change.action != Action::NoOp && change.after.is_wholly_known()
                         })
                 }
+                PlanMode::Destroy if self.drops_data_sources() => true,
                 PlanMode::Normal | PlanMode::Destroy => {
                     !self.imports.is_empty() || !changes.is_empty()
                 }
             }
+    }
+
+    fn drops_data_sources(&self) -> bool {
+        let plan = self.plan;
+        let mut data = plan
+            .prior
+            .instances
+            .keys()
+            .filter(|address| address.resource.mode == ResourceMode::Data);
+        data.any(|address| {
+            !plan.is_partial()
+                || plan.refreshed.get(address).is_some_and(|read| read.current.is_none())
+        })
     }
 
     /// The changes that a reader may know of, in the order of their addresses. Data sources that

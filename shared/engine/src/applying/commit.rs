@@ -4,6 +4,7 @@ use super::instance_records::stored;
 use super::{ApplyWalk, Ending, outputs};
 use crate::changes::Action;
 use crate::object_codec::resource_schema;
+use crate::plan::PlanMode;
 use crate::state::InstanceState;
 use language::diagnostics::Diagnostic;
 use std::collections::BTreeMap;
@@ -42,18 +43,20 @@ async fn follow_moves(walk: &ApplyWalk) {
 }
 
 async fn write_refreshed(walk: &ApplyWalk) {
-    let recorded_data = walk.plan.prior.instances.keys().filter(|a| {
-        let read = walk.plan.is_partial() || walk.plan.refreshed.contains_key(a);
-        a.resource.mode == ResourceMode::Data && !read
-    });
+    let is_dropped = |address: &ResourceInstance| {
+        let plan = &walk.plan;
+        address.resource.mode == ResourceMode::Data
+            && !plan.is_partial()
+            && (plan.mode == PlanMode::Destroy || !plan.refreshed.contains_key(address))
+    };
     // A data source that nothing reads any more leaves nothing behind in the world.
-    for address in recorded_data {
+    for address in walk.plan.prior.instances.keys().filter(|address| is_dropped(address)) {
         if !walk.records.is_touched(address) {
             refresh(walk, address, InstanceState::default()).await;
         }
     }
     for (address, refreshed) in &walk.plan.refreshed {
-        if walk.records.is_touched(address) || walk.is_unmoved(address) {
+        if walk.records.is_touched(address) || walk.is_unmoved(address) || is_dropped(address) {
             continue;
         }
         let recorded = walk.plan.recorded(address);

@@ -58,10 +58,20 @@ async fn destroy(execution: &Execution<'_>, states: &States, state: &ModuleState
     };
     let stop = Stop::new();
     let context = execution.context(&prepared, stop.clone());
-    let options = PlanOptions { mode: PlanMode::Destroy, ..PlanOptions::default() };
-    let given = prepared.variables.given.clone();
-    let planning = context.plan(&prepared.configuration, given, Arc::new(previous), options);
-    let (plan, mut diagnostics) = execution.tester.supervised(&stop, planning).await;
+    let previous = Arc::new(previous);
+    let destroying = |refresh| {
+        let options = PlanOptions { mode: PlanMode::Destroy, refresh, ..PlanOptions::default() };
+        let given = prepared.variables.given.clone();
+        execution.tester.supervised(
+            &stop,
+            context.plan(&prepared.configuration, given, previous.clone(), options),
+        )
+    };
+    let (mut plan, mut diagnostics) = destroying(true).await;
+    if diagnostics.has_errors() && !stop.is_stopping() {
+        // What made a run fail must not keep its objects alive: without a refresh, only providers are evaluated.
+        (plan, diagnostics) = destroying(false).await;
+    }
     if diagnostics.has_errors() {
         return diagnostics;
     }

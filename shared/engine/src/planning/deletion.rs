@@ -15,9 +15,10 @@ use crate::state::InstanceState;
 use language::diagnostics::Diagnostic;
 use language::source::Span;
 use providers::{PlanResourceRequest, Provider, TypedSchema};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use values::Value;
-use values::address::{ProviderConfigAddress, ResourceInstance, ResourceMode};
+use values::address::{ConfigResource, ProviderConfigAddress, ResourceInstance, ResourceMode};
 
 /// Plans the deletion of a recorded instance, deposed objects included; whether that worked.
 pub(crate) async fn plan(
@@ -78,8 +79,9 @@ pub(crate) async fn plan(
     true
 }
 
-/// A destroy plan reads few data sources: the others are shown as they are recorded, which takes their schemas.
-pub(super) fn keep_data_schemas(walk: &PlanWalk) {
+/// A destroy plan reads few data sources: the others are shown as they are recorded, which takes their schemas. With targets,
+/// those that go with them are noted as gone.
+pub(super) fn drop_data_sources(walk: &PlanWalk) {
     for (address, instance) in &walk.prior.instances {
         let (mode, ty) = (address.resource.mode, &address.resource.ty);
         if mode == ResourceMode::Data
@@ -88,6 +90,18 @@ pub(super) fn keep_data_schemas(walk: &PlanWalk) {
             && let Some(schema) = resource_schema(&schemas, mode, ty)
         {
             walk.outcome.schema(&object.provider.provider, mode, ty, schema);
+            if walk.plan_graph.targeting.destroys(address)
+                && walk.context.working.instance(address).is_none()
+            {
+                let gone = RefreshedInstance {
+                    provider: object.provider.clone(),
+                    seen: Seen::Recorded,
+                    configuration: None,
+                    current: None,
+                    deposed: DeposedObjects::new(),
+                };
+                walk.outcome.refreshed(address.clone(), gone);
+            }
         }
     }
 }
@@ -105,6 +119,7 @@ pub(crate) async fn plan_deposed(
         let refreshed = target.find(walk, address, Some(key), object).await?;
         let Some(now) = refreshed.now else { continue };
         if walk.options.mode != PlanMode::RefreshOnly
+            && walk.plan_graph.targeting.includes_deposed(address)
             && !target.plan(walk, address, Some(key), &now, None).await
         {
             return None;
@@ -124,6 +139,21 @@ fn provider_of(
         .configuration
         .provider_for(&address.config())
         .unwrap_or_else(|| object.provider.clone())
+}
+
+/// What outlives an object: as it is recorded, and before a destroy also as it is configured.
+fn dependencies(
+    walk: &PlanWalk,
+    address: &ResourceInstance,
+    object: &Object,
+) -> Arc<[ConfigResource]> {
+    match walk.rehearsed.dependencies.get(&address.config()) {
+        Some(configured) if *configured != object.dependencies => {
+            let both: BTreeSet<_> = configured.iter().chain(&*object.dependencies).collect();
+            both.into_iter().cloned().collect()
+        }
+        _ => object.dependencies.clone(),
+    }
 }
 
 /// The provider and schema of a recorded object, whether or not its resource is still declared.
@@ -238,7 +268,7 @@ impl Target {
             after: Value::null(self.schema.ty().clone()),
             requires_replace: Vec::new(),
             private,
-            dependencies: object.dependencies.clone(),
+            dependencies: dependencies(walk, address, object),
             create_before_destroy: object.create_before_destroy || deposed.is_some(),
         };
         walk.context.environment.hook(|h| h.post_diff(&change));

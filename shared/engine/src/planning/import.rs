@@ -1,9 +1,9 @@
 //! `import` blocks: which objects are taken over by which instances, and reading them.
 
-use super::PlanWalk;
 use super::import_key::{self, Purpose};
 use super::import_targets;
 use super::refresh::{self, Refreshed, answered};
+use super::{PlanWalk, Target};
 use crate::declared::Declared;
 use crate::evaluation::{
     Reader, RepetitionData, evaluate_import_for_each, evaluating, written_key,
@@ -243,12 +243,14 @@ fn assemble(steps: Vec<Step>) -> Option<ResourceInstance> {
 }
 
 /// Blocks whose resource the root module does not declare.
-pub(crate) fn without_configuration(configuration: &Configuration) -> Diagnostics {
+pub(super) fn without_configuration(
+    configuration: &Configuration,
+    targets: &[Target],
+) -> Diagnostics {
     let imports = configuration.root.module.imports.iter();
     let in_root = imports.filter(|import| import.target.module.is_root());
     let missing = in_root.filter(|import| configuration.resource(&import.target).is_none());
-    missing
-        .map(|import| {
+    missing.filter(|import| targets.is_empty() || targets.iter().any(|target| target.concerns(&import.target))).map(|import| {
             let target = &import.target;
             let detail = match import.for_each.is_none() {
                 true => format!(

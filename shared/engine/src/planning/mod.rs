@@ -17,6 +17,7 @@ mod managed;
 mod outcome;
 mod read_set;
 mod refresh;
+mod rehearsal;
 mod removal;
 mod replace_triggers;
 mod resource;
@@ -31,7 +32,7 @@ pub use generated::GeneratedResource;
 pub(crate) use generated::generate;
 pub(crate) use graph::{build as build_graph, has_cycles};
 pub use ignored::ignored_paths;
-pub(crate) use import::without_configuration as imported_but_not_declared;
+
 pub(crate) use import_targets::impossible as impossible_imports;
 pub(crate) use listing::query;
 pub(crate) use self_references::leading_instance;
@@ -58,8 +59,9 @@ use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
 pub(crate) use outcome::Outcome;
 pub(crate) use read_set::is_change;
+pub(crate) use rehearsal::{Rehearsed, rehearse};
 pub(crate) use removal::Forgotten;
-pub(crate) use removal::still_declared as removed_but_declared;
+
 pub(crate) use removal::subject as removed_subject;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -99,6 +101,8 @@ pub enum UnmetConditions {
     WarnWhereNothingChanges,
     /// Errors in every plan.
     Fail,
+    /// Warnings in every plan.
+    Warn,
 }
 
 /// What expressions see of instances that `count` or `for_each` declares, and that are not created yet or gone.
@@ -169,31 +173,17 @@ pub(crate) struct PlanWalk {
     pub(crate) rehearsed: Rehearsed,
 }
 
-/// What the normal plan that precedes a destroy plan found. Terraform shows the outputs of that plan as
-/// what is destroyed.
-#[derive(Default)]
-pub(crate) struct Rehearsed {
-    /// What was read from the world, which need not be read again.
-    pub(crate) refreshed: BTreeMap<ResourceInstance, RefreshedInstance>,
-    /// Root outputs whose values are known; null where there is none to be destroyed.
-    outputs: BTreeMap<Arc<str>, Value>,
-}
-
-/// Plans as if nothing were to be destroyed. Its mistakes are nobody's concern: what is about to go need
-/// not be right any more, and what matters is found again.
-pub(crate) async fn rehearse(
-    context: EvalContext,
-    options: PlanOptions,
-    previous: Arc<State>,
-) -> Rehearsed {
-    let options = PlanOptions { mode: PlanMode::Normal, ..options };
-    let (plan, _) = plan(context, options, previous, Rehearsed::default()).await;
-    // What is not configured any more is as it is recorded.
-    let configured =
-        plan.changes.outputs.into_iter().filter(|(_, change)| change.action != Action::Delete);
-    let outputs = configured.map(|(name, change)| (name, change.after));
-    let outputs = outputs.filter(|(_, value)| value.is_wholly_known()).collect();
-    Rehearsed { refreshed: plan.refreshed, outputs }
+/// `removed` and `import` blocks that contradict what is declared, where a plan with these options would carry them out.
+pub(crate) fn contradicting_blocks(
+    configuration: &Configuration,
+    options: &PlanOptions,
+) -> Diagnostics {
+    let mut found = Diagnostics::new();
+    if options.mode == PlanMode::Normal {
+        found.extend(removal::still_declared(configuration));
+        found.extend(import::without_configuration(configuration, &options.targets));
+    }
+    found
 }
 
 /// Makes a plan. Diagnostics are in the context; after errors the plan is incomplete and shows what
@@ -223,7 +213,7 @@ pub(crate) async fn plan(
         diagnostics = with_moves(&walk_state, diagnostics);
     }
     if mode == PlanMode::Destroy {
-        deletion::keep_data_schemas(&walk_state);
+        deletion::drop_data_sources(&walk_state);
     }
     let found = walk_state.outcome.take();
     let mut plan = Plan {
@@ -282,8 +272,11 @@ async fn walked(
     };
     let forgotten = Forgotten::find(&context.configuration);
     let prior = moved_state(&previous, &moves.instances);
-    context.conditions_warn = mode == PlanMode::RefreshOnly
-        && options.conditions == UnmetConditions::WarnWhereNothingChanges;
+    context.conditions_warn = match options.conditions {
+        UnmetConditions::WarnWhereNothingChanges => mode == PlanMode::RefreshOnly,
+        UnmetConditions::Fail => false,
+        UnmetConditions::Warn => true,
+    };
     context.deferrals.permission = options.deferral;
     let (plan_graph, mut graph) = graph::build(&context, &options, &prior);
     let walk_state = Arc::new(PlanWalk {
@@ -389,10 +382,10 @@ fn output_changes(walk: &PlanWalk) -> BTreeMap<Arc<str>, OutputChange> {
         changes.insert(name.clone(), output_change(before, after, sensitive));
     }
     // What is not planned is not deleted.
-    let recorded = walk.prior.outputs.iter().filter(|_| walk.options.targets.is_empty());
-    for (name, old) in recorded {
+    let recorded = walk.prior.outputs.iter().map(|(name, output)| (name, &output.value));
+    let existing: BTreeMap<_, _> = recorded.chain(&walk.rehearsed.outputs).collect();
+    for (name, before) in existing.into_iter().filter(|_| walk.options.targets.is_empty()) {
         if destroying || !root.outputs.contains_key(name) {
-            let before = walk.rehearsed.outputs.get(name).unwrap_or(&old.value);
             if before.is_null() && destroying {
                 continue;
             }

@@ -76,7 +76,7 @@ impl Target {
     }
 
     /// Whether some instance of the resource may be meant.
-    fn concerns(&self, resource: &ConfigResource) -> bool {
+    pub(super) fn concerns(&self, resource: &ConfigResource) -> bool {
         match self {
             Target::Module(module) => resource.module.0.starts_with(&module.path().0),
             Target::Resource(wanted) => wanted.config() == *resource,
@@ -106,6 +106,18 @@ impl Targeting {
         }
         !self.direct.contains(&address.config())
             || self.targets.iter().any(|target| target.contains(address))
+    }
+
+    /// Whether its deposed objects are deleted. Not where it is only needed by a target: others may still use them.
+    pub(super) fn includes_deposed(&self, address: &ResourceInstance) -> bool {
+        self.targets.is_empty()
+            || self.destroys(address)
+            || self.targets.iter().any(|target| target.contains(address))
+    }
+
+    /// Whether it goes with the targets of a destroy plan.
+    pub(super) fn destroys(&self, address: &ResourceInstance) -> bool {
+        self.deleted.as_ref().is_some_and(|deleted| deleted.contains(address))
     }
 
     /// What is to be kept of a graph.

@@ -5,15 +5,17 @@ use crate::json::{Escape, Fields, Json, write_array};
 use crate::plan_view::{Import, PlanView, is_moved};
 use crate::value_json::{Shape, index_json, known, sensitive, unknown};
 use engine::changes::{Action, OutputChange, ResourceInstanceChange};
-use engine::plan::PlanMode;
+use engine::plan::{PlanMode, Seen};
 use values::Value;
 
 pub(super) fn push(view: &PlanView<'_>, change: &ResourceInstanceChange, out: &mut String) {
     let address = &change.address;
     let mut fields = Fields::begin(out, Escape::Html);
     fields.string("address", &address.to_string());
-    // What is destroyed counts as having been moved before.
-    let moved = is_moved(change) && view.plan.mode != PlanMode::Destroy;
+    // What is destroyed counts as having been moved when it was refreshed.
+    let refreshed =
+        || view.plan.refreshed.get(address).is_some_and(|read| read.seen == Seen::InTheWorld);
+    let moved = is_moved(change) && !(view.plan.mode == PlanMode::Destroy && refreshed());
     if let Some(previous) = change.previous_address.as_ref().filter(|_| moved) {
         fields.string("previous_address", &previous.to_string());
     }
