@@ -501,12 +501,13 @@ pub(crate) fn direct_resources(graph: &Graph<Vertex>, of: VertexId) -> Vec<Confi
         if !seen.insert(id) {
             continue;
         }
-        match graph.vertex(id) {
-            Vertex::Resource(resource) if resource.resource.mode != ResourceMode::Ephemeral => {
-                found.insert(resource.clone());
+        if let Vertex::Resource(resource) = graph.vertex(id) {
+            found.insert(resource.clone());
+            if resource.resource.mode != ResourceMode::Ephemeral {
+                continue;
             }
-            _ => pending.extend(graph.dependencies(id)),
         }
+        pending.extend(graph.dependencies(id));
     }
     if let Vertex::Resource(own) = graph.vertex(of) {
         found.remove(own);

@@ -194,7 +194,9 @@ fn order_through_unchanged(
     }
     let mut waits = Vec::new();
     for (id, referring) in unchanged {
-        let dependencies = direct_resources(&references, referring).into_iter();
+        let dependencies = direct_resources(&references, referring)
+            .into_iter()
+            .filter(|on| on.resource.mode != ResourceMode::Ephemeral);
         waits.extend(dependencies.filter_map(|on| Some((id, graph.id(&Vertex::Resource(on))?))));
     }
     graph.connect_where_acyclic(&waits);

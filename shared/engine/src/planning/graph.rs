@@ -135,6 +135,9 @@ pub(crate) fn build(
         })
         .collect();
 
+    if !destroying {
+        add_orphans_to_modules(&mut graph, &resources);
+    }
     let data_depends_on = data_depends_on(context, &mut graph, &declared);
     let mut imports = HashMap::<_, Vec<_>>::default();
     for (at, import) in configuration.root.module.imports.iter().enumerate() {
@@ -160,6 +163,15 @@ pub(crate) fn build(
         targeting,
     };
     (plan_graph, graph)
+}
+
+/// What has left a module's configuration is a change of that module, for a data source that waits for it.
+fn add_orphans_to_modules(graph: &mut Graph<Vertex>, orphans: &[VertexId]) {
+    let edges = orphans.iter().filter_map(|id| {
+        let Vertex::Resource(resource) = graph.vertex(*id) else { return None };
+        Some((graph.id(&Vertex::WholeModule(resource.module.clone()))?, *id))
+    });
+    graph.connect_where_acyclic(&edges.collect::<Vec<_>>());
 }
 
 /// What it takes to plan the deletion of these resources.
@@ -269,7 +281,14 @@ pub(crate) fn has_cycles(context: &EvalContext, graph: &Graph<Vertex>) -> bool {
     let errors = graph.cycles().into_iter().map(|cycle| match cycle.as_slice() {
         [own] => refers_to_itself(&context.configuration, graph.vertex(*own)),
         cycle => {
-            let names: Vec<String> = cycle.iter().map(|id| graph.vertex(*id).to_string()).collect();
+            // Vertices that only join others mean nothing to a reader.
+            let steps = cycle
+                .iter()
+                .map(|id| graph.vertex(*id))
+                .filter(|step| !matches!(step, Vertex::Done(..) | Vertex::Keyed(..)));
+            let mut seen = HashSet::default();
+            let names: Vec<String> =
+                steps.map(Vertex::to_string).filter(|name| seen.insert(name.clone())).collect();
             Diagnostic::error(format!("Cycle: {}", names.join(", ")), "")
         }
     });

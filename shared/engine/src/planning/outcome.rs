@@ -48,7 +48,7 @@ impl Outcome {
     pub(crate) fn change(&self, change: ResourceInstanceChange) {
         let key = (change.address.clone(), change.deposed.clone());
         let mut inner = self.inner();
-        if change.action != Action::NoOp {
+        if change.action != Action::NoOp && change.deposed.is_none() {
             let address = &change.address;
             inner.changing.entry(address.config()).or_default().insert(address.module.clone());
         }
