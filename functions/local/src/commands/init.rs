@@ -14,7 +14,7 @@ use engine::existing_state::{
     ConfiguredBackend, ExistingStateError, NewEstate, check_existing_state,
 };
 use language::diagnostics::{Diagnostic, Diagnostics};
-use language::module::{Configuration, Module, Settings, read_module};
+use language::module::{Configuration, Module, Settings, read_module, unmet_versions};
 use language::source::Sources;
 use records::Opening;
 use runs::RunError;
@@ -70,6 +70,10 @@ async fn init(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     }
     let sources = Arc::new(Sources::new());
     let (root, mut diagnostics) = read_module(&*session.directory.files, Path::new(""), &sources);
+    let unmet = unmet_versions(&root);
+    if unmet.has_errors() {
+        return Err(Failure::Diagnostics(unmet, sources));
+    }
     if diagnostics.has_errors() {
         if records {
             diagnostics.extend(incomplete_cloud(session, &root.settings));

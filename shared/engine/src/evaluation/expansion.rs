@@ -210,6 +210,9 @@ pub(crate) fn evaluate_import_for_each(
     if evaluation.diagnostics.has_errors() {
         return (None, reads);
     }
+    if value.is_null() {
+        return (Some(Vec::new()), reads);
+    }
     let is_set = matches!(value.kind(), Kind::Set(..));
     let each = |(position, element): (u64, &Value)| RepetitionData {
         count_index: None,

@@ -17,11 +17,11 @@ pub(crate) fn ignore_changes(prior: &Value, config: &Value, ignored: &[Path]) ->
     })
 }
 
-/// `["k"]` at the end names an element of a map alone; of an object, as in Terraform, all of it.
+/// `["k"]` at the end names an element of a map alone; of anything else, as in Terraform, all of it.
 fn named<'p>(path: &'p Path, config: &Value) -> &'p [PathStep] {
     let Some((PathStep::Key(_), parent)) = path.0.split_last() else { return &path.0 };
     let of = Path(parent.to_vec()).get(config);
-    match of.is_some_and(|value| matches!(value.kind(), Kind::Object(_))) {
+    match of.is_some_and(|value| !matches!(value.ty(), values::Type::Map(_))) {
         true => parent,
         false => &path.0,
     }

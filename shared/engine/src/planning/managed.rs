@@ -200,7 +200,7 @@ async fn plan_change(
     let (mut answer, mut planned) =
         request.ask(&prior, &config, private, identity, &ignored).await?;
     let requires_replace = request.requires_replace(&prior, &planned, &answer)?;
-    let triggered = (!prior.is_null() || tainted.is_some()) && {
+    let triggered = !block.lifecycle.replace_triggered_by.is_empty() && {
         let (walk, address, data) = (walk.clone(), address.clone(), data.clone());
         evaluating(move || replace_triggers::triggered(&walk, &address, &data)).await?
     };

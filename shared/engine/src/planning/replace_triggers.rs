@@ -11,7 +11,7 @@ use language::syntax::ast::{Expression, ExpressionKind, IndexKey, TraversalStep}
 use values::address::{AbsoluteResource, InstanceKey, ResourceInstance};
 use values::{Path, PathStep};
 
-/// Whether what triggers a replacement exists in its schema; what does not is reported.
+/// Whether triggers can be evaluated; else it is reported. One that its schema does not have never triggers, and is warned of.
 pub(super) fn check(context: &EvalContext, declared: &Declared) -> bool {
     let Some(block) = declared.block() else { return true };
     let unsupported = block.lifecycle.replace_triggered_by.iter().filter_map(|expression| {
@@ -31,7 +31,7 @@ pub(super) fn check(context: &EvalContext, declared: &Declared) -> bool {
             Some(_) => rest,
             None => reference.remaining(),
         };
-        unsupported_attribute(context, &declared.node, resource, steps)
+        unsupported_attribute(context, &declared.node, resource, steps).map(Diagnostic::as_warning)
     });
     !context.report(unsupported.collect::<Vec<_>>())
 }
@@ -70,8 +70,8 @@ fn triggered_by(
         Some(key) => (Some(key), rest),
         None => split_key(walk, &resource, &rest),
     };
-    let instances: Vec<ResourceInstance> = match key {
-        Some(key) => vec![resource.instance(key)],
+    let instances: Vec<ResourceInstance> = match &key {
+        Some(key) => vec![resource.instance(key.clone())],
         None => {
             // What is deferred has no instances yet, and no changes.
             let Some(expansion) = walk.context.working.expansion(&resource) else {
@@ -80,6 +80,22 @@ fn triggered_by(
             expansion.keys().into_iter().map(|key| resource.instance(key)).collect()
         }
     };
+    let recorded = walk.plan_graph.recorded.get(&resource.config()).filter(|_| key.is_none());
+    let recorded = recorded.into_iter().flatten().filter(|one| one.module == address.module);
+    if !instances.iter().chain(recorded).any(|one| walk.outcome.planned(one).is_some()) {
+        let module = match address.module.is_root() {
+            true => "the root module".to_owned(),
+            false => address.module.to_string(),
+        };
+        let summary = format!(
+            "no change found for {}{} in {module}",
+            resource.resource,
+            key.unwrap_or(InstanceKey::None)
+        );
+        let detail = "replace_triggered_by takes managed resources that have instances in this plan. For anything else, make it the input of a terraform_data resource, and name that.";
+        walk.fail(address, Diagnostic::error(summary, detail).at(expression.span));
+        return None;
+    }
     Some(instances.iter().any(|instance| {
         let Some(change) = walk.outcome.planned(instance) else { return false };
         // What is made or deleted has not changed: it was not there before, or is not there afterwards.

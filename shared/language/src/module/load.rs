@@ -87,11 +87,13 @@ pub fn load(
     let root =
         ModuleNode { path: ModulePath::root(), module, children, source: None, call_span: None };
     let configuration = Configuration { root: Arc::new(root), sources };
-    for check in [provider_validation::validate, check_versions] {
-        if diagnostics.has_errors() {
-            break;
-        }
-        diagnostics.extend(check(&configuration));
+    // What is written for another version may well be wrong in this one.
+    let unmet = check_versions(&configuration);
+    if unmet.has_errors() {
+        return (configuration, unmet);
+    }
+    if !diagnostics.has_errors() {
+        diagnostics.extend(provider_validation::validate(&configuration));
     }
     (configuration, diagnostics)
 }
@@ -380,33 +382,44 @@ fn is_override(name: &str) -> bool {
 
 /// Whether every module takes the Terraform version whose language this is.
 fn check_versions(configuration: &Configuration) -> Diagnostics {
+    configuration
+        .modules()
+        .flat_map(|node| match &node.source {
+            None => unmet_versions(&node.module),
+            Some(source) => {
+                unmet_versions_of(&node.module, &format!("Module {} (from {source})", node.path))
+            }
+        })
+        .collect()
+}
+
+/// The `required_version` constraints of a root module that exclude the Terraform version whose language this is.
+pub fn unmet_versions(root: &Module) -> Diagnostics {
+    unmet_versions_of(root, "This configuration")
+}
+
+fn unmet_versions_of(module: &Module, who: &str) -> Diagnostics {
     let mut diagnostics = Diagnostics::new();
     let Ok(version) = COMPATIBLE_TERRAFORM_VERSION.parse::<Version>() else { return diagnostics };
-    for node in configuration.modules() {
-        for requirement in &node.module.settings.required_version {
-            let before = diagnostics.len();
-            for constraint in VersionConstraints::prereleases(&requirement.text) {
-                diagnostics.push(Diagnostic::error(
+    for requirement in &module.settings.required_version {
+        let before = diagnostics.len();
+        for constraint in VersionConstraints::prereleases(&requirement.text) {
+            diagnostics.push(Diagnostic::error(
                     "Invalid required_version constraint",
                     format!(
                         "Prerelease version constraints are not supported: {constraint}. Remove the prerelease information from the constraint. Prerelease versions of terraform will match constraints using their version core only."
                     ),
                 ).at(requirement.span));
-            }
-            if diagnostics.len() > before || requirement.constraints.matches(&version) {
-                continue;
-            }
-            let who = match &node.source {
-                None => "This configuration".to_owned(),
-                Some(source) => format!("Module {} (from {source})", node.path),
-            };
-            diagnostics.push(Diagnostic::error(
+        }
+        if diagnostics.len() > before || requirement.constraints.matches(&version) {
+            continue;
+        }
+        diagnostics.push(Diagnostic::error(
                 "Unsupported Terraform Core version",
                 format!(
                     "{who} does not support Terraform version {version}. To proceed, either choose another supported Terraform version or update this version constraint. Version constraints are normally set for good reason, so updating the constraint may lead to other errors or unexpected behavior."
                 ),
             ).at(requirement.span));
-        }
     }
     diagnostics
 }

@@ -39,7 +39,9 @@ pub use action::{ActionBlock, ActionEvent, ActionTrigger, TriggeredAction, Trigg
 pub use address::{is_reserved, reserved};
 pub use check_rule::CheckRule;
 pub use declaration_order::in_declaration_order;
-pub use load::{InstalledModules, LoadOptions, Queries, installed_directory, load, read_module};
+pub use load::{
+    InstalledModules, LoadOptions, Queries, installed_directory, load, read_module, unmet_versions,
+};
 pub use manifest::{ManifestError, ModuleManifest, ModuleRecord, module_key};
 pub use module_call::{ModuleCall, PassedProvider};
 pub use output::{Local, Output};
@@ -110,6 +112,14 @@ pub enum Repetition {
 }
 
 impl Repetition {
+    /// Takes over what an override file says. As in Terraform, `for_each` does not displace `count`.
+    fn merge(&mut self, overriding: Repetition) {
+        match (&self, &overriding) {
+            (_, Repetition::Single) | (Repetition::Count(_), Repetition::ForEach(_)) => {}
+            _ => *self = overriding,
+        }
+    }
+
     /// The `count` expression.
     pub fn count(&self) -> Option<&Expression> {
         match self {

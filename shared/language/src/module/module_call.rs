@@ -228,9 +228,7 @@ impl ModuleCall {
         if overriding.version.is_some() {
             self.version = overriding.version;
         }
-        if !matches!(overriding.repetition, Repetition::Single) {
-            self.repetition = overriding.repetition;
-        }
+        self.repetition.merge(overriding.repetition);
         if !overriding.providers.is_empty() {
             self.providers = overriding.providers;
         }

@@ -490,9 +490,7 @@ impl Connection {
 impl ResourceBlock {
     /// Takes over what an override file says.
     pub(super) fn merge(&mut self, mut overriding: ResourceBlock, decoder: &mut Decoder<'_>) {
-        if !matches!(overriding.repetition, Repetition::Single) {
-            self.repetition = overriding.repetition;
-        }
+        self.repetition.merge(overriding.repetition);
         if let Some(provider) = overriding.provider {
             self.provider = Some(provider);
         }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::rules::{RuleWords, has_valid_message};
 use crate::diagnostics::{Diagnostic, Diagnostics};
-use crate::evaluate::Evaluation;
+use crate::evaluate::{Evaluation, ReferenceCheck};
 use crate::module::CheckRule;
 use crate::reference::{Subject, references_in, traversals_in};
 use crate::scope::Scope;
@@ -44,9 +44,12 @@ pub fn validate_output_rule(evaluation: &mut Evaluation<'_>, rule: &CheckRule) {
 /// An assertion of a `check` block: its message, and the references of its condition.
 pub fn validate_check_rule(evaluation: &mut Evaluation<'_>, rule: &CheckRule) {
     let scope = evaluation.scope();
-    for reference in references_in(&rule.condition).into_iter().flatten() {
-        evaluation.diagnostics.extend(scope.check(&reference));
-    }
+    let mut check = ReferenceCheck::new(Some(scope));
+    traversals_in(&rule.condition)
+        .iter()
+        .filter(|name| scope.parse(name).is_ok())
+        .for_each(|name| check.add(name));
+    evaluation.diagnostics.extend(check.errors());
     has_valid_message(evaluation, rule, RuleWords::Condition);
     let both = [&rule.condition, &rule.error_message];
     evaluation.diagnostics.extend(unbound_names(scope, &both, &rule.error_message));

@@ -216,15 +216,19 @@ impl<'a> Walk<'a> {
         (current && acceptable && there).then(|| record.directory.clone())
     }
 
-    fn local(&self, caller: &Arc<Caller>, call: &ModuleCall, relative: &str) -> Installation {
+    fn local(&mut self, caller: &Arc<Caller>, call: &ModuleCall, relative: &str) -> Installation {
         if let Some(escaped) = escapes_package(caller, relative) {
             return Err(escaped_error(&caller.path.child(call.name.clone()), &escaped).into());
         }
         let here = self.manifest.get(&caller.path);
         let here = here.map_or(Path::new("."), |record| &record.directory);
         let joined = clean_join(here, relative);
-        let directory = folder::follow_links(self.installer.root, &joined).ok();
-        let directory = directory.filter(|directory| {
+        let directory = folder::follow_links(self.installer.root, &joined);
+        if let Err(cause) = &directory {
+            let detail = format!("The path {} cannot be followed: {cause}.", joined.display());
+            self.diagnostics.push(Diagnostic::error("Unreadable module directory", detail));
+        }
+        let directory = directory.ok().filter(|directory| {
             matches!(self.installer.files.kind(directory), Ok(FileKind::Directory))
         });
         let Some(directory) = directory else {

@@ -94,6 +94,9 @@ impl Decoder<'_> {
                 }
                 "provider" => {
                     if let Some(config) = self.provider_block(block) {
+                        if let Some(version) = &config.version {
+                            self.error("Version constraints are not allowed in test files", "Tests use the providers of the module under test: move the constraint into its required_providers block.", version.span);
+                        }
                         self.add_provider(&mut file, TestProvider { config, mock: None });
                     }
                 }
