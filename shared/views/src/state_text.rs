@@ -3,10 +3,12 @@
 use crate::colour::Colour;
 use crate::diff::{Change, Style, of_block, of_type, quoted};
 use crate::json::Json;
+use crate::order::by_address;
 use crate::shown_state::{ShownInstance, ShownState};
 use crate::value_json::{Shape, known, sensitive};
 use engine::object::{DeposedKey, Object, ObjectStatus};
 use std::io::{self, Write};
+use values::address::ResourceInstance;
 use values::address::ResourceMode;
 
 /// Writes a whole state: each object, then the outputs.
@@ -49,21 +51,16 @@ pub fn write_instance(
     colour: Colour,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    for (i, (deposed, object)) in instance.objects().enumerate() {
-        if i > 0 {
-            writeln!(out)?;
-        }
-        write_object(instance, deposed, object, colour, out)?;
-    }
-    Ok(())
+    instance.current.iter().try_for_each(|object| write_object(instance, None, object, colour, out))
 }
 
 /// Writes the addresses of instances, one a line.
 ///
 /// # Errors
 /// Those of the writer.
-pub fn write_list(state: &ShownState, out: &mut dyn Write) -> io::Result<()> {
-    state.sorted().into_iter().try_for_each(|instance| writeln!(out, "{}", instance.address))
+pub fn write_list(mut addresses: Vec<&ResourceInstance>, out: &mut dyn Write) -> io::Result<()> {
+    addresses.sort_by(|a, b| by_address(a, b));
+    addresses.into_iter().try_for_each(|address| writeln!(out, "{address}"))
 }
 
 fn write_object(

@@ -102,7 +102,7 @@ pub(super) fn flags_first(invocation: &Invocation) -> Invocation {
 /// Where the text is none.
 pub(super) fn address(text: &str) -> Result<ResourceInstance, Failure> {
     text.parse().map_err(|error: AddressError| {
-        Failure::error("Error parsing instance address", format!("{text}: {}.", error.reason))
+        Failure::error("Invalid address", format!("{text}: {}.", error.reason))
     })
 }
 

@@ -80,7 +80,7 @@ pub(super) fn report<T>(session: &Session, edited: Edited<T>) -> (T, bool) {
 /// Where it is none.
 pub(super) fn target(text: &str) -> Result<Target, Failure> {
     text.parse().map_err(|error: AddressError| {
-        UsageError::other(&format!("Invalid address {text:?}"), format!("{}.", error.reason)).into()
+        UsageError::other("Invalid address", format!("{text}: {}.", error.reason)).into()
     })
 }
 

@@ -43,7 +43,7 @@ async fn addresses(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         wanted.is_none_or(|wanted| id.as_deref() == Some(wanted))
     };
     let found: Vec<_> = found.iter().filter(has_id).collect();
-    session.reporter.write(|out| found.iter().try_for_each(|a| writeln!(out, "{a}")));
+    session.reporter.write(|out| state_text::write_list(found, out));
     Ok(0)
 }
 

@@ -149,7 +149,9 @@ fn an_empty_state_has_no_values() {
 
 #[test]
 fn addresses_are_listed_in_order() {
-    let text = written(|out| views::state_text::write_list(&state(), out));
+    let text = written(|out| {
+        views::state_text::write_list(state().instances.iter().map(|i| &i.address).collect(), out)
+    });
     assert_eq!(text, "x_vm.a\nx_vm.b\nx_vm.c[0]\nmodule.m[1].module.n.x_vm.d[\"k\"]\n");
 }
 
