@@ -144,14 +144,18 @@ impl KnownEstates {
         let (clock, random) = (self.clock.clone(), self.random.clone());
         let estate = Estate::open(records, "", name, clock, random).map_err(|e| failed(&e))?;
         let header = estate.read_header().await.map_err(|e| failed(&e))?;
-        // An estate that was only initialized has no state yet.
-        let Some(header) = header.filter(|header| header.serial > 0) else { return Ok(None) };
+
+        let Some(header) = header else { return Ok(None) };
         let is_default = path.file_name().is_some_and(|name| name == DEFAULT_FILE);
         let is_former = file.is_some_and(|file| *file.lineage == *header.lineage.0);
         if !is_default && !is_former {
             return Ok(None);
         }
         let outputs = estate.outputs().await.map_err(|e| failed(&e))?;
+        // An estate that was only initialized has no state yet.
+        if header.serial == 0 && outputs.is_empty() {
+            return Ok(None);
+        }
         Ok(Some(outputs.into_iter().map(|(name, output)| (name, output.value)).collect()))
     }
 }

@@ -42,7 +42,7 @@ pub fn write_state(state: &ShownState, colour: Colour, out: &mut dyn Write) -> i
     Ok(())
 }
 
-/// Writes one instance: all its objects.
+/// Writes the current object of an instance.
 ///
 /// # Errors
 /// Those of the writer.

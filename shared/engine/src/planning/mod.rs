@@ -48,7 +48,7 @@ use crate::evaluation::{
 use crate::graph::{Graph, Walked, walk};
 use crate::lifetimes::end_after_use;
 use crate::moving::{Moves, moved_state};
-use crate::plan::{Plan, PlanMode, RefreshedInstance, Schemas, Seen};
+use crate::plan::{Plan, PlanMode, Schemas, Seen};
 use crate::query::QueryOptions;
 use crate::reads::Reads;
 use crate::state::State;
