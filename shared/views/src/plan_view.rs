@@ -59,7 +59,7 @@ impl<'a> PlanView<'a> {
 
     /// Whether applying would change anything.
     pub fn is_applyable(&self) -> bool {
-        let Plan { changes, drift, .. } = self.plan;
+        let Plan { changes, drift, prior, .. } = self.plan;
         self.plan.complete
             && match self.plan.mode {
                 // It creates nothing, so that what is unknown stays so.
@@ -70,24 +70,20 @@ impl<'a> PlanView<'a> {
                             change.action != Action::NoOp && change.after.is_wholly_known()
                         })
                 }
-                PlanMode::Destroy if self.drops_data_sources() => true,
+                // Data sources leave the records without a change of their own.
+                PlanMode::Destroy
+                    if !self.plan.is_partial()
+                        && prior
+                            .instances
+                            .keys()
+                            .any(|address| address.resource.mode == ResourceMode::Data) =>
+                {
+                    true
+                }
                 PlanMode::Normal | PlanMode::Destroy => {
                     !self.imports.is_empty() || !changes.is_empty()
                 }
             }
-    }
-
-    fn drops_data_sources(&self) -> bool {
-        let plan = self.plan;
-        let mut data = plan
-            .prior
-            .instances
-            .keys()
-            .filter(|address| address.resource.mode == ResourceMode::Data);
-        data.any(|address| {
-            !plan.is_partial()
-                || plan.refreshed.get(address).is_some_and(|read| read.current.is_none())
-        })
     }
 
     /// The changes that a reader may know of, in the order of their addresses. Data sources that

@@ -96,6 +96,7 @@ pub(super) fn order(graph: &mut Graph<Vertex>, plan: &Plan, parts: &[Part<'_>]) 
             where_possible.extend(edges(graph, &groups, dependent, dependency));
         }
     }
+    where_possible.extend(modules_after_deletions(graph, parts));
     graph.connect_where_acyclic(&where_possible);
 }
 
@@ -104,6 +105,17 @@ fn deposed_after_change(graph: &Graph<Vertex>, parts: &[Part<'_>]) -> Vec<(Verte
     let deposed = parts.iter().filter(|part| part.change.deposed.is_some());
     deposed
         .filter_map(|part| Some((part.id, graph.id(&Vertex::Change(part.change.address.clone()))?)))
+        .collect()
+}
+
+/// What waits for a whole module waits for what leaves it, too.
+fn modules_after_deletions(graph: &Graph<Vertex>, parts: &[Part<'_>]) -> Vec<(VertexId, VertexId)> {
+    let deletions =
+        parts.iter().filter(|part| part.work == DELETED_FIRST && part.change.after.is_null());
+    deletions
+        .filter_map(|part| {
+            Some((graph.id(&Vertex::WholeModule(part.change.address.module.path()))?, part.id))
+        })
         .collect()
 }
 

@@ -113,18 +113,20 @@ fn put_together(walk: &ApplyWalk, resource: &ConfigResource) {
     }
 }
 
-/// Of an only instance that is not there, only the type is known.
+/// Of what has a place and is not there, only the type is known.
 fn stand_in(walk: &ApplyWalk, resource: &ConfigResource, absolute: &AbsoluteResource) {
     let working = &walk.context.working;
     let Some(expansion) = working.expansion(absolute) else { return };
-    if resource.resource.mode == ResourceMode::Ephemeral || *expansion != Expansion::Single {
+    if resource.resource.mode == ResourceMode::Ephemeral {
         return;
     }
     let Some(provider) = walk.context.configuration.provider_for(resource) else { return };
-    let address = absolute.instance(InstanceKey::None);
-    if working.instance(&address).is_none()
-        && let Some(schema) = schema(walk, &address, &provider.provider)
-    {
-        working.set_instance(&address, Value::unknown(schema.ty().clone()));
+    let exists = |key: &InstanceKey| working.instance(&absolute.instance(key.clone())).is_some();
+    let places = expansion.with_keys(expansion.keys().into_iter().filter(exists));
+    for key in places.keys().into_iter().filter(|key| !exists(key)) {
+        let address = absolute.instance(key);
+        if let Some(schema) = schema(walk, &address, &provider.provider) {
+            working.set_instance(&address, Value::unknown(schema.ty().clone()));
+        }
     }
 }

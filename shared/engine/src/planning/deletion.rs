@@ -79,8 +79,8 @@ pub(crate) async fn plan(
     true
 }
 
-/// A destroy plan reads few data sources: the others are shown as they are recorded, which takes their schemas. With targets,
-/// those that go with them are noted as gone.
+/// A destroy plan reads few data sources: the others are shown as they are recorded, which takes their schemas. Those that
+/// are targeted are noted as gone.
 pub(super) fn drop_data_sources(walk: &PlanWalk) {
     for (address, instance) in &walk.prior.instances {
         let (mode, ty) = (address.resource.mode, &address.resource.ty);
@@ -90,7 +90,7 @@ pub(super) fn drop_data_sources(walk: &PlanWalk) {
             && let Some(schema) = resource_schema(&schemas, mode, ty)
         {
             walk.outcome.schema(&object.provider.provider, mode, ty, schema);
-            if walk.plan_graph.targeting.destroys(address)
+            if walk.plan_graph.targeting.names(address)
                 && walk.context.working.instance(address).is_none()
             {
                 let gone = RefreshedInstance {

@@ -104,20 +104,17 @@ impl Targeting {
             }
             _ => {}
         }
-        !self.direct.contains(&address.config())
-            || self.targets.iter().any(|target| target.contains(address))
+        !self.direct.contains(&address.config()) || self.names(address)
     }
 
     /// Whether its deposed objects are deleted. Not where it is only needed by a target: others may still use them.
     pub(super) fn includes_deposed(&self, address: &ResourceInstance) -> bool {
-        self.targets.is_empty()
-            || self.destroys(address)
-            || self.targets.iter().any(|target| target.contains(address))
+        self.targets.is_empty() || self.deleted.is_some() || self.names(address)
     }
 
-    /// Whether it goes with the targets of a destroy plan.
-    pub(super) fn destroys(&self, address: &ResourceInstance) -> bool {
-        self.deleted.as_ref().is_some_and(|deleted| deleted.contains(address))
+    /// Whether it is a target, or within one.
+    pub(super) fn names(&self, address: &ResourceInstance) -> bool {
+        self.targets.iter().any(|target| target.contains(address))
     }
 
     /// What is to be kept of a graph.
