@@ -247,8 +247,7 @@ def recorded(state):
     def module(within):
         for resource in within.get("resources", []):
             told = without_nulls(resource["values"])
-            # Ephemeral resources have no records that anything could depend on.
-            dependencies = [on for on in resource.get("depends_on", []) if "ephemeral." not in on]
+            dependencies = resource.get("depends_on", [])
             extra = present(sensitive=resource["sensitive_values"], after=sorted(dependencies))
             flags = [name for name in ("tainted",) if resource.get(name)]
             flags += ["deposed"] if "deposed_key" in resource else []

@@ -232,9 +232,7 @@ pub(super) fn recorded(state: &Value) -> Vec<String> {
 fn module(within: &Value, lines: &mut Vec<(String, String)>) {
     for resource in all(&within["resources"]) {
         let address = text(&resource["address"]);
-        // Ephemeral resources have no records that anything could depend on.
         let dependencies = all(&resource["depends_on"]).iter();
-        let dependencies = dependencies.filter(|on| !text(on).contains("ephemeral."));
         let extra = present([
             ("sensitive", resource["sensitive_values"].clone()),
             ("after", sorted(dependencies.collect())),

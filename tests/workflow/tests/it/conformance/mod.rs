@@ -68,8 +68,8 @@ macro_rules! groups {
 }
 
 groups!(
-    conditions, crossings, failures, files, indirect, keys, lifecycle, mixed, modules, moves,
-    nested, orders, provider, rules, state, tolerated, types, values
+    conditions, crossings, cycles, failures, files, indirect, keys, lifecycle, mixed, modules,
+    moves, nested, orders, partial, provider, rules, state, tolerated, types, values
 );
 
 #[test]
