@@ -209,6 +209,7 @@ pub fn resource_dependencies(
     let mut graph = Graph::new();
     let mut edges = ConfigurationEdges { configuration, graph: &mut graph };
     edges.add_named_values();
+    edges.complete_modules();
     let declared = declared_resources(configuration);
     for resource in &declared {
         let id = edges.graph.add(Vertex::Resource(resource.clone()));

@@ -1,6 +1,6 @@
 //! A plan: what was read, and what is to be changed.
 
-use crate::changes::{Changes, ResourceInstanceChange};
+use crate::changes::{Action, Changes, ResourceInstanceChange};
 use crate::checks::CheckResults;
 use crate::moving::MovedInstances;
 use crate::reads::Reads;
@@ -65,6 +65,32 @@ impl Plan {
     /// Whether something is left out: by targets, or by deferral. All that is stays as it is recorded.
     pub fn is_partial(&self) -> bool {
         self.targeted || !self.changes.deferred.is_empty()
+    }
+
+    /// Whether applying it does anything beside importing.
+    pub fn changes_anything(&self) -> bool {
+        let changes = &self.changes;
+        match self.mode {
+            PlanMode::Normal => !changes.is_empty(),
+            // Data sources leave the records without a change of their own.
+            PlanMode::Destroy => {
+                !changes.is_empty()
+                    || !self.is_partial()
+                        && self
+                            .prior
+                            .instances
+                            .keys()
+                            .any(|address| address.resource.mode == ResourceMode::Data)
+            }
+            // It creates nothing, so that what is unknown stays so.
+            PlanMode::RefreshOnly => {
+                self.drift.iter().any(|change| change.action != Action::NoOp)
+                    || !changes.actions.all.is_empty()
+                    || changes.outputs.values().any(|change| {
+                        change.action != Action::NoOp && change.after.is_wholly_known()
+                    })
+            }
+        }
     }
 
     /// The record of an instance as the estate has it, under whatever address.

@@ -226,8 +226,6 @@ impl ConfigurationEdges<'_> {
             .filter(|block| block.check.is_none() && block.address.mode != ResourceMode::Ephemeral);
         let parts = resources
             .map(|block| Vertex::Resource(block.address.in_module(path)))
-            .chain(module.variables.keys().map(|name| valid_variable(node, name)))
-            .chain(module.locals.keys().map(|name| Vertex::Local(path.clone(), name.clone())))
             .chain(module.outputs.keys().map(|name| Vertex::Output(path.clone(), name.clone())))
             .chain(node.children.values().map(|child| Vertex::WholeModule(child.path.clone())))
             .chain([Vertex::Module(path.clone())]);
@@ -235,15 +233,18 @@ impl ConfigurationEdges<'_> {
         self.wait_for(id, parts);
     }
 
-    /// Makes checks that read nothing part of their modules, so that they are planned wherever these are as a whole.
-    pub(crate) fn add_checks_to_modules(&mut self) {
+    /// Makes whole modules wait for what nothing else in them needs, too: variables, locals, and checks that read nothing. Not
+    /// for destroying, which evaluates as little as it can.
+    pub(crate) fn complete_modules(&mut self) {
         for node in self.configuration.modules() {
-            let Some(id) = self.graph.id(&Vertex::WholeModule(node.path.clone())) else { continue };
-            let checks = node.module.checks.iter().filter(|(_, check)| check.data.is_none());
-            self.wait_for(
-                id,
-                checks.map(|(name, _)| Vertex::Check(node.path.clone(), name.clone())),
-            );
+            let (path, module) = (&node.path, &node.module);
+            let Some(id) = self.graph.id(&Vertex::WholeModule(path.clone())) else { continue };
+            let checks = module.checks.iter().filter(|(_, check)| check.data.is_none());
+            let parts = checks
+                .map(|(name, _)| Vertex::Check(path.clone(), name.clone()))
+                .chain(module.variables.keys().map(|name| valid_variable(node, name)))
+                .chain(module.locals.keys().map(|name| Vertex::Local(path.clone(), name.clone())));
+            self.wait_for(id, parts);
         }
     }
 

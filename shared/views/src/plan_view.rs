@@ -59,31 +59,7 @@ impl<'a> PlanView<'a> {
 
     /// Whether applying would change anything.
     pub fn is_applyable(&self) -> bool {
-        let Plan { changes, drift, prior, .. } = self.plan;
-        self.plan.complete
-            && match self.plan.mode {
-                // It creates nothing, so that what is unknown stays so.
-                PlanMode::RefreshOnly => {
-                    drift.iter().any(|change| change.action != Action::NoOp)
-                        || !changes.actions.all.is_empty()
-                        || changes.outputs.values().any(|change| {
-                            change.action != Action::NoOp && change.after.is_wholly_known()
-                        })
-                }
-                // Data sources leave the records without a change of their own.
-                PlanMode::Destroy
-                    if !self.plan.is_partial()
-                        && prior
-                            .instances
-                            .keys()
-                            .any(|address| address.resource.mode == ResourceMode::Data) =>
-                {
-                    true
-                }
-                PlanMode::Normal | PlanMode::Destroy => {
-                    !self.imports.is_empty() || !changes.is_empty()
-                }
-            }
+        self.plan.complete && (!self.imports.is_empty() || self.plan.changes_anything())
     }
 
     /// The changes that a reader may know of, in the order of their addresses. Data sources that

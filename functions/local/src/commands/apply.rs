@@ -16,11 +16,11 @@ use crate::signals;
 use crate::spill::SpillFolder;
 use crate::variables;
 use engine::identifiers::RunId;
-use engine::plan::{Plan, PlanMode};
+use engine::plan::PlanMode;
 use engine::saved_plan::{SavedPlan, UnverifiedPlan};
 use engine::stages::Waiver;
 use engine::verdict::{RejectCode, Verdict};
-use engine::{Deadline, Ending, UnmetConditions, Variables};
+use engine::{AbsentInstances, Deadline, Ending, UnmetConditions, Variables};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::source::Sources;
 use language::variables::ValueSource;
@@ -94,6 +94,7 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
             operation.options.mode = PlanMode::RefreshOnly;
             // As in Terraform, nothing is written then.
             operation.options.conditions = UnmetConditions::Fail;
+            operation.options.absent = AbsentInstances::Unknown;
             operation.shown = false;
         }
         (Kind::Apply, None) => {}
@@ -126,7 +127,6 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
         if kind == Kind::Refresh {
             outcome.saved.plan.keep_outputs_that_are_unknown();
         }
-        refuse_unknowable(outcome.plan())?;
         session.reporter.work_begins(Some(outcome.plan()));
         let plan = PlanToApply::InMemory { plan: Box::new(outcome.saved), paused: asked };
         let outcome = execute(session, &workplace, plan, ephemeral, &Terms::default()).await?;
@@ -138,15 +138,6 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
         }
         return Ok(conclude(session, &outcome, &sources, kind, flags));
     }
-}
-
-/// Refuses a refresh-only plan that would do nothing but record outputs as null.
-fn refuse_unknowable(plan: &Plan) -> Result<(), Failure> {
-    if !plan.complete || plan.changes.is_empty() || PlanView::new(plan).is_applyable() {
-        return Ok(());
-    }
-    let detail = "Nothing has changed in the world, and the outputs that this plan changes come from objects that do not exist yet. Run \"plumb apply\" without -refresh-only to create them.";
-    Err(Diagnostic::error("Cannot apply non-applyable plan", detail).into())
 }
 
 /// The mode of `destroy`, which is its own.
@@ -182,7 +173,6 @@ async fn saved(
     // The file is read once more by the handler, which believes nothing of it.
     let plan = UnverifiedPlan::parse(&bytes).map_err(RunError::from)?;
     let contents = plan.contents_for_showing();
-    refuse_unknowable(&contents.plan)?;
     let ephemeral = ephemeral(session, operation, contents).await?;
     let (source, _) = source::from_bundle(&contents.bundle);
     let workplace = session.workplace(operation.parallelism).await?;

@@ -70,6 +70,7 @@ async fn init(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     }
     let sources = Arc::new(Sources::new());
     let (root, mut diagnostics) = read_module(&*session.directory.files, Path::new(""), &sources);
+    // What is written for another version may well be wrong in this one.
     let unmet = unmet_versions(&root);
     if unmet.has_errors() {
         return Err(Failure::Diagnostics(unmet, sources));

@@ -334,7 +334,7 @@ fn provisioners_that_cannot_be_run_are_refused_by_name() {
             1,
         ));
     own.succeed(&["validate"]);
-    own.run(&["plan"]).assert_refused("Self-referential block");
+    own.run(&["plan"]).assert_refused("may not refer to itself");
     let connection =
         "command = \"x\"\n    connection {\n      port = \"x\"\n    host = \"h\"\n    }";
     scene(&resource("local-exec", connection))

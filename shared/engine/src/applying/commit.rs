@@ -7,10 +7,10 @@ use crate::object_codec::resource_schema;
 use crate::plan::PlanMode;
 use crate::state::InstanceState;
 use language::diagnostics::Diagnostic;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::Value;
-use values::address::{ResourceInstance, ResourceMode};
+use values::address::{ConfigResource, ResourceInstance, ResourceMode};
 
 /// Writes refreshed values and outputs; the outputs, where they could be evaluated.
 pub(crate) async fn commit(
@@ -43,11 +43,15 @@ async fn follow_moves(walk: &ApplyWalk) {
 }
 
 async fn write_refreshed(walk: &ApplyWalk) {
+    let plan = &walk.plan;
+    let needed = (plan.mode == PlanMode::Destroy).then(|| dependencies_of_survivors(walk));
     let is_dropped = |address: &ResourceInstance| {
-        let plan = &walk.plan;
         address.resource.mode == ResourceMode::Data
             && !plan.is_partial()
-            && (plan.mode == PlanMode::Destroy || !plan.refreshed.contains_key(address))
+            && match &needed {
+                Some(needed) => !needed.contains(&address.config()),
+                None => !plan.refreshed.contains_key(address),
+            }
     };
     // A data source that nothing reads any more leaves nothing behind in the world.
     for address in walk.plan.prior.instances.keys().filter(|address| is_dropped(address)) {
@@ -95,6 +99,26 @@ async fn write_refreshed(walk: &ApplyWalk) {
             refresh(walk, address, state).await;
         }
     }
+}
+
+/// What the objects that a destroy has left depend on, directly or not: the next one is ordered through these records.
+fn dependencies_of_survivors(walk: &ApplyWalk) -> BTreeSet<&ConfigResource> {
+    let (mut pending, mut behind) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+    for (address, instance) in &walk.plan.prior.instances {
+        let objects = instance.current.iter().chain(instance.deposed.values());
+        let dependencies = objects.flat_map(|object| object.dependencies.iter());
+        if address.resource.mode == ResourceMode::Data {
+            behind.entry(address.config()).or_default().extend(dependencies);
+        } else if walk.records.has_objects(address) {
+            pending.extend(dependencies);
+        }
+    }
+    let mut found = BTreeSet::new();
+    while let Some(resource) = pending.pop() {
+        found.insert(resource);
+        pending.extend(behind.remove(resource).unwrap_or_default());
+    }
+    found
 }
 
 async fn refresh(walk: &ApplyWalk, address: &ResourceInstance, mut state: InstanceState) {

@@ -52,7 +52,7 @@ fn assemble(
     let destroying = plan.mode == PlanMode::Destroy;
     edges.add_named_values();
     if !destroying {
-        edges.add_checks_to_modules();
+        edges.complete_modules();
     }
     let unchecked = unchecked(plan);
     // Also what nothing uses is checked, as in Terraform.
@@ -180,6 +180,7 @@ fn order_through_unchanged(
     let mut references = Graph::new();
     let mut edges = ConfigurationEdges { configuration, graph: &mut references };
     edges.add_named_values();
+    edges.complete_modules();
     let mut unchanged = Vec::new();
     for id in graph.ids() {
         if let Vertex::Resource(resource) = graph.vertex(id)

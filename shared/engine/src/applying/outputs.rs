@@ -125,9 +125,10 @@ fn collect(walk: &ApplyWalk, working: &Working, ending: Ending) -> Option<Output
         // What could not be deleted may still be looked up by its outputs.
         return (ending == Ending::Done).then_some(outputs);
     }
+    let is_idle = !walk.plan.changes_anything();
     for name in root.outputs.keys() {
         let change = walk.plan.changes.outputs.get(name);
-        let left = walk.plan.mode == PlanMode::RefreshOnly && change.is_none();
+        let left = walk.plan.mode == PlanMode::RefreshOnly && (change.is_none() || is_idle);
         let now = match left {
             true => None,
             false => working.named(&ModuleInstance::root(), Named::Output(name.clone())),

@@ -5,10 +5,10 @@ use crate::evaluation::Expansion;
 use crate::locking::write;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use values::address::{ConfigResource, ResourceMode};
+use values::address::ConfigResource;
 
 /// The resources that one refers to, once these are planned. What lies behind them follows from their own records; one without
-/// instances has none, and a data source loses its own before all that depends on it is gone, so that their dependencies are named too.
+/// instances has none, so that its dependencies are named too.
 pub(super) fn to_record(walk: &PlanWalk, resource: &ConfigResource) -> Arc<[ConfigResource]> {
     let graph = &walk.plan_graph;
     let direct = |of| graph.dependencies.get(of).into_iter().flat_map(|all| all.iter());
@@ -19,10 +19,7 @@ pub(super) fn to_record(walk: &PlanWalk, resource: &ConfigResource) -> Arc<[Conf
     let all = known.entry(resource.clone()).or_insert_with(|| {
         let (mut pending, mut found) = (Vec::from_iter(direct(resource)), BTreeSet::new());
         while let Some(dependency) = pending.pop() {
-            if found.insert(dependency)
-                && (dependency.resource.mode == ResourceMode::Data
-                    || is_empty_somewhere(walk, dependency))
-            {
+            if found.insert(dependency) && is_empty_somewhere(walk, dependency) {
                 pending.extend(direct(dependency));
             }
         }

@@ -30,6 +30,8 @@ pub(crate) struct PlanGraph {
     /// Resources whose replacement is created first: because they say so, or something that depends
     /// on them does.
     pub(crate) create_before_destroy: HashSet<ConfigResource>,
+    /// The same with dependents that are not planned, as records get it: later deletions are ordered by it.
+    pub(super) create_before_destroy_to_record: HashSet<ConfigResource>,
     /// For data sources that name managed resources, or depend on them: those that must not be about to change.
     pub(crate) data_depends_on: HashMap<ConfigResource, BTreeSet<ConfigResource>>,
     /// Modules of the configuration whose instances may refer to each other.
@@ -91,7 +93,7 @@ pub(crate) fn build(
     }
     if !destroying {
         edges.add_import_edges();
-        edges.add_checks_to_modules();
+        edges.complete_modules();
         let imports = generated::without_resource(configuration);
         let providers = imports.filter_map(|i| generated::provider_of(configuration, i));
         for provider in providers.filter(|address| is_there(configuration, address)) {
@@ -144,6 +146,7 @@ pub(crate) fn build(
         imports.entry(import.target.clone()).or_default().push(at);
     }
     let self_referring_modules = self_referring_modules(configuration, &graph);
+    let create_before_destroy_to_record = create_before_destroy(context, &graph, &declared);
     let mut targeting = Targeting::default();
     if !targets.is_empty() {
         let keep;
@@ -158,6 +161,7 @@ pub(crate) fn build(
         dependencies,
         dependencies_to_record: RwLock::default(),
         create_before_destroy: create_before_destroy(context, &graph, &declared),
+        create_before_destroy_to_record,
         data_depends_on,
         self_referring_modules,
         targeting,

@@ -50,7 +50,7 @@ pub(crate) async fn plan(
         let Some(found) = found else { return false };
         note_drift(walk, &declared.provider_address, &declared.schema, address, &found);
         current = Some(found);
-    } else if let Some(key) = imports.get(address) {
+    } else if let Some(key) = imports.get(address).filter(|_| !walk.rehearsed.is_under_way) {
         let Some(found) = import::read(walk, declared, address, key).await else { return false };
         walk.outcome.imported(address.clone(), key.clone());
         current = Some(found);
@@ -259,7 +259,10 @@ async fn plan_change(
         requires_replace,
         private: answer.planned_private,
         dependencies,
-        create_before_destroy,
+        create_before_destroy: walk
+            .plan_graph
+            .create_before_destroy_to_record
+            .contains(&declared.resource),
     })
 }
 

@@ -101,8 +101,6 @@ pub enum UnmetConditions {
     WarnWhereNothingChanges,
     /// Errors in every plan.
     Fail,
-    /// Warnings in every plan.
-    Warn,
 }
 
 /// What expressions see of instances that `count` or `for_each` declares, and that are not created yet or gone.
@@ -272,11 +270,9 @@ async fn walked(
     };
     let forgotten = Forgotten::find(&context.configuration);
     let prior = moved_state(&previous, &moves.instances);
-    context.conditions_warn = match options.conditions {
-        UnmetConditions::WarnWhereNothingChanges => mode == PlanMode::RefreshOnly,
-        UnmetConditions::Fail => false,
-        UnmetConditions::Warn => true,
-    };
+    context.conditions_warn = rehearsed.is_under_way
+        || mode == PlanMode::RefreshOnly
+            && options.conditions == UnmetConditions::WarnWhereNothingChanges;
     context.deferrals.permission = options.deferral;
     let (plan_graph, mut graph) = graph::build(&context, &options, &prior);
     let walk_state = Arc::new(PlanWalk {

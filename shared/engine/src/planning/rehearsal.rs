@@ -1,6 +1,6 @@
 //! The normal plan that precedes a destroy plan, as in Terraform. Nobody sees it.
 
-use super::{PlanOptions, UnmetConditions, contradicting_blocks, plan};
+use super::{PlanOptions, contradicting_blocks, plan};
 use crate::changes::Action;
 use crate::evaluation::EvalContext;
 use crate::plan::{PlanMode, RefreshedInstance};
@@ -14,6 +14,8 @@ use values::address::{ConfigResource, ResourceInstance};
 /// What it found.
 #[derive(Default)]
 pub(crate) struct Rehearsed {
+    /// Whether the walk is that plan itself.
+    pub(super) is_under_way: bool,
     /// What was read from the world, which need not be read again.
     pub(super) refreshed: BTreeMap<ResourceInstance, RefreshedInstance>,
     /// Root outputs whose values are known, which are shown as what is destroyed; null where there is none.
@@ -22,7 +24,8 @@ pub(crate) struct Rehearsed {
     pub(super) dependencies: BTreeMap<ConfigResource, Arc<[ConfigResource]>>,
 }
 
-/// Plans as if nothing were to be destroyed. What is about to go need not meet its conditions any more.
+/// Plans as if nothing were to be destroyed. What is about to go need not meet its conditions any more, and nothing
+/// is imported.
 ///
 /// # Errors
 /// Those of the plan: a validation may be all that tells of a wrong variable.
@@ -31,10 +34,11 @@ pub(crate) async fn rehearse(
     options: PlanOptions,
     previous: Arc<State>,
 ) -> Result<Rehearsed, Diagnostics> {
-    let options =
-        PlanOptions { mode: PlanMode::Normal, conditions: UnmetConditions::Warn, ..options };
+    let options = PlanOptions { mode: PlanMode::Normal, ..options };
     errors(contradicting_blocks(&context.configuration, &options))?;
-    let (plan, diagnostics) = plan(context, options, previous, Rehearsed::default()).await;
+    let (plan, diagnostics) =
+        plan(context, options, previous, Rehearsed { is_under_way: true, ..Rehearsed::default() })
+            .await;
     errors(diagnostics)?;
     // What is not configured any more is as it is recorded.
     let outputs =
@@ -43,6 +47,7 @@ pub(crate) async fn rehearse(
         });
     let configured = plan.changes.resources.into_iter().filter(|change| !change.after.is_null());
     Ok(Rehearsed {
+        is_under_way: false,
         refreshed: plan.refreshed,
         outputs: outputs.map(|(name, change)| (name, change.after)).collect(),
         dependencies: configured

@@ -87,13 +87,11 @@ pub fn load(
     let root =
         ModuleNode { path: ModulePath::root(), module, children, source: None, call_span: None };
     let configuration = Configuration { root: Arc::new(root), sources };
-    // What is written for another version may well be wrong in this one.
-    let unmet = check_versions(&configuration);
-    if unmet.has_errors() {
-        return (configuration, unmet);
-    }
-    if !diagnostics.has_errors() {
-        diagnostics.extend(provider_validation::validate(&configuration));
+    for check in [provider_validation::validate, check_versions] {
+        if diagnostics.has_errors() {
+            break;
+        }
+        diagnostics.extend(check(&configuration));
     }
     (configuration, diagnostics)
 }
