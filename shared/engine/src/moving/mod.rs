@@ -40,11 +40,12 @@ impl Moves {
         let mut moves = Moves::default();
         if let Ok(order) = statement::in_order(&statements) {
             let mut addresses = Addresses::of(previous);
-            for statement in order {
-                addresses.carry_out(statement);
-            }
+            // These are by recorded addresses, which the move of a module around them changes.
             for (from, to) in implied {
                 addresses.move_instance(&from, to);
+            }
+            for statement in order {
+                addresses.carry_out(statement);
             }
             moves.blocked = addresses
                 .blocked
