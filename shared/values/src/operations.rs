@@ -243,7 +243,7 @@ fn equal(a: &Value, b: &Value) -> Answer {
         (Kind::Null(_), Kind::Null(_)) => return Answer::Yes,
         (Kind::Null(_), _) | (_, Kind::Null(_)) => return Answer::No,
         (Kind::Bool(a), Kind::Bool(b)) => return (a == b).into(),
-        (Kind::Number(a), Kind::Number(b)) => return (a == b).into(),
+        (Kind::Number(a), Kind::Number(b)) => return a.cmp_as_written(b).is_eq().into(),
         (Kind::String(a), Kind::String(b)) => return (a == b).into(),
         _ => {}
     }

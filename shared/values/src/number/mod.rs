@@ -317,6 +317,27 @@ impl Number {
         }
     }
 
+    /// The order in which values have numbers: fractions that are written with the same digits are equal, as in Terraform.
+    /// So a result equals itself after a way through a provider or a record, which changes its precision.
+    pub(crate) fn cmp_as_written(&self, other: &Number) -> Ordering {
+        match self == other && self.precision() == other.precision() {
+            true => Ordering::Equal,
+            false => self.as_written().cmp(&other.as_written()),
+        }
+    }
+
+    /// What it is once it was sent to a provider, recorded and read.
+    pub(crate) fn as_written(&self) -> Number {
+        if self.is_integer() || self.is_infinite() {
+            return self.clone();
+        }
+        let sent = self.to_f64_exact().and_then(Number::from_f64).unwrap_or_else(|| self.clone());
+        match sent.precision() > INTEGER_PRECISION {
+            true => sent,
+            false => Number::parse(&sent.to_string()).unwrap_or(sent),
+        }
+    }
+
     fn signum(&self) -> i8 {
         match (self.is_zero(), self.is_negative()) {
             (true, _) => 0,

@@ -72,7 +72,7 @@ impl Ord for Kind {
             (Null(a), Null(b)) => a.cmp(b),
             (Unknown(a, ra), Unknown(b, rb)) => a.cmp(b).then_with(|| ra.cmp(rb)),
             (Bool(a), Bool(b)) => a.cmp(b),
-            (Number(a), Number(b)) => a.cmp(b),
+            (Number(a), Number(b)) => a.cmp_as_written(b),
             (String(a), String(b)) => a.cmp(b),
             (List(ta, a), List(tb, b)) | (Set(ta, a), Set(tb, b)) => {
                 ta.cmp(tb).then_with(|| shared(a, b))
@@ -91,7 +91,7 @@ impl Hash for Kind {
             Kind::Null(t) => t.hash(state),
             Kind::Unknown(t, r) => (t, r).hash(state),
             Kind::Bool(b) => b.hash(state),
-            Kind::Number(n) => n.hash(state),
+            Kind::Number(n) => n.as_written().hash(state),
             Kind::String(s) => s.hash(state),
             Kind::List(t, e) | Kind::Set(t, e) => {
                 t.hash(state);
