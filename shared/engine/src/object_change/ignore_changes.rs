@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::schema::Block;
-use values::{Kind, Path, PathStep, Value};
+use values::{Kind, Path, PathStep, Type, Value};
 
 /// The configuration with the prior object's values at the ignored paths. `prior` null: the
 /// configuration as it is.
@@ -11,20 +11,29 @@ pub(crate) fn ignore_changes(prior: &Value, config: &Value, ignored: &[Path]) ->
     if prior.is_null() || config.is_null() {
         return config.clone();
     }
-    ignored.iter().fold(config.clone(), |config, path| {
-        let path = Path(named(path, &config).to_vec());
-        put(&config, &path.0, path.get(prior).as_ref())
-    })
+    ignored
+        .iter()
+        .fold(config.clone(), |config, path| ignore(prior, &config, path).unwrap_or(config))
 }
 
-/// `["k"]` at the end names an element of a map alone; of anything else, as in Terraform, all of it.
-fn named<'p>(path: &'p Path, config: &Value) -> &'p [PathStep] {
-    let Some((PathStep::Key(_), parent)) = path.0.split_last() else { return &path.0 };
-    let of = Path(parent.to_vec()).get(config);
-    match of.is_some_and(|value| !matches!(value.ty(), values::Type::Map(_))) {
-        true => parent,
-        false => &path.0,
+/// `None` where there is no change to ignore. `["k"]` at the end names an element of a map alone; of anything else, as in
+/// Terraform, all of it.
+fn ignore(prior: &Value, config: &Value, path: &Path) -> Option<Value> {
+    let whole = match path.0.split_last() {
+        Some((PathStep::Key(_), map)) => &Path(map.to_vec()),
+        _ => path,
+    };
+    let (before, wanted) = (whole.get(prior)?, whole.get(config)?);
+    if before == wanted {
+        return None;
     }
+    if whole == path || !matches!(wanted.ty(), Type::Map(_)) {
+        return Some(put(config, &whole.0, Some(&before)));
+    }
+    // An element needs the mark of its former map only where the new one lacks it.
+    let before = if wanted.marks().is_sensitive() { before.unmark() } else { before };
+    let element = Path(path.0[whole.0.len()..].to_vec()).get(&before);
+    Some(put(config, &path.0, element.as_ref()))
 }
 
 /// All attributes that a configuration may set, for `ignore_changes = all`.
@@ -70,12 +79,11 @@ fn put(value: &Value, path: &[PathStep], new: Option<&Value>) -> Value {
         }
         // A map that the configuration leaves out has nothing of its own: it takes the ignored
         // element alone.
-        (Kind::Null(values::Type::Map(element)), PathStep::Key(name)) if rest.is_empty() => {
-            match new {
-                Some(new) => Value::map((**element).clone(), [(name.clone(), new.clone())]),
-                None => value.clone(),
-            }
-        }
+        (Kind::Null(Type::Map(element)), PathStep::Key(name)) if rest.is_empty() => match new {
+            Some(new) => Value::map((**element).clone(), [(name.clone(), new.clone())])
+                .with_marks(value.marks()),
+            None => value.clone(),
+        },
         (Kind::List(..) | Kind::Tuple(_), PathStep::Index(i)) => {
             value.map_children(&mut |step, child| match &step {
                 PathStep::Index(n) if n == i => put(child, rest, new),
