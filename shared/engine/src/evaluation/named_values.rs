@@ -126,7 +126,9 @@ fn argument(context: &EvalContext, module: &ModuleInstance, variable: &Variable)
     };
     let reader = Reader::Named(module.clone(), Named::Variable(variable.name.clone()));
     context.keep_reads(reader, reads);
-    if given.deep_marks().is_ephemeral() && !variable.ephemeral {
+    // Attributes that the type does not have are dropped with their marks.
+    let converted = variable.constraint.apply(&given);
+    if converted.as_ref().unwrap_or(&given).deep_marks().is_ephemeral() && !variable.ephemeral {
         context.report([Diagnostic::error(
             "Ephemeral value not allowed",
             "This input variable is not declared as accepting a ephemeral values, so it cannot be set to a result derived from an ephemeral value.",
@@ -149,7 +151,7 @@ fn argument(context: &EvalContext, module: &ModuleInstance, variable: &Variable)
         .at(argument.expression.span)]);
         return None;
     }
-    match variable.constraint.apply(&given) {
+    match converted {
         Ok(value) => Some(value.with_marks(marks(variable))),
         Err(error) => {
             context.report([Diagnostic::error(

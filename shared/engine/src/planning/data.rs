@@ -55,8 +55,8 @@ pub(crate) async fn plan(
     let planned = planned_unknown(&declared.schema.block, &config.unmark_deep());
     let after = mark_by_configuration(&declared.schema, &config, &planned);
     walk.context.working.set_instance(address, after.clone());
-    plan_read(walk, declared, address, after, reason);
-    true
+    plan_read(walk, declared, address, after.clone(), reason);
+    check_postconditions(walk, declared, address, data, after).await
 }
 
 /// Plans to read while applying.
@@ -178,6 +178,16 @@ async fn read_now(
         let reason = ActionReason::ReadBecauseCheckNested;
         plan_read(walk, declared, address, value.clone(), reason);
     }
+    check_postconditions(walk, declared, address, data, value).await
+}
+
+async fn check_postconditions(
+    walk: &Arc<PlanWalk>,
+    declared: &Arc<Declared>,
+    address: &ResourceInstance,
+    data: &RepetitionData,
+    value: Value,
+) -> bool {
     let (walk, declared, address, data) =
         (walk.clone(), declared.clone(), address.clone(), data.clone());
     evaluating(move || {

@@ -22,7 +22,7 @@ use providers::PlanResourceResponse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::address::{InstanceKey, ResourceInstance};
-use values::{Path, Type, Value};
+use values::{Path, Value};
 
 /// Reads, evaluates and plans one instance; whether that worked.
 pub(crate) async fn plan(
@@ -357,14 +357,9 @@ impl Request<'_> {
                 );
                 return None;
             }
-            let null = |other: &Option<Value>| {
-                Value::null(other.as_ref().map_or(Type::Dynamic, Value::ty))
-            };
-            let (b, a) = (
-                before.clone().unwrap_or_else(|| null(&after)),
-                after.clone().unwrap_or_else(|| null(&before)),
-            );
-            let same = a.is_wholly_known() && a == b;
+            // Nulls are the same whatever their types.
+            let (before, after) = (before.filter(|v| !v.is_null()), after.filter(|v| !v.is_null()));
+            let same = before == after && after.is_none_or(|after| after.is_wholly_known());
             if !same || write_only.iter().any(|attribute| path.starts_with(attribute)) {
                 found.push(path.clone());
             }
