@@ -2,14 +2,15 @@
 
 use crate::actions::{ActionInvocation, ActionInvocations};
 use crate::changes::{Action, ResourceInstanceChange};
-use crate::hashing::HashMap;
+use crate::hashing::{HashMap, HashSet};
 use crate::object::DeposedKey;
 use crate::plan::{ImportKey, RefreshedInstance};
 use crate::query::Listing;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 use values::address::{
-    ConfigResource, ModuleInstance, ProviderAddress, ResourceInstance, ResourceMode,
+    AbsoluteResource, ConfigResource, InstanceKey, ModuleInstance, ProviderAddress,
+    ResourceInstance, ResourceMode,
 };
 use values::schema::Schema;
 
@@ -23,6 +24,8 @@ struct Inner {
     changes: BTreeMap<ChangeKey, Arc<ResourceInstanceChange>>,
     /// In which module instances something of a resource is about to change.
     changing: HashMap<ConfigResource, BTreeSet<ModuleInstance>>,
+    /// Resources of which an instance is updated or replaced.
+    altered: HashSet<AbsoluteResource>,
     drift: BTreeMap<ResourceInstance, ResourceInstanceChange>,
     refreshed: BTreeMap<ResourceInstance, RefreshedInstance>,
     imports: BTreeMap<ResourceInstance, ImportKey>,
@@ -52,6 +55,9 @@ impl Outcome {
             let address = &change.address;
             inner.changing.entry(address.config()).or_default().insert(address.module.clone());
         }
+        if change.action == Action::Update || change.action.is_replace() {
+            inner.altered.insert(change.address.containing());
+        }
         inner.changes.insert(key, Arc::new(change));
     }
     /// The planned change of a current object.
@@ -60,6 +66,13 @@ impl Outcome {
         address: &ResourceInstance,
     ) -> Option<Arc<ResourceInstanceChange>> {
         self.inner().changes.get(&(address.clone(), None)).cloned()
+    }
+    /// Whether an instance of a resource is updated or replaced; `None` where none is planned.
+    pub(super) fn is_altered(&self, resource: &AbsoluteResource) -> Option<bool> {
+        let inner = self.inner();
+        let ((first, _), _) =
+            inner.changes.range((resource.instance(InstanceKey::None), None)..).next()?;
+        (first.containing() == *resource).then(|| inner.altered.contains(resource))
     }
     pub(crate) fn drifted(&self, change: ResourceInstanceChange) {
         self.inner().drift.insert(change.address.clone(), change);
