@@ -109,7 +109,10 @@ fn dependencies_of_survivors(walk: &ApplyWalk) -> BTreeSet<&ConfigResource> {
         let dependencies = objects.flat_map(|object| object.dependencies.iter());
         if address.resource.mode == ResourceMode::Data {
             behind.entry(address.config()).or_default().extend(dependencies);
-        } else if walk.records.has_objects(address) {
+            continue;
+        }
+        let left = walk.records.get(address);
+        if left.current.is_some() || !left.deposed.is_empty() {
             pending.extend(dependencies);
         }
     }

@@ -94,7 +94,9 @@ async fn it_is_open_around_what_uses_it_and_no_longer() {
     assert!(position(&applied, "apply user done") < closed);
     assert_eq!(applied.iter().filter(|call| call.contains("open")).count(), 1);
     assert!(!state_has(&scene.estate.state(), "token of t"));
-    assert!(!state_has(&scene.estate.state(), "test_token"));
+    assert!(
+        scene.estate.state().instances.keys().all(|address| &*address.resource.ty != "test_token")
+    );
 }
 
 #[tokio::test]
@@ -192,7 +194,7 @@ async fn what_is_not_known_yet_is_opened_while_applying() {
     let dependencies = &user.unwrap().1.current.as_ref().unwrap().dependencies;
     assert_eq!(
         dependencies.iter().map(ToString::to_string).collect::<Vec<_>>(),
-        ["test_thing.first"]
+        ["test_thing.first", "ephemeral.test_token.t"]
     );
 }
 

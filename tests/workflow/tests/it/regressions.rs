@@ -245,7 +245,6 @@ fn replace_triggered_by_means_something() {
     };
     let estate = Estate::new("");
     for (nonsense, says) in [
-        ("test_thing.one.nonsense", "Unsupported attribute"),
         ("test_thing.absent", "Reference to undeclared resource"),
         ("local.x", "Invalid reference in replace_triggered_by expression"),
         ("path.module", "Invalid reference in replace_triggered_by expression"),
@@ -254,6 +253,9 @@ fn replace_triggered_by_means_something() {
         estate.configure(&triggered(nonsense));
         estate.run(&["validate"]).assert_failed(&[says]);
     }
+    // Terraform runs such a configuration.
+    estate.configure(&triggered("test_thing.one.nonsense"));
+    assert!(estate.succeed(&["validate"]).stdout.contains("Warning: Unsupported attribute"));
     estate.configure(&triggered("test_thing.one.size"));
     estate.succeed(&["apply", "-auto-approve"]);
     estate.assert_settled();

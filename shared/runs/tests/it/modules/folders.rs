@@ -39,9 +39,14 @@ async fn a_module_that_calls_itself_is_refused() {
 async fn what_is_not_there_is_said_with_its_place() {
     let scene = Scene::new("\nmodule \"a\" {\n  source = \"./nope\"\n}\n");
     let outcome = scene.install().await;
-    outcome.assert_refused(
-        "Unreadable module directory",
-        "The directory nope could not be read for module \"a\" at main.tf:2.",
+    let [cause, place] = &*outcome.errors else { panic!("{:?}", outcome.errors) };
+    assert!(
+        cause.starts_with("Unreadable module directory: The path nope cannot be followed"),
+        "{cause}"
+    );
+    assert_eq!(
+        place,
+        "Unreadable module directory: The directory nope could not be read for module \"a\" at main.tf:2."
     );
     assert_eq!(outcome.manifest, r#"{"Modules":[{"Key":"","Source":"","Dir":"."}]}"#);
 }

@@ -68,8 +68,27 @@ macro_rules! groups {
 }
 
 groups!(
-    conditions, crossings, cycles, failures, files, indirect, keys, lifecycle, mixed, modules,
-    moves, nested, orders, partial, provider, rules, state, tolerated, types, values
+    conditions,
+    crossings,
+    cycles,
+    failures,
+    files,
+    indirect,
+    keys,
+    lifecycle,
+    mixed,
+    modules,
+    moves,
+    nested,
+    orders,
+    partial,
+    provider,
+    replacements,
+    rules,
+    state,
+    tolerated,
+    types,
+    values
 );
 
 #[test]
