@@ -104,7 +104,7 @@ impl Target {
             let error = error.unwrap_or_else(|| "no object returned".into());
             return Taken::failed(plan.prior.clone(), error);
         };
-        let mut state = mark_by_configuration(&self.schema, &plan.planned, &state);
+        let mut state = mark_by_configuration(&self.schema, &plan.config, &state);
         if unfinished {
             let value = without_unknowns(&state);
             self.walk.leave();

@@ -49,6 +49,8 @@ pub(super) enum Basis<'a> {
 pub(super) struct FinalPlan {
     pub(super) prior: Value,
     pub(super) planned: Value,
+    /// What it was planned from, which tells what is sensitive within what is not known yet.
+    pub(super) config: Value,
     pub(super) private: Arc<[u8]>,
     /// The identity that the provider planned, or else the one that the object has.
     pub(super) identity: Option<Value>,
@@ -226,6 +228,7 @@ impl Target {
         }
         let identity = response.planned_identity.filter(|planned| !planned.is_null()).or(identity);
         Some(FinalPlan {
+            config: answer.effective,
             prior,
             planned,
             private: response.planned_private,

@@ -268,8 +268,8 @@ impl Value {
         walk(self, &Path::root(), &mut out);
         out
     }
-    /// With marks added at paths; paths that lead nowhere are ignored, and marks below a set or an
-    /// unknown or null value are put onto that.
+    /// With marks added at paths; paths that lead nowhere are ignored, as are those into an unknown or null value. Marks below a
+    /// set are put onto that.
     #[must_use]
     pub fn mark_paths<'a>(&self, paths: impl IntoIterator<Item = (&'a Path, Marks)>) -> Value {
         self.mark_all(paths.into_iter().map(|(p, m)| (p.0.as_slice(), m)).collect())
@@ -279,7 +279,7 @@ impl Value {
         let mut below: BTreeMap<&PathStep, Vec<(&[PathStep], Marks)>> = BTreeMap::new();
         for (path, marks) in paths {
             match (path.split_first(), &self.kind) {
-                (None, _) | (_, Kind::Set(..) | Kind::Null(_) | Kind::Unknown(..)) => {
+                (None, _) | (_, Kind::Set(..)) => {
                     own = own | marks;
                 }
                 (Some((first, rest)), _) => below.entry(first).or_default().push((rest, marks)),
