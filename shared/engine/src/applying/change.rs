@@ -12,6 +12,7 @@ use crate::hooks::HookObject;
 use crate::object::{Object, ObjectStatus, StoredIdentity};
 use crate::object_codec::{mark_by_configuration, paths_beyond_schema};
 use crate::planning::{read_data_source, unread};
+use crate::provider_diagnostics::accepted;
 use crate::record::body::{Claim, ClaimedAction, ClaimedObject};
 use crate::recorder::{Call, CallRefused, Step};
 use crate::stop::StopLevel;
@@ -69,14 +70,24 @@ impl Target {
         let Some(config) = this.configuration().await else { return false };
         let environment = &this.walk.context.environment;
         environment.hook(|h| h.pre_read(&this.address));
-        let answer = read_data_source(
-            &*this.provider,
-            &this.schema,
-            &this.address,
-            &config,
-            Deferral::Refused,
-        )
-        .await;
+        // What was not known while planning has not been validated yet.
+        let valid = this
+            .provider
+            .validate_data_config(&this.address.resource.ty, &config.unmark_deep())
+            .await;
+        let answer = match accepted(valid) {
+            Ok(_) => {
+                read_data_source(
+                    &*this.provider,
+                    &this.schema,
+                    &this.address,
+                    &config,
+                    Deferral::Refused,
+                )
+                .await
+            }
+            Err(failure) => Err(failure),
+        };
         let value = match answer {
             Ok((value, warnings)) => {
                 this.report(warnings);
@@ -174,6 +185,8 @@ impl Target {
         if change.action != Action::Update || !plan.changes_nothing() {
             return Some(Work::Call { plan, token });
         }
+        // What the provider planned for itself was for a call that is not made.
+        let plan = FinalPlan { private: self.refreshed()?.private.clone(), ..plan };
         Some(match plan.is_no_change() {
             true => Work::Nothing(plan),
             // What is sensitive is the record's to know, and no provider's.

@@ -214,15 +214,25 @@ impl Target {
                 return None;
             }
         };
-        self.report(answer.warnings);
+        self.report(answer.warnings.clone());
+        let planned =
+            mark_by_configuration(schema, &answer.effective, &answer.response.planned_state);
+        if self.walk.context.report(answer.violations(
+            &*self.provider,
+            schema,
+            &self.address,
+            &prior,
+            &planned,
+        )) {
+            return None;
+        }
         let response = answer.response;
-        let planned = mark_by_configuration(schema, &answer.effective, &response.planned_state);
         let requires_replace = match prior.is_null() {
             true => Vec::new(),
             false => really_changing(&response.requires_replace, &prior, &planned),
         };
         if matches!(basis, Basis::Planned)
-            && !self.is_consistent(change, &response.planned_state, &requires_replace)
+            && !self.is_consistent(change, &planned, &requires_replace)
         {
             return None;
         }
@@ -265,7 +275,7 @@ impl Target {
     }
 
     /// The current object as the plan saw it.
-    fn refreshed(&self) -> Option<&Object> {
+    pub(super) fn refreshed(&self) -> Option<&Object> {
         self.walk.plan.refreshed.get(&self.address)?.current.as_ref()
     }
 

@@ -1,12 +1,15 @@
 //! Asking a provider what a change comes to: the same question while planning and while applying.
 
+use super::assert_plan_valid;
 use super::{all_configurable, assert_write_only_null, ignore_changes, proposed_new};
 use crate::deferral::Deferral;
 use crate::provider_diagnostics::{CallFailure, accepted, not_deferred};
+use language::diagnostics::Diagnostic;
 use providers::{
     PlanResourceRequest, PlanResourceResponse, Provider, ProviderDiagnostic, TypedSchema,
 };
 use std::sync::Arc;
+use values::address::ResourceInstance;
 use values::{Path, Value};
 
 /// A change of one object, from what there is to what is configured.
@@ -34,8 +37,48 @@ pub(crate) struct PlanAnswer {
     pub(crate) warnings: Vec<ProviderDiagnostic>,
 }
 
+impl PlanAnswer {
+    /// Where it breaks the protocol's rules. The marks of `prior` and `planned` keep values out of the errors.
+    pub(crate) fn violations(
+        &self,
+        provider: &dyn Provider,
+        schema: &TypedSchema,
+        address: &ResourceInstance,
+        prior: &Value,
+        planned: &Value,
+    ) -> Vec<Diagnostic> {
+        let violations = assert_plan_valid(
+            &schema.block,
+            &prior.unmark_deep(),
+            &self.effective.unmark_deep(),
+            &self.response.planned_state,
+        );
+        // Nothing at all is no plan of any provider: it would be applied as a deletion.
+        if !violations.is_empty() && self.response.legacy_type_system && !planned.is_null() {
+            tracing::warn!(
+                %address,
+                provider = %provider.address(),
+                problems = violations.len(),
+                "the provider's plan breaks the protocol's rules; tolerated, since it uses the legacy SDK"
+            );
+            return Vec::new();
+        }
+        let violations =
+            violations.into_iter().map(|found| found.concealed(&[prior, &self.effective, planned]));
+        let errors = violations.map(|violation| {
+            let detail = format!(
+                "Provider {:?} planned an invalid value for {address}{}{violation}.\n\nThis is a bug in the provider, which should be reported in the provider's own issue tracker.",
+                provider.address().to_string(),
+                if violation.path.is_root() { ": " } else { "" },
+            );
+            Diagnostic::error("Provider produced invalid plan", detail).for_address(address.to_string())
+        });
+        errors.collect()
+    }
+}
+
 impl PlanRequest<'_> {
-    /// Asks. The answer is not checked, and carries no marks.
+    /// Asks. The answer is not [checked](PlanAnswer::violations), and carries no marks.
     pub(crate) async fn ask(self, deferral: Deferral) -> Result<PlanAnswer, CallFailure> {
         let effective = ignore_changes(self.prior, self.config, self.ignored);
         let (prior, config) = (self.prior.unmark_deep(), effective.unmark_deep());

@@ -12,7 +12,7 @@ use crate::evaluation::{
 };
 use crate::hooks::HookObject;
 use crate::object::{Object, ObjectStatus};
-use crate::object_change::{PlanRequest, Violation, assert_plan_valid, same_marks};
+use crate::object_change::{PlanRequest, same_marks};
 use crate::object_codec::mark_by_configuration;
 use crate::plan::{PlanMode, RefreshedInstance};
 use crate::provisioning;
@@ -293,41 +293,20 @@ impl Request<'_> {
         let answer = answer
             .map_err(|failure| refresh::report_failure(self.walk, self.address, failure))
             .ok()?;
-        refresh::report(self.walk, self.address, answer.warnings);
-        let (response, effective) = (answer.response, answer.effective);
-        let (plain_prior, plain_config) = (prior.unmark_deep(), effective.unmark_deep());
-        let planned = &response.planned_state;
-        let violations = assert_plan_valid(&schema.block, &plain_prior, &plain_config, planned);
-        let planned = mark_by_configuration(schema, &effective, planned);
-        let marked = [prior, &effective, &planned];
-        if !violations.is_empty() {
-            // Nothing at all is no plan of any provider: it would be applied as a deletion.
-            if !response.legacy_type_system || planned.is_null() {
-                self.invalid_plan(violations.into_iter().map(|found| found.concealed(&marked)));
-                return None;
-            }
-            tracing::warn!(
-                address = %self.address,
-                provider = %self.declared.provider_address,
-                problems = violations.len(),
-                "the provider's plan breaks the protocol's rules; tolerated, since it uses the legacy SDK"
-            );
-        }
-        Some((response, planned))
-    }
+        refresh::report(self.walk, self.address, answer.warnings.clone());
 
-    fn invalid_plan(&self, violations: impl Iterator<Item = Violation>) {
-        for violation in violations {
-            let detail = format!(
-                "Provider {:?} planned an invalid value for {}{}{}.\n\nThis is a bug in the provider, which should be reported in the provider's own issue tracker.",
-                self.declared.provider_address.provider.to_string(),
-                self.address,
-                if violation.path.is_root() { ": " } else { "" },
-                violation
-            );
-            self.walk
-                .fail(self.address, Diagnostic::error("Provider produced invalid plan", detail));
+        let planned =
+            mark_by_configuration(schema, &answer.effective, &answer.response.planned_state);
+        if self.walk.context.report(answer.violations(
+            provider,
+            schema,
+            self.address,
+            prior,
+            &planned,
+        )) {
+            return None;
         }
+        Some((answer.response, planned))
     }
 
     /// The paths among those that the provider named which really change.
