@@ -271,7 +271,7 @@ impl Deletion<'_> {
             }
         };
         let mut ok = error.is_none();
-        let kept = left.as_ref().map(|object| stored(&recorded.provider, schema, object));
+        let kept = left.as_ref().map(|object| stored(&self.change.provider, schema, object));
         let written = match kept.transpose() {
             Ok(object) => {
                 let step = walk.members.step(self.address, ok);

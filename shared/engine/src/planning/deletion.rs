@@ -138,7 +138,7 @@ fn provider_of(
     walk.context
         .configuration
         .provider_for(&address.config())
-        .unwrap_or_else(|| object.provider.clone())
+        .unwrap_or_else(|| walk.context.configuration.recorded_provider(&object.provider))
 }
 
 /// What outlives an object: as it is recorded, and before a destroy also as it is configured.

@@ -124,8 +124,10 @@ pub(crate) fn build(
             .flat_map(|i| i.current.iter().chain(i.deposed.values()))
             .map(|object| &object.provider)
             .collect();
-        for address in providers.into_iter().filter(|address| is_there(configuration, address)) {
-            let provider = edges.add_provider(address);
+        let providers =
+            providers.into_iter().map(|address| configuration.recorded_provider(address));
+        for address in providers.filter(|address| is_there(configuration, address)) {
+            let provider = edges.add_provider(&address);
             edges.graph.connect(id, provider);
         }
     }

@@ -81,6 +81,26 @@ impl Configuration {
         self.resolve_provider(&address.module, &config)
     }
 
+    /// What stands for a configuration that a record names: itself, or what its module is passed in its place by now. What is
+    /// only inherited does not count, since nobody has said that it reaches the same objects.
+    pub fn recorded_provider(&self, address: &ProviderConfigAddress) -> ProviderConfigAddress {
+        let passed = || {
+            let call = self
+                .get(&address.module.parent()?)?
+                .module
+                .module_calls
+                .get(address.module.name()?)?;
+            let local_name =
+                self.get(&address.module)?.module.local_name_for_provider(&address.provider);
+            let config = LocalProviderConfig { local_name, alias: address.alias.clone() };
+            call.providers.iter().find(|passed| passed.in_child.config == config)?;
+            self.resolve_provider(&address.module, &config)
+        };
+        passed()
+            .filter(|passed| passed.provider == address.provider)
+            .unwrap_or_else(|| address.clone())
+    }
+
     /// What a module means by a provider configuration.
     pub fn resolve_provider(
         &self,
@@ -103,9 +123,16 @@ impl Configuration {
                 });
             };
             let call = node.path.name().and_then(|name| parent.module.module_calls.get(name))?;
+            // A module may have several names for one provider.
+            let is_meant = |other: &LocalProviderConfig| {
+                other.alias == config.alias
+                    && node.module.provider_for_local_name(&other.local_name) == provider
+            };
             let passed = call.providers.iter().find(|passed| passed.in_child.config == config);
+            let passed = passed
+                .or_else(|| call.providers.iter().find(|passed| is_meant(&passed.in_child.config)));
             // A block for what is passed is an empty one, by which older modules say what they expect.
-            if passed.is_none() && node.module.provider_configs.contains_key(&config) {
+            if passed.is_none() && node.module.provider_configs.keys().any(is_meant) {
                 return Some(ProviderConfigAddress {
                     module: node.path.clone(),
                     provider,
