@@ -10,7 +10,7 @@ use providers::{
 };
 use std::sync::Arc;
 use values::address::{ProviderConfigAddress, ResourceInstance, ResourceMode};
-use values::{Marks, Path, Value};
+use values::{Marks, Path, Type, Value};
 
 /// The schema of a resource's type.
 pub(crate) fn resource_schema<'s>(
@@ -84,7 +84,10 @@ pub(crate) async fn upgrade(
     let request = UpgradeResourceStateRequest {
         ty: address.resource.ty.clone(),
         version: stored.schema_version,
-        json: Arc::from(stored.attributes.as_bytes()),
+        json: match without_removed_attributes(schema, stored) {
+            Some(json) => json.into(),
+            None => Arc::from(stored.attributes.as_bytes()),
+        },
     };
     let mut warnings = Vec::new();
     let value = upgraded(provider.upgrade_resource_state(request).await, address, &mut warnings)?;
@@ -95,6 +98,36 @@ pub(crate) async fn upgrade(
         return Err(failure.into_diagnostics(None, None, &address.to_string()));
     }
     completed(provider, schema, address, stored, &value, warnings).await
+}
+
+/// Providers drop attributes without raising the version of the schema, and need not expect them then. `None` where there are none.
+fn without_removed_attributes(schema: &TypedSchema, stored: &StoredObject) -> Option<Vec<u8>> {
+    if stored.schema_version != schema.version {
+        return None;
+    }
+    let mut json = serde_json::from_str(&stored.attributes).ok()?;
+    remove_undeclared(&mut json, schema.ty()).then(|| json.to_string().into_bytes())
+}
+
+/// Whether anything was removed.
+fn remove_undeclared(json: &mut serde_json::Value, ty: &Type) -> bool {
+    use serde_json::Value::{Array, Object};
+    let mut removed = false;
+    match (json, ty) {
+        (Array(items), Type::List(ty) | Type::Set(ty)) => {
+            items.iter_mut().for_each(|item| removed |= remove_undeclared(item, ty))
+        }
+        (Object(items), Type::Map(ty)) => {
+            items.values_mut().for_each(|item| removed |= remove_undeclared(item, ty))
+        }
+        (Object(items), Type::Object(object)) => items.retain(|name, item| {
+            let ty = object.attributes.get(name.as_str());
+            removed |= ty.is_none_or(|ty| remove_undeclared(item, ty));
+            ty.is_some()
+        }),
+        _ => {}
+    }
+    removed
 }
 
 /// A decoded value with the rest of its object; an older identity is upgraded.
