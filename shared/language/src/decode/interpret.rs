@@ -1,13 +1,15 @@
 //! Tells arguments from blocks in bodies of the JSON syntax, by schema.
 
 use std::borrow::Cow;
+use std::collections::HashMap;
+use std::sync::Arc;
 
 use values::schema::{AttributeType, Block, Nesting};
 
 use super::attributes::element_schema;
 use crate::diagnostics::Diagnostics;
 use crate::source::Sources;
-use crate::syntax::ast::{self, Attribute, Body, Syntax, with_stack};
+use crate::syntax::ast::{self, Attribute, Body, Composition, Syntax, with_stack};
 use crate::syntax::json::{duplicate_argument, extraneous_property, unpack};
 
 /// A body whose arguments and blocks are told apart at all levels, as those of the native syntax
@@ -68,12 +70,15 @@ impl Interpreter<'_> {
                 self.misfits.extraneous.push(body.extraneous(error));
             }
         }
-        // Blocks of the native syntax beside such members are those that an override replaces.
-        let replaced = |name: &str| {
-            body.attributes.iter().any(|a| a.syntax == Syntax::Json && &*a.name == name)
+        let is_argument = |name: &Arc<str>| {
+            attributes.iter().any(|a| a.syntax == Syntax::Json && a.name == *name)
         };
-        let native = body.blocks.iter().filter(|block| !replaced(&block.type_name));
-        blocks.extend(native.cloned());
+        blocks.extend(
+            body.blocks.iter().filter(|block| !is_argument(block.produced_type())).cloned(),
+        );
+        if body.composition == Composition::Merged {
+            keep_overriding(&mut blocks);
+        }
         body.with_content(attributes, blocks)
     }
 
@@ -128,4 +133,14 @@ impl Interpreter<'_> {
         let body = block.body.with_content(attributes, blocks);
         ast::Block { body, ..block }
     }
+}
+
+/// Of each type, keeps the blocks of the last file that has any. Override files are read last, in their order.
+fn keep_overriding(blocks: &mut Vec<ast::Block>) {
+    let mut last = HashMap::new();
+    for block in blocks.iter() {
+        let file = last.entry(block.produced_type().clone()).or_insert(block.type_span.file);
+        *file = block.type_span.file.max(*file);
+    }
+    blocks.retain(|block| last.get(block.produced_type()) == Some(&block.type_span.file));
 }

@@ -482,11 +482,14 @@ pub(super) fn merge_override(base: &mut Arc<Body>, mut overriding: Body) {
     let mut merged = base.with_content(base.attributes.clone(), Vec::new());
     merged.composition = Composition::Merged;
     let given = std::mem::take(&mut overriding.attributes);
-    // A member of JSON may occur many times, as blocks do: all replace all.
-    merged.attributes.retain(|known| !given.iter().any(|given| given.name == known.name));
+    // A member of JSON may occur many times, as blocks do: all replace all. What `dynamic` replaces is told by a schema.
+    merged.attributes.retain(|known| {
+        known.syntax == Syntax::Json && &*known.name == "dynamic"
+            || !given.iter().any(|given| given.name == known.name)
+    });
     merged.attributes.extend(given);
     let replaced: Vec<Arc<str>> =
-        overriding.blocks.iter().map(|block| produced_type(block).clone()).collect();
+        overriding.blocks.iter().map(|block| block.produced_type().clone()).collect();
     // A member of JSON may be such a block.
     merged
         .attributes
@@ -495,15 +498,7 @@ pub(super) fn merge_override(base: &mut Arc<Body>, mut overriding: Body) {
     if let Some(base) = Arc::get_mut(base) {
         merged.blocks = std::mem::take(&mut base.blocks);
     }
-    merged.blocks.retain(|block| !replaced.contains(produced_type(block)));
+    merged.blocks.retain(|block| !replaced.contains(block.produced_type()));
     merged.blocks.append(&mut std::mem::take(&mut overriding.blocks));
     *base = Arc::new(merged);
-}
-
-/// The type of block that a block is, or makes if it is a dynamic one.
-fn produced_type(block: &Block) -> &Arc<str> {
-    match (&*block.type_name, block.labels.first()) {
-        ("dynamic", Some(label)) => &label.text,
-        _ => &block.type_name,
-    }
 }

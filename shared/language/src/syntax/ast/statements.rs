@@ -117,6 +117,14 @@ pub struct Block {
 }
 
 impl Block {
+    /// The type of block that it is, or makes if it is a dynamic one.
+    pub(crate) fn produced_type(&self) -> &Arc<str> {
+        match (&*self.type_name, self.labels.first()) {
+            ("dynamic", Some(label)) => &label.text,
+            _ => &self.type_name,
+        }
+    }
+
     /// The header: type and labels; in JSON, where they may stand far apart, the opening brace or
     /// bracket.
     pub fn header_span(&self) -> Span {
