@@ -2,7 +2,7 @@
 
 use crate::changes::{Action, Changes, ResourceInstanceChange};
 use crate::checks::CheckResults;
-use crate::moving::MovedInstances;
+use crate::moving::{MovedInstances, changes_type};
 use crate::reads::Reads;
 use crate::state::{InstanceState, State};
 use language::rendering::expression_text;
@@ -105,11 +105,15 @@ impl Plan {
 
     /// Whether an instance's object is in no record as the plan has it: it is imported, or converted from another type.
     pub(crate) fn is_taken_over(&self, address: &ResourceInstance) -> bool {
-        self.imports.contains_key(address)
-            || self
-                .moves
-                .get(address)
-                .is_some_and(|origin| origin.resource.ty != address.resource.ty)
+        let is_converted = || {
+            Some(changes_type(
+                self.moves.get(address)?,
+                self.recorded(address)?,
+                address,
+                &self.refreshed.get(address)?.provider,
+            ))
+        };
+        self.imports.contains_key(address) || is_converted() == Some(true)
     }
 
     /// Leaves outputs as they are recorded whose values cannot be known before something is applied that this plan

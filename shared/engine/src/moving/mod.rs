@@ -8,7 +8,7 @@ mod validation;
 
 use crate::evaluation::EvalContext;
 use crate::hashing::HashMap;
-use crate::state::State;
+use crate::state::{InstanceState, State};
 use execution::Addresses;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
@@ -16,7 +16,7 @@ use language::source::Span;
 use statement::Statement;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use values::address::{ConfigResource, ResourceInstance};
+use values::address::{ConfigResource, ProviderConfigAddress, ResourceInstance};
 
 /// By the new address of an instance, the one under which it is recorded.
 pub type MovedInstances = BTreeMap<ResourceInstance, ResourceInstance>;
@@ -85,6 +85,18 @@ impl Moves {
             )
         })
     }
+}
+
+/// Whether a move leads to another resource type, if only to another provider's of the same name.
+pub(crate) fn changes_type(
+    origin: &ResourceInstance,
+    recorded: &InstanceState,
+    address: &ResourceInstance,
+    provider: &ProviderConfigAddress,
+) -> bool {
+    let mut objects = recorded.current.iter().chain(recorded.deposed.values());
+    origin.resource.ty != address.resource.ty
+        || objects.any(|object| object.provider.provider != provider.provider)
 }
 
 /// The records as they are once the moves are made. What depended on a moved resource depends on

@@ -4,7 +4,7 @@ use super::managed::DeposedObjects;
 use super::refresh::{self, Refreshed, note_drift, refresh};
 use super::{PlanWalk, removal, type_change};
 use crate::changes::{Action, ActionReason, ResourceInstanceChange};
-use crate::declared::provider_is_configured;
+use crate::declared::{Declared, provider_is_configured};
 use crate::hooks::HookObject;
 use crate::object::{DeposedKey, Object, StoredObject};
 use crate::object_codec::resource_schema;
@@ -26,13 +26,18 @@ pub(crate) async fn plan(
     address: &ResourceInstance,
     reason: Option<ActionReason>,
 ) -> bool {
-    let Some(stored) = walk.prior.instances.get(address).cloned() else { return true };
+    let Some(mut stored) = walk.prior.instances.get(address).cloned() else { return true };
     if address.resource.mode == ResourceMode::Data {
         // There is nothing to delete in the world: the record goes with the commit.
         return true;
     }
     let origin = walk.moves.origin(address);
-    if let Some(origin) = origin.filter(|origin| origin.resource.ty != address.resource.ty) {
+    if origin.is_some() && walk.context.configuration.resource(&address.config()).is_some() {
+        let Some(declared) = Declared::of(&walk.context, &address.config()) else { return false };
+        let converted = type_change::of_own_type(walk, &declared, address, (*stored).clone());
+        let Some(converted) = Box::pin(converted).await else { return false };
+        stored = Arc::new(converted);
+    } else if let Some(origin) = origin.filter(|origin| origin.resource.ty != address.resource.ty) {
         // Nothing declares the target, so that no provider is known that could convert the object.
         type_change::refuse(walk, address, &address.resource.implied_provider());
         tracing::debug!(%origin, %address, "moved to another type that nothing declares");

@@ -4,6 +4,7 @@
 use super::PlanWalk;
 use super::refresh::answered;
 use crate::declared::Declared;
+use crate::moving::changes_type;
 use crate::object::{Object, ObjectStatus, StoredIdentity, StoredObject};
 use crate::object_codec::{encode, mark_by_schema};
 use crate::provider_diagnostics::accepted;
@@ -21,7 +22,7 @@ pub(super) async fn of_own_type(
     recorded: InstanceState,
 ) -> Option<InstanceState> {
     let Some(origin) = walk.moves.origin(address) else { return Some(recorded) };
-    if origin.resource.ty == address.resource.ty {
+    if !changes_type(origin, &recorded, address, &declared.provider_address) {
         return Some(recorded);
     }
     let mut state = InstanceState { current: None, deposed: Default::default(), ..recorded };
