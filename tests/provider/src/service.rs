@@ -429,9 +429,13 @@ impl Provider for Service {
 
     async fn validate_data_resource_config(
         &self,
-        _: Request<wire::validate_data_resource_config::Request>,
+        request: Request<wire::validate_data_resource_config::Request>,
     ) -> Answer<wire::validate_data_resource_config::Response> {
-        answer(Default::default())
+        let config =
+            decode(request.get_ref().config.as_ref(), &thing::data_schema().block.implied_type())?;
+        let empty = Service::name_of(&config).filter(String::is_empty);
+        let diagnostics = empty.map(|_| error("A name cannot be empty")).into_iter().collect();
+        answer(wire::validate_data_resource_config::Response { diagnostics })
     }
 
     async fn read_data_source(

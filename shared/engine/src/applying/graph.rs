@@ -98,7 +98,7 @@ fn assemble(
             | Vertex::Invoked(_) => true,
             // A plan of some resources says nothing about the outputs of others.
             Vertex::Output(module, name) => {
-                let planned = !plan.is_partial() || plan.changes.outputs.contains_key(name);
+                let planned = plan.changes.outputs.contains_key(name);
                 let output = configuration.get(module).and_then(|n| n.module.outputs.get(name));
                 let checked = output.is_some_and(|output| !output.preconditions.is_empty());
                 match module.is_root() {

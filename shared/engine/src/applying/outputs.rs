@@ -251,9 +251,7 @@ fn graph(walk: &ApplyWalk) -> Graph<Vertex> {
     let wanted: Vec<_> = graph
         .ids()
         .filter(|id| match graph.vertex(*id) {
-            Vertex::Output(module, name) => {
-                module.is_root() && (!walk.plan.is_partial() || planned.contains_key(name))
-            }
+            Vertex::Output(module, name) => module.is_root() && planned.contains_key(name),
             _ => false,
         })
         .collect();
