@@ -297,6 +297,10 @@ async fn what_an_output_makes_of_nothing_is_null() {
         "output \"o\" { value = [terraform_data.a.output, terraform_data.b.id] }",
         "output \"p\" { value = terraform_data.b.id }"
     );
+    // A plan that finds nothing else records nothing.
+    estate.apply_in(&[("main.tf", text.as_str())], &[], PlanMode::RefreshOnly).await;
+    assert!(estate.state().outputs.is_empty());
+    let text = format!("{text}\noutput \"known\" {{ value = 1 }}");
     let files = [("main.tf", text.as_str())];
     let (_, _, diagnostics) = estate.apply_in(&files, &[], PlanMode::RefreshOnly).await;
     assert!(!diagnostics.has_errors(), "{diagnostics:#?}");

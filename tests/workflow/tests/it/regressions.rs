@@ -440,3 +440,18 @@ resource "test_thing" "failing" {
     estate.succeed(&["adopt", "test_thing.slow", &id]);
     assert!(estate.recorded().contains("test_thing.slow"));
 }
+
+/// The output was evaluated once more when the records were written, and failed.
+#[test]
+fn a_refresh_keeps_the_output_of_an_instance_that_is_not_created() {
+    let up_to = |last: u8| {
+        format!(
+            "resource \"terraform_data\" \"a\" {{\n  count = {last} + 1\n  input = count.index\n}}\noutput \"last\" {{ value = terraform_data.a[{last}].output }}\n"
+        )
+    };
+    let estate = Estate::new(&up_to(0));
+    estate.succeed(&["apply", "-auto-approve"]);
+    estate.configure(&up_to(1));
+    estate.succeed(&["refresh"]);
+    assert_eq!(estate.succeed(&["output", "-raw", "last"]).stdout, "0");
+}
