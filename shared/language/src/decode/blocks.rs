@@ -84,7 +84,7 @@ fn sequence(
     dynamic::each(evaluator, body, name, 0, place, &mut |evaluator, instance| {
         let value = super::block(evaluator, instance.body, &schema.block, instance.place);
         unknown |= instance.place.unknown;
-        items.push(value.with_marks(instance.place.marks));
+        items.push(value.with_marks(instance.place.block_marks()));
         starts.push(instance.body.missing_item_span());
         !unknown
     });
@@ -164,7 +164,7 @@ fn keyed(
         }
         let Some(key) = instance.labels.first() else { return true };
         let value = super::block(evaluator, instance.body, &schema.block, instance.place)
-            .with_marks(instance.place.marks);
+            .with_marks(instance.place.block_marks());
         if items.contains_key(key) {
             let label = quote(key);
             evaluator.diagnostics.push(

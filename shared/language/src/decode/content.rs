@@ -48,7 +48,7 @@ fn is_ambiguous(ty: &AttributeType) -> bool {
 }
 
 /// Whether a schema has a type that those libraries could not express.
-fn is_modern(schema: &Block) -> bool {
+pub(super) fn is_modern(schema: &Block) -> bool {
     let modern = |ty: &Type| match ty {
         Type::Tuple(_) | Type::Object(_) => true,
         Type::Map(element) if matches!(**element, Type::Object(_)) => true,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use values::convert::convert;
-use values::{Kind, Marks, Type, Value};
+use values::{Kind, Type, Value};
 
 use super::{Place, content};
 use crate::diagnostics::Diagnostic;
@@ -37,10 +37,7 @@ pub(super) fn each<'a>(
             let instance = Instance {
                 body: &block.body,
                 // Marks of a collection reach what is generated directly from it alone.
-                place: match place.unknown {
-                    true => place,
-                    false => Place { marks: Marks::NONE, ..place },
-                },
+                place: Place { marks: place.inner_marks(), ..place },
                 labels: block.labels.iter().map(|label| label.text.clone()).collect(),
                 header: block.header_span(),
             };
@@ -84,7 +81,7 @@ fn each_generated<'a>(
         let frame = Frame::new(binding, place.locals);
         let locals = Locals::Within(&frame);
         let Some(labels) = generator.labels(evaluator, locals) else { continue };
-        let place = Place { locals, unknown, marks: marks | inherited(place) };
+        let place = Place { locals, unknown, marks: marks | place.inner_marks(), root: place.root };
         let instance =
             Instance { body: generator.content, place, labels, header: block.header_span() };
         if !visit(evaluator, instance) {
@@ -92,10 +89,6 @@ fn each_generated<'a>(
         }
     }
     true
-}
-
-fn inherited(place: Place<'_>) -> Marks {
-    if place.unknown { place.marks } else { Marks::NONE }
 }
 
 /// A `dynamic` block, read.

@@ -26,9 +26,25 @@ struct Place<'l> {
     unknown: bool,
     /// Marks of the collection that it was generated from.
     marks: Marks,
+    /// The schema of the outermost body.
+    root: &'l Block,
 }
 
 impl Place<'_> {
+    /// The marks of a generated block as a whole. In a schema of the legacy SDK Terraform marks its arguments alone.
+    fn block_marks(self) -> Marks {
+        if self.marks.is_empty() || content::is_modern(self.root) {
+            self.marks
+        } else {
+            Marks::NONE
+        }
+    }
+
+    /// The marks of the blocks within it, where nothing around them has these.
+    fn inner_marks(self) -> Marks {
+        if self.unknown || self.block_marks().is_empty() { self.marks } else { Marks::NONE }
+    }
+
     fn is_generated(self) -> bool {
         matches!(self.locals, Locals::Within(_))
     }
@@ -49,7 +65,8 @@ pub(crate) fn body(evaluator: &mut Evaluator<'_>, body: &Body, schema: &Block) -
     let mut misfits = interpret::Misfits::default();
     let body = interpret::interpret(body, schema, sources, &mut misfits);
     evaluator.diagnostics.extend(misfits.malformed);
-    let place = Place { locals: Locals::Outermost, unknown: false, marks: Marks::NONE };
+    let place =
+        Place { locals: Locals::Outermost, unknown: false, marks: Marks::NONE, root: schema };
     let value = block(evaluator, &body, schema, place);
     // As in the native syntax, what is missing is told first.
     evaluator.diagnostics.extend(misfits.extraneous);

@@ -64,6 +64,11 @@ fn format_list(context: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<
         let of_type = value.ty();
         let length = match (&of_type, value.as_slice()) {
             _ if value.is_null() => continue,
+            // Neither the order of its elements is known, nor how many differ.
+            (Type::Set(_), Some([_, _, ..])) if !value.is_wholly_known() => {
+                unknown = true;
+                continue;
+            }
             (_, Some(elements)) => elements.len(),
             (Type::Tuple(types), None) => {
                 unknown = true;

@@ -4,7 +4,7 @@ use super::FunctionContext;
 use super::arguments::{MOST_ELEMENTS, elements, equal, integer, number};
 use super::call::{CallError, Function, Parameter, ParameterType};
 use std::collections::BTreeSet;
-use values::convert::{convert, unify};
+use values::convert::{convert, settle_elements, unify};
 use values::{Marks, Number, Refinement, Type, Value};
 
 const LIST: Parameter = Parameter::new("list", ParameterType::List);
@@ -178,7 +178,11 @@ fn concat(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Call
         };
         items.extend_from_slice(converted.as_slice().unwrap_or_default());
     }
-    Ok(sequence(ty, items).with_marks(marks))
+    let Type::List(element) = ty else { return Ok(Value::tuple(items).with_marks(marks)) };
+    // Beside an empty list of any type, the elements tell which it is.
+    let element = settle_elements(element, items.iter_mut())
+        .ok_or_else(|| CallError::other("all elements must have the same type"))?;
+    Ok(Value::list(element, items).with_marks(marks))
 }
 
 fn distinct(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {

@@ -41,7 +41,7 @@ fn apply(value: &Value, want: &Type, path: &mut Steps) -> Result<Value> {
 /// As [`apply`]; equal types are left alone.
 fn element(value: &Value, want: &Type, step: PathStep, path: &mut Steps) -> Result<Value> {
     let ty = value.ty();
-    if equal_without_optional(&ty, want) {
+    if equal_without_optional(&ty, want) && (value.deep_marks().is_empty() || ty == *want) {
         return Ok(value.clone());
     }
     path.push(step);
@@ -151,6 +151,11 @@ impl Sequence {
     }
 }
 
+/// As in Terraform, a null loses its marks as a member of what is converted: a secret that is not set hides no set around it.
+fn bare_null(value: Value) -> Value {
+    if value.is_null() { value.unmark() } else { value }
+}
+
 fn convert_items(items: &[Value], want: &Type, path: &mut Steps) -> Result<Vec<Value>> {
     items.iter().enumerate().map(|(i, v)| element(v, want, PathStep::Index(i), path)).collect()
 }
@@ -167,7 +172,7 @@ fn sequence(
         return Ok(kind.build(element, Vec::new()));
     }
     let converted = convert_items(items, want, path)?;
-    collect(converted, path, kind)
+    collect(converted.into_iter().map(bare_null).collect(), path, kind)
 }
 
 fn tuple(items: &[Value], want: &Type, path: &mut Steps, kind: Sequence) -> Result<Value> {
@@ -182,10 +187,11 @@ fn tuple(items: &[Value], want: &Type, path: &mut Steps, kind: Sequence) -> Resu
             format!("all {} elements must have the same type", kind.name()),
         ));
     };
-    let mut converted = convert_items(items, &want, path)?;
-    if let Sequence::List = kind {
-        converted = same_types(converted, |i, _| PathStep::Index(i), path)?;
-    }
+    let converted = convert_items(items, &want, path)?;
+    let converted = match kind {
+        Sequence::List => same_types(converted, |i, _| PathStep::Index(i), path)?,
+        Sequence::Set => converted.into_iter().map(bare_null).collect(),
+    };
     collect(converted, path, kind)
 }
 
@@ -271,7 +277,7 @@ fn object_to_object(
             Some(v) => element(v, ty, PathStep::Attribute(name.clone()), path)?,
             None => Value::null(ty.without_optional()),
         };
-        out.push((name.clone(), value));
+        out.push((name.clone(), bare_null(value)));
     }
     Ok(Value::object(out))
 }
@@ -309,14 +315,14 @@ fn map_to_object(
                 ));
             }
         };
-        out.push((name.clone(), value));
+        out.push((name.clone(), bare_null(value)));
     }
     Ok(Value::object(out))
 }
 
-/// Elements that were read for a collection whose element type is open (in part): their common type,
+/// Elements for a collection whose element type is open (in part): their common type,
 /// and the elements as that; `None` where they have none.
-pub(crate) fn settle_elements<'a>(
+pub fn settle_elements<'a>(
     declared: &Type,
     items: impl Iterator<Item = &'a mut Value>,
 ) -> Option<Type> {

@@ -23,7 +23,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
     Function::new(
         "base64decode",
         "Decodes Base64 into a string.",
-        &[STR.marked()],
+        &[STR.marked_even_unknown()],
         ParameterType::String,
         base64decode,
     ),
