@@ -10,7 +10,7 @@ use language::module::{
     Queries, Settings, Storage, load,
 };
 use language::source::Sources;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -58,6 +58,15 @@ fn read(files: &dyn FileSystem, modules: Modules<'_>, queries: Queries) -> (Sour
     let (configuration, diagnostics) =
         load(&noting, Path::new("."), Arc::new(Sources::new()), LoadOptions { installed, queries });
     let mut read = noting.read.into_inner().unwrap_or_else(PoisonError::into_inner);
+    let folders: BTreeSet<PathBuf> =
+        read.keys().filter_map(|file| Some(Path::new(&**file).parent()?.into())).collect();
+    for node in configuration
+        .modules()
+        .filter(|node| !node.path.is_root() && !folders.contains(&node.module.directory))
+    {
+        // A bundle has folders by their files alone, and a module may have none.
+        read.insert(bundled_name(&node.module.directory.join(".keep")), Bytes::new());
+    }
     if let Ok(lock) = files.read(Path::new(LOCK_FILE)) {
         read.insert(LOCK_FILE.into(), lock.into());
     }
@@ -126,6 +135,10 @@ impl ExistingFiles for RootFolder<'_> {
     }
 }
 
+fn bundled_name(path: &Path) -> Arc<str> {
+    path.strip_prefix(".").unwrap_or(path).to_string_lossy().replace('\\', "/").into()
+}
+
 /// Notes every file that is read: what a bundle consists of.
 struct Noting<'a> {
     files: &'a dyn FileSystem,
@@ -135,10 +148,8 @@ struct Noting<'a> {
 impl FileSystem for Noting<'_> {
     fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
         let content = self.files.read(path)?;
-        let name: PathBuf = path.strip_prefix(".").unwrap_or(path).into();
-        let name = name.to_string_lossy().replace('\\', "/");
         let mut read = self.read.lock().unwrap_or_else(PoisonError::into_inner);
-        read.insert(name.into(), content.clone().into());
+        read.insert(bundled_name(path), content.clone().into());
         Ok(content)
     }
     fn read_directory(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>> {
