@@ -38,6 +38,14 @@ pub enum RemoteStateError {
         /// The backend.
         backend: String,
     },
+    /// What is there is no state of version 4.
+    #[error("{place} is not a state file of Terraform 0.12 or later: {detail}")]
+    Format {
+        /// Where it is.
+        place: String,
+        /// What is wrong with it.
+        detail: String,
+    },
     /// Reading failed.
     #[error("the state in backend {backend:?} could not be read: {detail}")]
     Read {

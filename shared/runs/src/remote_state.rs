@@ -88,9 +88,7 @@ impl StateFiles {
             return Err(RemoteStateError::Absent { backend });
         };
         let place = &state.place;
-        let file: StateFile = serde_json::from_slice(&file)
-            .map_err(|error| failed(format!("{place} is no state: {error}")))?;
-        file.outputs(place).map_err(failed)
+        StateFile::parse(place, &file)?.outputs(place).map_err(failed)
     }
 
     /// The file at a path; `None` where there is none.
@@ -100,8 +98,7 @@ impl StateFiles {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             Err(error) => return Err(read_failed(format!("{path}: {error}"))),
         };
-        let file = serde_json::from_slice(&text);
-        file.map(Some).map_err(|e| read_failed(format!("{path} is no state: {e}")))
+        StateFile::parse(path, &text).map(Some)
     }
 }
 
@@ -180,6 +177,7 @@ const DEFAULT_FILE: &str = "terraform.tfstate";
 
 #[derive(serde::Deserialize)]
 struct StateFile {
+    version: u64,
     #[serde(default)]
     lineage: String,
     #[serde(default)]
@@ -220,6 +218,16 @@ impl RemoteStateReader for StateFiles {
 }
 
 impl StateFile {
+    /// Other versions have their outputs elsewhere, and would seem to have none.
+    fn parse(place: &str, text: &[u8]) -> Result<StateFile, RemoteStateError> {
+        let detail = match serde_json::from_slice::<StateFile>(text) {
+            Ok(file) if file.version == 4 => return Ok(file),
+            Ok(file) => format!("it has format version {}", file.version),
+            Err(error) => error.to_string(),
+        };
+        Err(RemoteStateError::Format { place: place.into(), detail })
+    }
+
     /// Its outputs, sensitive ones marked; else what is wrong with them.
     fn outputs(self, place: &str) -> Result<BTreeMap<Arc<str>, Value>, String> {
         let mut outputs = BTreeMap::new();

@@ -166,6 +166,9 @@ fn refusal(error: &RemoteStateError) -> ProviderDiagnostic {
             "Unable to find remote state",
             "No stored state was found for the given workspace in the given backend.",
         ),
+        RemoteStateError::Format { .. } => {
+            ProviderDiagnostic::error("Unsupported state file format", format!("{error}."))
+        }
         error => ProviderDiagnostic::error("Unable to read remote state", error.to_string()),
     }
 }
