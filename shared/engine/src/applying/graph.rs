@@ -84,6 +84,8 @@ fn assemble(
     }
     add_invocations(&mut edges, plan);
     follow_leading_instances(configuration, &mut graph);
+    // No deletion can wait for what is read after all of them.
+    parts.retain(|part| !is_in_check(configuration, &part.change.address));
     deletion_order::order(&mut graph, plan, &parts);
     settle_before_checks(configuration, &mut graph);
     if !changed.is_empty() {
@@ -106,13 +108,12 @@ fn assemble(
                     false => checked && checks_all,
                 }
             }
-            Vertex::Check(..) => checks_all,
+            Vertex::Check(..) | Vertex::Validation(..) => checks_all,
             // As in Terraform, also what nothing uses: its conditions may say something.
             Vertex::Resource(resource) if resource.resource.mode == ResourceMode::Ephemeral => {
                 checks_all
             }
             Vertex::Resource(resource) => unchecked.contains_key(resource),
-            Vertex::Validation(..) => checks_all,
             _ => false,
         })
         .collect();
@@ -218,10 +219,7 @@ fn follow_leading_instances(configuration: &Configuration, graph: &mut Graph<Ver
 
 /// What check blocks read is read after all changes, so that it is what came of them.
 fn settle_before_checks(configuration: &Configuration, graph: &mut Graph<Vertex>) {
-    let in_check = |address: &ResourceInstance| {
-        let block = configuration.resource(&address.config());
-        block.is_some_and(|block| block.check.is_some())
-    };
+    let in_check = |address| is_in_check(configuration, address);
     let (reads, changes): (Vec<VertexId>, Vec<VertexId>) = graph
         .ids()
         .filter(|id| matches!(graph.vertex(*id), Vertex::Change(_) | Vertex::Destroy(..)))
@@ -236,6 +234,10 @@ fn settle_before_checks(configuration: &Configuration, graph: &mut Graph<Vertex>
     for read in reads {
         graph.connect(read, settled);
     }
+}
+
+fn is_in_check(configuration: &Configuration, address: &ResourceInstance) -> bool {
+    configuration.resource(&address.config()).is_some_and(|block| block.check.is_some())
 }
 
 fn is_change(action: Action) -> bool {
