@@ -141,7 +141,6 @@ impl KnownEstates {
         let (clock, random) = (self.clock.clone(), self.random.clone());
         let estate = Estate::open(records, "", name, clock, random).map_err(|e| failed(&e))?;
         let header = estate.read_header().await.map_err(|e| failed(&e))?;
-
         let Some(header) = header else { return Ok(None) };
         let is_default = path.file_name().is_some_and(|name| name == DEFAULT_FILE);
         let is_former = file.is_some_and(|file| *file.lineage == *header.lineage.0);

@@ -8,8 +8,7 @@ use crate::shown_state::{ShownInstance, ShownState};
 use crate::value_json::{Shape, known, sensitive};
 use engine::object::{DeposedKey, Object, ObjectStatus};
 use std::io::{self, Write};
-use values::address::ResourceInstance;
-use values::address::ResourceMode;
+use values::address::{ResourceInstance, ResourceMode};
 
 /// Writes a whole state: each object, then the outputs.
 ///

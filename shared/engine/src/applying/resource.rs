@@ -7,7 +7,6 @@ use crate::changes::Action;
 use crate::evaluation::{Expansion, RepetitionData, evaluate_expansion, evaluating};
 use crate::graph::Walked;
 use crate::planning::leading_instance;
-
 use std::sync::Arc;
 use values::Value;
 use values::address::{

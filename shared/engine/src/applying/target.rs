@@ -217,13 +217,9 @@ impl Target {
         self.report(answer.warnings.clone());
         let planned =
             mark_by_configuration(schema, &answer.effective, &answer.response.planned_state);
-        if self.walk.context.report(answer.violations(
-            &*self.provider,
-            schema,
-            &self.address,
-            &prior,
-            &planned,
-        )) {
+        let violations =
+            answer.violations(&*self.provider, schema, &self.address, &prior, &planned);
+        if self.walk.context.report(violations) {
             return None;
         }
         let response = answer.response;

@@ -1,7 +1,8 @@
 //! Asking a provider what a change comes to: the same question while planning and while applying.
 
-use super::assert_plan_valid;
-use super::{all_configurable, assert_write_only_null, ignore_changes, proposed_new};
+use super::{
+    all_configurable, assert_plan_valid, assert_write_only_null, ignore_changes, proposed_new,
+};
 use crate::deferral::Deferral;
 use crate::provider_diagnostics::{CallFailure, accepted, not_deferred};
 use language::diagnostics::Diagnostic;

@@ -45,7 +45,6 @@ pub(crate) async fn plan(
     }
     let Some(deposed) = plan_deposed(walk, address, &stored).await else { return false };
     let mut now = None;
-
     if let Some(object) = &stored.current {
         let Some(target) = Target::of(walk, object, address) else { return false };
         let Some(found) = target.find(walk, address, None, object).await else {
@@ -53,7 +52,6 @@ pub(crate) async fn plan(
         };
         note_drift(walk, &target.address, &target.schema, address, &found);
         now = found.now;
-
         if walk.options.mode == PlanMode::RefreshOnly {
             if let Some(object) = &now {
                 walk.context.working.keep_instance(address, object.value.clone());

@@ -138,7 +138,6 @@ pub(crate) fn build(
             Some((resource.clone(), Arc::from(direct_resources(&graph, id))))
         })
         .collect();
-
     if !destroying {
         add_orphans_to_modules(&mut graph, &resources);
     }
@@ -183,9 +182,15 @@ fn add_orphans_to_modules(graph: &mut Graph<Vertex>, orphans: &[VertexId]) {
 /// What it takes to plan the deletion of these resources.
 fn for_deletions(graph: Graph<Vertex>, resources: Vec<VertexId>) -> Graph<Vertex> {
     // A data source leaves nothing to delete; it is read where a provider needs it.
-    let deleting = resources.into_iter().filter(|id| matches!(graph.vertex(*id), Vertex::Resource(r) if r.resource.mode == ResourceMode::Managed));
+    let deleting = resources.into_iter().filter(|id| match graph.vertex(*id) {
+        Vertex::Resource(r) => r.resource.mode == ResourceMode::Managed,
+        _ => false,
+    });
     // Root variables are checked in every mode, as a person who destroys expects.
-    let variables = graph.ids().filter(|id| matches!(graph.vertex(*id), Vertex::Variable(path, _) | Vertex::Validation(path, _) if path.is_root()));
+    let variables = graph.ids().filter(|id| match graph.vertex(*id) {
+        Vertex::Variable(path, _) | Vertex::Validation(path, _) => path.is_root(),
+        _ => false,
+    });
     let keep = graph.reachable(deleting.chain(variables));
     graph.retain(&keep)
 }

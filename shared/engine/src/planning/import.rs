@@ -250,7 +250,12 @@ pub(super) fn without_configuration(
     let imports = configuration.root.module.imports.iter();
     let in_root = imports.filter(|import| import.target.module.is_root());
     let missing = in_root.filter(|import| configuration.resource(&import.target).is_none());
-    missing.filter(|import| targets.is_empty() || targets.iter().any(|target| target.concerns(&import.target))).map(|import| {
+    let is_planned = |import: &&Import| {
+        targets.is_empty() || targets.iter().any(|target| target.concerns(&import.target))
+    };
+    missing
+        .filter(is_planned)
+        .map(|import| {
             let target = &import.target;
             let detail = match import.for_each.is_none() {
                 true => format!(

@@ -294,16 +294,10 @@ impl Request<'_> {
             .map_err(|failure| refresh::report_failure(self.walk, self.address, failure))
             .ok()?;
         refresh::report(self.walk, self.address, answer.warnings.clone());
-
         let planned =
             mark_by_configuration(schema, &answer.effective, &answer.response.planned_state);
-        if self.walk.context.report(answer.violations(
-            provider,
-            schema,
-            self.address,
-            prior,
-            &planned,
-        )) {
+        let violations = answer.violations(provider, schema, self.address, prior, &planned);
+        if self.walk.context.report(violations) {
             return None;
         }
         Some((answer.response, planned))

@@ -32,7 +32,6 @@ pub use generated::GeneratedResource;
 pub(crate) use generated::generate;
 pub(crate) use graph::{build as build_graph, has_cycles};
 pub use ignored::ignored_paths;
-
 pub(crate) use import_targets::impossible as impossible_imports;
 pub(crate) use listing::query;
 pub(crate) use self_references::leading_instance;
@@ -61,7 +60,6 @@ pub(crate) use outcome::Outcome;
 pub(crate) use read_set::is_change;
 pub(crate) use rehearsal::{Rehearsed, rehearse};
 pub(crate) use removal::Forgotten;
-
 pub(crate) use removal::subject as removed_subject;
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -23,23 +23,25 @@ enum Step<'a> {
 }
 
 impl Trigger<'_> {
-    fn parse(expression: &Expression) -> Option<Trigger<'_>> {
-        let (source, step) = match &expression.kind {
-            ExpressionKind::ScopeTraversal(traversal) => {
-                return Some(Trigger {
-                    reference: Reference::parse(traversal).ok()?,
-                    rest: Vec::new(),
-                });
+    fn parse(mut expression: &Expression) -> Option<Trigger<'_>> {
+        let mut rest = Vec::new();
+        loop {
+            match &expression.kind {
+                ExpressionKind::ScopeTraversal(traversal) => {
+                    rest.reverse();
+                    return Some(Trigger { reference: Reference::parse(traversal).ok()?, rest });
+                }
+                ExpressionKind::Index(index) => {
+                    rest.push(Step::Computed(&index.key));
+                    expression = &index.collection;
+                }
+                ExpressionKind::RelativeTraversal(relative) => {
+                    rest.push(Step::Written(&relative.steps));
+                    expression = &relative.source;
+                }
+                _ => return None,
             }
-            ExpressionKind::Index(index) => (&index.collection, Step::Computed(&index.key)),
-            ExpressionKind::RelativeTraversal(relative) => {
-                (&relative.source, Step::Written(&relative.steps))
-            }
-            _ => return None,
-        };
-        let mut trigger = Trigger::parse(source)?;
-        trigger.rest.push(step);
-        Some(trigger)
+        }
     }
 
     /// The way for one instance, beginning with the key where there is one. `None` after an error.

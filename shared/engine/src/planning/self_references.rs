@@ -56,7 +56,8 @@ fn ordering(block: &ResourceBlock) -> Vec<Reference> {
 }
 
 fn own(block: &ResourceBlock, references: impl IntoIterator<Item = Reference>) -> Vec<Reference> {
-    references.into_iter().filter(|named| matches!(&named.subject, Subject::Resource(resource) if *resource == block.address)).collect()
+    let own = Subject::Resource(block.address.clone());
+    references.into_iter().filter(|named| named.subject == own).collect()
 }
 
 fn key(reference: &Reference) -> Option<InstanceKey> {

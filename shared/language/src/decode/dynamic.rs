@@ -36,7 +36,6 @@ pub(super) fn each<'a>(
             }
             let instance = Instance {
                 body: &block.body,
-                // Marks of a collection reach what is generated directly from it alone.
                 place: Place { marks: place.inner_marks(), ..place },
                 labels: block.labels.iter().map(|label| label.text.clone()).collect(),
                 header: block.header_span(),

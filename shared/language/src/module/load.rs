@@ -403,21 +403,21 @@ fn unmet_versions_of(module: &Module, who: &str) -> Diagnostics {
         let before = diagnostics.len();
         for constraint in VersionConstraints::prereleases(&requirement.text) {
             diagnostics.push(Diagnostic::error(
-                    "Invalid required_version constraint",
-                    format!(
-                        "Prerelease version constraints are not supported: {constraint}. Remove the prerelease information from the constraint. Prerelease versions of terraform will match constraints using their version core only."
-                    ),
-                ).at(requirement.span));
+                "Invalid required_version constraint",
+                format!(
+                    "Prerelease version constraints are not supported: {constraint}. Remove the prerelease information from the constraint. Prerelease versions of terraform will match constraints using their version core only."
+                ),
+            ).at(requirement.span));
         }
         if diagnostics.len() > before || requirement.constraints.matches(&version) {
             continue;
         }
         diagnostics.push(Diagnostic::error(
-                "Unsupported Terraform Core version",
-                format!(
-                    "{who} does not support Terraform version {version}. To proceed, either choose another supported Terraform version or update this version constraint. Version constraints are normally set for good reason, so updating the constraint may lead to other errors or unexpected behavior."
-                ),
-            ).at(requirement.span));
+            "Unsupported Terraform Core version",
+            format!(
+                "{who} does not support Terraform version {version}. To proceed, either choose another supported Terraform version or update this version constraint. Version constraints are normally set for good reason, so updating the constraint may lead to other errors or unexpected behavior."
+            ),
+        ).at(requirement.span));
     }
     diagnostics
 }

@@ -12,12 +12,11 @@ use crate::policy::PolicyGate;
 use crate::run_reference::{Answer, Invocation, Mode, PlanReference};
 use crate::run_state::{ChangeCounts, Status};
 use crate::source;
-use engine::AbsentInstances;
-use engine::PlanOptions;
 use engine::existing_state::NewEstate;
 use engine::plan::PlanMode;
 use engine::record::key::encode;
 use engine::verdict::Outcome;
+use engine::{AbsentInstances, PlanOptions};
 use views::PlanView;
 use views::verdicts::PlanVerdicts;
 

@@ -95,7 +95,12 @@ impl Decoder<'_> {
                 "provider" => {
                     if let Some(config) = self.provider_block(block) {
                         if let Some(version) = &config.version {
-                            self.error("Version constraints are not allowed in test files", "Tests use the providers of the module under test: move the constraint into its required_providers block.", version.span);
+                            let detail = "Tests use the providers of the module under test: move the constraint into its required_providers block.";
+                            self.error(
+                                "Version constraints are not allowed in test files",
+                                detail,
+                                version.span,
+                            );
                         }
                         self.add_provider(&mut file, TestProvider { config, mock: None });
                     }
