@@ -178,8 +178,9 @@ fn alters(change: &ResourceInstanceChange, path: &[PathStep]) -> bool {
 fn part(value: &Value, path: &[PathStep]) -> Option<Value> {
     path.iter().try_fold(value.clone(), |value, step| {
         match (step, value.ty()) {
-            (PathStep::Attribute(_), Type::Object(_))
-            | (PathStep::Key(_), Type::Map(_))
+            (PathStep::Attribute(name), Type::Object(object))
+                if object.attributes.contains_key(name) => {}
+            (PathStep::Key(_), Type::Map(_))
             | (PathStep::Index(_), Type::List(_) | Type::Tuple(_)) => {}
             _ => return None,
         }
