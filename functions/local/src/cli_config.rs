@@ -2,6 +2,7 @@
 
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
+use language::diagnostics::Diagnostic;
 use providers::install::{CliConfig, CliConfigSurroundings, Platform};
 use providers::plugin::RunningPlugin;
 use providers::services::{Credentials, CredentialsHelper, HelperSettings};
@@ -78,10 +79,27 @@ pub(crate) fn credentials_helper(
     CredentialsHelper::find(settings, directories, environment.inherited.clone())
 }
 
+/// The file that the environment names; a relative path starts where the program did, before `-chdir`.
+fn named_file(environment: &ProcessEnvironment) -> Option<PathBuf> {
+    let named =
+        environment.get("TF_CLI_CONFIG_FILE").or_else(|| environment.get("TERRAFORM_CONFIG"));
+    named.map(|name| environment.started_in.join(name))
+}
+
+/// A warning where the environment names a file that is not there.
+pub(crate) fn missing_file(environment: &ProcessEnvironment) -> Option<Diagnostic> {
+    let path = named_file(environment).filter(|path| !path.exists())?;
+    let detail = format!(
+        "The file {} does not exist, so that no mirror and no credentials of it are used. Correct or unset TF_CLI_CONFIG_FILE.",
+        path.display()
+    );
+    Some(Diagnostic::warning("Unable to open CLI configuration file", detail))
+}
+
 /// The files, those that count more last.
 pub(crate) fn files(environment: &ProcessEnvironment) -> Vec<PathBuf> {
-    if let Some(named) = environment.get("TF_CLI_CONFIG_FILE") {
-        return vec![named.into()];
+    if let Some(named) = named_file(environment) {
+        return vec![named];
     }
     let Some(home) = environment.home() else { return Vec::new() };
     let entries = std::fs::read_dir(home.join(SETTINGS)).into_iter().flatten().flatten();
@@ -93,7 +111,7 @@ pub(crate) fn files(environment: &ProcessEnvironment) -> Vec<PathBuf> {
         })
         .collect();
     files.sort();
-    files.push(home.join(".terraformrc"));
+    files.insert(0, home.join(".terraformrc"));
     files
 }
 

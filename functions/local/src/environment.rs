@@ -9,6 +9,8 @@ use std::path::PathBuf;
 pub(crate) struct ProcessEnvironment {
     /// This program, to be started again as a watchdog.
     pub(crate) program: PathBuf,
+    /// The working directory before `-chdir`.
+    pub(crate) started_in: PathBuf,
     variables: BTreeMap<String, String>,
     /// What plugins inherit.
     pub(crate) inherited: Vec<(OsString, OsString)>,
@@ -20,7 +22,8 @@ impl ProcessEnvironment {
         let text = inherited.iter().filter_map(|(k, v)| Some((k.to_str()?, v.to_str()?)));
         let variables = text.map(|(k, v)| (k.to_owned(), v.to_owned())).collect();
         let program = std::env::current_exe().unwrap_or_else(|_| program.into());
-        ProcessEnvironment { program, variables, inherited }
+        let started_in = std::env::current_dir().unwrap_or_default();
+        ProcessEnvironment { program, started_in, variables, inherited }
     }
 
     /// A variable that is set to something.

@@ -19,13 +19,23 @@ use values::address::ProviderAddress;
 /// Providers, and the versions that all modules agree to.
 pub(crate) type Requirements = BTreeMap<ProviderAddress, VersionConstraints>;
 
+/// Where to learn which providers are needed by objects that the configuration may have no more.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ExistingObjects {
+    /// Nowhere.
+    Ignored,
+    /// In the records.
+    Recorded,
+    /// In a state that is not taken over yet: all that is locked may be needed.
+    Elsewhere,
+}
+
 /// How `init` installs providers.
 pub(crate) struct Options<'f> {
     pub(crate) upgrade: bool,
     /// Whether the lock file may not change.
     pub(crate) readonly: bool,
-    /// Whether the providers of recorded instances are installed too.
-    pub(crate) records: bool,
+    pub(crate) existing: ExistingObjects,
     /// The directories to install from, instead of what the CLI configuration names.
     pub(crate) directories: Vec<&'f str>,
 }
@@ -83,7 +93,7 @@ pub(crate) async fn install(
             *all = all.clone().and(&wanted);
         }
     }
-    if options.records {
+    if options.existing == ExistingObjects::Recorded {
         // What the configuration has no more is there to be destroyed yet.
         for provider in recorded(session).await? {
             requirements.entry(provider).or_default();
@@ -107,7 +117,10 @@ pub(crate) async fn install(
     if told.third_party {
         say(session, SIGNING);
     }
-    let new = new.map_err(|errors| Failure::Diagnostics(refused(&errors), Arc::default()))?;
+    let mut new = new.map_err(|errors| Failure::Diagnostics(refused(&errors), Arc::default()))?;
+    if options.existing == ExistingObjects::Elsewhere {
+        new.0 = locks.0.clone().into_iter().chain(new.0).collect();
+    }
     write_locks(session, &locks, &new, options.readonly, &told.incomplete)
 }
 
@@ -126,7 +139,7 @@ fn write_locks(
     readonly: bool,
     incomplete: &BTreeSet<String>,
 ) -> Result<(), Failure> {
-    if before == now {
+    if before.selects_the_same(now) {
         return Ok(());
     }
     if readonly && !before.0.keys().eq(now.0.keys()) {

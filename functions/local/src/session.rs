@@ -22,7 +22,7 @@ use engine::{Environment, Stop};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use machine::{SystemRandom, WallClock};
 use providers::builtin::BuiltinProvider;
-use providers::https::{HttpsClient, Proxies};
+use providers::https::{HttpsClient, Netrc, Proxies};
 use providers::install::{CliConfig, Locks, Network, ProviderPackages};
 use providers::plugin::watchdog::WatchdogCommand;
 use providers::plugin::{PluginHost, PluginTimeouts};
@@ -39,6 +39,7 @@ use runs::stores::{Places, StoreSurroundings, Stores, StoresError};
 use runs::terraform_backend::BackendReader;
 use runs::workspace::{WorkspaceError, WorkspaceName};
 use runs::{RunError, Workplace, key_file};
+use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -257,7 +258,8 @@ impl Session {
         let seconds = self.environment.get("TF_REGISTRY_CLIENT_TIMEOUT");
         let seconds = seconds.and_then(|text| text.parse().ok()).filter(|seconds| *seconds > 0);
         let client = self.https(seconds.map_or(PATIENCE, Duration::from_secs));
-        let mut services = Services::new(Arc::new(client), config.credentials);
+        let mut services =
+            Services::new(Arc::new(client), config.credentials).with_netrc(self.netrc());
         if let Some(settings) = config.credentials_helper {
             let helper = cli_config::credentials_helper(settings, &self.environment);
             services = services.with_helper(helper);
@@ -269,6 +271,24 @@ impl Session {
             })?;
         }
         Ok(self.services.get_or_init(|| Arc::new(services)).clone())
+    }
+
+    /// The file that `NETRC` names, or `.netrc` in the home directory.
+    pub(crate) fn netrc(&self) -> Netrc {
+        let named = self.environment.get("NETRC").map(PathBuf::from);
+        let path = named.or_else(|| Some(self.directory.home()?.join(".netrc")));
+        let Some(path) = path.filter(|path| path.is_file()) else { return Netrc::default() };
+        match std::fs::read_to_string(&path) {
+            Ok(text) => Netrc::parse(&text),
+            Err(error) => {
+                let detail = format!(
+                    "{} could not be read: {error}. Archives are fetched without its passwords.",
+                    path.display()
+                );
+                self.reporter.report([Diagnostic::warning("Failed to read .netrc", detail)]);
+                Netrc::default()
+            }
+        }
     }
 
     /// The way to credentials for AWS.

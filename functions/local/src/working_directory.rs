@@ -63,6 +63,9 @@ impl WorkingDirectory {
         let data_home = environment.get("XDG_DATA_HOME").map(PathBuf::from);
         let data_home = data_home.or_else(|| home.as_ref().map(|home| home.join(".local/share")));
         implied_mirrors.extend(data_home.map(|data| data.join("terraform/plugins")));
+        let shared = environment.get("XDG_DATA_DIRS").unwrap_or("/usr/local/share:/usr/share");
+        let shared = std::env::split_paths(shared).filter(|data| data.is_absolute());
+        implied_mirrors.extend(shared.map(|data| data.join("terraform/plugins")));
         implied_mirrors.retain(|mirror| mirror.is_dir());
         Ok(WorkingDirectory {
             files: Arc::new(Disk::new(path.clone())),
@@ -167,8 +170,23 @@ impl WorkingDirectory {
 
     /// # Errors
     /// Where it cannot be written.
-    pub(crate) fn write_manifest(&self, manifest: &ModuleManifest) -> Result<(), Failure> {
-        write(&self.manifest_file(), manifest.to_json().as_bytes())
+    pub(crate) fn write_manifest(&self, manifest: &ModuleManifest) -> io::Result<()> {
+        whole_file::write(&self.manifest_file(), manifest.to_json().as_bytes(), Readers::Everybody)
+    }
+
+    /// Waits until no other process installs modules here, and keeps others waiting until the file is closed.
+    ///
+    /// # Errors
+    /// Where the folder for modules cannot be made.
+    pub(crate) fn hold_modules(&self) -> io::Result<std::fs::File> {
+        let path = self.path.join(self.modules());
+        std::fs::create_dir_all(&path)?;
+        let folder = std::fs::File::open(&path)?;
+        // Some network file systems cannot lock a folder.
+        if let Err(error) = folder.lock() {
+            tracing::debug!("{} is not locked: {error}", path.display());
+        }
+        Ok(folder)
     }
 
     /// What is locked.

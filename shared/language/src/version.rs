@@ -29,6 +29,12 @@ pub struct VersionError {
 }
 
 impl Version {
+    /// Which is newer; build metadata has no say in that.
+    pub fn precedence(&self, other: &Version) -> Ordering {
+        self.compare_segments(other)
+            .then_with(|| compare_prereleases(&self.prerelease, &other.prerelease))
+    }
+
     fn segment(&self, at: usize) -> u64 {
         self.segments.get(at).copied().unwrap_or(0)
     }
@@ -88,8 +94,7 @@ impl PartialOrd for Version {
 /// total.
 impl Ord for Version {
     fn cmp(&self, other: &Self) -> Ordering {
-        self.compare_segments(other)
-            .then_with(|| compare_prereleases(&self.prerelease, &other.prerelease))
+        self.precedence(other)
             .then_with(|| self.segments.len().cmp(&other.segments.len()))
             .then_with(|| self.metadata.cmp(&other.metadata))
     }

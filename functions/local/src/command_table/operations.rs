@@ -173,6 +173,8 @@ pub(super) const COMMANDS: &[Command] = &[
                 FlagEntry::hidden(Flag::Ignored("ignore-remote-version")),
                 COMPACT_TOO,
                 FlagEntry::hidden(Flag::IgnoredValue("backend-config")),
+                FlagEntry::hidden(Flag::IgnoredValue("var")),
+                FlagEntry::hidden(Flag::IgnoredValue("var-file")),
                 FlagEntry::value(
                     "from-module",
                     "SOURCE",

@@ -1,12 +1,13 @@
 //! `plumb init`
 
 use super::modules;
+use crate::cli_config;
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::former_store;
 use crate::invocation::Invocation;
-use crate::provider_installation::{self, Options};
+use crate::provider_installation::{self, ExistingObjects, Options};
 use crate::reporter::Voice;
 use crate::session::Session;
 use crate::tested_modules::{TestedModules, test_files};
@@ -39,7 +40,7 @@ async fn init(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     flags.at_most(0, "To specify a working directory for init, use the global -chdir flag.")?;
     let upgrade = flags.switch("upgrade", false);
     let readonly = match flags.value("lockfile") {
-        None => false,
+        None | Some("") => false,
         Some("readonly") => true,
         Some(other) => {
             let detail = format!("The only value of -lockfile is \"readonly\", not {other:?}.");
@@ -50,6 +51,7 @@ async fn init(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         let detail = "The -upgrade flag conflicts with -lockfile=readonly.";
         return Err(UsageError::other("Incompatible options", detail).into());
     }
+    session.reporter.report(cli_config::missing_file(&session.environment));
     let directories = flags.all(&["plugin-dir"]).map(|(_, directory)| directory).collect();
     if let Some(address) = flags.value("from-module").filter(|address| !address.is_empty()) {
         let text = format!("Copying configuration from {:?}...", masked(address));
@@ -81,10 +83,12 @@ async fn init(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         }
         return Err(invalid_configuration(session, diagnostics, sources));
     }
-    if records {
+    let existing = if records {
         check_backend(&root.settings, &sources)?;
-        first_contact(session, &root.settings, &sources, flags).await?;
-    }
+        first_contact(session, &root.settings, &sources, flags).await?
+    } else {
+        ExistingObjects::Ignored
+    };
     if flags.switch("get", true) {
         install_modules(session, root, &sources, flags).await?;
     }
@@ -96,7 +100,7 @@ async fn init(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     session.reporter.diagnostics(&diagnostics, &sources);
     let tested = tested_modules(session, flags, &source.configuration)?;
     step(session, "initializing_provider_plugin_message", "Initializing provider plugins...");
-    let options = Options { upgrade, readonly, records, directories };
+    let options = Options { upgrade, readonly, existing, directories };
     provider_installation::install(session, &source.configuration, &tested, &options).await?;
     step(session, "output_init_success_message", "\nPlumbline has been successfully initialized!");
     if !session.environment.in_automation() {
@@ -184,7 +188,7 @@ async fn first_contact(
     settings: &Settings,
     sources: &Arc<Sources>,
     flags: &Flags,
-) -> Result<(), Failure> {
+) -> Result<ExistingObjects, Failure> {
     let backend = &source::configured_backend(settings);
     let known = match session.estate(Opening::Existing).await? {
         Some((estate, _)) => estate.read_header().await.map_err(RunError::from)?.is_some(),
@@ -214,7 +218,7 @@ async fn first_contact(
                 "State may exist elsewhere",
                 format!("{what}. Until that is settled there is no plan: {error}."),
             )]);
-            return Ok(());
+            return Ok(ExistingObjects::Elsewhere);
         }
         Err(error) => return Err(RunError::from(error).into()),
     }
@@ -223,13 +227,13 @@ async fn first_contact(
         && let Some(objection) = former_store::objection(session, &session.project()?)
     {
         session.reporter.report([Diagnostic::warning(objection.summary, objection.detail)]);
-        return Ok(());
+        return Ok(ExistingObjects::Elsewhere);
     }
     if !known && let Some((estate, contract)) = session.estate(Opening::Create).await? {
         let (_, noticed) = runs::contract::first_contact(&estate, contract.as_ref()).await?;
         session.reporter.report(noticed);
     }
-    Ok(())
+    Ok(ExistingObjects::Recorded)
 }
 
 async fn install_modules(

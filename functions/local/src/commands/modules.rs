@@ -3,19 +3,19 @@
 use crate::failure::Failure;
 use crate::provider_installation::say;
 use crate::session::Session;
-use language::diagnostics::{Diagnostic, Diagnostics};
-use language::module::Module;
+use language::diagnostics::Diagnostics;
 use language::module::test_file::TestFile;
+use language::module::{Module, ModuleManifest};
 use language::source::Sources;
 use language::version::Version;
 use providers::https::Https;
 use providers::services::Services;
 use runs::bundle::Bounds;
 use runs::modules::{
-    GitProgram, ModuleInstallObserver, ModuleInstaller, Netrc, PackageClients, PackageError,
+    GitProgram, ModuleInstallObserver, ModuleInstaller, PackageClients, PackageError,
     PackageSources, Reach, S3ModuleObjects,
 };
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -45,10 +45,17 @@ pub(super) async fn install(
 ) -> Result<Noticed, Failure> {
     let (packages, directory) = (packages(session, may_ask), session.directory.modules());
     let installer = ModuleInstaller { tests, upgrade, ..installer(session, &directory, &packages) };
+    let unwritable = |error| {
+        Failure::error(
+            "Failed to install modules",
+            format!("The folder {} cannot be written: {error}.", directory.display()),
+        )
+    };
+    let _held = session.directory.hold_modules().map_err(unwritable)?;
     // One that cannot be read is written anew.
     let before = session.directory.manifest().unwrap_or_default();
     let installed = installer.install(root, sources, before, &mut Told { session }).await;
-    session.directory.write_manifest(&installed.manifest)?;
+    session.directory.write_manifest(&installed.manifest).map_err(unwritable)?;
     let (mut installing, in_files) = (installed.diagnostics, installed.in_files);
     if installing.has_errors() || in_files.has_errors() {
         installing.extend(in_files);
@@ -94,30 +101,12 @@ fn packages(session: &Session, may_ask: bool) -> PackageSources<'_> {
             session,
             https: Arc::new(session.https(PATIENCE).with_plain_http()),
         }),
-        netrc: netrc(session),
+        netrc: session.netrc(),
         objects: Arc::new(S3ModuleObjects(session.surroundings())),
         git: GitProgram::find(session.environment.inherited.clone(), may_ask),
         reach: Reach::Everything,
         github_token: None,
         bounds: BOUNDS,
-    }
-}
-
-/// The file that `NETRC` names, or `.netrc` in the home directory.
-fn netrc(session: &Session) -> Netrc {
-    let named = session.environment.get("NETRC").map(PathBuf::from);
-    let path = named.or_else(|| Some(session.directory.home()?.join(".netrc")));
-    let Some(path) = path.filter(|path| path.is_file()) else { return Netrc::default() };
-    match std::fs::read_to_string(&path) {
-        Ok(text) => Netrc::parse(&text),
-        Err(error) => {
-            let detail = format!(
-                "{} could not be read: {error}. Modules are fetched without its passwords.",
-                path.display()
-            );
-            session.reporter.report([Diagnostic::warning("Failed to read .netrc", detail)]);
-            Netrc::default()
-        }
     }
 }
 
@@ -152,6 +141,10 @@ impl ModuleInstallObserver for Told<'_> {
     fn downloading(&mut self, key: &str, package: &str, version: Option<&Version>) {
         let version = version.map(|version| format!(" {version}")).unwrap_or_default();
         say(self.session, &format!("Downloading {package}{version} for {key}..."));
+    }
+
+    fn superseding(&mut self, manifest: &ModuleManifest) -> std::io::Result<()> {
+        self.session.directory.write_manifest(manifest)
     }
 
     fn installed(&mut self, key: &str, directory: &Path) {

@@ -2,6 +2,7 @@
 
 use crate::scene::Scene;
 use runs::bundle::BundleFiles;
+use std::io::{BufRead, BufReader};
 use test_servers::{Page, Site};
 
 const MAIN: &str = "module \"net\" {\n  source  = \"registry.example.com/acme/net/aws\"\n  version = \"1.0.0\"\n}\noutput \"path\" {\n  value = module.net.path\n}\n";
@@ -206,4 +207,49 @@ fn an_archive_is_asked_for_with_the_password_that_netrc_has() {
     let scene = Scene::new(&[("main.tf", &main), (".netrc", &netrc)]);
     assert!(!scene.succeed(&["get"]).stdout.contains("canary"));
     assert_eq!(server.take_visits()[0].authorization.as_deref(), Some("Basic YWRhOmNhbmFyeS0x"));
+}
+
+/// A call of a module whose file is a comment with `content`.
+fn served(site: &Site, name: &str, content: &str) -> String {
+    let (path, text) = (format!("/{content}.tar.gz"), format!("# {content}"));
+    let files: BundleFiles = [("main.tf".to_owned(), text)].into_iter().collect();
+    site.put(&path, Page::file(files.to_archive().unwrap()));
+    format!("module {name:?} {{ source = {:?} }}\n", site.url(&path))
+}
+
+#[test]
+fn a_killed_installation_leaves_no_new_files_under_the_old_version() {
+    let site = Site::start_plain();
+    let old = served(&site, "a", "old");
+    let scene = Scene::new(&[("main.tf", &old)]);
+    scene.succeed(&["get"]);
+    scene.write("main.tf", (served(&site, "a", "new") + &served(&site, "b", "slow")).as_bytes());
+    site.put("/slow.tar.gz", site.page("/slow.tar.gz").stall_after(1));
+    let mut child = scene.command(&["get"]).spawn().unwrap();
+    let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
+    assert!(lines.any(|line| line.unwrap().contains("for b")));
+    child.kill().unwrap();
+    child.wait().unwrap();
+    scene.write("main.tf", old.as_bytes());
+    scene.succeed(&["get"]);
+    assert_eq!(scene.read(".terraform/modules/a/main.tf"), b"# old");
+}
+
+#[test]
+fn installations_at_once_do_not_mix_their_modules() {
+    let site = Site::start_plain();
+    let names: Vec<String> = (0..20).map(|number| format!("m{number}")).collect();
+    let main: String = names.iter().map(|name| served(&site, name, name)).collect();
+    let scene = Scene::new(&[("main.tf", &main)]);
+    std::thread::scope(|threads| {
+        for _ in 0..4 {
+            threads.spawn(|| scene.succeed(&["get"]));
+        }
+    });
+    for name in names {
+        assert_eq!(
+            scene.read(&format!(".terraform/modules/{name}/main.tf")),
+            format!("# {name}").as_bytes()
+        );
+    }
 }

@@ -124,6 +124,7 @@ fn tokens_come_from_files_and_the_environment() {
     };
     let credentials = format!("{{\"credentials\": {{\"{host}\": {{\"token\": \"from login\"}}}}}}");
     estate.scene.write(".terraform.d/credentials.tfrc.json", credentials.as_bytes());
+    estate.scene.write(".terraformrc", credentials.replace("from login", "older").as_bytes());
     estate.succeed(&["init"]);
     assert_eq!(authorizations().as_deref(), Some("Bearer from login"));
     estate.remove(".terraform");
@@ -295,4 +296,39 @@ fn schemas_are_for_programs() {
     scene.run(&["providers", "schema"]).assert_refused("needs the -json option");
     let empty = Scene::new(&[]).succeed(&["providers", "schema", "-json"]).json();
     assert_eq!(empty, serde_json::json!({ "format_version": "1.0" }));
+}
+
+#[test]
+fn the_lock_file_stays_where_only_constraints_change_or_a_state_may_need_it() {
+    let estate = Estate::new("~> 1.0");
+    estate.succeed(&["init", "-backend=false", "-var-file=ignored"]);
+    let (locks, main) = (estate.locks(), String::from_utf8(estate.scene.read("main.tf")).unwrap());
+    estate.scene.write("main.tf", main.replace("~> 1.0", "~> 1.1").as_bytes());
+    estate.succeed(&["init", "-backend=false"]);
+    assert_eq!(estate.locks(), locks);
+    estate.scene.write("main.tf", b"terraform {\n backend \"http\" {}\n}\n");
+    estate.succeed(&["init"]);
+    assert_eq!(estate.locks(), locks);
+}
+
+#[test]
+fn a_named_cli_configuration_is_found_before_chdir_and_missed_aloud() {
+    let scene = Scene::new(&[("rc", "broken {"), ("root/main.tf", "")]);
+    let init = |variable, file| scene.run_with(&["-chdir=root", "init"], &[(variable, file)], "");
+    init("TF_CLI_CONFIG_FILE", "rc").assert_refused("rc:1");
+    init("TERRAFORM_CONFIG", "rc").assert_refused("rc:1");
+    let ran = init("TF_CLI_CONFIG_FILE", "none");
+    assert!((ran.stdout + &ran.stderr).contains("Unable to open CLI configuration file"));
+}
+
+#[test]
+fn archives_are_fetched_with_what_netrc_has() {
+    let estate = Estate::new("1.0.0");
+    estate.scene.write(
+        ".netrc",
+        format!("machine {} login a password b", estate.registry.site.host()).as_bytes(),
+    );
+    estate.succeed(&["init"]);
+    let visits = estate.registry.site.take_visits().into_iter();
+    assert_eq!(Vec::from_iter(visits.filter_map(|visit| visit.authorization)), ["Basic YTpi"]);
 }

@@ -16,8 +16,8 @@ use std::time::Duration;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 use url::Url;
 
-/// How often a redirection is followed.
-const REDIRECTIONS: usize = 5;
+/// At which redirection in a row a request is given up, as by Terraform.
+const REDIRECTIONS: usize = 10;
 
 type Client = legacy::Client<HttpsConnector<Route>, Full<Bytes>>;
 

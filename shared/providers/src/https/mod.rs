@@ -3,11 +3,13 @@
 
 mod client;
 mod error;
+mod netrc;
 mod proxies;
 mod route;
 
 pub use client::HttpsClient;
 pub use error::HttpsError;
+pub use netrc::Netrc;
 pub use proxies::Proxies;
 
 use async_trait::async_trait;
@@ -66,9 +68,12 @@ pub fn basic(url: &Url) -> Option<HeaderValue> {
     if url.username().is_empty() && url.password().is_none() {
         return None;
     }
-    let mut both = decoded(url.username());
-    both.push(b':');
-    both.extend(decoded(url.password().unwrap_or_default()));
+    basic_of(decoded(url.username()), decoded(url.password().unwrap_or_default()))
+}
+
+/// What a name and a password make of a request's authorization.
+pub fn basic_of(user: impl AsRef<[u8]>, password: impl AsRef<[u8]>) -> Option<HeaderValue> {
+    let both = [user.as_ref(), b":", password.as_ref()].concat();
     let mut value = HeaderValue::from_str(&format!("Basic {}", STANDARD.encode(both))).ok()?;
     value.set_sensitive(true);
     Some(value)

@@ -1,7 +1,7 @@
-use super::settings::{InvalidSettings, Settings};
+use super::hcl1::{self, Item, Mistake};
+use super::settings::InvalidSettings;
 use crate::plugin::RunningPlugin;
 use crate::services::{Credentials, HelperSettings, HostName, Token};
-use language::syntax::ast::{Attribute, Block, ExpressionKind};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -78,10 +78,20 @@ impl ProviderPattern {
             _ => return None,
         };
         let any_but_not_all = (host == "*" && namespace != "*") || (namespace == "*" && ty != "*");
-        if any_but_not_all || [host, namespace, ty].contains(&"") {
+        if any_but_not_all {
             return None;
         }
-        Some(ProviderPattern { host: host.into(), namespace: namespace.into(), ty: ty.into() })
+        // Spelled as addresses are: `Azure/*` must not miss `azure/azapi`.
+        let example = [host, namespace, ty].map(|part| if part == "*" { "any" } else { part });
+        let normal: ProviderAddress = example.join("/").parse().ok()?;
+        let part = |written: &str, normal: &Arc<str>| {
+            if written == "*" { written.into() } else { normal.clone() }
+        };
+        Some(ProviderPattern {
+            host: part(host, &normal.host),
+            namespace: part(namespace, &normal.namespace),
+            ty: part(ty, &normal.ty),
+        })
     }
     /// Whether it names this provider.
     pub fn matches(&self, address: &ProviderAddress) -> bool {
@@ -101,7 +111,7 @@ impl InstallationMethod {
 }
 
 impl CliConfig {
-    /// Reads a CLI configuration; a file whose name ends with `.json` in JSON. Settings that concern neither providers nor hosts
+    /// Reads a CLI configuration, in HCL or in JSON. Settings that concern neither providers nor hosts
     /// are skipped.
     ///
     /// # Errors
@@ -111,52 +121,56 @@ impl CliConfig {
         text: &[u8],
         surroundings: CliConfigSurroundings<'_>,
     ) -> Result<CliConfig, InvalidSettings> {
-        if name.ends_with(".json") {
-            return super::cli_config_json::parse(name, text, surroundings);
-        }
-        let file = Settings::parse(name, &as_second_version(text))?;
         let mut config = CliConfig::default();
-        for attribute in &file.body.attributes {
-            match &*attribute.name {
-                "plugin_cache_dir" => {
-                    config.plugin_cache_dir = surroundings.cache(&file.string(attribute)?);
-                }
-                "plugin_cache_may_break_dependency_lock_file" => {
-                    config.plugin_cache_may_break_dependency_lock_file = file.bool(attribute)?;
-                }
-                _ => {}
-            }
-        }
-        for block in &file.body.blocks {
-            match &*block.type_name {
-                "provider_installation" => {
-                    config.read_installation(&file, block, surroundings.working_directory)?;
-                }
-                "credentials" => {
-                    let host = host(&file, block)?;
-                    if let Some(token) = block.body.attribute("token") {
-                        config.credentials.insert(host, Token::new(file.string(token)?));
-                    }
-                }
-                "credentials_helper" => {
-                    let helper = credentials_helper(&file, block)?;
-                    if config.credentials_helper.replace(helper).is_some() {
-                        let detail = MergeError::TwoHelpers.to_string();
-                        return Err(file.error(block.type_span, detail));
-                    }
-                }
-                "host" => {
-                    let services = block.body.attribute("services");
-                    let services = services.map(|s| texts_by_name(&file, s)).transpose()?;
-                    config.hosts.insert(host(&file, block)?, services.unwrap_or_default());
-                }
-                _ => {}
-            }
-        }
+        let read = hcl1::parse(&String::from_utf8_lossy(text))
+            .and_then(|items| items.iter().try_for_each(|item| config.read(item, surroundings)));
+        read.map_err(|Mistake { line, detail }| InvalidSettings {
+            file: name.into(),
+            line,
+            detail,
+        })?;
         Ok(config)
     }
 
-    /// Takes over what another file says; where both say something, the other counts.
+    fn read(
+        &mut self,
+        item: &Item,
+        surroundings: CliConfigSurroundings<'_>,
+    ) -> Result<(), Mistake> {
+        match &*item.name {
+            "plugin_cache_dir" => self.plugin_cache_dir = surroundings.cache(item.string()?),
+            "plugin_cache_may_break_dependency_lock_file" => {
+                self.plugin_cache_may_break_dependency_lock_file = item.bool()?;
+            }
+            "provider_installation" => {
+                self.read_installation(item, surroundings.working_directory)?
+            }
+            "credentials" => {
+                for block in item.members()? {
+                    let host = host(block)?;
+                    if let Some(token) = block.member("token")? {
+                        self.credentials.insert(host, Token::new(token.string()?));
+                    }
+                }
+            }
+            "credentials_helper" => {
+                for block in item.members()? {
+                    if self.credentials_helper.replace(credentials_helper(block)?).is_some() {
+                        return Err(block.mistake(MergeError::TwoHelpers));
+                    }
+                }
+            }
+            "host" => {
+                for block in item.members()? {
+                    self.hosts.insert(host(block)?, services(block)?);
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Takes over what another file says; where both say something, the other counts, but for the plugin cache.
     ///
     /// # Errors
     /// Where both say how providers are installed, or name a helper, and not the same one.
@@ -174,7 +188,7 @@ impl CliConfig {
         }
         self.dev_overrides.extend(other.dev_overrides);
         self.running.extend(other.running);
-        self.plugin_cache_dir = other.plugin_cache_dir.or_else(|| self.plugin_cache_dir.take());
+        self.plugin_cache_dir = self.plugin_cache_dir.take().or(other.plugin_cache_dir);
         self.plugin_cache_may_break_dependency_lock_file |=
             other.plugin_cache_may_break_dependency_lock_file;
         self.credentials.extend(other.credentials);
@@ -182,22 +196,22 @@ impl CliConfig {
         Ok(())
     }
 
-    fn read_installation(
-        &mut self,
-        file: &Settings,
-        block: &Block,
-        working_directory: &Path,
-    ) -> Result<(), InvalidSettings> {
+    fn read_installation(&mut self, item: &Item, working_directory: &Path) -> Result<(), Mistake> {
         if self.installation.is_some() {
-            let detail = MergeError::TwoInstallations.to_string();
-            return Err(file.error(block.type_span, detail));
+            return Err(item.mistake(MergeError::TwoInstallations));
         }
-        if let Some(overrides) = block.body.attribute("dev_overrides") {
-            self.dev_overrides = dev_overrides(file, overrides, working_directory)?;
+        let mut methods = Vec::new();
+        for block in item.members()?.into_iter().flat_map(Item::blocks) {
+            if block.name != "dev_overrides" {
+                methods.push(installation_method(block, working_directory)?);
+                continue;
+            }
+            for provider in block.members()? {
+                let address = provider.name.parse().map_err(|error| provider.mistake(error))?;
+                self.dev_overrides.insert(address, working_directory.join(provider.string()?));
+            }
         }
-        let methods = block.body.blocks.iter();
-        let methods = methods.map(|m| installation_method(file, m, working_directory));
-        self.installation = Some(methods.collect::<Result<_, _>>()?);
+        self.installation = Some(methods);
         Ok(())
     }
 }
@@ -216,7 +230,7 @@ pub enum MergeError {
 
 impl CliConfigSurroundings<'_> {
     /// The directory of a plugin cache: variables in it count, and an empty path is none.
-    pub(super) fn cache(&self, path: &str) -> Option<PathBuf> {
+    fn cache(&self, path: &str) -> Option<PathBuf> {
         let path = self.expand(path);
         (!path.is_empty()).then(|| self.working_directory.join(path))
     }
@@ -246,109 +260,47 @@ impl CliConfigSurroundings<'_> {
     }
 }
 
-fn host(file: &Settings, block: &Block) -> Result<HostName, InvalidSettings> {
-    file.label(block)?.parse().map_err(|error| file.error(block.header_span(), format!("{error}")))
+fn host(block: &Item) -> Result<HostName, Mistake> {
+    block.name.parse().map_err(|error| block.mistake(error))
 }
 
-fn credentials_helper(file: &Settings, block: &Block) -> Result<HelperSettings, InvalidSettings> {
-    let args = block.body.attribute("args").map(|args| file.strings(args)).transpose()?;
-    let args = args.unwrap_or_default().iter().map(ToString::to_string).collect();
-    Ok(HelperSettings { name: file.label(block)?.to_string(), args })
+fn credentials_helper(block: &Item) -> Result<HelperSettings, Mistake> {
+    let args = block.member("args")?.map(Item::strings).transpose()?.unwrap_or_default();
+    Ok(HelperSettings {
+        name: block.name.clone(),
+        args: args.into_iter().map(Into::into).collect(),
+    })
 }
 
-fn texts_by_name(
-    file: &Settings,
-    attribute: &Attribute,
-) -> Result<BTreeMap<String, String>, InvalidSettings> {
-    let wrong = || {
-        let detail = format!("{} must map names to addresses", attribute.name);
-        file.error(attribute.span, detail)
-    };
-    let ExpressionKind::Object(items) = &attribute.expression.kind else { return Err(wrong()) };
-    let text = |item: &language::syntax::ast::Expression| {
-        item.as_string_literal().map(|text| text.to_string()).ok_or_else(wrong)
-    };
-    items.iter().map(|item| Ok((text(&item.key.expression)?, text(&item.value)?))).collect()
+/// The services of a host that have an address; `login.v1` has settings instead.
+fn services(host: &Item) -> Result<BTreeMap<String, String>, Mistake> {
+    let services = host.member("services")?.map(Item::members).transpose()?.unwrap_or_default();
+    let addressed = services.into_iter().filter(|service| service.members().is_err());
+    addressed.map(|service| Ok((service.name.clone(), service.string()?.to_owned()))).collect()
 }
 
 fn installation_method(
-    file: &Settings,
-    block: &Block,
+    block: &Item,
     working_directory: &Path,
-) -> Result<InstallationMethod, InvalidSettings> {
-    let body = &block.body;
-    let text = |name: &str| match body.attribute(name) {
-        Some(attribute) => file.string(attribute),
-        None => Err(file.error(block.type_span, format!("{name} is missing"))),
+) -> Result<InstallationMethod, Mistake> {
+    let text = |name: &str| {
+        block.member(name)?.ok_or_else(|| block.mistake(format!("{name} is missing")))?.string()
     };
-    let kind = match &*block.type_name {
+    let kind = match &*block.name {
         "filesystem_mirror" => {
-            InstallationKind::FilesystemMirror(working_directory.join(&*text("path")?))
+            InstallationKind::FilesystemMirror(working_directory.join(text("path")?))
         }
-        "network_mirror" => InstallationKind::NetworkMirror(text("url")?),
+        "network_mirror" => InstallationKind::NetworkMirror(text("url")?.into()),
         "direct" => InstallationKind::Direct,
-        other => {
-            return Err(
-                file.error(block.type_span, format!("{other} is no way to install providers"))
-            );
-        }
+        other => return Err(block.mistake(format!("{other} is no way to install providers"))),
     };
     let patterns = |name: &str| {
-        let Some(attribute) = body.attribute(name) else { return Ok(Vec::new()) };
-        let texts = file.strings(attribute)?;
-        let parse = |text: &Arc<str>| {
-            ProviderPattern::parse(text).ok_or_else(|| {
-                file.error(attribute.span, format!("{text:?} does not name providers"))
-            })
+        let Some(list) = block.member(name)? else { return Ok(Vec::new()) };
+        let parse = |text| {
+            ProviderPattern::parse(text)
+                .ok_or_else(|| list.mistake(format!("{text:?} does not name providers")))
         };
-        texts.iter().map(parse).collect::<Result<Vec<_>, _>>()
+        list.strings()?.into_iter().map(parse).collect()
     };
     Ok(InstallationMethod { kind, include: patterns("include")?, exclude: patterns("exclude")? })
-}
-
-fn dev_overrides(
-    file: &Settings,
-    attribute: &Attribute,
-    working_directory: &Path,
-) -> Result<BTreeMap<ProviderAddress, PathBuf>, InvalidSettings> {
-    let wrong = |detail: &str| file.error(attribute.span, detail);
-    let ExpressionKind::Object(items) = &attribute.expression.kind else {
-        return Err(wrong("dev_overrides must map providers to directories"));
-    };
-    let mut overrides = BTreeMap::new();
-    for item in items.iter() {
-        let (Some(address), Some(directory)) =
-            (item.key.expression.as_string_literal(), item.value.as_string_literal())
-        else {
-            return Err(wrong("dev_overrides must map providers to directories"));
-        };
-        let address = address.parse::<ProviderAddress>().map_err(|e| wrong(&e.to_string()))?;
-        overrides.insert(address, working_directory.join(&**directory));
-    }
-    Ok(overrides)
-}
-
-/// The CLI configuration is in the first version of HCL, where a block may have quoted names, as in
-/// `dev_overrides { "a/b" = "dir" }`, and where `${` in a string is nothing special. With an equals sign and an escape it is the
-/// second version's too, and lines stay.
-fn as_second_version(text: &[u8]) -> Vec<u8> {
-    const NAME: &[u8] = b"dev_overrides";
-    let mut out = Vec::with_capacity(text.len() + 2);
-    let mut rest = text;
-    while let Some((first, tail)) = rest.split_first() {
-        if let Some(tail) = rest.strip_prefix(NAME) {
-            out.extend_from_slice(NAME);
-            if tail.trim_ascii_start().starts_with(b"{") {
-                out.extend_from_slice(b" =");
-            }
-            rest = tail;
-            continue;
-        }
-        out.push(*first);
-        if matches!(first, b'$' | b'%') && tail.starts_with(b"{") {
-            out.push(*first);
-        }
-        rest = tail;
-    }
-    out
 }

@@ -167,9 +167,9 @@ pub enum InstallError {
         /// Why.
         source: io::Error,
     },
-    /// The plugin cache is not there.
+    /// The plugin cache is not there, and cannot be made.
     #[error(
-        "The specified plugin cache dir {path} cannot be opened: {source}. Make it, or remove plugin_cache_dir from the CLI configuration and TF_PLUGIN_CACHE_DIR from the environment:\n  mkdir -p {path}"
+        "The specified plugin cache dir {path} cannot be opened: {source}. Name another, or remove plugin_cache_dir from the CLI configuration and TF_PLUGIN_CACHE_DIR from the environment"
     )]
     NoCache {
         /// Where it should be.

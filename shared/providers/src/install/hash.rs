@@ -18,7 +18,7 @@ pub struct PackageHash(String);
 pub struct InvalidHash(String);
 
 impl PackageHash {
-    /// `h1:` of an unpacked package. Links are followed, as in the packages that they lead to.
+    /// `h1:` of an unpacked package. Links to files are followed, as in the packages that they lead to.
     ///
     /// # Errors
     /// Where a file cannot be read.
@@ -33,7 +33,12 @@ impl PackageHash {
                 let path = entry.path();
                 match std::fs::metadata(&path)?.is_dir() {
                     true if !entry.file_type()?.is_symlink() => pending.push((path, name)),
-                    true => {}
+                    true => {
+                        return Err(io::Error::other(format!(
+                            "{} is a link to a folder, which no checksum covers",
+                            path.display()
+                        )));
+                    }
                     false => files.push((slashes(&name)?, path)),
                 }
             }
@@ -43,14 +48,13 @@ impl PackageHash {
         h1(digests)
     }
 
-    /// `h1:` of a packed package: that of its files once unpacked.
+    /// `h1:` of a packed package: that of its files once unpacked, unless it has entries for folders, which Terraform counts.
     ///
     /// # Errors
     /// Where the archive cannot be read.
     pub fn of_archive(archive: &Path) -> io::Result<PackageHash> {
         let mut zip = zip::ZipArchive::new(File::open(archive)?).map_err(io::Error::other)?;
-        let mut names: Vec<String> =
-            zip.file_names().filter(|n| !n.ends_with('/')).map(Into::into).collect();
+        let mut names: Vec<String> = zip.file_names().map(Into::into).collect();
         names.sort();
         h1(names.into_iter().map(|name| {
             let digest = sha256(zip.by_name(&name).map_err(io::Error::other)?)?;

@@ -296,16 +296,14 @@ impl Installer {
         Ok(with(signed.into_iter().chain([hash]).collect()))
     }
 
-    /// The plugin cache, where there is one.
+    /// The plugin cache, where one is configured; it is made where it is not there.
     fn cache(&self) -> Result<Option<&Path>, InstallError> {
         let Some(cache) = &self.config.plugin_cache_dir else { return Ok(None) };
-        match std::fs::metadata(cache) {
-            Ok(metadata) if metadata.is_dir() => Ok(Some(cache)),
-            found => Err(InstallError::NoCache {
-                path: cache.display().to_string(),
-                source: found.err().unwrap_or_else(|| std::io::ErrorKind::NotADirectory.into()),
-            }),
-        }
+        std::fs::create_dir_all(cache).map_err(|source| InstallError::NoCache {
+            path: cache.display().to_string(),
+            source,
+        })?;
+        Ok(Some(cache))
     }
 }
 

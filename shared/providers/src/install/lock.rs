@@ -25,6 +25,13 @@ impl Locks {
     /// Name of the file, beside the configuration.
     pub const FILE: &str = ".terraform.lock.hcl";
 
+    /// Whether both select the same packages. Constraints are noted for people alone.
+    pub fn selects_the_same(&self, other: &Locks) -> bool {
+        let mut pairs = self.0.values().zip(other.0.values());
+        self.0.keys().eq(other.0.keys())
+            && pairs.all(|(a, b)| a.version == b.version && a.hashes == b.hashes)
+    }
+
     /// Reads a lock file.
     ///
     /// # Errors

@@ -1,10 +1,10 @@
 //! Finding, choosing, locking and verifying provider packages.
 
 mod cli_config;
-mod cli_config_json;
 mod error;
 mod event;
 mod hash;
+mod hcl1;
 mod installer;
 mod layout;
 mod lock;

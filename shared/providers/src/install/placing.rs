@@ -62,7 +62,7 @@ impl Placing<'_> {
         match location {
             PackageLocation::Unpacked(directory) => {
                 let hash = self.hash_of(directory.clone()).await?;
-                self.check_locked(allowed, [&hash])?;
+                self.check_locked(allowed, std::slice::from_ref(&hash))?;
                 self.check_program(directory)?;
                 self.link(directory).await?;
                 let authentication = Authentication::Unauthenticated;
@@ -111,12 +111,21 @@ impl Placing<'_> {
             }
         })?;
         let hash = self.hash_of(packed.clone()).await?;
-        if let Expected::AnyOf(hashes) = expected
-            && !hashes.iter().any(|expected| *expected == hash || *expected == packed_hash)
-        {
-            return Err(self.wrong(packed_hash, hashes.clone()));
+        let mut found = vec![hash.clone(), packed_hash.clone()];
+        let announced = match expected {
+            Expected::AnyOf(hashes) => &**hashes,
+            _ => &[],
+        };
+        // Reading it all once more is needed only for archives with entries for folders.
+        if !is_among(&found, announced) || !is_among(&found, allowed) {
+            let file = archive.to_owned();
+            let of_entries = blocking(move || PackageHash::of_archive(&file)).await;
+            found.push(of_entries.map_err(|error| self.files(archive, error))?);
         }
-        self.check_locked(allowed, [&hash, &packed_hash])?;
+        if !is_among(&found, announced) {
+            return Err(self.wrong(packed_hash, announced.to_vec()));
+        }
+        self.check_locked(allowed, &found)?;
         self.check_program(&packed)?;
         let (target, kept) = (self.target(), hash.clone());
         let replaced = blocking(move || replace(&target, &packed, &kept)).await;
@@ -137,7 +146,12 @@ impl Placing<'_> {
         let (target, package) = (self.target(), package.to_owned());
         let link = staging.path().join("package");
         let linked = blocking(move || {
-            std::os::unix::fs::symlink(package.canonicalize()?, &link)?;
+            let package = package.canonicalize()?;
+            // A cache may be a mirror too: the package must not give way to a link to itself.
+            if target.canonicalize().is_ok_and(|target| target == package) {
+                return Ok(());
+            }
+            std::os::unix::fs::symlink(package, &link)?;
             take_away(&target)?;
             target.parent().map_or(Ok(()), std::fs::create_dir_all)?;
             std::fs::rename(&link, &target)
@@ -165,12 +179,12 @@ impl Placing<'_> {
         hash.map_err(|error| self.files(&path, error))
     }
 
-    fn check_locked<const N: usize>(
+    fn check_locked(
         &self,
         allowed: &BTreeSet<PackageHash>,
-        hashes: [&PackageHash; N],
+        hashes: &[PackageHash],
     ) -> Result<(), InstallError> {
-        if allowed.is_empty() || hashes.into_iter().any(|hash| allowed.contains(hash)) {
+        if is_among(hashes, allowed) {
             return Ok(());
         }
         let (provider, version) = self.names();
@@ -196,13 +210,19 @@ impl Placing<'_> {
     }
 }
 
+/// Whether one of a package's checksums is among those that are asked for, if any are.
+fn is_among<'h>(found: &[PackageHash], wanted: impl IntoIterator<Item = &'h PackageHash>) -> bool {
+    let mut wanted = wanted.into_iter().peekable();
+    wanted.peek().is_none() || wanted.any(|hash| found.contains(hash))
+}
+
 /// Why an archive is not on the disk.
 pub(super) enum FetchFailure {
     Files(io::Error),
     Download(DownloadError),
 }
 
-/// Writes an archive to a file; what breaks off is begun again once. Nothing that authorises goes along: registries and mirrors
+/// Writes an archive to a file; what breaks off is begun again once. No token goes along: registries and mirrors
 /// name addresses on any host.
 pub(super) async fn fetch(
     network: Option<&Network>,

@@ -1,8 +1,8 @@
-//! Reading of the files that are HCL without expressions: the CLI configuration, the lock file.
+//! Reading of HCL without expressions, as the lock file is.
 
 use language::diagnostics::Severity;
 use language::source::{Sources, Span};
-use language::syntax::ast::{Attribute, Block, Body, Expression, ExpressionKind, Literal};
+use language::syntax::ast::{Attribute, Block, Body, Expression, ExpressionKind};
 use language::syntax::parse_body;
 use std::sync::Arc;
 
@@ -52,15 +52,6 @@ impl Settings {
 
     pub(super) fn string(&self, attribute: &Attribute) -> Result<Arc<str>, InvalidSettings> {
         self.text(&attribute.name, &attribute.expression)
-    }
-    pub(super) fn bool(&self, attribute: &Attribute) -> Result<bool, InvalidSettings> {
-        match &attribute.expression.kind {
-            ExpressionKind::Literal(Literal::Bool(b)) => Ok(*b),
-            _ => {
-                Err(self
-                    .error(attribute.expression.span, format!("{} must be a bool", attribute.name)))
-            }
-        }
     }
     pub(super) fn strings(&self, attribute: &Attribute) -> Result<Vec<Arc<str>>, InvalidSettings> {
         match &attribute.expression.kind {

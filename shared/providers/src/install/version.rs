@@ -3,7 +3,7 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::str::FromStr;
 
-/// A version of a provider: semantic versioning 2.0.
+/// A version of a provider: semantic versioning 2.0, where numbers that are left out are 0.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Version {
     major: u64,
@@ -52,8 +52,12 @@ impl Version {
     pub fn is_prerelease(&self) -> bool {
         !self.prerelease.is_empty()
     }
-    fn precedence(&self) -> (u64, u64, u64) {
-        (self.major, self.minor, self.patch)
+    /// Which is newer; build metadata has no say in that.
+    fn precedence(&self, other: &Version) -> Ordering {
+        let numbers = |version: &Version| (version.major, version.minor, version.patch);
+        numbers(self)
+            .cmp(&numbers(other))
+            .then_with(|| compare_prereleases(&self.prerelease, &other.prerelease))
     }
 }
 
@@ -61,10 +65,7 @@ impl FromStr for Version {
     type Err = VersionError;
     fn from_str(text: &str) -> Result<Version, VersionError> {
         let wrong = |reason| VersionError { what: "version", text: text.into(), reason };
-        match parse(text).map_err(wrong)? {
-            (version, 3) => Ok(version),
-            _ => Err(wrong("three numbers separated by dots are needed")),
-        }
+        parse(text).map(|(version, _)| version).map_err(wrong)
     }
 }
 
@@ -85,9 +86,6 @@ fn parse(text: &str) -> Result<(Version, usize), &'static str> {
         if number.is_empty() || !number.bytes().all(|b| b.is_ascii_digit()) {
             return Err("numbers separated by dots are needed");
         }
-        if number.len() > 1 && number.starts_with('0') {
-            return Err("numbers must not start with 0");
-        }
         *part = number.parse().map_err(|_| "a number is too large")?;
         count += 1;
     }
@@ -105,9 +103,6 @@ fn parse(text: &str) -> Result<(Version, usize), &'static str> {
     };
     let [major, minor, patch] = parts;
     let (prerelease, metadata) = (identifiers(prerelease)?, identifiers(metadata)?);
-    if count < 3 && !(prerelease.is_empty() && metadata.is_empty()) {
-        return Err("a prerelease or build metadata needs all three numbers");
-    }
     Ok((Version { major, minor, patch, prerelease, metadata }, count))
 }
 
@@ -137,10 +132,7 @@ impl PartialOrd for Version {
 /// Precedence, build metadata last so that the order is total.
 impl Ord for Version {
     fn cmp(&self, other: &Version) -> Ordering {
-        self.precedence()
-            .cmp(&other.precedence())
-            .then_with(|| compare_prereleases(&self.prerelease, &other.prerelease))
-            .then_with(|| self.metadata.cmp(&other.metadata))
+        self.precedence(other).then_with(|| self.metadata.cmp(&other.metadata))
     }
 }
 
@@ -181,17 +173,18 @@ impl VersionConstraints {
 impl Constraint {
     fn holds(&self, version: &Version) -> bool {
         let b = &self.boundary;
+        let order = version.precedence(b);
         match self.operator {
-            Operator::Greater => version > b,
-            Operator::GreaterOrEqual => version >= b,
-            Operator::Less => version < b,
-            Operator::LessOrEqual => version <= b,
+            Operator::Greater => order.is_gt(),
+            Operator::GreaterOrEqual => order.is_ge(),
+            Operator::Less => order.is_lt(),
+            Operator::LessOrEqual => order.is_le(),
             Operator::Equal => version == b,
             Operator::NotEqual => version != b,
             Operator::PatchOnly => {
-                version >= b && (version.major, version.minor) == (b.major, b.minor)
+                order.is_ge() && (version.major, version.minor) == (b.major, b.minor)
             }
-            Operator::MinorOnly => version >= b && version.major == b.major,
+            Operator::MinorOnly => order.is_ge() && version.major == b.major,
         }
     }
 }

@@ -1,7 +1,7 @@
 use super::{
     Credentials, CredentialsHelper, DiscoveryError, HelperError, HostName, Token, Unauthorized,
 };
-use crate::https::Https;
+use crate::https::{Https, Netrc};
 use http::StatusCode;
 use serde_json::Value;
 use std::collections::{BTreeMap, HashMap};
@@ -22,6 +22,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 pub struct Services {
     https: Arc<dyn Https>,
     credentials: Credentials,
+    pub(super) netrc: Netrc,
     helper: Option<CredentialsHelper>,
     /// What the helper has said.
     helped: Mutex<HashMap<HostName, Option<Token>>>,
@@ -50,12 +51,19 @@ impl Services {
         Services {
             https,
             credentials,
+            netrc: Netrc::default(),
             helper: None,
             helped: Mutex::default(),
             fixed: BTreeMap::new(),
             discovered: Mutex::default(),
             pause: PAUSE,
         }
+    }
+
+    /// Downloads with these users and passwords.
+    #[must_use]
+    pub fn with_netrc(self, netrc: Netrc) -> Services {
+        Services { netrc, ..self }
     }
 
     /// Services of a host that is never asked for its document, by name and version: `host` blocks of the CLI configuration.

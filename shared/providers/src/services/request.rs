@@ -92,7 +92,7 @@ impl Services {
         Ok(Some(value))
     }
 
-    /// Writes what there is at an address to `into`. No token goes along. Asked once: what was written before an error has to be
+    /// Writes what there is at an address to `into`. No token goes along, but what `.netrc` has for its host. Asked once: what was written before an error has to be
     /// thrown away first.
     ///
     /// # Errors
@@ -103,7 +103,9 @@ impl Services {
         limit: u64,
         into: &mut (dyn AsyncWrite + Send + Unpin),
     ) -> Result<Answer<u64>, HttpsError> {
-        Ok(answer(url, self.https().download(request(url, None)?, limit, into).await?))
+        let known = self.netrc.credentials(url).filter(|_| url.username().is_empty());
+        let authorization = known.and_then(|(user, password)| https::basic_of(&user, &password));
+        Ok(answer(url, self.https().download(request(url, authorization)?, limit, into).await?))
     }
 }
 

@@ -49,7 +49,7 @@ host "localhost:8443" {
     assert_eq!((&*helper.name, &helper.args[..]), ("vault", &["--verbose".to_owned()][..]));
     assert_eq!(config.hosts.len(), 1);
     assert!(!format!("{config:?}").contains("one\""), "tokens are not printed");
-    for text in ["credentials \"a b\" {\n}\n", "host {\n}\n"] {
+    for text in ["credentials \"a b\" {\n}\n", "host { services = 1 }"] {
         parse(text).unwrap_err();
     }
 }
@@ -64,7 +64,7 @@ fn what_login_commands_write() {
     assert_eq!(token(&config, "app.terraform.io").as_deref(), Some("mine"));
     assert_eq!(config.plugin_cache_dir.unwrap(), Path::new("/home/me/c"));
     assert!(
-        parse_as("a.tfrc.json", "{\n  \"credentials\": []\n}")
+        parse_as("a.tfrc.json", "{\n  \"credentials\": 1\n}")
             .unwrap_err()
             .contains("a.tfrc.json:2")
     );
@@ -72,13 +72,34 @@ fn what_login_commands_write() {
         [r#"{"credentials": {"a": "canary"}}"#, r#"{"credentials": {"a": {"token": ["canary"]}}}"#]
     {
         let refused = parse_as("a.tfrc.json", text).unwrap_err();
-        assert!(
-            refused.contains("maps hosts to objects") && !refused.contains("canary"),
-            "{refused}"
-        );
+        assert!(refused.contains(" must be a ") && !refused.contains("canary"), "{refused}");
     }
-    let refused = parse_as("a.tfrc.json", r#"{"provider_installation": {}}"#).unwrap_err();
-    assert!(refused.contains("not supported in JSON"), "{refused}");
+}
+
+#[test]
+fn all_spellings_of_the_first_version_of_hcl_and_of_json_mean_the_same() {
+    let usual = parse("credentials \"a.b\" {\n token = \"t\"\n}\nprovider_installation {\n filesystem_mirror {\n path = \"m\"\n }\n direct {}\n}\n").unwrap();
+    for text in [
+        r#"credentials "a.b" { token = "x", token = "t", } /* } */ provider_installation { filesystem_mirror { path = "m" } direct {} } # }"#,
+        r#"credentials = { "a.b" = { token = "t" } }, provider_installation = { "filesystem_mirror" { path = "m" }, direct {} }"#,
+        r#"{"credentials": {"a.b": {"token": "\u0074"}}, "host": null, "provider_installation": {"filesystem_mirror": [{"path": "m"}], "direct": [{}]}}"#,
+    ] {
+        assert_eq!(parse(text).unwrap(), usual, "{text}");
+    }
+    let host =
+        parse(r#"host "a.b" { services { "login.v1" = { client = "x" } "modules.v1" = "/m" } }"#);
+    assert_eq!(host.unwrap().hosts.values().flatten().count(), 1);
+}
+
+#[test]
+fn what_is_cut_off_or_nested_without_end_is_refused() {
+    let whole = r#"{"crédentials": {"a.b": {"token": ["canary", 1]}} /* é */ }"#;
+    for (end, _) in whole.char_indices().skip(1) {
+        assert!(!parse(&whole[..end]).unwrap_err().contains("canary"));
+    }
+    for part in ["[", "{ a = ", "{ a b "] {
+        assert!(parse(&format!("a = {}", part.repeat(100_000))).unwrap_err().contains("nesting"));
+    }
 }
 
 #[test]
@@ -183,6 +204,8 @@ fn patterns() {
     for (pattern, matches) in [
         ("hashicorp/null", true),
         ("hashicorp/*", true),
+        ("HashiCorp/*", true),
+        ("Registry.Terraform.IO:443/*/*", true),
         ("*/*", true),
         ("registry.terraform.io/*/*", true),
         ("*/*/*", true),
@@ -191,7 +214,7 @@ fn patterns() {
     ] {
         assert_eq!(ProviderPattern::parse(pattern).unwrap().matches(&null), matches, "{pattern}");
     }
-    for pattern in ["", "null", "*/null", "*/hashicorp/null", "a//b"] {
+    for pattern in ["", "null", "*/null", "*/hashicorp/null", "a//b", "a/b*"] {
         assert!(ProviderPattern::parse(pattern).is_none(), "{pattern}");
     }
 }

@@ -28,4 +28,6 @@ fn of_files_is_the_same_packed_and_unpacked() {
     assert!(bytes.as_str().starts_with("zh:") && !bytes.is_of_files());
     std::fs::write(package.join("LICENSE"), "m").unwrap();
     assert_ne!(PackageHash::of_directory(&package).unwrap(), hash);
+    std::os::unix::fs::symlink(root.path(), package.join("lib")).unwrap();
+    PackageHash::of_directory(&package).unwrap_err();
 }

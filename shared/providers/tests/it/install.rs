@@ -1,7 +1,7 @@
 use providers::install::{
     CliConfig, InstallError, InstallEvent, InstallMode, InstallRequest, InstallationKind,
-    InstallationMethod, Installer, Locks, PackageError, PackageLimits, Platform, ProviderPackages,
-    SourceError, VersionConstraints,
+    InstallationMethod, Installer, Locks, PackageError, PackageHash, PackageLimits, Platform,
+    ProviderPackages, SourceError, VersionConstraints,
 };
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -201,4 +201,44 @@ async fn what_an_implied_mirror_has_is_not_looked_for_in_a_registry() {
     assert!(scene.install(&[("a", "")], &Locks::default(), false).await.is_ok());
     let errors = scene.install(&[("a", "> 1.0")], &Locks::default(), false).await.unwrap_err();
     assert!(matches!(&errors[..], [InstallError::NoVersion { .. }]), "{errors:?}");
+}
+
+#[tokio::test]
+async fn a_mirror_that_is_the_cache_too_keeps_its_package() {
+    let mut scene = Scene::new();
+    scene.unpacked("x", "1.0.0", "program");
+    scene.installer.config.plugin_cache_dir = Some(scene.root.path().join("mirror"));
+    let locks = scene.install(&[("x", "")], &Locks::default(), false).await.unwrap();
+    scene.packages(locks).verified(&ProviderAddress::implied("x")).unwrap();
+}
+
+#[tokio::test]
+async fn folders_of_a_mirror_may_be_spelled_as_people_do() {
+    let scene = Scene::new();
+    scene.unpacked("x", "1.2", "program");
+    std::fs::rename(scene.directory("x"), scene.directory("X")).unwrap();
+    scene.install(&[("x", "1.2.0")], &Locks::default(), false).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_mirror_that_is_not_there_is_not_passed_over() {
+    let errors = Scene::new().install(&[("x", "")], &Locks::default(), false).await.unwrap_err();
+    assert!(matches!(&errors[0], InstallError::Source { .. }), "{errors:?}");
+}
+
+#[tokio::test]
+async fn entries_for_folders_count_in_the_checksum_of_an_archive() {
+    let scene = Scene::new();
+    scene.packed("x", "1.0.0", "program");
+    let archive = std::fs::read_dir(scene.directory("x")).unwrap().next().unwrap().unwrap().path();
+    let file = std::fs::File::options().read(true).write(true).open(&archive).unwrap();
+    let mut zip = zip::ZipWriter::new_append(file).unwrap();
+    zip.add_directory("docs", zip::write::SimpleFileOptions::default()).unwrap();
+    zip.finish().unwrap();
+    let mut locks = scene.install(&[("x", "")], &Locks::default(), false).await.unwrap();
+    let (lock, packed) =
+        (locks.0.values_mut().next().unwrap(), PackageHash::of_archive(&archive).unwrap());
+    assert!(!lock.hashes.contains(&packed));
+    lock.hashes = [packed].into();
+    scene.install(&[("x", "")], &locks, false).await.unwrap();
 }

@@ -147,11 +147,13 @@ async fn join<T>(futures: Vec<impl Future<Output = T>>) -> Vec<T> {
 }
 
 #[tokio::test]
-async fn a_cache_that_is_not_there_is_named() {
+async fn a_cache_that_is_not_there_is_made_or_named() {
     let mut scene = Scene::new();
     scene.registry.publish(&release("x", "1.0.0"));
-    scene.installer.config.plugin_cache_dir = Some("/nonexistent/cache".into());
+    scene.installer.config.plugin_cache_dir = Some("/dev/null/cache".into());
     let error = scene.refusal(&[("x", "")]).await;
     assert!(matches!(error, InstallError::NoCache { .. }), "{error}");
-    assert!(error.to_string().ends_with("mkdir -p /nonexistent/cache"), "{error}");
+    scene.installer.config.plugin_cache_dir = Some(scene.root.path().join("new/cache"));
+    scene.install(&[("x", "")], &Locks::default()).await.unwrap();
+    assert!(scene.cached_package("1.0.0").is_dir());
 }

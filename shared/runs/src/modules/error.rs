@@ -9,6 +9,11 @@ use std::io;
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum PackageError {
+    /// An archive has no files.
+    #[error(
+        "empty archive: as a module it would have all its resources destroyed. Publish the package again"
+    )]
+    EmptyArchive,
     /// There are no clients of networks.
     #[error("{0}")]
     Clients(String),

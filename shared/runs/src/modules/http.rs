@@ -2,13 +2,11 @@
 
 use super::address::PackageUrl;
 use super::error::PackageError;
-use super::netrc::Netrc;
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use http::header::{AUTHORIZATION, USER_AGENT};
-use http::{HeaderValue, Request, StatusCode};
-use providers::https::{AnsweredFrom, Https};
+use http::{Request, StatusCode};
+use providers::https::{AnsweredFrom, Https, Netrc, basic_of};
+use url::Url;
 
 /// Bytes of a page that names an address.
 const PAGE_LIMIT: u64 = 1 << 20;
@@ -63,12 +61,11 @@ pub(super) async fn named_address(
 /// A request, with the user and password of the address, or else those that are known for its host.
 fn request(url: &PackageUrl, netrc: &Netrc) -> Result<Request<Bytes>, PackageError> {
     let invalid = || PackageError::InvalidUrl { url: url.to_string() };
-    let mut request = Request::get(url.without_user())
+    let address: Url = url.without_user().parse().map_err(|_| invalid())?;
+    let mut request = Request::get(address.as_str())
         .header(USER_AGENT, concat!("Plumbline/", env!("CARGO_PKG_VERSION")));
-    if let Some((user, password)) = url.credentials().or_else(|| netrc.credentials(url)) {
-        let text = format!("Basic {}", STANDARD.encode(format!("{user}:{password}")));
-        let mut value = HeaderValue::from_str(&text).map_err(|_| invalid())?;
-        value.set_sensitive(true);
+    if let Some((user, password)) = url.credentials().or_else(|| netrc.credentials(&address)) {
+        let value = basic_of(&user, &password).ok_or_else(invalid)?;
         request = request.header(AUTHORIZATION, value);
     }
     request.body(Bytes::new()).map_err(|_| invalid())

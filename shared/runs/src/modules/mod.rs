@@ -12,7 +12,6 @@ mod folder;
 mod git;
 mod github;
 mod http;
-mod netrc;
 mod objects;
 mod packages;
 mod registry;
@@ -22,7 +21,6 @@ pub use address::masked;
 pub use error::PackageError;
 pub use git::{GitLogin, GitProgram};
 pub(crate) use github::GITHUB;
-pub use netrc::Netrc;
 pub use objects::{ModuleObjects, ObjectLocation, S3ModuleObjects};
 pub use packages::{PackageClients, PackageSources, Reach, ReadyClients};
 pub use registry::RegistryError;
@@ -56,6 +54,14 @@ pub struct ModuleInstaller<'a> {
 pub trait ModuleInstallObserver: Send {
     /// A package is fetched for a module.
     fn downloading(&mut self, key: &str, package: &str, version: Option<&Version>);
+    /// A module that was installed is about to be replaced. Who keeps the manifest keeps this one, which lacks it: else a process
+    /// that dies would leave the new files under the old version.
+    ///
+    /// # Errors
+    /// Where it cannot be kept: then the module is not replaced.
+    fn superseding(&mut self, _: &ModuleManifest) -> std::io::Result<()> {
+        Ok(())
+    }
     /// A module is where it will be read.
     fn installed(&mut self, key: &str, directory: &Path);
 }

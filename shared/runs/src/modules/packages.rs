@@ -5,7 +5,6 @@ use super::checksum::Checksum;
 use super::error::PackageError;
 use super::folder::{self, LeftOut};
 use super::git::GitProgram;
-use super::netrc::Netrc;
 use super::objects::{ModuleObjects, ObjectLocation};
 use super::{github, http};
 use crate::bundle::{ArchiveLayout, Bounds, BundleFiles};
@@ -14,7 +13,7 @@ use bytes::Bytes;
 use bzip2::read::MultiBzDecoder;
 use language::module::RemoteModule;
 use lzma_rust2::XzReader;
-use providers::https::{Https, HttpsError};
+use providers::https::{Https, HttpsError, Netrc};
 use providers::services::Services;
 use std::fs;
 use std::io::Read;
@@ -224,6 +223,9 @@ impl PackageSources<'_> {
                 checksum.verify(&archive, &url.to_string())?;
             }
             let files = unpack(format, &archive, self.bounds)?;
+            if files.iter().next().is_none() {
+                return Err(PackageError::EmptyArchive);
+            }
             files.write_to(to)?;
             return Ok(Fetched::Package(files.left_out().to_vec()));
         }
@@ -330,7 +332,8 @@ impl PackageSources<'_> {
 
     /// Makes the path inside a package that a server named the package.
     fn narrow(&self, to: &Path, inside: &[String]) -> Result<LeftOut, PackageError> {
-        let mut left_out = LeftOut::new();
+        // First of all: the path may itself be a link to anywhere on this machine.
+        let mut left_out = folder::remove_links_out(to, self.bounds)?;
         for path in inside.iter().rev() {
             let found = folder::subdirectory(to, path)?;
             let failed = |source| PackageError::Files { path: to.display().to_string(), source };
@@ -342,7 +345,6 @@ impl PackageSources<'_> {
             left_out.extend(folder::copy(&aside.join(found), to, self.bounds)?);
             folder::remove(&aside).map_err(failed)?;
         }
-        left_out.extend(folder::remove_links_out(to, self.bounds)?);
         Ok(left_out)
     }
 }

@@ -131,7 +131,9 @@ impl Offered {
         });
         let considered: Vec<&Version> = considered.collect();
         let matches = |version: &&&Version| wanted.is_none_or(|wanted| wanted.matches(version));
-        match (considered.iter().filter(matches).max(), considered.iter().max()) {
+        // Of builds of one version the first that is listed, as in Terraform.
+        let newest = considered.iter().rev().filter(matches).max_by(|a, b| a.precedence(b));
+        match (newest, considered.iter().max()) {
             (Some(chosen), _) => Choice::Version((*chosen).clone()),
             (None, Some(newest)) => Choice::NoneMatches((*newest).clone()),
             (None, None) => Choice::None,
@@ -188,7 +190,7 @@ impl PackageSources<'_> {
         let named = match answer.status {
             StatusCode::NO_CONTENT => header,
             StatusCode::OK => match serde_json::from_slice::<Location>(&answer.body) {
-                Ok(Location { location }) if !location.is_empty() => location,
+                Ok(Location { location }) if header.is_empty() => location,
                 // Registries answer pages here, too.
                 _ => header,
             },

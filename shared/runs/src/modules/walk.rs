@@ -143,7 +143,16 @@ impl<'a> Walk<'a> {
             }
             None => {
                 // What is no longer called at all stays noted, as Terraform has it.
+                let was_noted = self.manifest.get(&path).is_some();
                 self.manifest.remove_with_descendants(&path);
+                if was_noted && let Err(error) = self.observer.superseding(&self.manifest) {
+                    let detail = format!(
+                        "The manifest in {} cannot be written: {error}.",
+                        self.installer.directory.display()
+                    );
+                    self.refuse(Refusal::of(call, "Failed to update module manifest", detail));
+                    return None;
+                }
                 let installed = match &source {
                     ModuleSource::Local(relative) => self.local(caller, call, relative),
                     ModuleSource::Remote(remote) => {
@@ -217,7 +226,7 @@ impl<'a> Walk<'a> {
     }
 
     fn local(&mut self, caller: &Arc<Caller>, call: &ModuleCall, relative: &str) -> Installation {
-        if let Some(escaped) = escapes_package(caller, relative) {
+        if let Some(escaped) = escapes_package(caller, relative, self.installer.directory) {
             return Err(escaped_error(&caller.path.child(call.name.clone()), &escaped).into());
         }
         let here = self.manifest.get(&caller.path);
@@ -486,19 +495,18 @@ fn refuse_circle(
 }
 
 /// The package that a relative path from a module in it leads out of.
-fn escapes_package(caller: &Arc<Caller>, relative: &str) -> Option<ModuleSource> {
+fn escapes_package(caller: &Arc<Caller>, relative: &str, packages: &Path) -> Option<ModuleSource> {
     let mut steps = vec![relative.to_owned()];
     for caller in caller.lineage() {
         let (source, _) = caller.source.as_ref()?;
-        let start = match source {
-            ModuleSource::Local(path) => {
-                steps.push(path.to_string());
-                continue;
-            }
-            ModuleSource::Registry(module) => &module.subdirectory,
-            ModuleSource::Remote(module) => &module.subdirectory,
-        };
-        let mut depth = start.split('/').filter(|part| !matches!(*part, "" | ".")).count();
+        if let ModuleSource::Local(path) = source {
+            steps.push(path.to_string());
+            continue;
+        }
+        // A registry may have named a subdirectory that the source does not.
+        let package = clean_join(packages, &module_key(&caller.path));
+        let inside = clean_join(&caller.module.directory, "");
+        let mut depth = inside.strip_prefix(package).map_or(0, |path| path.components().count());
         for part in steps.iter().rev().flat_map(|step| step.split('/')) {
             match part {
                 "" | "." => {}

@@ -5,15 +5,15 @@ use crate::bundle::{Bounds, BundleFile, BundleFiles, folder_files};
 use crate::estate_inputs::InputReader;
 use crate::function_environment::{FunctionEnvironmentError, find_estate};
 use crate::modules::{
-    GITHUB, GitLogin, GitProgram, ModuleInstallObserver, ModuleInstaller, Netrc, PackageSources,
-    Reach, ReadyClients, S3ModuleObjects,
+    GITHUB, GitLogin, GitProgram, ModuleInstallObserver, ModuleInstaller, PackageSources, Reach,
+    ReadyClients, S3ModuleObjects,
 };
 use language::diagnostics::Diagnostics;
 use language::files::{Disk, FileSystem};
 use language::module::{LoadOptions, ModuleManifest, ModuleSource, load, read_module};
 use language::source::Sources;
 use language::version::Version;
-use providers::https::{Https, HttpsClient};
+use providers::https::{Https, HttpsClient, Netrc};
 use providers::services::{Credentials, Services, Token};
 use std::io;
 use std::path::{Path, PathBuf};

@@ -1,12 +1,12 @@
 //! Mirrors in a directory.
 
 use super::PackageLocation;
-use crate::install::layout::{of_archive_name, package_directory, provider_directory};
+use crate::install::layout::of_archive_name;
 use crate::install::platform::Platform;
 use crate::install::version::Version;
 use std::collections::BTreeSet;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use values::address::ProviderAddress;
 
 /// All versions of a provider that a mirror has, for whatever platform. What does not look like a package is passed over.
@@ -14,31 +14,7 @@ pub(in crate::install) fn versions(
     root: &Path,
     provider: &ProviderAddress,
 ) -> io::Result<BTreeSet<Version>> {
-    let mut found = BTreeSet::new();
-    let entries = match std::fs::read_dir(provider_directory(root, provider)) {
-        Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(found),
-        entries => entries?,
-    };
-    for entry in entries {
-        let path = entry?.path();
-        let Some(name) = path.file_name().and_then(|n| n.to_str()) else { continue };
-        if path.is_dir() {
-            let Ok(version) = name.parse() else { continue };
-            let platform = |entry: io::Result<std::fs::DirEntry>| {
-                entry.is_ok_and(|entry| {
-                    let name = entry.file_name();
-                    let platform = name.to_str().and_then(|n| n.parse::<Platform>().ok());
-                    platform.is_some() && entry.path().is_dir()
-                })
-            };
-            if std::fs::read_dir(&path)?.any(platform) {
-                found.insert(version);
-            }
-        } else if let Some((version, _)) = of_archive_name(name, provider) {
-            found.insert(version);
-        }
-    }
-    Ok(found)
+    Ok(packages(root, provider)?.into_iter().map(|(version, ..)| version).collect())
 }
 
 /// The package of a version for a platform. Where it is there packed and unpacked, the unpacked one counts.
@@ -48,21 +24,50 @@ pub(in crate::install) fn package(
     version: &Version,
     platform: &Platform,
 ) -> io::Result<Option<PackageLocation>> {
-    let unpacked = package_directory(root, provider, version, platform);
-    if unpacked.is_dir() {
-        return Ok(Some(PackageLocation::Unpacked(unpacked)));
-    }
-    let entries = match std::fs::read_dir(provider_directory(root, provider)) {
-        Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(None),
-        entries => entries?,
-    };
-    for entry in entries {
-        let path = entry?.path();
-        let name = path.file_name().and_then(|n| n.to_str());
-        let found = name.and_then(|name| of_archive_name(name, provider));
-        if found.is_some_and(|(v, p)| v == *version && p == *platform) && path.is_file() {
-            return Ok(Some(PackageLocation::Packed(path)));
+    let fitting =
+        packages(root, provider)?.into_iter().filter(|(v, p, _)| v == version && p == platform);
+    Ok(fitting
+        .map(|(.., location)| location)
+        .min_by_key(|location| matches!(location, PackageLocation::Packed(_))))
+}
+
+/// All packages of a provider. A mirror that is not there is an error: else the next way would quietly be taken.
+fn packages(
+    root: &Path,
+    provider: &ProviderAddress,
+) -> io::Result<Vec<(Version, Platform, PackageLocation)>> {
+    let mut found = entries(root)?;
+    for part in [&provider.host, &provider.namespace, &provider.ty] {
+        for (name, path) in std::mem::take(&mut found) {
+            if name.eq_ignore_ascii_case(part) && path.is_dir() {
+                found.extend(entries(&path)?);
+            }
         }
     }
-    Ok(None)
+    let mut packages = Vec::new();
+    for (name, path) in found {
+        if let Some((version, platform)) = of_archive_name(&name, provider)
+            && path.is_file()
+        {
+            packages.push((version, platform, PackageLocation::Packed(path)));
+        } else if let Ok(version) = name.parse::<Version>()
+            && path.is_dir()
+        {
+            for (name, path) in entries(&path)? {
+                if let Ok(platform) = name.parse()
+                    && path.is_dir()
+                {
+                    packages.push((version.clone(), platform, PackageLocation::Unpacked(path)));
+                }
+            }
+        }
+    }
+    Ok(packages)
+}
+
+/// Names and paths of what is in a folder, in order.
+fn entries(folder: &Path) -> io::Result<BTreeSet<(String, PathBuf)>> {
+    let named =
+        |entry: std::fs::DirEntry| (entry.file_name().to_string_lossy().into_owned(), entry.path());
+    std::fs::read_dir(folder)?.map(|entry| entry.map(named)).collect()
 }

@@ -21,7 +21,7 @@ const PROTOCOLS: std::ops::RangeInclusive<u64> = 5..=6;
 #[derive(Deserialize)]
 struct VersionList {
     #[serde(default)]
-    versions: Vec<VersionEntry>,
+    versions: Option<Vec<VersionEntry>>,
     #[serde(default)]
     warnings: Option<Vec<String>>,
 }
@@ -77,7 +77,7 @@ pub(super) async fn versions(
     let Some(list) = Registry::of(network, provider).await?.versions().await? else {
         return Ok(None);
     };
-    let versions = list.versions.iter().map(|entry| {
+    let versions = list.versions.iter().flatten().map(|entry| {
         entry.version.parse::<Version>().map_err(|error| {
             let detail = format!("registry response includes an invalid version: {error}");
             SourceError::query(&whom(provider), detail)
@@ -202,6 +202,7 @@ impl<'a> Registry<'a> {
         let versions: BTreeMap<Version, Vec<String>> = list
             .versions
             .into_iter()
+            .flatten()
             .filter_map(|entry| {
                 Some((entry.version.parse().ok()?, entry.protocols.unwrap_or_default()))
             })

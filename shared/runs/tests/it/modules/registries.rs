@@ -152,3 +152,34 @@ async fn what_the_registry_does_not_give_is_said_as_terraform_says_it() {
     outcome
         .assert_refused("Error accessing remote module registry", "no source address in response");
 }
+
+#[tokio::test]
+async fn another_build_does_not_displace_the_version_that_is_asked_for() {
+    let server = registry();
+    server.put("/v1/acme/net/aws/versions", Page::file(versions(&["1.2.0", "1.2.0+fork"])));
+    scene(&server, "acme/net/aws", "1.2.0").install().await.assert_installed();
+}
+
+#[tokio::test]
+async fn an_empty_archive_is_no_module() {
+    let server = registry();
+    server.put("/packages/1.10.0.zip", Page::file(zip(&[])));
+    scene(&server, "acme/net/aws", "")
+        .install()
+        .await
+        .assert_refused("Failed to download module", "empty archive");
+}
+
+#[tokio::test]
+async fn a_subdirectory_that_the_registry_names_may_call_its_neighbours() {
+    let server = registry();
+    server.put(
+        "/v1/acme/net/aws/1.2.0/download",
+        Page::status(204).with_header("x-terraform-get", "/both.zip//a"),
+    );
+    server.put(
+        "/both.zip",
+        Page::file(zip(&[("a/main.tf", "module \"b\" { source = \"../b\" }"), ("b/main.tf", "")])),
+    );
+    scene(&server, "acme/net/aws", "1.2.0").install().await.assert_installed();
+}

@@ -1,8 +1,10 @@
 //! Modules in git repositories, through the git program.
 
 use super::scene::Scene;
+use runs::modules::GitProgram;
 use std::path::Path;
 use std::process::Command;
+use test_servers::{Page, Site};
 
 fn git(folder: &Path, arguments: &[&str]) {
     let output = Command::new("git")
@@ -168,4 +170,29 @@ async fn what_git_says_holds_no_credentials() {
     let outcome = scene.install().await;
     let said = format!("{:?}{:?}", outcome.told, outcome.errors);
     assert!(said.contains("127.0.0.1") && !said.contains("canary"), "{said}");
+}
+
+#[tokio::test]
+async fn a_link_that_a_server_names_as_the_subdirectory_is_not_followed() {
+    let (mut scene, _) = scene();
+    let repository = scene.path("repository");
+    scene.write("private/key", "canary");
+    std::os::unix::fs::symlink(scene.path("private"), repository.join("link")).unwrap();
+    git(&repository, &["add", "."]);
+    git(&repository, &["commit", "-qm", "link"]);
+    scene
+        .write(".gitconfig", &format!("[url {repository:?}]\ninsteadOf = https://git.invalid/x\n"));
+    let environment = vec![
+        ("PATH".into(), std::env::var_os("PATH").unwrap()),
+        ("HOME".into(), scene.path("").into()),
+    ];
+    scene.packages.git = GitProgram::find(environment, false);
+    let site = Site::start_plain();
+    site.put(
+        "/m?terraform-get=1",
+        Page::status(204).with_header("x-terraform-get", "git::https://git.invalid/x//link"),
+    );
+    calls(&scene, &[("a", site.url("/m"))]);
+    scene.install().await.assert_refused("Failed to download module", "link");
+    assert!(!scene.path("root/.terraform/modules/a/key").exists());
 }

@@ -6,11 +6,11 @@ use language::files::Disk;
 use language::module::{ModuleManifest, read_module};
 use language::source::Sources;
 use language::version::Version;
-use providers::https::{Https, HttpsClient};
+use providers::https::{Https, HttpsClient, Netrc};
 use providers::services::{Credentials, Services};
 use runs::bundle::{Bounds, BundleFiles};
 use runs::modules::{
-    GitProgram, ModuleInstallObserver, ModuleInstaller, Netrc, PackageSources, Reach, ReadyClients,
+    GitProgram, ModuleInstallObserver, ModuleInstaller, PackageSources, Reach, ReadyClients,
     S3ModuleObjects,
 };
 use std::io::Write;

@@ -1,6 +1,6 @@
 //! Users and passwords by host, as `.netrc` has them.
 
-use super::address::PackageUrl;
+use url::{Position, Url};
 
 /// What a `.netrc` says. It is not `Debug`, so that no log has its passwords.
 #[derive(Default)]
@@ -47,12 +47,12 @@ impl Netrc {
     }
 
     /// User and password for an address; none where they would cross a network in the clear.
-    pub(super) fn credentials(&self, url: &PackageUrl) -> Option<(String, String)> {
-        let name = url.host.split(':').next();
-        if url.scheme != "https" && !matches!(name, Some("127.0.0.1" | "localhost")) {
+    pub fn credentials(&self, url: &Url) -> Option<(String, String)> {
+        if url.scheme() != "https" && !matches!(url.host_str(), Some("127.0.0.1" | "localhost")) {
             return None;
         }
-        let is_host = |machine: &str| machine.eq_ignore_ascii_case(&url.host);
+        let host = &url[Position::BeforeHost..Position::AfterPort];
+        let is_host = |machine: &str| machine.eq_ignore_ascii_case(host);
         let own = self.entries.iter().find(|entry| entry.machine.as_deref().is_some_and(is_host));
         let entry = own.or_else(|| self.entries.iter().find(|entry| entry.machine.is_none()))?;
         Some((entry.login.clone(), entry.password.clone()))
@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     fn found(text: &str, url: &str) -> Option<String> {
-        let (user, password) = Netrc::parse(text).credentials(&PackageUrl::parse(url).unwrap())?;
+        let (user, password) = Netrc::parse(text).credentials(&Url::parse(url).unwrap())?;
         Some(format!("{user}:{password}"))
     }
 

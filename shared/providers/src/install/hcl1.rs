@@ -1,0 +1,223 @@
+//! The first version of HCL, and its JSON, in which the CLI configuration is written.
+//!
+//! It has no expressions, lines mean nothing, and a block is a value: `a "b" { c = 1 }` is `a = { b = { c = 1 } }`. No error
+//! repeats a value, which may be a token.
+
+/// How deeply values may be nested.
+const DEPTH: usize = 32;
+
+/// What is wrong, and in which line, from 1.
+pub(super) struct Mistake {
+    pub(super) line: u32,
+    pub(super) detail: String,
+}
+
+/// A value with its name. Elements of a list have the list's.
+pub(super) struct Item {
+    pub(super) name: String,
+    line: u32,
+    value: Value,
+}
+
+enum Value {
+    String(String),
+    /// A number, a bool or null.
+    Word(String),
+    List(Vec<Item>),
+    /// In the order of the file; a name may occur more than once.
+    Object(Vec<Item>),
+}
+
+impl Item {
+    /// A mistake in this item's line.
+    pub(super) fn mistake(&self, detail: impl ToString) -> Mistake {
+        Mistake { line: self.line, detail: detail.to_string() }
+    }
+
+    fn must_be(&self, what: &str) -> Mistake {
+        self.mistake(format!("{} must be {what}", self.name))
+    }
+
+    pub(super) fn string(&self) -> Result<&str, Mistake> {
+        match &self.value {
+            Value::String(text) => Ok(text),
+            _ => Err(self.must_be("a string")),
+        }
+    }
+
+    pub(super) fn bool(&self) -> Result<bool, Mistake> {
+        let parsed = match &self.value {
+            Value::Word(text) | Value::String(text) => text.parse().ok(),
+            _ => None,
+        };
+        parsed.ok_or_else(|| self.must_be("a bool"))
+    }
+
+    pub(super) fn strings(&self) -> Result<Vec<&str>, Mistake> {
+        let strings = match &self.value {
+            Value::List(items) => items.iter().map(|item| item.string().ok()).collect(),
+            _ => None,
+        };
+        strings.ok_or_else(|| self.must_be("a list of strings"))
+    }
+
+    /// The blocks that this stands for: JSON has several of one name in a list.
+    pub(super) fn blocks(&self) -> &[Item] {
+        match &self.value {
+            Value::List(items) => items,
+            _ => std::slice::from_ref(self),
+        }
+    }
+
+    /// What is in its blocks.
+    pub(super) fn members(&self) -> Result<Vec<&Item>, Mistake> {
+        let mut all = Vec::new();
+        for block in self.blocks() {
+            let Value::Object(members) = &block.value else { return Err(self.must_be("a block")) };
+            all.extend(members);
+        }
+        Ok(all)
+    }
+
+    /// The last member of a name.
+    pub(super) fn member(&self, name: &str) -> Result<Option<&Item>, Mistake> {
+        Ok(self.members()?.into_iter().rfind(|member| member.name == name))
+    }
+}
+
+/// The items of a file.
+pub(super) fn parse(text: &str) -> Result<Vec<Item>, Mistake> {
+    let mut reader = Reader { rest: text.trim_start_matches('\u{feff}'), line: 1 };
+    let is_json = reader.take('{');
+    let items = reader.members(0)?;
+    if is_json {
+        reader.expect('}')?;
+    }
+    match reader.peek() {
+        None => Ok(items),
+        Some(_) => Err(reader.expected("the end of the file")),
+    }
+}
+
+struct Reader<'t> {
+    rest: &'t str,
+    line: u32,
+}
+
+impl<'t> Reader<'t> {
+    fn expected(&self, what: &str) -> Mistake {
+        Mistake { line: self.line, detail: format!("{what} is expected") }
+    }
+
+    fn advance(&mut self, bytes: usize) -> &'t str {
+        let (taken, rest) = self.rest.split_at(bytes);
+        self.line = taken.matches('\n').fold(self.line, |line, _| line.saturating_add(1));
+        self.rest = rest;
+        taken
+    }
+
+    fn advance_while(&mut self, holds: impl Fn(char) -> bool) -> &'t str {
+        self.advance(self.rest.find(|c| !holds(c)).unwrap_or(self.rest.len()))
+    }
+
+    /// The next character after spaces and comments.
+    fn peek(&mut self) -> Option<char> {
+        loop {
+            self.advance_while(char::is_whitespace);
+            if self.rest.starts_with('#') || self.rest.starts_with("//") {
+                self.advance_while(|c| c != '\n');
+            } else if let Some(length) =
+                self.rest.strip_prefix("/*").and_then(|rest| rest.find("*/"))
+            {
+                self.advance(length + "/**/".len());
+            } else {
+                return self.rest.chars().next();
+            }
+        }
+    }
+
+    fn take(&mut self, sign: char) -> bool {
+        let is_next = self.peek() == Some(sign);
+        if is_next {
+            self.advance(sign.len_utf8());
+        }
+        is_next
+    }
+
+    fn expect(&mut self, sign: char) -> Result<(), Mistake> {
+        if self.take(sign) { Ok(()) } else { Err(self.expected(&format!("{sign:?}"))) }
+    }
+
+    /// A text in quotes, or a word.
+    fn text(&mut self, what: &str) -> Result<String, Mistake> {
+        if self.peek() != Some('"') {
+            let word = self.advance_while(|c| c.is_alphanumeric() || "_-+.".contains(c));
+            return if word.is_empty() { Err(self.expected(what)) } else { Ok(word.to_owned()) };
+        }
+        let mut strings = serde_json::Deserializer::from_str(self.rest).into_iter::<String>();
+        let Some(Ok(text)) = strings.next() else {
+            return Err(self.expected("a string with valid escapes that ends in its line"));
+        };
+        self.advance(strings.byte_offset());
+        Ok(text)
+    }
+
+    fn members(&mut self, depth: usize) -> Result<Vec<Item>, Mistake> {
+        let mut members = Vec::new();
+        while !matches!(self.peek(), None | Some('}')) {
+            let member = self.member(depth)?;
+            if !matches!(&member.value, Value::Word(word) if word == "null") {
+                members.push(member);
+            }
+            self.take(',');
+        }
+        Ok(members)
+    }
+
+    fn member(&mut self, depth: usize) -> Result<Item, Mistake> {
+        let (line, name) = (self.line, self.text("a name")?);
+        let value = if self.take('=') || self.take(':') {
+            self.value(&name, depth)?
+        } else {
+            self.block(depth)?
+        };
+        Ok(Item { name, line, value })
+    }
+
+    /// Labels, if any, and braces.
+    fn block(&mut self, depth: usize) -> Result<Value, Mistake> {
+        let depth = self.deeper(depth)?;
+        if !self.take('{') {
+            let (line, name) = (self.line, self.text("'=', '{' or a label")?);
+            return Ok(Value::Object(vec![Item { name, line, value: self.block(depth)? }]));
+        }
+        let members = self.members(depth)?;
+        self.expect('}').map(|()| Value::Object(members))
+    }
+
+    fn value(&mut self, name: &str, depth: usize) -> Result<Value, Mistake> {
+        if !self.take('[') {
+            return match self.peek() {
+                Some('{') => self.block(depth),
+                Some('"') => self.text("a value").map(Value::String),
+                _ => self.text("a value").map(Value::Word),
+            };
+        }
+        let (mut items, depth) = (Vec::new(), self.deeper(depth)?);
+        while !self.take(']') {
+            items.push(Item {
+                name: name.to_owned(),
+                line: self.line,
+                value: self.value(name, depth)?,
+            });
+            if self.peek() != Some(']') {
+                self.expect(',')?;
+            }
+        }
+        Ok(Value::List(items))
+    }
+
+    fn deeper(&self, depth: usize) -> Result<usize, Mistake> {
+        if depth < DEPTH { Ok(depth + 1) } else { Err(self.expected("less nesting")) }
+    }
+}
