@@ -9,7 +9,7 @@ use values::{Kind, Type, Value};
 
 use super::call::Argument;
 use super::{Binding, Evaluator, Frame, Locals};
-use crate::diagnostics::Diagnostics;
+use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::functions::CallError;
 use crate::reference::traversals_in;
 use crate::scope::Scope;
@@ -133,6 +133,11 @@ impl Evaluator<'_> {
         let value = self.evaluate(template, Locals::Within(&frame));
         self.attempts -= 1;
         self.template_depth -= 1;
+        if value.is_null() && !self.has_failed_since(start) {
+            let detail = "The result of the template is null, which is not a valid result for a templatestring call.";
+            self.diagnostics
+                .push(Diagnostic::error("Template result is null", detail).at(template.span));
+        }
         if self.has_failed_since(start) {
             let errors: Diagnostics = self.diagnostics.split_off(start).into_iter().collect();
             return Err(other(first_error(scope, &errors)));
