@@ -146,20 +146,26 @@ impl Plan {
     }
 }
 
-/// By what a provider finds an object that is imported. Never sensitive: it is shown.
+/// By what a provider finds an object that is imported.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ImportKey {
     /// An identifier.
     Id(Arc<str>),
-    /// An identity: an object that is wholly known.
+    /// An identifier that is made of a sensitive value.
+    SensitiveId(Arc<str>),
+    /// An identity: an object that is wholly known, and may be sensitive in parts.
     Identity(Value),
 }
 
-/// In one line, as a configuration would write it.
+/// In one line, as a configuration would write it, without what is sensitive.
 impl fmt::Display for ImportKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ImportKey::Id(id) => f.write_str(&values::quote::quoted(id)),
+            ImportKey::SensitiveId(_) => f.write_str("(sensitive value)"),
+            ImportKey::Identity(identity) if identity.deep_marks().is_sensitive() => {
+                f.write_str("(sensitive value)")
+            }
             ImportKey::Identity(identity) => {
                 let given =
                     identity.as_map().into_iter().flatten().filter(|(_, value)| !value.is_null());

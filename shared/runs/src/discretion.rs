@@ -4,7 +4,7 @@
 use crate::secrets::Secret;
 use engine::Variables;
 use engine::changes::ResourceInstanceChange;
-use engine::plan::Plan;
+use engine::plan::{ImportKey, Plan};
 use language::diagnostics::Diagnostics;
 use language::module::Module;
 use serde_json::Value as Json;
@@ -60,6 +60,13 @@ impl Discretion {
         }
         for change in plan.changes.resources.iter().chain(&plan.drift) {
             self.of_change(plan, change);
+        }
+        for key in plan.imports.values() {
+            match key {
+                ImportKey::Id(_) => {}
+                ImportKey::SensitiveId(id) => self.learn(Value::shared_string(id.clone()), true),
+                ImportKey::Identity(identity) => self.learn(identity.clone(), false),
+            }
         }
         for invocation in &plan.changes.actions.all {
             self.learn(invocation.config.clone(), false);

@@ -6,9 +6,9 @@ use crate::value_json::{Shape, known, sensitive, unknown};
 use engine::changes::{Action, OutputChange, ResourceInstanceChange};
 use engine::plan::{ImportKey, Plan, PlanMode};
 use std::collections::BTreeMap;
+use values::Path;
 use values::address::{ResourceInstance, ResourceMode};
 use values::schema::Block;
-use values::{Path, Value};
 
 /// A plan as it is shown. Text and JSON are made from the same view.
 #[derive(Clone, Debug)]
@@ -33,26 +33,29 @@ pub struct RelevantAttribute {
     pub path: Path,
 }
 
-/// How an imported object is found.
-#[derive(Clone, Debug, Default, PartialEq)]
+/// An object that is imported.
+#[derive(Clone, Debug, PartialEq)]
 pub struct Import {
-    /// Its id, if it is found by one.
-    pub id: Option<String>,
-    /// Its identity, if it is found by that.
-    pub identity: Option<Value>,
+    /// What it is found by.
+    pub key: ImportKey,
     /// Configuration written for it.
     pub generated_config: Option<String>,
+}
+
+impl Import {
+    /// Its id, if it is found by one that may be shown.
+    pub(crate) fn shown_id(&self) -> Option<&str> {
+        match &self.key {
+            ImportKey::Id(id) => Some(id),
+            ImportKey::SensitiveId(_) | ImportKey::Identity(_) => None,
+        }
+    }
 }
 
 impl<'a> PlanView<'a> {
     /// A plan with nothing more to be said of it.
     pub fn new(plan: &'a Plan) -> PlanView<'a> {
-        let import = |key: &ImportKey| match key {
-            ImportKey::Id(id) => Import { id: Some(id.to_string()), ..Import::default() },
-            ImportKey::Identity(identity) => {
-                Import { identity: Some(identity.clone()), ..Import::default() }
-            }
-        };
+        let import = |key: &ImportKey| Import { key: key.clone(), generated_config: None };
         let imports = plan.imports.iter().map(|(address, key)| (address.clone(), import(key)));
         PlanView { plan, relevant: None, imports: imports.collect(), targeted: plan.targeted }
     }

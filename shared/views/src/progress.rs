@@ -324,6 +324,7 @@ pub fn write_outputs(
 fn labelled(key: &ImportKey) -> String {
     match key {
         ImportKey::Id(id) => format!("id={id}"),
+        ImportKey::SensitiveId(_) => format!("id={key}"),
         ImportKey::Identity(_) => format!("identity={key}"),
     }
 }

@@ -138,15 +138,6 @@ fn a_backend_that_does_not_say_where_its_state_is_fails_init() {
 }
 
 #[test]
-fn a_sensitive_identifier_is_refused_only_where_an_import_would_show_it() {
-    let import = "import {\n  to = terraform_data.a\n  id = sensitive(upper(\"secret\"))\n}\n";
-    let scene = Scene::new(&[ONE, ("import.tf", import)]);
-    scene.run(&["plan"]).assert_refused("nonsensitive()");
-    scene.succeed(&["import", "terraform_data.a", "x"]);
-    assert!(!scene.succeed(&["plan"]).stdout.contains("SECRET"));
-}
-
-#[test]
 fn what_an_overridden_block_ignores_is_a_warning() {
     let scene = Scene::new(&[
         ("main.tf", "resource \"terraform_data\" \"a\" { inpt = 1 }\n"),

@@ -1,6 +1,6 @@
 //! `import` blocks: which objects are taken over by which instances, and reading them.
 
-use super::import_key::{self, Purpose};
+use super::import_key;
 use super::import_targets;
 use super::refresh::{self, Refreshed, answered};
 use super::{PlanWalk, Target};
@@ -36,7 +36,8 @@ pub(super) async fn targets(
     resource: &ConfigResource,
 ) -> Option<ImportedObjects> {
     let asked = walk.options.imports.iter().filter(|(address, _)| {
-        address.config() == *resource && !walk.prior.instances.contains_key(address)
+        let recorded = walk.prior.instances.get(address);
+        address.config() == *resource && recorded.is_none_or(|state| state.current.is_none())
     });
     let asked: ImportedObjects =
         asked.map(|(a, id)| (a.clone(), ImportKey::Id(id.clone()))).collect();
@@ -60,9 +61,7 @@ pub(super) async fn targets(
                 let (address, key, reads) =
                     walk.context.evaluate(&ModuleInstance::root(), &data, None, |evaluation| {
                         let address = address(evaluation, &import.to)?;
-                        let purpose =
-                            if is_taken(&address) { Purpose::Check } else { Purpose::Import };
-                        let key = import_key::evaluate(evaluation, &import.by, purpose)?;
+                        let key = import_key::evaluate(evaluation, &import.by)?;
                         Some((address, key, std::mem::take(&mut evaluation.reads)))
                     })??;
                 let reader = Reader::Import(address.clone());
@@ -147,7 +146,7 @@ pub(super) fn target(
     import: &Import,
 ) -> Option<(ResourceInstance, ImportKey)> {
     let address = address(evaluation, &import.to)?;
-    Some((address, import_key::evaluate(evaluation, &import.by, Purpose::Import)?))
+    Some((address, import_key::evaluate(evaluation, &import.by)?))
 }
 
 /// One name or evaluated key of an address.
@@ -304,11 +303,13 @@ pub(super) async fn read(
         None
     };
     let (id, identity) = match key {
-        ImportKey::Id(id) => (id.clone(), None),
-        ImportKey::Identity(given) => match import_key::conforming(given, &declared.schema) {
-            Ok(identity) => (Arc::default(), Some(identity)),
-            Err(problem) => return fail(import_key::INVALID_IDENTITY, problem),
-        },
+        ImportKey::Id(id) | ImportKey::SensitiveId(id) => (id.clone(), None),
+        ImportKey::Identity(given) => {
+            match import_key::conforming(&given.unmark_deep(), &declared.schema) {
+                Ok(identity) => (Arc::default(), Some(identity)),
+                Err(problem) => return fail(import_key::INVALID_IDENTITY, problem),
+            }
+        }
     };
     let request = ImportResourceRequest {
         ty: address.resource.ty.clone(),

@@ -11,29 +11,16 @@ use values::{Type, Value};
 /// Why a value names no object.
 type Unsuitable = (&'static str, Option<Cause>);
 
-/// What a key is evaluated for.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Purpose {
-    /// To import an object, which shows the key.
-    Import,
-    /// To find mistakes. Nobody sees the key, so it may be sensitive.
-    Check,
-}
-
 /// `None` after an error, which is among the evaluation's diagnostics.
-pub(super) fn evaluate(
-    evaluation: &mut Evaluation<'_>,
-    by: &ImportBy,
-    purpose: Purpose,
-) -> Option<ImportKey> {
+pub(super) fn evaluate(evaluation: &mut Evaluation<'_>, by: &ImportBy) -> Option<ImportKey> {
     let (expression, before) = (by.expression(), evaluation.diagnostics.len());
     let value = value_of(evaluation, by);
     if evaluation.diagnostics.iter().skip(before).any(Diagnostic::is_error) {
         return None;
     }
     let (summary, key) = match by {
-        ImportBy::Id(_) => (INVALID_ID, identifier(&value, purpose)),
-        ImportBy::Identity(_) => (INVALID_IDENTITY, identity(value, purpose)),
+        ImportBy::Id(_) => (INVALID_ID, identifier(&value)),
+        ImportBy::Identity(_) => (INVALID_IDENTITY, identity(value)),
     };
     let (problem, cause) = match key {
         Ok(key) => return Some(key),
@@ -50,7 +37,7 @@ pub(super) fn evaluate(
 /// The same while validating, where what is not known yet may still do.
 pub(super) fn validate(evaluation: &mut Evaluation<'_>, by: &ImportBy) {
     if value_of(evaluation, by).is_wholly_known() && evaluation.diagnostics.is_empty() {
-        evaluate(evaluation, by, Purpose::Check);
+        evaluate(evaluation, by);
     }
 }
 
@@ -62,7 +49,7 @@ fn value_of(evaluation: &mut Evaluation<'_>, by: &ImportBy) -> Value {
     }
 }
 
-fn identifier(value: &Value, purpose: Purpose) -> Result<ImportKey, Unsuitable> {
+fn identifier(value: &Value) -> Result<ImportKey, Unsuitable> {
     Err(match value.as_str() {
         _ if value.marks().is_ephemeral() => (
             "The import ID value is unsuitable: it is derived from an ephemeral value.",
@@ -73,15 +60,12 @@ fn identifier(value: &Value, purpose: Purpose) -> Result<ImportKey, Unsuitable> 
             "The import block \"id\" argument depends on resource attributes that cannot be determined until apply, so Terraform cannot plan to import this resource.",
             Some(Cause::Unknown),
         ),
-        _ if value.marks().is_sensitive() && purpose == Purpose::Import => (
-            "The import ID value is unsuitable: it is derived from a sensitive value, which would be shown. Where it may be, say so with nonsensitive().",
-            Some(Cause::Sensitive),
-        ),
         None => ("The import ID value is unsuitable: not a string.", None),
         Some("") => (
             "The import ID value evaluates to an empty string, please provide a non-empty value.",
             None,
         ),
+        Some(id) if value.marks().is_sensitive() => return Ok(ImportKey::SensitiveId(id.into())),
         Some(id) => return Ok(ImportKey::Id(id.into())),
     })
 }
@@ -89,7 +73,7 @@ fn identifier(value: &Value, purpose: Purpose) -> Result<ImportKey, Unsuitable> 
 pub(super) const INVALID_ID: &str = "Invalid import id argument";
 pub(super) const INVALID_IDENTITY: &str = "Invalid import identity argument";
 
-fn identity(value: Value, purpose: Purpose) -> Result<ImportKey, Unsuitable> {
+fn identity(value: Value) -> Result<ImportKey, Unsuitable> {
     Err(match value.deep_marks() {
         marks if marks.is_ephemeral() => (
             "The identity is derived from an ephemeral value, which a plan cannot keep.",
@@ -98,10 +82,6 @@ fn identity(value: Value, purpose: Purpose) -> Result<ImportKey, Unsuitable> {
         _ if !value.is_wholly_known() => (
             "The identity depends on values that are known only after apply, and the object is read while planning. Apply what it depends on first, with -target.",
             Some(Cause::Unknown),
-        ),
-        marks if marks.is_sensitive() && purpose == Purpose::Import => (
-            "The identity is derived from a sensitive value, which would be shown. Where it may be, say so with nonsensitive().",
-            Some(Cause::Sensitive),
         ),
         _ if value.as_map().is_none() => {
             ("The identity must be an object, such as { name = \"example\" }.", None)

@@ -396,8 +396,8 @@ async fn a_pull_request_ends_with_its_plan() {
 }
 
 #[tokio::test]
-async fn what_is_imported_is_counted() {
-    let main = "import {\n  to = terraform_data.a\n  id = \"x\"\n}\nresource \"terraform_data\" \"a\" {\n}\n";
+async fn what_is_imported_is_counted_and_a_sensitive_id_is_not_told() {
+    let main = "import {\n  to = terraform_data.a\n  id = sensitive(lower(\"CANARY\"))\n}\nresource \"terraform_data\" \"a\" {\n  triggers_replace = 1\n}\n";
     let scene = scene(DEPLOYMENT);
     let run = scene.begin("r1", Mode::Deploy).await;
     let files = [("plumb.toml", PLUMB), ("network/main.tf", main)];
@@ -406,6 +406,7 @@ async fn what_is_imported_is_counted() {
     let report = scene.report(&run, Outcome::Waiting, None).await;
     assert_eq!(report.changes.unwrap().import, 1);
     assert!(status_line(&report).contains("1 to import"), "{}", status_line(&report));
+    assert!(report.details.is_some() && !format!("{report:?}").contains("canary"), "{report:?}");
 }
 
 #[tokio::test]

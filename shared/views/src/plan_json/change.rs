@@ -5,6 +5,7 @@ use crate::json::{Escape, Fields, Json, write_array};
 use crate::plan_view::{Import, PlanView, is_moved};
 use crate::value_json::{Shape, index_json, known, sensitive, unknown};
 use engine::changes::{Action, OutputChange, ResourceInstanceChange};
+use engine::plan::ImportKey;
 use engine::plan::{PlanMode, Seen};
 use values::Value;
 
@@ -65,11 +66,10 @@ fn push_change(view: &PlanView<'_>, change: &ResourceInstanceChange, out: &mut S
 
 fn push_import(import: &Import, fields: &mut Fields<'_>) {
     let mut importing = Fields::begin(fields.key("importing"), Escape::Html);
-    if let Some(id) = &import.id {
-        importing.string("id", id);
-    }
-    if let Some(identity) = &import.identity {
-        importing.json("identity", &known(identity));
+    // This format has all sensitive values.
+    match &import.key {
+        ImportKey::Id(id) | ImportKey::SensitiveId(id) => importing.string("id", id),
+        ImportKey::Identity(identity) => importing.json("identity", &known(identity)),
     }
     importing.end();
     if let Some(config) = &import.generated_config {

@@ -51,7 +51,7 @@ pub(super) fn comment(
     // "will be imported" says it already.
     let only_imported = change.action == Action::NoOp && !only_moved;
     if let Some(import) = import.filter(|_| !only_imported) {
-        out.push_str(&match &import.id {
+        out.push_str(&match import.shown_id() {
             Some(id) => colour.paint_part("  # [reset](imported from \"{}\")\n", &[id]),
             None => colour.paint_part("  # [reset](will be imported first)\n", &[]),
         });

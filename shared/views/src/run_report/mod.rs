@@ -246,7 +246,7 @@ pub struct ChangeReport {
     /// Which deposed object, if not the current one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deposed: Option<String>,
-    /// The identifier that it is imported by; empty where it has another identity.
+    /// The identifier that it is imported by; empty where that is sensitive, or it has another identity.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub imported: Option<String>,
     /// Why, in a few words, where it is not plain.

@@ -108,7 +108,7 @@ fn report(
         action: change.action,
         moved_from: moved.map(ToString::to_string),
         deposed: change.deposed.as_ref().map(ToString::to_string),
-        imported: import.map(|import| import.id.clone().unwrap_or_default()),
+        imported: import.map(|import| import.shown_id().unwrap_or_default().to_owned()),
         reason: reason_and_actions(view, change),
         danger,
         holds: holds(change).map(str::to_owned),

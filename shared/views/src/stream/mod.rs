@@ -276,7 +276,7 @@ fn change_json(view: &PlanView<'_>, change: &ResourceInstanceChange) -> (&'stati
         }
         if let Some(import) = import {
             let mut importing = Fields::begin(fields.key("importing"), Escape::Minimal);
-            if let Some(id) = &import.id {
+            if let Some(id) = import.shown_id() {
                 importing.string("id", id);
             }
             importing.end();

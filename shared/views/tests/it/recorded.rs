@@ -3,7 +3,7 @@
 use crate::hooks::{Sink, Time};
 use crate::reader::read_plan;
 use engine::changes::ResourceInstanceChange;
-use engine::plan::Plan;
+use engine::plan::{ImportKey, Plan};
 use serde_json::Value as Json;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
@@ -52,7 +52,7 @@ fn view<'a>(plan: &'a Plan, recorded: &Json) -> PlanView<'a> {
         plan.changes.resources.iter().find(of).map(|r| (r, c))
     }) {
         if let Some(id) = recorded["change"]["importing"]["id"].as_str() {
-            let import = Import { id: Some(id.to_owned()), ..Import::default() };
+            let import = Import { key: ImportKey::Id(id.into()), generated_config: None };
             view.imports.insert(change.address.clone(), import);
         }
     }

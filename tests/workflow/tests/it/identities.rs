@@ -85,6 +85,28 @@ fn an_object_is_imported_by_its_identity() {
 }
 
 #[test]
+fn what_is_sensitive_finds_an_object_and_is_shown_only_where_the_provider_repeats_it() {
+    for by in ["id = sensitive(ID)", "identity = { id = sensitive(ID) }"] {
+        let (estate, id) = unmanaged();
+        let changed = THING.replace("name = \"a\"", "name = \"b\"");
+        estate.configure(&(import(&by.replace("ID", &id.to_string())) + &changed));
+        let said = estate.succeed(&["plan", "-out=plan"]).said()
+            + &estate.succeed(&["plan", "-json"]).said()
+            + &estate.succeed(&["explain", "test_thing.a", "plan"]).said()
+            + &estate.succeed(&["show", "plan"]).said();
+        assert!(
+            said.contains("=(sensitive value)]") && said.contains("be imported first"),
+            "{said}"
+        );
+        for line in said.lines().filter(|line| line.contains(id.as_str().unwrap())) {
+            assert!(!line.contains("import"), "{line}");
+        }
+        estate.succeed(&["apply", "plan"]);
+        assert_eq!(estate.thing("b")["id"], id);
+    }
+}
+
+#[test]
 fn an_identity_that_names_nothing_is_refused_at_its_line() {
     for (by, says) in [
         ("identity = {}", "needs the attribute \"id\""),
@@ -92,7 +114,6 @@ fn an_identity_that_names_nothing_is_refused_at_its_line() {
         ("identity = { id = [] }", "is unsuitable"),
         ("identity = null", "must be an object"),
         ("identity = { id = uuid() }", "known only after apply"),
-        ("identity = { id = sensitive(1) }", "sensitive value"),
         ("identity = { id = 1 }\n id = 1", "remove one of the two"),
     ] {
         Estate::new(&(import(by) + THING)).run(&["plan"]).assert_failed(&[says, "main.tf line"]);

@@ -108,6 +108,7 @@ impl OutputChangeForm {
 #[derive(Serialize, Deserialize)]
 pub(super) enum ImportForm {
     Id(Arc<str>),
+    SensitiveId(Arc<str>),
     Identity(ValueForm),
 }
 
@@ -118,6 +119,7 @@ impl ImportForm {
     ) -> Result<ImportForm, SavedPlanError> {
         Ok(match key {
             ImportKey::Id(id) => ImportForm::Id(id.clone()),
+            ImportKey::SensitiveId(id) => ImportForm::SensitiveId(id.clone()),
             ImportKey::Identity(identity) => {
                 ImportForm::Identity(ValueForm::from_value(identity, || address.to_string())?)
             }
@@ -126,6 +128,7 @@ impl ImportForm {
     pub(super) fn into_key(self) -> Result<ImportKey, SavedPlanError> {
         Ok(match self {
             ImportForm::Id(id) => ImportKey::Id(id),
+            ImportForm::SensitiveId(id) => ImportKey::SensitiveId(id),
             ImportForm::Identity(identity) => ImportKey::Identity(identity.into_value()?),
         })
     }
