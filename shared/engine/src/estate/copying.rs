@@ -277,12 +277,42 @@ impl Estate {
         match self.check_target(target, source).await? {
             Some(header) if header.sealed.is_none() => Ok(None),
             Some(header) if header.sealed == seal => Ok(Some(header)),
-            Some(header) => Ok(Some(target.set_seal(header, seal).await?)),
+            Some(header) => {
+                self.remove_outdated(target, &header).await?;
+                let returning = EstateHeader { version: header.version, ..source.clone() };
+                Ok(Some(target.set_seal(returning, seal).await?))
+            }
             None => {
                 let fresh = EstateHeader { version: Version::absent(), ..source.clone() };
                 Ok(Some(target.set_seal(fresh, seal).await?))
             }
         }
+    }
+
+    /// Removes what records that come back have left behind at `target`, and is not as it is here.
+    async fn remove_outdated(
+        &self,
+        target: &Estate,
+        sealed: &EstateHeader,
+    ) -> Result<(), CopyError> {
+        let (key, listed) = (target.keys.estate()?, target.keys.workspaces());
+        let here: BTreeMap<Key, Record> =
+            self.store.get_all(&self.keys.all()).await?.into_iter().collect();
+        let there = target.store.get_all(&target.keys.all()).await?;
+        // Still sealed after they were read: none of them is of a copy that somebody else has finished.
+        if target.read_header_of_sealed().await?.as_ref() != Some(sealed) {
+            return Err(EstateError::Contended { key, attempts: 1 }.into());
+        }
+        for (old, record) in there {
+            let now = here.get(&self.keys.relocate(&target.keys, &old)?);
+            if old != key
+                && !old.as_str().starts_with(&listed)
+                && now.is_none_or(|now| now.body != record.body)
+            {
+                target.store.delete(&old, &record.version).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Writes a header as it is but for its seal, if nobody has changed it since it was read.

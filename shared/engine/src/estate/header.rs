@@ -36,6 +36,7 @@ pub struct EstateHeader {
     /// Transactions that have begun and not ended.
     pub under_way: Vec<PlanId>,
     pub(crate) self_referring_modules: SelfReferringModules,
+    pub(crate) taken_over_at: Option<u64>,
     pub(crate) sealed: Option<Seal>,
     pub(crate) version: Version,
     pub(crate) unknown: UnknownFields,
@@ -48,6 +49,7 @@ impl EstateHeader {
             serial: body.serial,
             under_way: body.under_way,
             self_referring_modules: body.self_referring_modules,
+            taken_over_at: body.taken_over_at,
             sealed: body.sealed,
             version,
             unknown: body.unknown,
@@ -61,6 +63,7 @@ impl EstateHeader {
             serial: self.serial,
             under_way: self.under_way.clone(),
             self_referring_modules: self.self_referring_modules.clone(),
+            taken_over_at: self.taken_over_at,
             sealed: self.sealed.clone(),
             unknown: self.unknown.clone(),
         }
@@ -134,6 +137,7 @@ impl Estate {
             serial: 0,
             under_way: Vec::new(),
             self_referring_modules: SelfReferringModules::default(),
+            taken_over_at: None,
             sealed: None,
             version: Version::absent(),
             unknown: UnknownFields::new(),

@@ -28,6 +28,18 @@ pub enum TakeOverError {
         /// The store.
         place: String,
     },
+    /// The state has gone on since it was taken over.
+    #[error(
+        "this state was taken over at serial {then} and has serial {now} by now, so that the records may lack objects, which a plan \
+         would make again. Nothing was changed. If Terraform alone has applied since, run `terraform state pull > FILE` and \
+         `plumb state push -force FILE`; if both have, import what the records lack"
+    )]
+    Newer {
+        /// Its serial when it was taken over.
+        then: u64,
+        /// Its serial now.
+        now: u64,
+    },
     /// A record is not as it was written.
     #[error(
         "the record {key} in {place} is not as it was written, so somebody else writes there. The estate stays sealed, \
@@ -74,6 +86,7 @@ impl Estate {
         let header = EstateHeader {
             lineage: state.lineage.clone().unwrap_or_else(|| header.lineage.clone()),
             serial: state.serial,
+            taken_over_at: Some(state.serial),
             ..header
         };
         let header = self.set_seal(header, Some(Seal::TakingOver(from.to_owned()))).await?;
@@ -116,7 +129,10 @@ impl Estate {
         let is_empty = self.store.list(&self.keys.records()).await?.is_empty();
         match is_empty && header.under_way.is_empty() {
             true => Ok(Some(header)),
-            false if state.lineage.as_ref() == Some(&header.lineage) => Ok(None),
+            false if state.lineage.as_ref() == Some(&header.lineage) => {
+                let (then, now) = (header.taken_over_at.unwrap_or(header.serial), state.serial);
+                if now > then { Err(TakeOverError::Newer { then, now }) } else { Ok(None) }
+            }
             false => Err(occupied()),
         }
     }

@@ -179,3 +179,17 @@ async fn an_estate_under_way_is_not_copied() {
     assert!(matches!(refused, Err(CopyError::UnderWay { .. })));
     assert!(busy.read_header().await.unwrap().is_some());
 }
+
+#[tokio::test]
+async fn records_that_have_changed_come_back() {
+    let (old, new) = (filled().await, Arc::new(MemoryStore::new()));
+    let (from, to) = (estate_with(old.clone(), clock(), 2), estate_with(new.clone(), clock(), 3));
+    from.copy_to(&to).await.unwrap();
+    for entry in new.list("state/prod/r/i/").await.unwrap() {
+        new.delete(&entry.key, &entry.version).await.unwrap();
+    }
+    new.put_if_absent(&key("r/i/a"), "changed".into()).await.unwrap();
+    to.copy_to(&from).await.unwrap();
+    assert_eq!(bodies(&old).await, bodies(&new).await);
+    from.read_header().await.unwrap();
+}

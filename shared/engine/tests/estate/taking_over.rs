@@ -74,6 +74,8 @@ async fn the_estate_says_what_the_file_said() {
     let text = |state: &State| String::from_utf8(state_file::write(state, "").unwrap()).unwrap();
     assert_eq!(text(&reading.state), text(&state()));
     assert_eq!(estate.take_over(&state(), "file", &principal()).await.unwrap(), None);
+    let newer = estate.take_over(&State { serial: 8, ..state() }, "file", &principal()).await;
+    assert!(matches!(newer, Err(TakeOverError::Newer { then: 7, now: 8 })), "{newer:?}");
     let other = State { lineage: None, ..state() };
     let refused = estate.take_over(&other, "file", &principal()).await;
     assert!(matches!(refused, Err(TakeOverError::Occupied { .. })), "{refused:?}");
@@ -107,8 +109,11 @@ async fn killed_after_any_write_the_estate_stays_closed_and_the_same_call_begins
         }
         // The state may have moved on meanwhile.
         let later = State { serial: 8, ..state };
-        let taken = estate.take_over(&later, "file", &principal).await.unwrap();
-        assert_eq!(taken, (last < 5).then_some(3), "{last}");
+        let taken = estate.take_over(&later, "file", &principal).await;
+        match last {
+            5 => assert!(matches!(taken, Err(TakeOverError::Newer { .. })), "{taken:?}"),
+            _ => assert_eq!(taken.unwrap(), Some(3), "{last}"),
+        }
         assert_eq!(estate.read().await.unwrap().state.instances.len(), 2);
         assert_eq!(store.list("state/prod/r/").await.unwrap().len(), 3);
     }

@@ -21,6 +21,9 @@ pub struct EstateBody {
     /// Modules whose instances referred to each other in any transaction so far.
     #[serde(default, skip_serializing_if = "SelfReferringModules::is_empty")]
     pub self_referring_modules: SelfReferringModules,
+    /// The serial of the state that was taken over, if one was.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub taken_over_at: Option<u64>,
     /// Why nothing may be planned or changed here.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sealed: Option<Seal>,
