@@ -8,6 +8,7 @@ use crate::object_codec::{check_storable, mark_by_schema};
 use crate::provider_diagnostics::{CallFailure, accepted, not_deferred};
 use providers::{Provider, ProviderDiagnostic, ReadResourceRequest, TypedSchema};
 use values::Marks;
+use values::address::ResourceInstance;
 
 /// What the world has where `known` was; `None` where that is gone. Warnings beside it.
 pub(crate) async fn read_object(
@@ -18,14 +19,7 @@ pub(crate) async fn read_object(
     known: &Object,
 ) -> Result<(Option<Object>, Vec<ProviderDiagnostic>), CallFailure> {
     context.environment.hook(|h| h.pre_refresh(object, &known.value));
-    let request = ReadResourceRequest {
-        ty: object.address.resource.ty.clone(),
-        current: known.value.unmark_deep(),
-        private: known.private.clone(),
-        provider_meta: None,
-        identity: known.identity_value(schema),
-        deferral_allowed: context.deferrals.are_allowed(),
-    };
+    let request = read_request(context, schema, object.address, known);
     let (answer, warnings) = accepted(provider.read_resource(request).await)?;
     not_deferred(answer.deferred)?;
     check_storable(provider, schema, object.address, &answer.state)?;
@@ -43,4 +37,21 @@ pub(crate) async fn read_object(
         ..known.clone()
     });
     Ok((now, warnings))
+}
+
+/// What a provider is asked for that.
+pub(crate) fn read_request(
+    context: &EvalContext,
+    schema: &TypedSchema,
+    address: &ResourceInstance,
+    known: &Object,
+) -> ReadResourceRequest {
+    ReadResourceRequest {
+        ty: address.resource.ty.clone(),
+        current: known.value.unmark_deep(),
+        private: known.private.clone(),
+        provider_meta: None,
+        identity: known.identity_value(schema),
+        deferral_allowed: context.deferrals.are_allowed(),
+    }
 }

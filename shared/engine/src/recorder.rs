@@ -2,13 +2,13 @@
 
 use crate::checks::CheckResults;
 use crate::object::DeposedKey;
-use crate::record::body::{ClaimedAction, ClaimedObject, ProvisionersStanding};
+use crate::record::body::{Claim, ClaimedAction, ClaimedObject, ProvisionersStanding};
 use crate::state::{InstanceState, OutputState, State};
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use values::address::ResourceInstance;
+use values::address::{ProviderConfigAddress, ResourceInstance};
 use values::{Path, Value};
 
 /// A result could not be recorded.
@@ -28,9 +28,11 @@ pub struct Call {
     pub object: ClaimedObject,
     /// What happens to it: [`ClaimedAction::Create`], `Update` or `Delete`; a replacement has two calls.
     pub action: ClaimedAction,
+    /// Who is asked, where that need not be the provider configuration of what is recorded.
+    pub provider: Option<ProviderConfigAddress>,
     /// Before a create: the current object is put aside under this key, in the same write.
     pub put_aside: Option<DeposedKey>,
-    /// Before an update: what is sensitive afterwards is recorded so already, in the same write. Whoever reads the
+    /// What is sensitive afterwards is recorded so already, in the same write. Whoever reads the
     /// world before the result is recorded finds the new values.
     pub sensitive_paths: Vec<Path>,
     /// A request token by which the provider finds what it was asked to create.
@@ -49,6 +51,7 @@ impl Call {
         Call {
             object,
             action,
+            provider: None,
             put_aside: None,
             sensitive_paths: Vec::new(),
             token: None,
@@ -214,13 +217,8 @@ pub trait Recorder: Send + Sync {
 
     /// What became of a create cannot be found out: the record says from now on that the object may exist,
     /// and nothing more is done to the instance. Other objects stay as they are recorded.
-    async fn doubt(
-        &self,
-        address: &ResourceInstance,
-        object: &ClaimedObject,
-        token: Option<&str>,
-    ) -> Result<(), RecordError> {
-        let _ = (address, object, token);
+    async fn doubt(&self, address: &ResourceInstance, claim: &Claim) -> Result<(), RecordError> {
+        let _ = (address, claim);
         Ok(())
     }
 

@@ -28,7 +28,7 @@ pub async fn import(
     }
     let context = workplace.context();
     let (object, diagnostics) =
-        context.find(&source.configuration, variables, state, &address, &id).await;
+        context.import(&source.configuration, variables, state, &address, &id).await;
     let Some(object) = object else { return Ok((None, diagnostics)) };
     let editor =
         Editor { estate, contract: workplace.contract.as_ref(), terms: workplace.terms, principal };

@@ -94,10 +94,11 @@ pub async fn plan(workplace: &Workplace, request: PlanRequest) -> Result<PlanOut
             ),
         )
     }));
+    diagnostics.extend(doubts(&reading));
     diagnostics.extend(cut_off(workplace, &reading).await?);
     diagnostics.extend(cut_off_actions(workplace, &reading, configuration).await?);
     let write_set = saved_plan::write_set(&plan, &reading);
-    let read_set = saved_plan::read_set(&plan, &reading, &write_set);
+    let read_set = saved_plan::read_set(configuration, &plan, &reading, &write_set);
     let key_sets = std::mem::take(&mut plan.reads.key_sets);
     let created = workplace.now();
     let saved = SavedPlan {
@@ -121,6 +122,18 @@ pub async fn plan(workplace: &Workplace, request: PlanRequest) -> Result<PlanOut
         plan,
     };
     Ok(PlanOutcome { saved, diagnostics, verdicts })
+}
+
+/// Warns of creates in doubt, also where the plan does not touch them: a destroy would seem to leave nothing.
+fn doubts(reading: &EstateReading) -> impl Iterator<Item = Diagnostic> {
+    let doubted = reading.records.iter().filter(|(_, facts)| facts.doubt.is_some());
+    doubted.map(|(address, _)| {
+        let detail = format!(
+            "A create of {address} was cut off, and an object may exist that this plan does not show. If it does, run \
+             `plumb adopt '{address}' ID`; if not, or once it is deleted or imported at another address, `plumb dismiss '{address}'`."
+        );
+        Diagnostic::warning("A create is in doubt", detail)
+    })
 }
 
 /// Warns of calls that a dead transaction had in flight: this plan may not show what they came to.

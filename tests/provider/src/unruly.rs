@@ -3,7 +3,8 @@
 //! - `legacy` makes it answer as the legacy SDK says that it does.
 //! - `needs` names a file: while that is not there, reads and plans are deferred, whether that is allowed or not. So is the
 //!   plan where it is not known which.
-//! - `handed` is what private data its last change was given. Every call adds a letter to them.
+//! - `handed` is what private data its last change was given. Every call adds a letter to them. A deletion that
+//!   `tells` fails with them.
 //! - It is identified by `id`, which was `name` in version 0 of its identity. A call that is not given the identity of an
 //!   object with `identified` fails.
 
@@ -138,14 +139,15 @@ pub(crate) fn apply(
     let mut diagnostics = check_identity(&prior, &request.planned_identity)?;
     let rule = if planned.is_null() { broken(&prior, "delete") } else { broken(&planned, "apply") };
     diagnostics.extend(rule.starts_with("fails").then(|| error("It fails")));
+    let handed = String::from_utf8_lossy(&request.planned_private);
+    diagnostics.extend((rule == "tells").then(|| error(format!("Handed {handed}"))));
     let state = match &*rule {
-        "kept" | "fails" => prior,
+        "kept" | "fails" | "tells" => prior,
         "fails_with_null" => Value::null(OBJECT.clone()),
         _ if planned.is_null() => planned.clone(),
         rule => {
             let id = Value::shared_string(text(&planned, "id").unwrap_or_else(|| "made".into()));
-            let handed = Value::string(String::from_utf8_lossy(&request.planned_private));
-            spoilt(with(&planned, [("id", id), ("handed", handed)]), rule)
+            spoilt(with(&planned, [("id", id), ("handed", Value::string(handed))]), rule)
         }
     };
     Ok(wire::apply_resource_change::Response {

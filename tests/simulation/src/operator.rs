@@ -25,7 +25,7 @@ impl Scene {
     ) -> bool {
         let scene = self.clone();
         let text = configuration.text();
-        let work = move |process| async move { scene.decide_in(process, text).await };
+        let work = move |process| async move { scene.decide_in(process, text, may_fail).await };
         match self.scheduler.run(name.to_owned(), may_fail, work).await {
             Ended::With(Ok(words)) => {
                 if !words.is_empty() {
@@ -45,7 +45,12 @@ impl Scene {
         }
     }
 
-    async fn decide_in(self, process: ProcessId, text: String) -> Result<Vec<String>, String> {
+    async fn decide_in(
+        self,
+        process: ProcessId,
+        text: String,
+        may_fail: bool,
+    ) -> Result<Vec<String>, String> {
         let files: Memory = [("main.tf", text)].into_iter().collect();
         let workplace = workplace(&self.scheduler, process, None, &self.habits, files)
             .map_err(|e| e.to_string())?;
@@ -91,6 +96,7 @@ impl Scene {
             match (open.first(), occupied) {
                 (Some(id), false) => {
                     let source = read_source(&workplace)?;
+                    let is_declared = source.configuration.resource(&address.config()).is_some();
                     let request = ObjectRequest {
                         source,
                         variables: Variables::new(),
@@ -102,11 +108,13 @@ impl Scene {
                         words.push(format!("cannot adopt {address} yet"));
                         continue;
                     }
-                    let (adopted, _) = adopted.map_err(|e| e.to_string())?;
+                    let (adopted, said) = adopted.map_err(|e| e.to_string())?;
                     match adopted {
                         Some(_) => words.push(format!("adopts {id} as {address}")),
+                        None if is_declared && !may_fail => {
+                            self.violated(format!("Unadoptable: {id} as {address}: {said:?}"));
+                        }
                         None => {
-                            // Its type is in no configuration any more.
                             self.delete_by_hand(&open);
                             words.push(format!("cannot adopt {id} as {address}, and deletes it"));
                         }

@@ -6,7 +6,7 @@ use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::session::{Session, invalid_workspace};
-use engine::estate::{Estate, EstateError, PushRules};
+use engine::estate::{Estate, EstateError, EstateReading, PushRules};
 use engine::existing_state::{DEFAULT_WORKSPACE, WORKSPACES_BESIDE};
 use engine::state::State;
 use records::Opening;
@@ -151,9 +151,10 @@ async fn delete(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let (estate, _) = estate_of(session, &workspace, Opening::Existing).await?;
     let managed = match estate.read().await {
         Ok(reading) => {
-            let managed = objects(&reading.state, true).next().is_some();
+            let managed = objects(&reading.state, true).next().is_some()
+                || reading.unsettled().next().is_some();
             if managed && !force {
-                return Err(not_empty(&workspace, &reading.state));
+                return Err(not_empty(&workspace, &reading));
             }
             managed
         }
@@ -176,8 +177,12 @@ async fn delete(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     Ok(0)
 }
 
-fn not_empty(workspace: &WorkspaceName, state: &State) -> Failure {
-    let listed: String = objects(state, false).map(|object| format!("\n  - {object}")).collect();
+fn not_empty(workspace: &WorkspaceName, reading: &EstateReading) -> Failure {
+    let unsettled = reading.unsettled().map(|address| format!("{address} (may exist)"));
+    let listed: String = objects(&reading.state, false)
+        .chain(unsettled)
+        .map(|object| format!("\n  - {object}"))
+        .collect();
     Failure::error(
         "Workspace is not empty",
         format!(

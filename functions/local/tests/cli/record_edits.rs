@@ -335,6 +335,16 @@ fn an_object_is_imported_and_a_plan_from_before_is_stale() {
 }
 
 #[test]
+fn a_move_that_is_not_applied_yet_keeps_imports_from_its_target_alone() {
+    let scene = applied();
+    let moved = "moved {\n from = terraform_data.alone\n to = terraform_data.renamed\n}\n";
+    let other = "resource \"terraform_data\" \"other\" {}\n";
+    scene.write("main.tf", (MAIN.replace("alone", "renamed") + moved + other).as_bytes());
+    scene.succeed(&["import", "terraform_data.other", "x"]);
+    scene.run(&["import", "terraform_data.renamed", "y"]).assert_refused("moves to this address");
+}
+
+#[test]
 fn a_block_need_not_be_right_yet_for_an_import() {
     let scene = applied();
     let more = "resource \"terraform_data\" \"z\" {\n  input = nosuch.thing.at_all\n}\nresource \"terraform_data\" \"y\" {\n  bogus = 1\n}\n";

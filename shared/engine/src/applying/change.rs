@@ -1,7 +1,7 @@
 //! Making one change: create, update, or read while applying.
 
 use super::members::{Part, Place};
-use super::settling::{Outcome, Settling, import_identity};
+use super::settling::{Outcome, Settling};
 use super::target::{Basis, FinalPlan, Target};
 use super::{ApplyWalk, request_token};
 use crate::changes::{Action, ResourceInstanceChange};
@@ -138,7 +138,11 @@ impl Target {
 
     /// Another invocation made the change: its result is what dependents need.
     async fn take_recorded(self: &Arc<Self>, change: &ResourceInstanceChange) -> bool {
-        let Ok(Some(object)) = self.recorded().await else { return false };
+        let Ok(recorded) = self.recorded().await else { return false };
+        let Some(object) = recorded else {
+            self.is_gone().await;
+            return false;
+        };
         self.made(change, object.value).await
     }
 
@@ -198,6 +202,16 @@ impl Target {
         })
     }
 
+    fn settling<'a>(&'a self, change: &'a ResourceInstanceChange) -> Settling<'a> {
+        Settling {
+            context: &self.walk.context,
+            provider: &*self.provider,
+            schema: &self.schema,
+            configured: &change.provider,
+            address: &self.address,
+        }
+    }
+
     /// Finds out what became of the call that an earlier invocation had in flight.
     async fn settle(
         &self,
@@ -206,18 +220,11 @@ impl Target {
         claim: &Claim,
     ) -> Option<Work> {
         let context = &self.walk.context;
-        let settling = Settling {
-            context,
-            provider: &*self.provider,
-            schema: &self.schema,
-            configured: &change.provider,
-            address: &self.address,
-        };
         if !self.walk.may_settle(&self.address, claim).await {
             return None;
         }
         let recorded = self.walk.records.get(&self.address).current;
-        match settling.settle(claim, recorded.as_ref()).await {
+        match self.settling(change).settle(claim, recorded.as_ref()).await {
             Outcome::There(mut object) => {
                 object.value = mark_by_configuration(&self.schema, config, &object.value);
                 let plan = self.final_plan(change, config, &Basis::World(&object)).await?;
@@ -345,10 +352,9 @@ impl Target {
 
     /// An object may exist, and nothing tells which.
     async fn doubt(&self, claim: &Claim) {
-        let token = claim.token.as_deref();
         let recorder = &self.walk.recorder;
         self.walk.members.step(&self.address, false);
-        if let Err(e) = recorder.doubt(&self.address, &claim.object, token).await {
+        if let Err(e) = recorder.doubt(&self.address, claim).await {
             self.fail(&e.summary, e.detail);
         }
         self.walk.members.note_doubt(&self.address);
@@ -418,7 +424,7 @@ impl Target {
         let Some(schemas) = self.walk.context.pool.schema(&change.provider.provider) else {
             return false;
         };
-        let call = self.described(change, &plan, config, &schemas, token);
+        let call = self.described(change, &plan, config, &schemas, token).await;
         if !self.begin(&call).await {
             return false;
         }
@@ -445,7 +451,7 @@ impl Target {
     }
 
     /// A call with all by which its outcome can be found out later.
-    fn described(
+    async fn described(
         &self,
         change: &ResourceInstanceChange,
         plan: &FinalPlan,
@@ -453,31 +459,28 @@ impl Target {
         schemas: &ProviderSchema,
         token: Option<String>,
     ) -> Call {
-        let provisioners = self.provisioners_standing(change);
-        let reaches_outside = self.provider.reaches_outside();
+        let update = Call {
+            provider: Some(change.provider.clone()),
+            provisioners: self.provisioners_standing(change),
+            reaches_outside: self.provider.reaches_outside(),
+            sensitive_paths: paths_beyond_schema(&self.schema, &plan.config),
+            ..Call::new(ClaimedObject::Current, ClaimedAction::Update)
+        };
         if !plan.creates() {
-            let update = Call::new(ClaimedObject::Current, ClaimedAction::Update);
-            return Call {
-                provisioners,
-                reaches_outside,
-                sensitive_paths: paths_beyond_schema(&self.schema, &plan.planned),
-                ..update
-            };
+            return update;
         }
         let random = &*self.walk.context.environment.random;
-        let replaces = change.action == Action::CreateThenDelete;
+        let token =
+            token.or_else(|| request_token::is_known(schemas).then(|| request_token::new(random)));
+        let replaced = (change.action == Action::CreateThenDelete).then_some(&change.before);
+        let import_identity = match token {
+            Some(_) => None,
+            None => self.settling(change).vacant_identity(config, replaced).await,
+        };
         let current = self.walk.records.get(&self.address).current;
-        Call {
-            put_aside: current
-                .filter(|_| replaces)
-                .and_then(|_| self.walk.deposed_key(&self.address).cloned()),
-            token: token
-                .or_else(|| request_token::is_known(schemas).then(|| request_token::new(random))),
-            import_identity: import_identity(&self.schema, config),
-            provisioners,
-            reaches_outside,
-            ..Call::new(ClaimedObject::Current, ClaimedAction::Create)
-        }
+        let put_aside =
+            current.and(replaced).and_then(|_| self.walk.deposed_key(&self.address).cloned());
+        Call { action: ClaimedAction::Create, put_aside, token, import_identity, ..update }
     }
 
     /// An object as its provider tells of it.

@@ -60,12 +60,15 @@ async fn write_refreshed(walk: &ApplyWalk) {
         }
     }
     for (address, refreshed) in &walk.plan.refreshed {
-        if walk.records.is_touched(address) || walk.is_unmoved(address) || is_dropped(address) {
+        let (change, is_touched) = (walk.change(address), walk.records.is_touched(address));
+        // Moving it, importing it or deleting a deposed object has recorded nothing of its configuration.
+        let stays = change.is_some_and(|change| change.action == Action::NoOp);
+        if (is_touched && !stays) || walk.is_unmoved(address) || is_dropped(address) {
             continue;
         }
-        let recorded = walk.plan.recorded(address);
+        let written = is_touched.then(|| Arc::new(walk.records.get(address)));
+        let recorded = written.as_ref().or_else(|| walk.plan.recorded(address));
         let Some(schema) = schema(walk, address, &refreshed.provider.provider) else { continue };
-        let change = walk.change(address);
         let mut state = InstanceState::default();
         let mut encoded = true;
         if let Some(object) = &refreshed.current {
@@ -92,6 +95,9 @@ async fn write_refreshed(walk: &ApplyWalk) {
                 }
                 Err(_) => encoded = false,
             }
+        }
+        if let Some(written) = &written {
+            state.deposed.clone_from(&written.deposed);
         }
         let same =
             recorded.is_some_and(|r| r.current == state.current && r.deposed == state.deposed);

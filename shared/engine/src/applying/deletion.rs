@@ -249,8 +249,8 @@ impl Deletion<'_> {
             planned_state: null.clone(),
             config: null.clone(),
             planned_private: match self.change.action {
-                Action::Delete => self.change.private.clone(),
-                _ => object.private.clone(),
+                Action::CreateThenDelete => object.private.clone(),
+                _ => self.change.private.clone(),
             },
             provider_meta: None,
             planned_identity: object.identity_value(schema),

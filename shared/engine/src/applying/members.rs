@@ -225,7 +225,9 @@ impl Members {
             }
             (Part::Change, Action::DeleteThenCreate) => current.is_some() && replaced,
             // What was begun may be another part, or only that it was recorded here.
-            (Part::Change, _) => self.turns.contains_key(&change.address) && replaced,
+            (Part::Change, _) => {
+                self.turns.contains_key(&change.address) && current.is_some() && replaced
+            }
         }
     }
 }

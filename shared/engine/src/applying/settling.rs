@@ -6,7 +6,7 @@ use crate::evaluation::EvalContext;
 use crate::hooks::HookObject;
 use crate::object::{Object, StoredObject};
 use crate::object_codec::{self, decode};
-use crate::object_read::read_object;
+use crate::object_read::{read_object, read_request};
 use crate::provider_diagnostics::{CallFailure, accepted, not_deferred};
 use crate::record::body::{Claim, ClaimedAction};
 use language::diagnostics::Diagnostic;
@@ -80,10 +80,7 @@ impl Settling<'_> {
                 Err(failure) => Outcome::NotNow(self.diagnostics(failure)),
             };
         }
-        let identity = claim.import_identity.as_ref().and_then(|json| {
-            let schema = self.schema.identity()?;
-            values::json::from_json(json.to_string().as_bytes(), &schema.ty).ok()
-        });
+        let identity = claim.import_identity.as_ref().and_then(|json| self.identity(json));
         let Some(identity) = identity else { return Outcome::InDoubt(Vec::new()) };
         match self.import("", Some(identity)).await {
             Ok(Some(object)) => self.read(&object).await,
@@ -91,6 +88,32 @@ impl Settling<'_> {
             // An import cannot say "there is none" but by failing, and fails for other reasons too.
             Err(failure) => Outcome::InDoubt(self.diagnostics(failure)),
         }
+    }
+
+    fn identity(&self, json: &serde_json::Value) -> Option<Value> {
+        values::json::from_json(json.to_string().as_bytes(), &self.schema.identity()?.ty).ok()
+    }
+
+    /// Before a create: the identity by which its object can be found later. None where an object has it already, which would
+    /// be taken for the new one: `replaced`, where that still exists, or anybody's.
+    pub(super) async fn vacant_identity(
+        &self,
+        config: &Value,
+        replaced: Option<&Value>,
+    ) -> Option<serde_json::Value> {
+        let identity = import_identity(self.schema, config)?;
+        if replaced.and_then(|object| import_identity(self.schema, object)).as_ref()
+            == Some(&identity)
+        {
+            return None;
+        }
+        // An import may answer without a look at the world, and says "there is none" by failing.
+        let Ok(Some(imported)) = self.import("", Some(self.identity(&identity)?)).await else {
+            return Some(identity);
+        };
+        let request = read_request(self.context, self.schema, self.address, &imported);
+        let (found, _) = accepted(self.provider.read_resource(request).await).ok()?;
+        found.state.is_null().then_some(identity)
     }
 
     async fn import(
@@ -126,7 +149,7 @@ impl Settling<'_> {
 
 /// The identity by which an object can be imported before anybody has seen it: where the configuration
 /// says every attribute that an import needs, and the provider chooses none of them.
-pub(super) fn import_identity(schema: &TypedSchema, config: &Value) -> Option<serde_json::Value> {
+fn import_identity(schema: &TypedSchema, config: &Value) -> Option<serde_json::Value> {
     let identity =
         schema.identity().filter(|i| i.attributes.values().any(|a| a.required_for_import))?;
     let mut attributes = serde_json::Map::new();

@@ -5,7 +5,7 @@ use super::settling::{Outcome, Settling};
 use crate::context::Context;
 use crate::evaluation::EvalContext;
 use crate::object::{DeposedKey, Object, ObjectStatus, StoredObject};
-use crate::object_codec::{encode, mark_by_configuration, resource_schema};
+use crate::object_codec::{encode, resource_schema};
 use crate::plan::Plan;
 use crate::planning::with_providers;
 use crate::provider_meta::running_for;
@@ -18,6 +18,7 @@ use language::diagnostics::Diagnostic;
 use language::module::Configuration;
 use providers::TypedSchema;
 use std::sync::Arc;
+use values::Marks;
 use values::address::ProviderConfigAddress;
 
 /// Asks providers, configured as the taker's own plan has them.
@@ -68,7 +69,8 @@ pub(crate) fn asked(
     let (_, object) = subject(in_flight);
     let any = object.or_else(|| in_flight.recorded.deposed.values().next());
     let declared = || configuration.provider_for(&in_flight.address.config());
-    any.map(|object| object.provider.clone()).or_else(declared)
+    let claimed = in_flight.claim.provider.as_ref().and_then(|text| text.parse().ok());
+    claimed.or_else(|| any.map(|object| object.provider.clone())).or_else(declared)
 }
 
 /// What became of a create of which no provider can tell, or whose provider makes nothing outside the record.
@@ -109,7 +111,11 @@ pub(crate) async fn settle(
         .as_ref()
         .and_then(|schemas| resource_schema(schemas, address.resource.mode, &address.resource.ty));
     let (Some(provider), Some(schema)) = (provider, schema) else {
-        return not_now(&mut errors.into_iter());
+        // Without a reason, the configuration at hand has no such provider: waiting would not help.
+        return match errors.has_errors() || context.stop.is_stopping() {
+            true => not_now(&mut errors.into_iter()),
+            false => Settled::InDoubt,
+        };
     };
     let settling =
         Settling { context, provider: &*provider, schema, configured: provider_address, address };
@@ -125,12 +131,7 @@ pub(crate) async fn settle(
             Settled::Known(Box::new(state))
         }
         Outcome::There(object) => {
-            let mut object = with_dependencies(*object, claim);
-            // The world does not know what is sensitive; the configuration of the plan at hand is the best witness.
-            for change in plan.changes.resources.iter().filter(|change| change.address == *address)
-            {
-                object.value = mark_by_configuration(schema, &change.after, &object.value);
-            }
+            let mut object = as_claimed(*object, claim);
             if claim.provisioners.is_some() {
                 object.status = ObjectStatus::Tainted;
             }
@@ -164,12 +165,16 @@ fn there(
     Ok(state)
 }
 
-/// What a create has made depends on what its claim says.
-fn with_dependencies(mut object: Object, claim: &Claim) -> Object {
+/// What a create has made, with what its claim says of it and the world does not.
+fn as_claimed(mut object: Object, claim: &Claim) -> Object {
     if claim.action == ClaimedAction::Create {
         let mut addresses = SharedAddresses::default();
         let named = claim.dependencies.iter().filter_map(|text| addresses.resource(text));
         object.dependencies = named.collect();
+        let sensitive: Vec<_> =
+            claim.sensitive_paths.iter().filter_map(|path| path.to_path().ok()).collect();
+        object.value =
+            object.value.mark_paths(sensitive.iter().map(|path| (path, Marks::SENSITIVE)));
         object.create_before_destroy = claim.put_aside.is_some();
     }
     object

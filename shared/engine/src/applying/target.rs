@@ -7,7 +7,7 @@ use crate::deferral::Deferral;
 use crate::evaluation::{CheckedObject, RepetitionData, check_rules, evaluating};
 use crate::hooks::HookObject;
 use crate::object::Object;
-use crate::object_change::{PlanRequest, assert_object_compatible, same_marks};
+use crate::object_change::{PlanRequest, assert_object_compatible, changes_at, same_marks};
 use crate::object_codec::{decode, mark_by_configuration, resource_schema};
 use crate::object_read::read_object;
 use crate::planning::ignored_paths;
@@ -187,20 +187,14 @@ impl Target {
         };
         let identity = known.and_then(|object| object.identity_value(schema));
         // What was not known while planning has not been validated yet. Warnings were told then.
-        if !change.after.is_wholly_known() || !schema.block.write_only_paths(config).is_empty() {
-            let (ty, config) = (&self.address.resource.ty, config.unmark_deep());
-            if let Err(failure) =
-                accepted(self.provider.validate_resource_config(ty, &config, true).await)
-            {
-                self.report_failure(failure);
-                return None;
-            }
-        }
+        let (ty, unmarked) = (&self.address.resource.ty, config.unmark_deep());
+        let valid = accepted(self.provider.validate_resource_config(ty, &unmarked, true).await);
+        valid.map_err(|failure| self.report_failure(failure)).ok()?;
         let ignored = ignored_paths(&block.lifecycle.ignore_changes, &schema.block, &prior);
         let request = PlanRequest {
             provider: &*self.provider,
             schema,
-            ty: &self.address.resource.ty,
+            ty,
             prior: &prior,
             config,
             ignored: &ignored,
@@ -223,10 +217,8 @@ impl Target {
             return None;
         }
         let response = answer.response;
-        let requires_replace = match prior.is_null() {
-            true => Vec::new(),
-            false => really_changing(&response.requires_replace, &prior, &planned),
-        };
+        let mut requires_replace = response.requires_replace;
+        requires_replace.retain(|path| !prior.is_null() && changes_at(path, &prior, &planned));
         if matches!(basis, Basis::Planned)
             && !self.is_consistent(change, &planned, &requires_replace)
         {
@@ -317,16 +309,4 @@ impl Target {
         };
         !self.walk.has_moved(&self.address, None, &self.schema, planned, actual.as_ref())
     }
-}
-
-/// The paths that the provider named which really change.
-fn really_changing(named: &[Path], prior: &Value, planned: &Value) -> Vec<Path> {
-    let (prior, planned) = (prior.unmark_deep(), planned.unmark_deep());
-    let changes = |path: &&Path| {
-        // What is not there is as good as null.
-        let at = |object| path.get(object).filter(|value| !value.is_null());
-        let (before, after) = (at(&prior), at(&planned));
-        before != after || after.is_some_and(|after| !after.is_wholly_known())
-    };
-    named.iter().filter(changes).cloned().collect()
 }

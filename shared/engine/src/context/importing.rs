@@ -2,6 +2,7 @@
 
 use super::{Context, Variables};
 use crate::evaluation::Operation;
+use crate::moving::Moves;
 use crate::object::StoredObject;
 use crate::object_codec::{encode, resource_schema};
 use crate::plan::{Plan, PlanMode};
@@ -15,6 +16,9 @@ use values::address::ResourceInstance;
 impl Context {
     /// Has the provider of an instance find an object by its identifier, and reads it. Nothing is written. `None`
     /// after an error.
+    ///
+    /// The configuration of the object need not be complete, and is not checked beyond what reaching the provider needs. What else is
+    /// recorded is believed, and not read.
     pub async fn import(
         &self,
         configuration: &Arc<Configuration>,
@@ -23,25 +27,9 @@ impl Context {
         address: &ResourceInstance,
         id: &str,
     ) -> (Option<StoredObject>, Diagnostics) {
-        let options = PlanOptions {
-            imports: [(address.clone(), Arc::from(id))].into(),
-            targets: vec![Target::Instance(address.clone())],
-            ..PlanOptions::default()
-        };
-        let (plan, diagnostics) = self.plan(configuration, variables, previous, options).await;
-        self.found(&plan, address, diagnostics).await
-    }
-
-    /// The same, whatever the configuration says that the object should be: it need not be complete, and is not checked beyond
-    /// what reaching the provider needs. What else is recorded is believed, and not read.
-    pub async fn find(
-        &self,
-        configuration: &Arc<Configuration>,
-        variables: Variables,
-        previous: Arc<State>,
-        address: &ResourceInstance,
-        id: &str,
-    ) -> (Option<StoredObject>, Diagnostics) {
+        if let Some(refusal) = taken_by_move(configuration, &previous, address) {
+            return (None, [refusal].into_iter().collect());
+        }
         let options = PlanOptions {
             mode: PlanMode::RefreshOnly,
             refresh: false,
@@ -59,24 +47,19 @@ impl Context {
             self.supervise(&pool, work).await
         };
         let Some((plan, found)) = found else { return (None, super::interrupted()) };
-        // That not all of it was planned is what was asked for.
+        // What a plan would warn of is not what was asked for.
         let told = found.into_iter().filter(Diagnostic::is_error);
-        let diagnostics = super::without_repetitions(told.collect());
-        self.found(&plan, address, diagnostics).await
-    }
-
-    /// The object that a plan found, unless there were errors.
-    async fn found(
-        &self,
-        plan: &Plan,
-        address: &ResourceInstance,
-        mut diagnostics: Diagnostics,
-    ) -> (Option<StoredObject>, Diagnostics) {
+        let mut diagnostics = super::without_repetitions(told.collect());
         if diagnostics.has_errors() {
             return (None, diagnostics);
         }
-        match self.stored(plan, address).await {
-            Ok(object) => (Some(object), diagnostics),
+        match self.stored(&plan, address).await {
+            Ok(object) => {
+                let block = configuration.resource(&address.config());
+                let prevent_destroy =
+                    block.and_then(|block| block.lifecycle.prevent_destroy) == Some(true);
+                (Some(StoredObject { prevent_destroy, ..object }), diagnostics)
+            }
             Err(error) => {
                 diagnostics.push(error.for_address(address.to_string()));
                 (None, diagnostics)
@@ -96,7 +79,7 @@ impl Context {
             return Err(Diagnostic::error(
                 "Configuration for import target does not exist",
                 format!(
-                    "The configuration declares no {address}. Write it, then adopt the object."
+                    "The configuration declares no {address}. Write it, then run the command again."
                 ),
             ));
         };
@@ -110,13 +93,22 @@ impl Context {
         })?;
         let schema = resource_schema(&schemas, address.resource.mode, &address.resource.ty)
             .ok_or_else(|| failed("Its provider has no such resource type.".into()))?;
-        let mut object =
-            encode(&read.provider, schema, current).map_err(|error| failed(format!("{error}.")))?;
-        let change = plan.changes.resources.iter().find(|change| change.address == *address);
-        if let Some(change) = change {
-            object.dependencies = change.dependencies.clone();
-            object.create_before_destroy = change.create_before_destroy;
-        }
-        Ok(object)
+        encode(&read.provider, schema, current).map_err(|error| failed(format!("{error}.")))
     }
+}
+
+/// The refusal of an address that a recorded object is about to move to: that one would be destroyed instead.
+fn taken_by_move(
+    configuration: &Configuration,
+    state: &State,
+    address: &ResourceInstance,
+) -> Option<Diagnostic> {
+    let moves = Moves::find(configuration, state).instances;
+    let origin = moves.get(address)?;
+    state.instances.get(origin)?.current.as_ref()?;
+    let detail = format!(
+        "The next apply moves {origin} to {address}. With another object there it could not, and would destroy {origin}. \
+         Choose another address, or take the move out of the configuration."
+    );
+    Some(Diagnostic::error("Another object moves to this address", detail))
 }

@@ -30,6 +30,15 @@ impl Renames {
         Renames(renames)
     }
 
+    /// The same, where every resource keeps its name beside the new ones.
+    pub(super) fn with_former_names(&self) -> Renames {
+        let mut both = self.0.clone();
+        for (former, names) in &mut both {
+            names.insert(former.clone());
+        }
+        Renames(both)
+    }
+
     /// The instance with its dependencies as they are called now; `None` where that is as they were.
     pub(super) fn apply(&self, instance: &InstanceState) -> Option<InstanceState> {
         if self.0.is_empty() {

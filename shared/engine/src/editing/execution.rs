@@ -7,6 +7,7 @@ use crate::recorder::{RecordError, Recorder, Step};
 use crate::state::InstanceState;
 use crate::transaction::Executing;
 use futures::stream::{self, StreamExt};
+use std::sync::Arc;
 use values::address::ResourceInstance;
 
 /// How many records are written at once.
@@ -18,6 +19,12 @@ impl Edits {
         let recorder = executing.recorder();
         let state = &executing.reading().state;
         let renames = Renames::of(self, state);
+        // Dependents know both names while objects move: a death in between must not cost the order of deletions.
+        let unprepared =
+            relabel(&*recorder, &renames.with_former_names(), state.instances.iter()).await;
+        if !unprepared.is_empty() {
+            return unprepared;
+        }
         let absent = InstanceState::default();
         let written: Vec<Result<(), RecordError>> = stream::iter(&self.by_instance)
             .map(|(address, edit)| {
@@ -30,21 +37,33 @@ impl Edits {
             .collect()
             .await;
         let mut errors: Vec<RecordError> = written.into_iter().filter_map(Result::err).collect();
-        let dependents = state.instances.iter().filter_map(|(address, instance)| {
-            let renamed = renames.apply(instance)?;
-            (!self.by_instance.contains_key(address)).then_some((address, renamed))
-        });
-        let relabelled: Vec<Result<(), RecordError>> = stream::iter(dependents)
-            .map(|(address, renamed)| {
-                let recorder = &*recorder;
-                async move { recorder.refresh(address, &renamed).await }
-            })
-            .buffer_unordered(PARALLELISM)
-            .collect()
-            .await;
-        errors.extend(relabelled.into_iter().filter_map(Result::err));
+        if errors.is_empty() {
+            let others = state
+                .instances
+                .iter()
+                .filter(|(address, _)| !self.by_instance.contains_key(*address));
+            errors = relabel(&*recorder, &renames, others).await;
+        }
         errors
     }
+}
+
+/// Records what the dependencies of instances are called; what could not be written.
+async fn relabel<'s>(
+    recorder: &dyn Recorder,
+    renames: &Renames,
+    instances: impl Iterator<Item = (&'s ResourceInstance, &'s Arc<InstanceState>)>,
+) -> Vec<RecordError> {
+    let renamed =
+        instances.filter_map(|(address, instance)| Some((address, renames.apply(instance)?)));
+    let written: Vec<Result<(), RecordError>> = stream::iter(renamed)
+        .map(|(address, renamed)| async move {
+            recorder.refresh(address, &InstanceState { version: None, ..renamed }).await
+        })
+        .buffer_unordered(PARALLELISM)
+        .collect()
+        .await;
+    written.into_iter().filter_map(Result::err).collect()
 }
 
 async fn carry_out(

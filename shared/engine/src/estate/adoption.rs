@@ -6,8 +6,8 @@ use crate::clock::moment;
 use crate::identifiers::{PlanId, Principal, RunId, WriteId, hexadecimal};
 use crate::object::StoredObject;
 use crate::record::body::{
-    ClaimState, Decided, DecisionBody, FORMAT, InstanceBody, ObjectBody, ObjectStatusBody, Phase,
-    RecordKind, TransactionBody, UnknownFields, WrittenBy, decode, encode,
+    ClaimState, Decided, DecisionBody, FORMAT, InstanceBody, ObjectBody, Phase, RecordKind,
+    TransactionBody, UnknownFields, WrittenBy, decode, encode,
 };
 use crate::transaction::Terms;
 use records::{Key, StoreError, Version};
@@ -57,9 +57,18 @@ pub enum AdoptionError {
     /// The instance has an object.
     #[error(
         "{address} has an object in its record already, which adopting another would leave to itself. Run \
-         `plumb dismiss '{address}'` if what is in doubt does not exist, or delete it by hand first"
+         `plumb dismiss '{address}'` if what is in doubt does not exist or is that object, and `plumb refresh` first if that \
+         object is gone"
     )]
     Occupied {
+        /// The instance.
+        address: Box<ResourceInstance>,
+    },
+    /// The object is a deposed one of the instance.
+    #[error(
+        "that is the object which the create of {address} was to replace, and the next apply would delete it. If there is no other, run `plumb dismiss '{address}'`, which makes it current again"
+    )]
+    Deposed {
         /// The instance.
         address: Box<ResourceInstance>,
     },
@@ -221,15 +230,15 @@ impl Estate {
     ) -> Result<Adopted, AdoptionError> {
         let found = self.doubtful(address).await?;
         let mut object = ObjectBody::from_object(&found.key, object)?;
-        if let Some(doubt) = found.body.as_ref().and_then(|body| body.doubt.as_ref()) {
-            if doubt.unprovisioned {
-                object.status = ObjectStatusBody::Tainted;
-            }
-            // It was made of these, whatever the configuration says by now.
-            object.depend_on(&doubt.dependencies);
+        let shell = || self.shell(address, self.by(RunId::new(&*self.random), by));
+        let before = found.body.clone().unwrap_or_else(shell);
+        if before.deposed.values().any(|deposed| deposed.has_id_of(&object)) {
+            return Err(AdoptionError::Deposed { address: Box::new(address.clone()) });
         }
-        let shell = self.shell(address, self.by(RunId::new(&*self.random), by));
-        let body = InstanceBody { object: Some(object), ..shell };
+        if let Some(doubt) = &before.doubt {
+            doubt.complete(&mut object);
+        }
+        let body = InstanceBody { object: Some(object), ..before };
         self.take(address, found, body, Decided::AdoptObject(id.to_owned()), by).await
     }
 
@@ -269,8 +278,16 @@ impl Estate {
         }
         let mut dismissed = 0;
         if let Some(mut body) = doubted {
-            self.note(address, Decided::DismissDoubt, by).await?;
-            body.doubt = None;
+            let run = self.note(address, Decided::DismissDoubt, by).await?;
+            // Nothing was made: what was put aside for it is current again.
+            let put_aside = body.doubt.take().and_then(|doubt| doubt.put_aside);
+            if body.object.is_none()
+                && let Some(object) = put_aside.and_then(|key| body.deposed.remove(&key))
+            {
+                body.object = Some(object);
+                body.revision = hexadecimal(&*self.random);
+                (body.written_by, body.written_at) = (self.by(run, by), self.clock.seconds());
+            }
             body.write_id = WriteId::new(&*self.random);
             let bytes = encode(&found.key, &body)?;
             self.written(

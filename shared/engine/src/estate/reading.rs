@@ -3,8 +3,8 @@ use super::outputs::read_output;
 use super::{Estate, EstateError, EstateHeader};
 use crate::object::DeposedKey;
 use crate::record::body::{
-    BodyError, Claim, Doubt, InstanceBody, MovedFrom, RecordKind, SharedAddresses, UnknownFields,
-    WrittenBy, decode,
+    BodyError, Claim, ClaimState, ClaimedAction, Doubt, InstanceBody, MovedFrom, RecordKind,
+    SharedAddresses, UnknownFields, WrittenBy, decode,
 };
 use crate::record::key::KeyKind;
 use crate::state::{InstanceState, Revision, State};
@@ -71,6 +71,17 @@ impl RecordFacts {
 }
 
 impl EstateReading {
+    /// Instances that may have an object which the state lacks: by a doubt, a result beside the record, or a create that is claimed.
+    pub fn unsettled(&self) -> impl Iterator<Item = &ResourceInstance> {
+        let creates = |claim: &Claim| {
+            claim.action == ClaimedAction::Create && claim.state != ClaimState::Done
+        };
+        let open = self.records.iter().filter(move |(_, facts)| {
+            facts.doubt.is_some() || facts.claim.as_ref().is_some_and(creates)
+        });
+        open.map(|(address, _)| address).chain(self.strays.iter().map(|stray| &stray.address))
+    }
+
     /// Version and revision of an instance as of this reading; absent and empty where there is none.
     pub fn version_and_revision(&self, address: &ResourceInstance) -> (Version, Revision) {
         self.records.get(address).map_or_else(

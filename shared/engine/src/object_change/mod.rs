@@ -103,3 +103,11 @@ fn attribute(object: &Value, name: &str) -> Value {
 fn length(value: &Value) -> usize {
     value.as_slice().map(<[Value]>::len).or_else(|| value.as_map().map(|m| m.len())).unwrap_or(0)
 }
+
+/// Whether a plan may change the value at a path. Nulls are the same whatever their types, and so is what is not there.
+pub(crate) fn changes_at(path: &Path, prior: &Value, planned: &Value) -> bool {
+    let at =
+        |object| path.get(object).filter(|value| !value.is_null()).map(|value| value.unmark_deep());
+    let (before, after) = (at(prior), at(planned));
+    before != after || after.is_some_and(|after| !after.is_wholly_known())
+}

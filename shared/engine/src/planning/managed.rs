@@ -12,7 +12,7 @@ use crate::evaluation::{
 };
 use crate::hooks::HookObject;
 use crate::object::{Object, ObjectStatus};
-use crate::object_change::{PlanRequest, same_marks};
+use crate::object_change::{PlanRequest, changes_at, same_marks};
 use crate::object_codec::mark_by_configuration;
 use crate::plan::{PlanMode, RefreshedInstance};
 use crate::provisioning;
@@ -317,8 +317,7 @@ impl Request<'_> {
         let write_only = self.declared.schema.block.write_only_paths(&planned);
         let mut found = Vec::new();
         for path in &answer.requires_replace {
-            let (before, after) = (path.get(&prior), path.get(&planned));
-            if before.is_none() && after.is_none() {
+            if path.get(&prior).is_none() && path.get(&planned).is_none() {
                 let detail = format!(
                     "Provider {:?} has indicated \"requires replacement\" on {} for a non-existent attribute path {path}.\n\nThis is a bug in the provider, which should be reported in the provider's own issue tracker.",
                     self.declared.provider_address.provider.to_string(),
@@ -330,10 +329,9 @@ impl Request<'_> {
                 );
                 return None;
             }
-            // Nulls are the same whatever their types.
-            let (before, after) = (before.filter(|v| !v.is_null()), after.filter(|v| !v.is_null()));
-            let same = before == after && after.is_none_or(|after| after.is_wholly_known());
-            if !same || write_only.iter().any(|attribute| path.starts_with(attribute)) {
+            if changes_at(path, &prior, &planned)
+                || write_only.iter().any(|attribute| path.starts_with(attribute))
+            {
                 found.push(path.clone());
             }
         }

@@ -283,8 +283,8 @@ async fn walked(
         outcome: Outcome::default(),
         rehearsed,
     });
-    // Targets of a query are its lists, and nobody named them.
-    let named = walk_state.options.query.is_none();
+    // Targets of a query are its lists, that of an import its instance: nobody named them, and no plan comes of it.
+    let named = walk_state.options.query.is_none() && walk_state.options.imports.is_empty();
     let targets = if named { &*walk_state.options.targets } else { &[] };
     if !targets.is_empty() {
         walk_state.context.report([targeting::warning()]);

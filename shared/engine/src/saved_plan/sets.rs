@@ -2,9 +2,12 @@
 
 use super::SetMember;
 use crate::estate::EstateReading;
+use crate::moving::Moves;
 use crate::plan::Plan;
 use crate::planning::is_change;
 use crate::reads::LookedAt;
+use crate::state::State;
+use language::module::Configuration;
 use std::collections::BTreeMap;
 use values::address::ResourceInstance;
 
@@ -24,16 +27,39 @@ pub fn write_set(plan: &Plan, reading: &EstateReading) -> BTreeMap<ResourceInsta
         .collect()
 }
 
-/// What the changes looked at beside what they change.
+/// What the changes looked at beside what they change, and what would be moved into their place if it were known to exist.
 pub fn read_set(
+    configuration: &Configuration,
     plan: &Plan,
     reading: &EstateReading,
     write_set: &BTreeMap<ResourceInstance, SetMember>,
 ) -> BTreeMap<ResourceInstance, SetMember> {
-    let looked_at = plan.reads.instances.iter();
+    let (origins, nothing) =
+        (unsettled_origins(configuration, reading, write_set), LookedAt::Paths(Vec::new()));
+    let looked_at = origins.iter().map(|origin| (origin, &nothing)).chain(&plan.reads.instances);
     looked_at
         .filter(|(address, _)| !write_set.contains_key(*address))
         .map(|(address, looked_at)| (address.clone(), member(address, looked_at.clone(), reading)))
+        .collect()
+}
+
+/// Where a create was cut off and its instance renamed since, the plan would make the object a second time.
+fn unsettled_origins(
+    configuration: &Configuration,
+    reading: &EstateReading,
+    write_set: &BTreeMap<ResourceInstance, SetMember>,
+) -> Vec<ResourceInstance> {
+    let instances =
+        reading.unsettled().map(|address| (address.clone(), Default::default())).collect();
+    let unsettled = State { instances, ..State::default() };
+    if unsettled.instances.is_empty() {
+        return Vec::new();
+    }
+    let moves = Moves::find(configuration, &unsettled).instances;
+    moves
+        .iter()
+        .filter(|(now, _)| write_set.contains_key(*now))
+        .map(|(_, origin)| origin.clone())
         .collect()
 }
 

@@ -131,6 +131,11 @@ impl Transaction {
                         Swapped::Lost(_) => continue,
                     }
                 }
+                // It died between its end and leaving the list.
+                Phase::Done | Phase::Rejected if self.header.under_way.contains(plan) => {
+                    self.strike_off(estate.read().await?, plan).await?;
+                    return Ok(Vec::new());
+                }
                 Phase::Done | Phase::Rejected | Phase::Waiting => {
                     return Err(TransactionError::NotAtWork {
                         plan: plan.clone(),

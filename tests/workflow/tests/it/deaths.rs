@@ -59,3 +59,18 @@ pub(crate) fn die_everywhere(
     });
     last.into_inner()
 }
+
+/// A copy of an estate whose apply of `plan.bin` died when it had made a thing, before the answer was recorded.
+pub(crate) fn die_after_a_create(planned: &Estate, environment: &[(&str, &str)]) -> Estate {
+    let die = |calls: usize| {
+        let estate = planned.copy();
+        let death = [("TEST_PROVIDER_KILL_PARENT_AFTER", &*calls.to_string())];
+        let ran = estate.run_with(&["apply", "plan.bin"], &[environment, &death].concat());
+        assert!(ran.was_killed(), "no death after the create: {}", ran.said());
+        estate.assert_no_process_is_left();
+        estate
+    };
+    let so_far = planned.calls().iter().filter(|call| call.phase != "started").count();
+    let mut deaths = (so_far + 1..).map(die);
+    deaths.find(|estate| estate.things().len() > planned.things().len()).unwrap()
+}

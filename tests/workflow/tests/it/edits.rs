@@ -78,3 +78,28 @@ fn what_a_killed_apply_had_in_flight_is_left_to_an_apply() {
     }
     assert!(killed);
 }
+
+#[test]
+fn a_move_that_dies_anywhere_keeps_dependencies_and_can_be_released() {
+    let applied = Estate::new(
+        "resource \"test_thing\" \"a\" { name = \"a\" }\nresource \"test_thing\" \"c\" { name = test_thing.a.id }",
+    );
+    applied.succeed(&["apply", "-auto-approve"]);
+    for write in 1.. {
+        let estate = applied.copy();
+        let death = [("PLUMB_TEST_KILL_AFTER_WRITE", &*write.to_string())];
+        if !estate.run_with(&["state", "mv", "test_thing.a", "test_thing.b"], &death).was_killed() {
+            assert!(write > 5);
+            break;
+        }
+        let shown = estate.shown();
+        assert!(
+            shown[1]["depends_on"].as_array().unwrap().contains(&shown[0]["address"]),
+            "{write}"
+        );
+        let listed = estate.run(&["force-release", "-force", "none"]).flat();
+        if let Some((_, plan)) = listed.split_once("Under way: ") {
+            estate.succeed(&["force-release", "-force", &plan[..8]]);
+        }
+    }
+}

@@ -8,6 +8,7 @@ mod concurrent;
 mod conformance;
 mod deaths;
 mod deferral;
+mod doubts;
 mod drift;
 mod edits;
 mod ephemeral;

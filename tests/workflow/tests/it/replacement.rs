@@ -126,3 +126,14 @@ fn a_failed_replacement_that_deletes_first_creates_next_time() {
     assert_eq!(estate.names(), ["one", "user"]);
     estate.assert_settled();
 }
+
+/// As in Terraform: it has been planned, applied and read, and the plan of its successor is not its own.
+#[test]
+fn the_deletion_that_a_replacement_ends_with_is_handed_the_private_data_of_the_old_object() {
+    let estate = Estate::new(
+        "resource \"test_unruly\" \"a\" {\n breaks = \"delete_tells\"\n lifecycle { create_before_destroy = true }\n}",
+    );
+    estate.succeed(&["apply", "-auto-approve"]);
+    let ran = estate.run(&["apply", "-auto-approve", "-no-color", "-replace=test_unruly.a"]);
+    assert!(ran.said().contains("Error: Handed par\n"), "{}", ran.said());
+}

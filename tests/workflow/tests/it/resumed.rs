@@ -1,7 +1,7 @@
 //! `kill -9` at the points of an apply, and the same plan applied again: it goes on from what is recorded, whatever
 //! was in flight. The provider knows request tokens, so that nothing is left in doubt.
 
-use crate::deaths::{Death, die_everywhere};
+use crate::deaths::{Death, die_after_a_create, die_everywhere};
 use crate::estate::Estate;
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -110,19 +110,9 @@ fn died_after_the_create(environment: &[(&str, &str)]) -> Estate {
     let estate = Estate::new("resource \"test_thing\" \"one\" {\n  name = \"one\"\n}\n");
     let ran = estate.run_with(&["plan", "-out=plan.bin"], environment);
     assert!(ran.status.success(), "{}", ran.said());
-    for point in 1.. {
-        let estate = estate.copy();
-        let number = point.to_string();
-        let death = [("TEST_PROVIDER_KILL_PARENT_AFTER", &*number)];
-        let ran = estate.run_with(&["apply", "plan.bin"], &[environment, &death].concat());
-        assert!(ran.was_killed(), "no death after the create: {}", ran.said());
-        estate.assert_no_process_is_left();
-        if estate.position("create", "one", "finished").is_some() {
-            assert_eq!(estate.creates_in_flight().len(), 1);
-            return estate;
-        }
-    }
-    unreachable!()
+    let estate = die_after_a_create(&estate, environment);
+    assert_eq!(estate.creates_in_flight().len(), 1);
+    estate
 }
 
 #[test]
@@ -265,5 +255,43 @@ fn an_update_that_was_cut_off_is_recorded_with_what_is_sensitive() {
         |death, estate| {
             assert!(!estate.succeed(&["show"]).stdout.contains("canary"), "{death:?}");
         },
+    );
+}
+
+const MOVED: &str = "moved {\n from = test_thing.a\n to = test_thing.b\n}\n";
+
+#[test]
+fn protection_is_recorded_of_what_an_earlier_invocation_has_moved() {
+    let after = "resource \"test_thing\" \"b\" {\n name = \"a\"\n lifecycle { prevent_destroy = true }\n}\n";
+    let estate =
+        planned("resource \"test_thing\" \"a\" { name = \"a\" }", &format!("{after}{MOVED}"));
+    die_and_go_on(
+        &estate,
+        |point| Death::Write(point.div_ceil(3)),
+        |_, estate| {
+            let estate = estate.copy();
+            estate.configure("");
+            estate.run(&["plan"]).assert_failed(&["prevent_destroy"]);
+        },
+    );
+}
+
+#[test]
+fn a_create_is_not_taken_for_done_where_only_a_deposed_object_was_moved() {
+    let estate = Estate::new("resource \"test_thing\" \"a\" { name = \"deposed\" }");
+    estate.succeed(&["apply", "-auto-approve"]);
+    let mut state = estate.succeed(&["state", "pull"]).json();
+    let objects = state["resources"][0]["instances"].as_array_mut().unwrap();
+    objects.push(objects[0].clone());
+    objects[0]["attributes"]["id"] = json!("gone");
+    objects[1]["deposed"] = json!("00000001");
+    estate.write("state.json", &state.to_string());
+    estate.succeed(&["state", "push", "-force", "state.json"]);
+    estate.configure(&format!("{MOVED}resource \"test_thing\" \"b\" {{ name = \"b\" }}"));
+    assert!(estate.run_with(&["plan", "-out=plan.bin"], &[TOKENS]).status.success());
+    die_and_go_on(
+        &estate,
+        |point| Death::Write(point.div_ceil(3)),
+        |death, estate| assert_eq!(estate.names(), ["b"], "{death:?}"),
     );
 }

@@ -5,9 +5,8 @@ use super::{EstateRecorder, Kind, Mark, Slot, lock};
 use crate::estate::{Swapped, swap_instance};
 use crate::hashing::{HashMap, HashSet};
 use crate::identifiers::hexadecimal;
-use crate::object::DeposedKey;
 use crate::record::body::{
-    Claim, ClaimState, ClaimedAction, ClaimedObject, Doubt, InstanceBody, JournalOutcome,
+    Claim, ClaimState, ClaimedAction, Doubt, InstanceBody, JournalOutcome, PathBody,
     ProvisionersStanding, RecordKind, decode, encode,
 };
 use crate::recorder::{Call, CallRefused, NothingMore, RecordError, Step};
@@ -94,8 +93,14 @@ impl EstateRecorder {
             claim.object = call.object.clone();
             claim.action = call.action;
             claim.state = ClaimState::Applying;
+            claim.provider = call.provider.as_ref().map(ToString::to_string);
             claim.token = call.token.clone();
             claim.import_identity = call.import_identity.clone();
+            if call.action == ClaimedAction::Create {
+                let paths: Result<_, _> =
+                    call.sensitive_paths.iter().map(PathBody::from_path).collect();
+                claim.sensitive_paths = paths.map_err(|why| not_begun(address, &why))?;
+            }
             claim.provisioners = call.provisioners;
             claim.started = Some(now);
             claim.begun = true;
@@ -181,6 +186,8 @@ impl EstateRecorder {
         claim.failed |= step == Step::Failed;
         if step != Step::Unfinished {
             (claim.token, claim.import_identity, claim.started) = (None, None, None);
+            claim.sensitive_paths.clear();
+            claim.provider = None;
         }
         let outcome = match step {
             Step::Provisioning => None,
@@ -199,20 +206,11 @@ impl EstateRecorder {
     pub(super) async fn put_doubt(
         &self,
         address: &ResourceInstance,
-        object: &ClaimedObject,
-        token: Option<&str>,
+        claim: &Claim,
     ) -> Result<(), RecordError> {
-        let claim = self.own_claim(&self.slot(address));
         let mut mark = self.mark(address, Step::Failed);
         mark.outcome = Some(JournalOutcome::InDoubt);
-        mark.doubt = Some(Doubt {
-            transaction: self.plan.clone(),
-            object: object.clone(),
-            since: self.estate.clock.seconds(),
-            token: token.map(str::to_owned),
-            unprovisioned: claim.as_ref().is_some_and(|claim| claim.provisioners.is_some()),
-            dependencies: claim.map(|claim| claim.dependencies).unwrap_or_default(),
-        });
+        mark.doubt = Some(Doubt::about(claim, self.estate.clock.seconds()));
         let state = self.slot(address).state.clone();
         self.put(address, &state, Kind::Result(mark)).await
     }
@@ -293,18 +291,5 @@ impl EstateRecorder {
             Some((address.clone(), MemberProgress { standing, state }))
         };
         Progress { members: slots.iter().filter_map(member).collect() }
-    }
-}
-
-impl From<&Claim> for Call {
-    /// The call that a claim tells of.
-    fn from(claim: &Claim) -> Call {
-        Call {
-            put_aside: claim.put_aside.as_deref().map(DeposedKey::from_stored),
-            token: claim.token.clone(),
-            import_identity: claim.import_identity.clone(),
-            provisioners: claim.provisioners,
-            ..Call::new(claim.object.clone(), claim.action)
-        }
     }
 }

@@ -10,8 +10,8 @@ use crate::checks::CheckResults;
 use crate::hashing::HashMap;
 use crate::identifiers::{PlanId, RunId, WriteId, hexadecimal};
 use crate::record::body::{
-    Claim, ClaimedObject, Doubt, FORMAT, InstanceBody, JournalEntry, JournalOutcome, MovedFrom,
-    ObjectBody, RecordKind, UnknownFields, WrittenBy, decode, encode,
+    Claim, Doubt, FORMAT, InstanceBody, JournalEntry, JournalOutcome, MovedFrom, ObjectBody,
+    RecordKind, UnknownFields, WrittenBy, decode, encode,
 };
 use crate::recorder::{
     Call, CallRefused, InvocationStanding, NothingMore, OutputsWritten, RecordError, Recorder,
@@ -467,14 +467,9 @@ impl Recorder for EstateRecorder {
         written
     }
 
-    async fn doubt(
-        &self,
-        address: &ResourceInstance,
-        object: &ClaimedObject,
-        token: Option<&str>,
-    ) -> Result<(), RecordError> {
+    async fn doubt(&self, address: &ResourceInstance, claim: &Claim) -> Result<(), RecordError> {
         let _turn = self.turns.end_of_call(address).await;
-        self.put_doubt(address, object, token).await
+        self.put_doubt(address, claim).await
     }
 
     async fn write_moved(

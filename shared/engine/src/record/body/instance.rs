@@ -1,4 +1,4 @@
-use super::{Body, ObjectBody, UnknownFields, WrittenBy};
+use super::{Body, ObjectBody, ObjectStatusBody, PathBody, UnknownFields, WrittenBy};
 use crate::changes::Action;
 use crate::identifiers::{PlanId, WriteId};
 use crate::object::DeposedKey;
@@ -80,12 +80,18 @@ pub struct Claim {
     /// Resources that the action depends on.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub dependencies: Vec<String>,
+    /// The provider configuration that a create or update in flight was asked of.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub provider: Option<String>,
     /// A request token by which the provider finds what it was asked to create.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<String>,
     /// An import identity that the configuration determines.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub import_identity: Option<serde_json::Value>,
+    /// What is sensitive in what a create makes: the world does not tell whoever finds it there.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub sensitive_paths: Vec<PathBody>,
     /// When it began, seconds since the epoch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub started: Option<i64>,
@@ -230,6 +236,12 @@ pub struct Doubt {
     /// The resources that it would refer to, which must not be deleted before it is known.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub dependencies: Vec<String>,
+    /// What would be sensitive in it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub sensitive_paths: Vec<PathBody>,
+    /// The deposed key of the object that it would replace.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub put_aside: Option<String>,
 }
 
 impl Doubt {
@@ -242,7 +254,19 @@ impl Doubt {
             token: claim.token.clone(),
             unprovisioned: claim.provisioners.is_some(),
             dependencies: claim.dependencies.clone(),
+            sensitive_paths: claim.sensitive_paths.clone(),
+            put_aside: claim.put_aside.clone(),
         }
+    }
+
+    /// Adds to the object, once it is found, what was known when it was made, whatever the configuration says by now.
+    pub(crate) fn complete(&self, object: &mut ObjectBody) {
+        if self.unprovisioned {
+            object.status = ObjectStatusBody::Tainted;
+        }
+        object.depend_on(&self.dependencies);
+        object.sensitive_paths.extend(self.sensitive_paths.iter().cloned());
+        object.create_before_destroy |= self.put_aside.is_some();
     }
 }
 

@@ -102,6 +102,16 @@ impl SharedAddresses {
 }
 
 impl ObjectBody {
+    /// Whether both name one remote object: by their `id`, or else by their identity.
+    pub(crate) fn has_id_of(&self, other: &ObjectBody) -> bool {
+        let json = |raw: &RawValue| serde_json::from_str::<serde_json::Value>(raw.get()).ok();
+        let id = |object: &ObjectBody| {
+            let id = json(&object.values)?.get("id").filter(|id| !id.is_null()).cloned();
+            id.or_else(|| json(&object.identity.as_ref()?.values))
+        };
+        self.provider == other.provider && id(self).is_some_and(|own| Some(own) == id(other))
+    }
+
     /// Refers to these resources too.
     pub(crate) fn depend_on(&mut self, resources: &[String]) {
         let new = resources.iter().filter(|resource| !self.dependencies.contains(resource));

@@ -23,6 +23,14 @@ pub enum StepBody {
     Element(Box<RawValue>),
 }
 
+impl PartialEq for PathBody {
+    fn eq(&self, other: &PathBody) -> bool {
+        self.to_path().ok() == other.to_path().ok()
+    }
+}
+
+impl Eq for PathBody {}
+
 impl PathBody {
     /// The stored form of a path.
     ///
