@@ -38,6 +38,14 @@ pub enum RemoteStateError {
         /// The backend.
         backend: String,
     },
+    /// What is there is no JSON.
+    #[error("{place} could not be parsed as JSON: {detail}")]
+    Syntax {
+        /// Where it is.
+        place: String,
+        /// What is wrong with it.
+        detail: String,
+    },
     /// What is there is no state of version 4.
     #[error("{place} is not a state file of Terraform 0.12 or later: {detail}")]
     Format {

@@ -222,7 +222,13 @@ impl StateFile {
         let detail = match serde_json::from_slice::<StateFile>(text) {
             Ok(file) if file.version == 4 => return Ok(file),
             Ok(file) => format!("it has format version {}", file.version),
-            Err(error) => error.to_string(),
+            Err(error) if error.is_data() => error.to_string(),
+            Err(error) => {
+                return Err(RemoteStateError::Syntax {
+                    place: place.into(),
+                    detail: error.to_string(),
+                });
+            }
         };
         Err(RemoteStateError::Format { place: place.into(), detail })
     }

@@ -137,7 +137,17 @@ pub(super) async fn read(
     match answer {
         // As in Terraform, what another state calls sensitive is not sensitive here.
         Ok(found) => outputs.extend(found.into_iter().map(|(k, v)| (k, v.unmark_deep()))),
-        Err(e) => return Response::failed(refusal(&e)),
+        Err(error) => {
+            let mut response = Response::failed(refusal(&error));
+            // Terraform tells both.
+            if let RemoteStateError::Syntax { place, .. } = &error {
+                let detail = format!(
+                    "The \"version\" of {place}, which identifies its format, cannot be read."
+                );
+                response.diagnostics.push(ProviderDiagnostic::error(FORMAT, detail));
+            }
+            return response;
+        }
     }
     Response::ok(Value::object([
         ("backend", backend),
@@ -149,6 +159,7 @@ pub(super) async fn read(
 }
 
 const CONFIGURATION: &str = "Invalid backend configuration";
+const FORMAT: &str = "Unsupported state file format";
 
 fn refusal(error: &RemoteStateError) -> ProviderDiagnostic {
     match error {
@@ -166,8 +177,8 @@ fn refusal(error: &RemoteStateError) -> ProviderDiagnostic {
             "Unable to find remote state",
             "No stored state was found for the given workspace in the given backend.",
         ),
-        RemoteStateError::Format { .. } => {
-            ProviderDiagnostic::error("Unsupported state file format", format!("{error}."))
+        RemoteStateError::Syntax { .. } | RemoteStateError::Format { .. } => {
+            ProviderDiagnostic::error(FORMAT, format!("{error}."))
         }
         error => ProviderDiagnostic::error("Unable to read remote state", error.to_string()),
     }
