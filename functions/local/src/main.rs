@@ -1,5 +1,6 @@
 //! `plumb`: plan, validate and apply in one process, with Terraform's command line.
 
+mod backend;
 mod cli_config;
 mod command_table;
 mod commands;

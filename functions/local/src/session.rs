@@ -1,6 +1,7 @@
 //! One command at work: where, for whom, and what it has opened.
 
 use crate::WATCHDOG;
+use crate::backend::{self, Backend};
 use crate::cli_config;
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
@@ -20,6 +21,7 @@ use engine::random::Random;
 use engine::record::key::EstateName;
 use engine::{Environment, Stop};
 use language::diagnostics::{Diagnostic, Diagnostics};
+use language::module::{Storage, read_module};
 use machine::{SystemRandom, WallClock};
 use providers::builtin::BuiltinProvider;
 use providers::https::{HttpsClient, Netrc, Proxies};
@@ -39,7 +41,7 @@ use runs::stores::{Places, StoreSurroundings, Stores, StoresError};
 use runs::terraform_backend::BackendReader;
 use runs::workspace::{WorkspaceError, WorkspaceName};
 use runs::{RunError, Workplace, key_file};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -64,6 +66,8 @@ pub(crate) struct Session {
     /// The estate that a person named.
     estate: Option<String>,
     services: OnceLock<Arc<Services>>,
+    /// The root module's `backend` or `cloud` block, once the module was read.
+    storage: OnceLock<Option<Storage>>,
 }
 
 impl Session {
@@ -104,6 +108,7 @@ impl Session {
                 workspace_is_overridden,
                 estate,
                 services: OnceLock::new(),
+                storage: OnceLock::new(),
             }),
             Err(failure) => {
                 reporter.failure(&failure, None);
@@ -205,8 +210,22 @@ impl Session {
         let estate = estate.map_err(|error| {
             Failure::error("Failed to open the store of records", format!("{error}."))
         })?;
-        let estate = estate.with_artifacts(stores.artifacts).with_journals(stores.journals);
+        let mut estate = estate.with_artifacts(stores.artifacts).with_journals(stores.journals);
+        // Who names an estate has chosen it, whatever the backend says.
+        if self.estate.is_none() {
+            estate = estate.for_backend(self.backend()?.location(&self.environment));
+        }
         Ok(Some((estate, stores.contract)))
+    }
+
+    /// The backend that the root module names.
+    ///
+    /// # Errors
+    /// Where what `init` has noted of it cannot be read.
+    pub(crate) fn backend(&self) -> Result<Backend, Failure> {
+        // Who needs the configuration says what is wrong with it.
+        let read = || read_module(&*self.directory.files, Path::new(""), &Arc::default()).0;
+        Backend::of(&self.directory, self.storage.get_or_init(|| read().settings.storage).as_ref())
     }
 
     /// The key that authenticates plans.
@@ -447,18 +466,20 @@ impl Session {
 
     fn checked(
         &self,
-        (source, diagnostics): (Source, Diagnostics),
+        (mut source, diagnostics): (Source, Diagnostics),
     ) -> Result<(Source, Diagnostics, ProviderPackages), Failure> {
         let sources = source.configuration.sources.clone();
         if diagnostics.has_errors() {
             return Err(Failure::Diagnostics(diagnostics, sources));
         }
-        let backend = source.configuration.root.module.settings.backend();
+        let settings = &source.configuration.root.module.settings;
         if let Some(error) =
-            backend.and_then(|backend| backend.unknown_kind("Invalid backend type"))
+            settings.backend().and_then(|backend| backend.unknown_kind("Invalid backend type"))
         {
             return Err(Failure::Diagnostics(error.into(), sources));
         }
+        self.storage.get_or_init(|| settings.storage.clone());
+        source.backend = backend::configured(&self.directory, settings)?;
         let locks = self.directory.locks()?;
         let packages = self.directory.packages(self.cli_config()?, locks);
         required_providers::check(&source.configuration, &packages)?;

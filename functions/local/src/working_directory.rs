@@ -17,8 +17,15 @@ use std::sync::Arc;
 pub(crate) const STORE: &str = ".plumb";
 /// Which workspace is selected, in the data directory.
 const WORKSPACE: &str = "environment";
-/// What Terraform notes of a backend, in the data directory.
-const INITIALISED: &str = "terraform.tfstate";
+
+/// Whose `init` has noted settings of the backend in the data directory.
+#[derive(Clone, Copy)]
+pub(crate) enum BackendNote {
+    /// Terraform's: all that it used.
+    Terraform,
+    /// Ours: those of `-backend-config`.
+    Plumb,
+}
 
 /// The root module's directory.
 pub(crate) struct WorkingDirectory {
@@ -95,20 +102,36 @@ impl WorkingDirectory {
     /// # Errors
     /// Where that cannot be written.
     pub(crate) fn select_workspace(&self, name: &str) -> Result<(), Failure> {
-        write(&self.data.join(WORKSPACE), name.as_bytes())
+        write(&self.data.join(WORKSPACE), name.as_bytes(), Readers::Everybody)
     }
 
-    /// What `terraform init` has noted of the backend, if it was run here.
+    pub(crate) fn backend_note_file(&self, note: BackendNote) -> PathBuf {
+        self.data.join(match note {
+            BackendNote::Terraform => "terraform.tfstate",
+            BackendNote::Plumb => "plumb-backend.json",
+        })
+    }
+
+    /// What was noted of the backend last, if anything was: both programs may take turns here.
     ///
     /// # Errors
     /// Where that cannot be read.
-    pub(crate) fn initialised_backend(&self) -> Result<Option<Vec<u8>>, Failure> {
-        let path = self.data.join(INITIALISED);
+    pub(crate) fn backend_note(&self) -> Result<Option<(BackendNote, Vec<u8>)>, Failure> {
+        let written = [BackendNote::Terraform, BackendNote::Plumb].into_iter().filter_map(|note| {
+            Some((self.backend_note_file(note).metadata().ok()?.modified().ok(), note))
+        });
+        let Some((_, note)) = written.max_by_key(|(when, _)| *when) else { return Ok(None) };
+        let path = self.backend_note_file(note);
         match std::fs::read(&path) {
-            Ok(noted) => Ok(Some(noted)),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(unreadable("what terraform init has noted", &path, &error)),
+            Ok(text) => Ok(Some((note, text))),
+            Err(error) => Err(unreadable("the settings of the backend", &path, &error)),
         }
+    }
+
+    /// # Errors
+    /// Where it cannot be written.
+    pub(crate) fn note_backend(&self, note: &[u8]) -> Result<(), Failure> {
+        write(&self.backend_note_file(BackendNote::Plumb), note, Readers::Owner)
     }
 
     /// Whether it has nothing but the data directory.
@@ -207,7 +230,7 @@ impl WorkingDirectory {
     /// # Errors
     /// Where it cannot be written.
     pub(crate) fn write_locks(&self, locks: &Locks) -> Result<(), Failure> {
-        write(&self.path.join(Locks::FILE), locks.to_string().as_bytes())
+        write(&self.path.join(Locks::FILE), locks.to_string().as_bytes(), Readers::Everybody)
     }
 
     /// Where installed packages are.
@@ -274,9 +297,9 @@ impl WorkingDirectory {
     }
 }
 
-fn write(path: &Path, content: &[u8]) -> Result<(), Failure> {
+fn write(path: &Path, content: &[u8], readers: Readers) -> Result<(), Failure> {
     let parent = path.parent().map_or(Ok(()), std::fs::create_dir_all);
-    let written = parent.and_then(|()| whole_file::write(path, content, Readers::Everybody));
+    let written = parent.and_then(|()| whole_file::write(path, content, readers));
     written.map_err(|error| {
         Failure::error(
             "Failed to write file",

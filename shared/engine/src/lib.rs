@@ -2,6 +2,7 @@
 
 pub mod actions;
 mod applying;
+pub mod backend_location;
 pub mod changes;
 pub mod checks;
 pub mod clock;

@@ -90,6 +90,7 @@ impl RunError {
     /// As it is reported beside the diagnostics of a configuration.
     pub fn to_diagnostic(&self) -> Diagnostic {
         let summary = match self {
+            RunError::Estate(EstateError::OtherBackend { .. }) => "Backend configuration changed",
             RunError::Estate(_) => "Failed to read or write the records",
             RunError::Adoption(AdoptionError::Estate(_)) => "Failed to read or write the records",
             RunError::Adoption(_) => "Nothing was adopted or dismissed",

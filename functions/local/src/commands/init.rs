@@ -1,6 +1,7 @@
 //! `plumb init`
 
 use super::modules;
+use crate::backend;
 use crate::cli_config;
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
@@ -20,7 +21,7 @@ use language::source::Sources;
 use records::Opening;
 use runs::RunError;
 use runs::modules::masked;
-use runs::source::{self, RootFolder};
+use runs::source::RootFolder;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -85,6 +86,7 @@ async fn init(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     }
     let existing = if records {
         check_backend(&root.settings, &sources)?;
+        configure_backend(session, &root.settings, flags).await?;
         first_contact(session, &root.settings, &sources, flags).await?
     } else {
         ExistingObjects::Ignored
@@ -155,6 +157,35 @@ fn check_backend(settings: &Settings, sources: &Arc<Sources>) -> Result<(), Fail
     if errors.has_errors() { Err(Failure::Diagnostics(errors, sources.clone())) } else { Ok(()) }
 }
 
+/// Notes what the flags say of the backend. That stays where the records then refuse it, so that no later command takes them
+/// for those of the state that was asked for.
+async fn configure_backend(
+    session: &Session,
+    settings: &Settings,
+    flags: &Flags,
+) -> Result<(), Failure> {
+    let reconfigure = flags.switch("reconfigure", false);
+    let migrate = flags.switch("migrate-state", false) || flags.switch("force-copy", false);
+    if reconfigure && migrate {
+        let detail = "The -migrate-state and -reconfigure options are mutually-exclusive.";
+        return Err(UsageError::other("Invalid init options", detail).into());
+    }
+    let arguments: Vec<&str> = flags.all(&["backend-config"]).map(|(_, value)| value).collect();
+    if !arguments.is_empty() && settings.storage.is_none() {
+        session.reporter.report([Diagnostic::warning(
+            "Missing backend configuration",
+            "-backend-config was used without a \"backend\" block in the configuration. It chooses no other records: `plumb -estate=NAME` does.",
+        )]);
+    }
+    if reconfigure || !arguments.is_empty() {
+        backend::note(&session.directory, settings.storage.as_ref(), &arguments)?;
+    }
+    if migrate && let Some((estate, _)) = session.estate(Opening::Existing).await? {
+        estate.follow_backend().await.map_err(RunError::from)?;
+    }
+    Ok(())
+}
+
 /// What a `cloud` block and the environment leave out of where its state is, in Terraform's words.
 fn incomplete_cloud(session: &Session, settings: &Settings) -> Diagnostics {
     let mut errors = Diagnostics::new();
@@ -189,7 +220,7 @@ async fn first_contact(
     sources: &Arc<Sources>,
     flags: &Flags,
 ) -> Result<ExistingObjects, Failure> {
-    let backend = &source::configured_backend(settings);
+    let backend = &backend::configured(&session.directory, settings)?;
     let known = match session.estate(Opening::Existing).await? {
         Some((estate, _)) => estate.read_header().await.map_err(RunError::from)?.is_some(),
         None => false,

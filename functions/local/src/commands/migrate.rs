@@ -6,7 +6,6 @@ use crate::flags::Flags;
 use crate::invocation::Invocation;
 use crate::session::Session;
 use engine::existing_state::ConfiguredBackend;
-use language::module::Storage;
 use records::Opening;
 use runs::migrate::Migration;
 use runs::terraform_backend::{BackendError, BackendSettings};
@@ -85,15 +84,7 @@ fn configured(session: &Session) -> Result<Place, Failure> {
     match &source.backend {
         ConfiguredBackend::None => beside(DEFAULT),
         ConfiguredBackend::Local { path } => beside(path),
-        ConfiguredBackend::Remote { ty } => {
-            let settings = &source.configuration.root.module.settings;
-            let Some(Storage::Backend(block)) = &settings.storage else {
-                return Err(unread(ty, &BackendError::Unknown(ty.clone())));
-            };
-            let noted = session.directory.initialised_backend()?;
-            let settings = BackendSettings::of_block(block, noted.as_deref());
-            Ok(Place::Backend(settings.map_err(|error| unread(ty, &error))?))
-        }
+        ConfiguredBackend::Remote { .. } => Ok(Place::Backend(session.backend()?.for_reading())),
         ConfiguredBackend::Cloud => Err(Failure::error(
             "The state is in HCP Terraform",
             format!("It is not read from there. {FETCH}"),

@@ -184,9 +184,7 @@ fn begin(invocation: &Invocation, environment: ProcessEnvironment) -> Result<(Se
             "lock" | "lock-timeout" => {
                 "plumb locks no state, since records are written by compare-and-swap"
             }
-            "backend-config" | "reconfigure" | "force-copy" => {
-                "backends are read, not used, since plumb keeps records in a store of its own"
-            }
+            "var" | "var-file" => "this command evaluates no variables",
             _ => "no server is asked for its version",
         };
         reporter::to_stderr(&format!("Note: -{ignored} does nothing: {why}.\n"));

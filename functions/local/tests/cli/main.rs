@@ -4,6 +4,7 @@
 
 mod adoption;
 mod approval;
+mod backend_changes;
 mod backend_credentials;
 mod bad_files;
 mod checks;

@@ -1,10 +1,11 @@
 use super::{Estate, EstateError, Swapped, swap};
+use crate::backend_location::BackendLocation;
 use crate::dependents::SelfReferringModules;
 use crate::identifiers::{PlanId, WriteId, hexadecimal};
 use crate::record::body::{EstateBody, FORMAT, Seal, UnknownFields, decode, encode};
 use crate::state::Lineage;
 use records::contract::{self, ContractError, Note, StoreContract, Waivers};
-use records::{StoreError, Version};
+use records::{Key, Record, StoreError, Version};
 
 /// How often others may be first before we give up.
 const ATTEMPTS: u32 = 32;
@@ -37,6 +38,7 @@ pub struct EstateHeader {
     pub under_way: Vec<PlanId>,
     pub(crate) self_referring_modules: SelfReferringModules,
     pub(crate) taken_over_at: Option<u64>,
+    pub(crate) backend: Option<BackendLocation>,
     pub(crate) sealed: Option<Seal>,
     pub(crate) version: Version,
     pub(crate) unknown: UnknownFields,
@@ -50,6 +52,7 @@ impl EstateHeader {
             under_way: body.under_way,
             self_referring_modules: body.self_referring_modules,
             taken_over_at: body.taken_over_at,
+            backend: body.backend,
             sealed: body.sealed,
             version,
             unknown: body.unknown,
@@ -64,6 +67,7 @@ impl EstateHeader {
             under_way: self.under_way.clone(),
             self_referring_modules: self.self_referring_modules.clone(),
             taken_over_at: self.taken_over_at,
+            backend: self.backend.clone(),
             sealed: self.sealed.clone(),
             unknown: self.unknown.clone(),
         }
@@ -74,7 +78,7 @@ impl Estate {
     /// Lineage, serial and transactions under way; `None` before first contact. One request.
     ///
     /// # Errors
-    /// Where the store fails, the record cannot be read, or the estate is sealed.
+    /// Where the store fails, the record cannot be read, or the estate is sealed or stands for another state.
     pub async fn read_header(&self) -> Result<Option<EstateHeader>, EstateError> {
         let header = self.read_header_of_sealed().await?;
         header.map(|header| self.unsealed(header)).transpose()
@@ -85,11 +89,35 @@ impl Estate {
         let key = self.keys.estate()?;
         match self.store.get(&key).await? {
             None => Ok(None),
-            Some(record) => {
-                let body = decode::<EstateBody>(&key, &record.body)?;
-                Ok(Some(EstateHeader::from_body(body, record.version)))
-            }
+            Some(record) => self.header_in(&key, record).map(Some),
         }
+    }
+
+    fn header_in(&self, key: &Key, record: Record) -> Result<EstateHeader, EstateError> {
+        let body = decode::<EstateBody>(key, &record.body)?;
+        match (&self.backend, &body.backend) {
+            (Some(configured), Some(recorded)) if !configured.may_be(recorded) => {
+                Err(EstateError::OtherBackend {
+                    estate: self.name.clone(),
+                    recorded: recorded.clone(),
+                    configured: configured.clone(),
+                })
+            }
+            _ => Ok(EstateHeader::from_body(body, record.version)),
+        }
+    }
+
+    /// Notes that the records, if there are any, stand for the backend that the estate was opened for, whichever they stood for.
+    ///
+    /// # Errors
+    /// Where the store fails, or the estate is sealed.
+    pub async fn follow_backend(&self) -> Result<(), EstateError> {
+        let any = Estate { backend: None, ..self.clone() };
+        if let Some(header) = any.read_header().await? {
+            any.change_header(Some(header), |header| header.backend.clone_from(&self.backend))
+                .await?;
+        }
+        Ok(())
     }
 
     pub(super) fn unsealed(&self, header: EstateHeader) -> Result<EstateHeader, EstateError> {
@@ -138,6 +166,7 @@ impl Estate {
             under_way: Vec::new(),
             self_referring_modules: SelfReferringModules::default(),
             taken_over_at: None,
+            backend: self.backend.clone(),
             sealed: None,
             version: Version::absent(),
             unknown: UnknownFields::new(),
@@ -160,6 +189,7 @@ impl Estate {
             if header == before && !header.version.is_absent() {
                 return Ok(header);
             }
+            header.backend = header.backend.or_else(|| self.backend.clone());
             let body = encode(&key, &header.to_body(WriteId::new(&*self.random)))?;
             match swap(&*self.store, &key, body, &header.version).await? {
                 Swapped::Written(version) => {
@@ -168,8 +198,7 @@ impl Estate {
                 }
                 Swapped::Lost(None) => current = None,
                 Swapped::Lost(Some(record)) => {
-                    let body = decode::<EstateBody>(&key, &record.body)?;
-                    current = Some(self.unsealed(EstateHeader::from_body(body, record.version))?);
+                    current = Some(self.unsealed(self.header_in(&key, record)?)?);
                 }
             }
         }

@@ -33,6 +33,7 @@ pub use taking_over::TakeOverError;
 pub(crate) use compare_and_swap::{Swapped, swap, swap_instance};
 pub(crate) use recorder::RecorderStart;
 
+use crate::backend_location::BackendLocation;
 use crate::clock::Clock;
 use crate::random::Random;
 use crate::record::body::{BodyError, Seal};
@@ -74,6 +75,21 @@ pub enum EstateError {
         /// Why.
         seal: Seal,
     },
+    /// The backend's settings mean another state than the one that the records stand for.
+    #[error(
+        "the records of the estate {estate} stand for the state of {recorded}, and this working directory has {configured}. A \
+         plan for one state against the records of another could replace or destroy all that they have.\n\nIf these are the same \
+         objects, say so with `plumb init -migrate-state`. If they are others, give each state an estate of its own in \
+         plumb.toml, and choose with `plumb -estate=NAME`: the records here belong to `[estates.{estate}]`"
+    )]
+    OtherBackend {
+        /// The estate.
+        estate: EstateName,
+        /// What its records stand for.
+        recorded: BackendLocation,
+        /// What is meant now.
+        configured: BackendLocation,
+    },
 }
 
 fn remedy(seal: &Seal) -> &'static str {
@@ -99,6 +115,7 @@ pub struct Estate {
     pub(crate) journals: Journals,
     pub(crate) keys: EstateKeys,
     pub(crate) name: EstateName,
+    backend: Option<BackendLocation>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) random: Arc<dyn Random>,
     /// Held while looking whether a transaction lives, which takes its hold for a moment: of two who look at once
@@ -121,7 +138,17 @@ impl Estate {
         let keys = EstateKeys::new(prefix, &name)?;
         let looking = Arc::default();
         let journals = Journals::Records;
-        Ok(Estate { store, artifacts: None, journals, keys, name, clock, random, looking })
+        Ok(Estate {
+            store,
+            artifacts: None,
+            journals,
+            keys,
+            name,
+            backend: None,
+            clock,
+            random,
+            looking,
+        })
     }
     /// The estate with a place for its snapshot, which spares a request per record where the store reads
     /// bodies one by one. Its key begins as those of the records do.
@@ -134,6 +161,12 @@ impl Estate {
     #[must_use]
     pub fn with_journals(self, journals: Journals) -> Estate {
         Estate { journals, ..self }
+    }
+    /// The estate as the state at `backend`: it is refused where its records stand for another, and notes this one where they
+    /// stand for none yet.
+    #[must_use]
+    pub fn for_backend(self, backend: BackendLocation) -> Estate {
+        Estate { backend: Some(backend), ..self }
     }
     /// Its name.
     pub fn name(&self) -> &EstateName {

@@ -3,6 +3,7 @@
 mod aws_credentials;
 mod http;
 mod kubernetes;
+mod location;
 mod s3;
 mod settings;
 
@@ -35,9 +36,12 @@ pub enum BackendError {
         /// What is wrong with it.
         problem: &'static str,
     },
-    /// What an earlier `terraform init` has left cannot be read.
-    #[error("what \"terraform init\" has noted of the backend cannot be read: {0}")]
-    Initialised(#[source] serde_json::Error),
+    /// What an earlier `init` has noted cannot be read. What stands there is not repeated: it may be a secret.
+    #[error("line {line} is not what \"init\" notes of a backend")]
+    Note {
+        /// Where it goes wrong, from 1.
+        line: usize,
+    },
     /// The bucket, or the Secret, cannot be read.
     #[error(transparent)]
     Store(#[from] StoreError),

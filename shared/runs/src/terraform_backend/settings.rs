@@ -1,8 +1,10 @@
 //! What is configured of a backend.
 
 use super::BackendError;
+use language::diagnostics::Diagnostics;
 use language::evaluate::constant;
-use language::module::Backend;
+use language::module::Storage;
+use language::syntax::ast::Body;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use values::Value;
@@ -13,17 +15,17 @@ use values::json::{JsonError, to_json};
 pub struct BackendSettings {
     /// Its kind, such as `s3`.
     pub kind: String,
-    settings: Map<String, Json>,
+    pub(super) settings: Map<String, Json>,
 }
 
 /// As far as `.terraform/terraform.tfstate` matters here.
 #[derive(Deserialize)]
-struct Initialised {
-    backend: Option<InitialisedBackend>,
+struct Note {
+    backend: Option<NotedBackend>,
 }
 
 #[derive(Deserialize)]
-struct InitialisedBackend {
+struct NotedBackend {
     #[serde(rename = "type")]
     kind: String,
     #[serde(default)]
@@ -31,38 +33,59 @@ struct InitialisedBackend {
 }
 
 impl BackendSettings {
-    /// Those of a `backend` block; where `terraform init` has noted more of the same backend (`-backend-config`), that counts.
+    /// The kind of backend that a configuration without one has.
+    pub const LOCAL: &str = "local";
+
+    /// None at all.
+    pub fn empty(kind: &str) -> BackendSettings {
+        BackendSettings::new(kind.to_owned(), Map::new())
+    }
+
+    /// Those of a root module's `backend` or `cloud` block. What is no constant is left out: `init` tells of it.
+    pub fn of_storage(storage: Option<&Storage>) -> BackendSettings {
+        let (kind, body) = match storage {
+            None => return BackendSettings::empty(BackendSettings::LOCAL),
+            Some(Storage::Backend(backend)) => (&*backend.kind, &backend.config),
+            Some(Storage::Cloud(cloud)) => ("cloud", &cloud.config),
+        };
+        BackendSettings::of_body(kind, body, &mut Diagnostics::new())
+    }
+
+    /// Those of a body; a block in it is an object. What is no constant is left out, and told in `diagnostics`.
+    pub fn of_body(kind: &str, body: &Body, diagnostics: &mut Diagnostics) -> BackendSettings {
+        let mut settings = constants(body, diagnostics);
+        for block in &body.blocks {
+            settings
+                .insert(block.type_name.to_string(), constants(&block.body, diagnostics).into());
+        }
+        BackendSettings::new(kind.to_owned(), settings)
+    }
+
+    /// Those that `init` has noted, in the form of Terraform's note; `None` where it names no backend.
     ///
     /// # Errors
-    /// Where what was noted cannot be read, or a setting of the block is no constant.
-    pub fn of_block(
-        block: &Backend,
-        initialised: Option<&[u8]>,
-    ) -> Result<BackendSettings, BackendError> {
-        if let Some(noted) = initialised {
-            let noted: Initialised =
-                serde_json::from_slice(noted).map_err(BackendError::Initialised)?;
-            if let Some(backend) = noted.backend.filter(|backend| *backend.kind == *block.kind) {
-                return Ok(BackendSettings::new(backend.kind, backend.config));
-            }
-        }
-        let kind = block.kind.to_string();
-        let wrong = |name: &str, problem| BackendError::Setting {
-            backend: kind.clone(),
-            name: name.to_owned(),
-            problem,
-        };
-        if let Some(nested) = block.config.blocks.first() {
-            return Err(wrong(&nested.type_name, "is a block, which is not read here"));
-        }
-        let mut settings = Map::new();
-        for attribute in &block.config.attributes {
-            let (value, found) = constant(&attribute.expression);
-            let json = json(&value).ok().filter(|_| !found.has_errors());
-            let json = json.ok_or_else(|| wrong(&attribute.name, "is no constant"))?;
-            settings.insert(attribute.name.to_string(), json);
-        }
-        Ok(BackendSettings::new(kind, settings))
+    /// Where it has another form.
+    pub fn of_note(text: &[u8]) -> Result<Option<BackendSettings>, BackendError> {
+        let note: Note = serde_json::from_slice(text)
+            .map_err(|error| BackendError::Note { line: error.line() })?;
+        Ok(note.backend.map(|backend| BackendSettings::new(backend.kind, backend.config)))
+    }
+
+    /// What [`BackendSettings::of_note`] reads, with all secrets.
+    pub fn to_note(&self) -> String {
+        serde_json::json!({ "backend": { "type": self.kind, "config": self.settings } }).to_string()
+    }
+
+    /// Sets one to a text.
+    pub fn set(&mut self, name: &str, value: &str) {
+        self.settings.insert(name.to_owned(), value.into());
+    }
+
+    /// These, with what `other` sets in their place.
+    #[must_use]
+    pub fn overridden_by(mut self, other: BackendSettings) -> BackendSettings {
+        self.settings.extend(other.settings);
+        self
     }
 
     /// Those of a value, an object or null.
@@ -164,6 +187,16 @@ impl BackendSettings {
         })
         .collect()
     }
+}
+
+fn constants(body: &Body, diagnostics: &mut Diagnostics) -> Map<String, Json> {
+    let known = body.attributes.iter().filter_map(|attribute| {
+        let (value, found) = constant(&attribute.expression);
+        let json = json(&value).ok().filter(|_| !found.has_errors());
+        diagnostics.extend(found);
+        Some((attribute.name.to_string(), json?))
+    });
+    known.collect()
 }
 
 fn json(value: &Value) -> Result<Json, JsonError> {

@@ -1,4 +1,5 @@
 use super::{Body, UnknownFields};
+use crate::backend_location::BackendLocation;
 use crate::dependents::SelfReferringModules;
 use crate::identifiers::{PlanId, WriteId};
 use serde::{Deserialize, Serialize};
@@ -24,6 +25,9 @@ pub struct EstateBody {
     /// The serial of the state that was taken over, if one was.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub taken_over_at: Option<u64>,
+    /// Which state of its configuration's backend it stands for, once somebody who knows has written this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backend: Option<BackendLocation>,
     /// Why nothing may be planned or changed here.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sealed: Option<Seal>,

@@ -1,0 +1,149 @@
+//! One configuration with several states: the records of one are never taken for those of another.
+
+use crate::scene::Scene;
+use std::os::unix::fs::PermissionsExt;
+
+const CHANGED: &str = "Backend configuration changed";
+
+fn main(backend: &str) -> String {
+    format!("terraform {{\n{backend}\n}}\nresource \"terraform_data\" \"a\" {{}}\n")
+}
+
+/// Applied after `init` with these arguments.
+fn applied(backend: &str, arguments: &[&str]) -> Scene {
+    let scene = Scene::new(&[
+        ("main.tf", &main(backend)),
+        ("dev.hcl", "bucket = \"b\"\nkey = \"dev\"\nsecret_key = \"canary\""),
+        ("prod.json", r#"{"bucket": "b", "key": "prod"}"#),
+    ]);
+    scene.succeed(&[&["init", "-new-estate"], arguments].concat());
+    scene.succeed(&["apply", "-auto-approve"]);
+    scene
+}
+
+fn development() -> Scene {
+    applied("backend \"s3\" {}", &["-backend-config=dev.hcl"])
+}
+
+#[test]
+fn after_another_state_was_asked_for_no_command_takes_the_records() {
+    let scene = development();
+    scene.succeed(&["plan", "-destroy", "-out=plan"]);
+    let ran = scene.run(&["init", "-reconfigure", "-backend-config=prod.json"]);
+    ran.assert_refused(CHANGED);
+    assert!(!ran.stderr.contains("canary"), "{}", ran.stderr);
+    for command in [
+        &["plan"][..],
+        &["apply", "plan"],
+        &["destroy", "-auto-approve"],
+        &["state", "rm", "terraform_data.a"],
+        &["output"],
+        &["init"],
+    ] {
+        scene.run(command).assert_refused("-migrate-state");
+    }
+    scene.succeed(&["init", "-backend-config=dev.hcl"]);
+    scene.succeed(&["plan", "-detailed-exitcode"]);
+}
+
+#[test]
+fn the_records_remember_what_a_fresh_checkout_does_not() {
+    let scene = development();
+    std::fs::remove_dir_all(scene.path().join(".terraform")).unwrap();
+    scene
+        .run(&["init", "-backend-config=dev.hcl", "-backend-config=key=prod"])
+        .assert_refused(CHANGED);
+}
+
+#[test]
+fn a_changed_block_is_refused_until_the_state_is_said_to_have_moved() {
+    for (before, after) in [
+        ("", "backend \"local\" { path = \"b\" }"),
+        ("backend \"local\" { path = \"a\" }", "backend \"local\" { path = \"b\" }"),
+        ("backend \"s3\" { key = \"a\" }", "backend \"azurerm\" { key = \"a\" }"),
+        (
+            "cloud {\n organization = \"o\"\n workspaces { name = \"a\" }\n}",
+            "cloud {\n organization = \"o\"\n workspaces { name = \"b\" }\n}",
+        ),
+    ] {
+        let scene = applied(before, &[]);
+        scene.write("main.tf", main(after).as_bytes());
+        scene.run(&["plan"]).assert_refused(CHANGED);
+        scene.run(&["init"]).assert_refused(CHANGED);
+        scene.run(&["init", "-migrate-state", "-reconfigure"]).assert_refused("mutually-exclusive");
+        scene.succeed(&["init", "-migrate-state"]);
+        scene.succeed(&["plan", "-detailed-exitcode"]);
+    }
+}
+
+#[test]
+fn credentials_may_change_and_the_block_may_go() {
+    let scene = development();
+    let note = scene.path().join(".terraform/plumb-backend.json");
+    assert_eq!(note.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+    scene.succeed(&["init", "-backend-config=dev.hcl", "-backend-config=secret_key=new"]);
+    scene.succeed(&["init", "-reconfigure"]);
+    scene.write("main.tf", main("").as_bytes());
+    scene.succeed(&["plan", "-detailed-exitcode"]);
+    scene.run(&["init", "-backend-config=prod.json"]).assert_refused(CHANGED);
+}
+
+#[test]
+fn an_address_in_the_environment_counts_without_its_password() {
+    let scene = Scene::new(&[("main.tf", &main("backend \"http\" {}"))]);
+    let apply = |address| {
+        let variables = [("TF_HTTP_ADDRESS", address)];
+        scene.run_with(&["apply", "-auto-approve", "-new-estate"], &variables, "")
+    };
+    for address in ["https://a:canary@example.com/dev", "https://a:new@example.com/dev?token=t"] {
+        assert!(apply(address).stdout.contains("Apply complete"));
+    }
+    let ran = apply("https://a:canary@example.com/prod");
+    ran.assert_refused(CHANGED);
+    assert!(!ran.stderr.contains("canary"), "{}", ran.stderr);
+}
+
+#[test]
+fn what_terraform_was_initialised_for_counts_too() {
+    let scene = development();
+    std::fs::remove_dir_all(scene.path().join(".terraform")).unwrap();
+    let note = br#"{"backend": {"type": "s3", "config": {"bucket": "b", "key": "prod"}}}"#;
+    scene.write(".terraform/terraform.tfstate", note);
+    scene.run(&["plan"]).assert_refused(CHANGED);
+    scene.succeed(&["init", "-backend-config=dev.hcl"]);
+}
+
+#[test]
+fn estates_that_are_named_have_records_of_their_own() {
+    let scene = development();
+    let estates = "[estates.default]\ndirectory = \".\"\n[estates.prod]\ndirectory = \".\"\n";
+    scene.write("plumb.toml", estates.as_bytes());
+    scene.succeed(&["-estate=prod", "init", "-backend-config=prod.json", "-new-estate"]);
+    assert!(scene.succeed(&["-estate=prod", "plan"]).stdout.contains("1 to add"));
+    scene.succeed(&["-estate=default", "plan", "-detailed-exitcode"]);
+}
+
+#[test]
+fn a_local_state_that_init_is_told_of_is_not_built_again() {
+    let state = applied("", &[]).succeed(&["state", "pull"]).stdout;
+    for backend in ["backend \"local\" {}", ""] {
+        let scene = Scene::new(&[("main.tf", &main(backend)), ("dev.tfstate", &state)]);
+        scene.succeed(&["init", "-backend-config=path=dev.tfstate"]);
+        scene.run(&["plan"]).assert_refused("plumb migrate");
+        scene.succeed(&["migrate"]);
+        scene.succeed(&["plan", "-detailed-exitcode"]);
+    }
+}
+
+#[test]
+fn settings_that_cannot_be_read_are_refused() {
+    let scene = development();
+    scene.write("wrong.hcl", b"key = var.key");
+    scene.run(&["init", "-backend-config=wrong.hcl"]).assert_refused("Variables not allowed");
+    scene.run(&["init", "-backend-config=none.hcl"]).assert_refused("Failed to read file");
+    scene.write(".terraform/plumb-backend.json", b"{\"backend\": \"canary\"}");
+    let ran = scene.run(&["plan"]);
+    ran.assert_refused("-reconfigure");
+    assert!(!ran.stderr.contains("canary"), "{}", ran.stderr);
+    scene.succeed(&["init", "-reconfigure"]);
+}
