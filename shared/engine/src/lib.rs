@@ -46,6 +46,7 @@ pub mod record;
 pub mod recorder;
 pub mod remembered;
 pub mod saved_plan;
+mod stack;
 pub mod stages;
 pub mod state;
 pub mod state_file;

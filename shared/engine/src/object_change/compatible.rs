@@ -2,6 +2,7 @@
 //! "unknown".
 
 use super::{Violation, attribute, length};
+use crate::stack::deep;
 use values::schema::{Attribute, Block, NestedBlock, Nesting};
 use values::{Kind, Path, PathStep, Type, Value};
 
@@ -154,7 +155,7 @@ fn set_elements(
 
 /// Whether a type could be what the planned type, which may have dynamic parts, turned into.
 fn conforms(actual: &Type, planned: &Type) -> bool {
-    match (actual, planned) {
+    deep(|| match (actual, planned) {
         (_, Type::Dynamic) => true,
         (Type::List(a), Type::List(p))
         | (Type::Set(a), Type::Set(p))
@@ -169,10 +170,17 @@ fn conforms(actual: &Type, planned: &Type) -> bool {
                     .all(|(k, p)| a.attributes.get(k).is_some_and(|a| conforms(a, p)))
         }
         _ => actual == planned,
-    }
+    })
 }
 
 fn value(planned: &Value, actual: &Value, path: &Path, out: &mut Vec<Violation>) {
+    // What is as it was planned needs no look at each of its levels, which is quadratic in their number.
+    if !actual.is_wholly_known() || planned != actual {
+        deep(|| other_value(planned, actual, path, out));
+    }
+}
+
+fn other_value(planned: &Value, actual: &Value, path: &Path, out: &mut Vec<Violation>) {
     let ty = planned.ty();
     if ty == Type::Dynamic {
         return;

@@ -1,12 +1,11 @@
 //! Where two reads of one object differ, as its schema sees it.
 
+use crate::stack::deep;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::schema::{Attribute, AttributeType, Block, Nesting};
 use values::{Kind, Path, PathStep, Value};
 
-const RED_ZONE: usize = 64 * 1024;
-const STACK: usize = 1024 * 1024;
 /// What is shown of a value, in characters.
 const SHOWN: usize = 120;
 
@@ -70,7 +69,7 @@ impl Comparison<'_> {
             return;
         }
         let before = self.found.len();
-        stacker::maybe_grow(RED_ZONE, STACK, || match (planned.kind(), actual.kind()) {
+        deep(|| match (planned.kind(), actual.kind()) {
             (Kind::Object(a), Kind::Object(b)) => {
                 self.members(shape, a, b, path, context, PathStep::Attribute)
             }

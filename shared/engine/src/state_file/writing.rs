@@ -2,14 +2,19 @@ use super::FORMAT;
 use super::form::{InstanceForm, OutputForm, ResourceForm, StateForm, StepForm, StepKind};
 use crate::checks::to_forms;
 use crate::object::{ObjectStatus, StoredObject};
+use crate::stack::deep;
 use crate::state::State;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use serde_json::value::RawValue;
 use serde_json::{Value as Json, json};
 use std::collections::BTreeMap;
 use values::address::{AbsoluteResource, InstanceKey};
 use values::json::{JsonError, to_json, type_to_json};
 use values::{Path, PathStep, Type};
+
+/// Enough for the deepest value that is recorded, whose type takes two levels for each.
+const LEVELS: usize = 512;
 
 /// Writes a state as a file of Terraform, as the version `terraform_version` would: two spaces of indentation and a
 /// line break at the end. What a file cannot say is left out: which objects must not be destroyed, and which could be
@@ -50,7 +55,24 @@ fn invalid(error: serde_json::Error) -> JsonError {
 
 /// As a tree, which is indented like all around it.
 fn parsed(text: &str) -> Result<Json, JsonError> {
-    serde_json::from_str(text).map_err(invalid)
+    tree(text, LEVELS).map_err(invalid)
+}
+
+/// The reader takes 128 levels at once; so many more are read one by one.
+fn tree(text: &str, levels: usize) -> serde_json::Result<Json> {
+    let whole = serde_json::from_str(text);
+    let below = |raw: &RawValue| deep(|| tree(raw.get(), levels - 1));
+    match text.as_bytes().first() {
+        _ if whole.is_ok() || levels == 0 => whole,
+        Some(b'[') => {
+            serde_json::from_str::<Vec<&RawValue>>(text)?.into_iter().map(below).collect()
+        }
+        Some(b'{') => {
+            let members: BTreeMap<String, &RawValue> = serde_json::from_str(text)?;
+            members.into_iter().map(|(name, raw)| Ok((name, below(raw)?))).collect()
+        }
+        _ => whole,
+    }
 }
 
 /// By module, mode, type and name, as Terraform orders them.

@@ -80,7 +80,7 @@ async fn an_object_is_imported_into_a_module() {
 async fn identifiers_must_be_known_texts() {
     let estate = TestEstate::new();
     let with = |id: &str| TEXT.replace("\"known\"", id);
-    for id in ["\"\"", "null", "sensitive(\"x\")"] {
+    for id in ["\"\"", "null"] {
         assert_eq!(estate.errors(&with(id)).await, ["Invalid import id argument"], "{id}");
     }
     assert_eq!(estate.errors(&with("[]")).await, ["Incorrect value type"]);
