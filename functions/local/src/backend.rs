@@ -6,13 +6,17 @@ use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::working_directory::{BackendNote, WorkingDirectory};
 use engine::backend_location::BackendLocation;
-use engine::existing_state::ConfiguredBackend;
+use engine::existing_state::{ConfiguredBackend, WORKSPACES_BESIDE};
 use language::module::{Settings, Storage};
 use language::source::Sources;
 use language::syntax::{parse_body, parse_json_body};
 use runs::source;
 use runs::terraform_backend::BackendSettings;
 use std::sync::Arc;
+
+/// Variables that stand for a setting which names the state, by the kind of backend.
+const VARIABLES: [(&str, &str, &str); 2] =
+    [("http", "address", "TF_HTTP_ADDRESS"), ("pg", "conn_str", "PG_CONN_STR")];
 
 /// A backend's block, and what was noted of the same kind of backend.
 pub(crate) struct Backend {
@@ -21,84 +25,97 @@ pub(crate) struct Backend {
 }
 
 impl Backend {
+    /// With the one of `notes` that was written last.
+    ///
     /// # Errors
-    /// Where what was noted cannot be read.
+    /// Where that cannot be read.
     pub(crate) fn of(
         directory: &WorkingDirectory,
         storage: Option<&Storage>,
+        notes: Vec<BackendNote>,
     ) -> Result<Backend, Failure> {
         let block = BackendSettings::of_storage(storage);
-        let Some((note, text)) = directory.backend_note()? else {
+        let Some((note, text)) = directory.backend_note(notes)? else {
             return Ok(Backend { block, noted: None });
         };
         let noted = BackendSettings::of_note(&text).map_err(|error| {
-            Failure::error(
-                "Failed to read the settings of the backend",
-                format!(
-                    "In {}: {error}. To note them anew, run:\n  plumb init -reconfigure",
-                    directory.backend_note_file(note).display()
-                ),
-            )
+            let file = directory.backend_note_file(&note);
+            let detail = format!(
+                "In {}: {error}. To note them anew, run:\n  plumb init -reconfigure",
+                file.display()
+            );
+            Failure::error("Failed to read the settings of the backend", detail)
         })?;
         let noted = noted.filter(|noted| noted.kind == block.kind).map(|noted| (note, noted));
         Ok(Backend { block, noted })
     }
 
-    /// The settings by which Terraform's state is read: where Terraform has kept it last, unless `plumb init` was told since.
-    pub(crate) fn for_reading(self) -> BackendSettings {
-        match self.noted {
-            Some((BackendNote::Terraform, noted)) => noted,
-            _ => self.current(),
+    /// Its settings.
+    ///
+    /// # Errors
+    /// Where Terraform's note and the block name different states: the note does not tell whether the block was overridden
+    /// then or has changed since.
+    pub(crate) fn settings(self) -> Result<BackendSettings, Failure> {
+        let (written, merged) = (self.block.location(), self.merged());
+        if matches!(self.noted, Some((BackendNote::Terraform, _)))
+            && !written.may_be(&merged.location())
+        {
+            let detail = format!(
+                "The configuration has {written}, and \"terraform init\" was last run for {}. Say which state is meant: \
+                 `plumb init -reconfigure` takes the configuration's, `plumb init -backend-config=...` another.",
+                merged.location()
+            );
+            return Err(Failure::error("Backend configuration changed", detail));
         }
+        Ok(merged)
     }
 
-    /// Terraform's note repeats the block as it was then, and must not hide a change of it.
-    fn current(self) -> BackendSettings {
-        match self.noted {
-            None => self.block,
-            Some((BackendNote::Terraform, noted)) => noted.overridden_by(self.block),
-            Some((BackendNote::Plumb, noted)) => self.block.overridden_by(noted),
-        }
+    fn merged(&self) -> BackendSettings {
+        let noted = self.noted.iter().map(|(_, noted)| noted.clone());
+        noted.fold(self.block.clone(), BackendSettings::overridden_by)
     }
 
     /// Which state is meant.
-    pub(crate) fn location(self, environment: &ProcessEnvironment) -> BackendLocation {
-        let settings = self.current();
+    ///
+    /// # Errors
+    /// As [`Backend::settings`].
+    pub(crate) fn location(
+        self,
+        environment: &ProcessEnvironment,
+    ) -> Result<BackendLocation, Failure> {
+        let settings = self.settings()?;
         let mut implied = BackendSettings::empty(&settings.kind);
-        let variables = [("http", "address", "TF_HTTP_ADDRESS"), ("pg", "conn_str", "PG_CONN_STR")];
-        for (kind, name, variable) in variables {
+        for (kind, name, variable) in VARIABLES {
             if let Some(value) = environment.get(variable).filter(|_| settings.kind == kind) {
                 implied.set(name, value);
             }
         }
-        implied.overridden_by(settings).location()
+        Ok(implied.overridden_by(settings).location())
+    }
+
+    /// Where a state may exist; `settings` are those of the module with its block.
+    pub(crate) fn configured(&self, settings: &Settings) -> ConfiguredBackend {
+        let mut named = self.merged().location().0;
+        if self.block.kind != BackendSettings::LOCAL || named.is_empty() {
+            return source::configured_backend(settings);
+        }
+        let mut take = |name, otherwise: &str| named.remove(name).unwrap_or(otherwise.into());
+        ConfiguredBackend::Local {
+            path: take("path", "terraform.tfstate"),
+            workspace_dir: take("workspace_dir", WORKSPACES_BESIDE),
+        }
     }
 }
 
-/// Where a state may exist, with the path that `init` was given for a local one.
+/// The settings that the arguments of `-backend-config` give: each is `NAME=VALUE` or a file, and later ones count.
 ///
 /// # Errors
-/// As [`Backend::of`].
-pub(crate) fn configured(
-    directory: &WorkingDirectory,
-    settings: &Settings,
-) -> Result<ConfiguredBackend, Failure> {
-    let backend = Backend::of(directory, settings.storage.as_ref())?.current();
-    Ok(match backend.location().0.remove("path") {
-        Some(path) if backend.kind == BackendSettings::LOCAL => ConfiguredBackend::Local { path },
-        _ => source::configured_backend(settings),
-    })
-}
-
-/// Notes the arguments of `-backend-config` in place of earlier ones: each is `NAME=VALUE` or a file, and later ones count.
-///
-/// # Errors
-/// Where a file cannot be read or has mistakes, or the note cannot be written.
-pub(crate) fn note(
+/// Where a file cannot be read or has mistakes, or the `local` backend has no such setting.
+pub(crate) fn given(
     directory: &WorkingDirectory,
     storage: Option<&Storage>,
     arguments: &[&str],
-) -> Result<(), Failure> {
+) -> Result<BackendSettings, Failure> {
     let mut given = BackendSettings::empty(&BackendSettings::of_storage(storage).kind);
     for argument in arguments.iter().filter(|argument| !argument.is_empty()) {
         match argument.split_once('=') {
@@ -109,7 +126,17 @@ pub(crate) fn note(
             }
         }
     }
-    directory.note_backend(given.to_note().as_bytes())
+    // Passing over a misspelt path would mean looking for existing state in the wrong place.
+    if storage.is_some()
+        && given.kind == BackendSettings::LOCAL
+        && let Some(name) = given.names().find(|name| !matches!(*name, "path" | "workspace_dir"))
+    {
+        let detail = format!(
+            "The backend configuration argument {name:?} given on the command line is not expected for the selected backend type."
+        );
+        return Err(Failure::error("Invalid backend configuration argument", detail));
+    }
+    Ok(given)
 }
 
 fn read_file(

@@ -4,6 +4,7 @@ use crate::session::Session;
 use crate::whole_file::{self, Readers};
 use async_trait::async_trait;
 use bytes::Bytes;
+use engine::existing_state::WORKSPACES_BESIDE;
 use language::diagnostics::Diagnostic;
 use records::Opening;
 use runs::state_mirror::{Held, MirrorError, MirrorObject, MirrorPlace, MirrorTable, keep};
@@ -63,7 +64,7 @@ async fn place(
         return Ok(Box::new(MirrorObject::connect(object, workspace, &*surroundings).await?));
     }
     let path = table.path.clone().unwrap_or_default();
-    let named = workspace.state_file(&path.to_string_lossy());
+    let named = workspace.state_file(&path.to_string_lossy(), WORKSPACES_BESIDE);
     Ok(Box::new(MirrorFile { path: session.directory.path.join(&named), name: named }))
 }
 

@@ -1,7 +1,7 @@
 //! One command at work: where, for whom, and what it has opened.
 
 use crate::WATCHDOG;
-use crate::backend::{self, Backend};
+use crate::backend::Backend;
 use crate::cli_config;
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
@@ -12,7 +12,7 @@ use crate::reporter::{Reporter, Speech};
 use crate::required_providers;
 use crate::stores::ProcessSurroundings;
 
-use crate::working_directory::{STORE, WorkingDirectory};
+use crate::working_directory::{BackendNote, STORE, WorkingDirectory};
 use engine::clock::Clock;
 use engine::estate::{Estate, EstateError};
 use engine::hooks::Hook;
@@ -210,12 +210,11 @@ impl Session {
         let estate = estate.map_err(|error| {
             Failure::error("Failed to open the store of records", format!("{error}."))
         })?;
-        let mut estate = estate.with_artifacts(stores.artifacts).with_journals(stores.journals);
-        // Who names an estate has chosen it, whatever the backend says.
-        if self.estate.is_none() {
-            estate = estate.for_backend(self.backend()?.location(&self.environment));
-        }
-        Ok(Some((estate, stores.contract)))
+        let estate = estate.with_artifacts(stores.artifacts).with_journals(stores.journals);
+        // Terraform has one note for all the estates that a directory may have, and says nothing of one that is named.
+        let terraform = self.estate.is_none().then_some(BackendNote::Terraform);
+        let backend = self.backend_with(terraform)?.location(&self.environment)?;
+        Ok(Some((estate.for_backend(backend), stores.contract)))
     }
 
     /// The backend that the root module names.
@@ -223,9 +222,16 @@ impl Session {
     /// # Errors
     /// Where what `init` has noted of it cannot be read.
     pub(crate) fn backend(&self) -> Result<Backend, Failure> {
-        // Who needs the configuration says what is wrong with it.
+        self.backend_with(Some(BackendNote::Terraform))
+    }
+
+    /// The same, by our own note and perhaps another.
+    fn backend_with(&self, other: Option<BackendNote>) -> Result<Backend, Failure> {
+        // Who needs the configuration or the project says what is wrong with them.
         let read = || read_module(&*self.directory.files, Path::new(""), &Arc::default()).0;
-        Backend::of(&self.directory, self.storage.get_or_init(|| read().settings.storage).as_ref())
+        let storage = self.storage.get_or_init(|| read().settings.storage);
+        let own = self.default_project().map(|project| BackendNote::Plumb(project.estate.name));
+        Backend::of(&self.directory, storage.as_ref(), other.into_iter().chain(own.ok()).collect())
     }
 
     /// The key that authenticates plans.
@@ -479,7 +485,7 @@ impl Session {
             return Err(Failure::Diagnostics(error.into(), sources));
         }
         self.storage.get_or_init(|| settings.storage.clone());
-        source.backend = backend::configured(&self.directory, settings)?;
+        source.backend = self.backend()?.configured(settings);
         let locks = self.directory.locks()?;
         let packages = self.directory.packages(self.cli_config()?, locks);
         required_providers::check(&source.configuration, &packages)?;

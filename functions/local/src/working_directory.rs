@@ -3,6 +3,7 @@
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::whole_file::{self, Readers};
+use engine::record::key::EstateName;
 use language::files::{Disk, FileSystem};
 use language::module::{ModuleManifest, is_query_file};
 use providers::install::{
@@ -19,12 +20,11 @@ pub(crate) const STORE: &str = ".plumb";
 const WORKSPACE: &str = "environment";
 
 /// Whose `init` has noted settings of the backend in the data directory.
-#[derive(Clone, Copy)]
 pub(crate) enum BackendNote {
     /// Terraform's: all that it used.
     Terraform,
-    /// Ours: those of `-backend-config`.
-    Plumb,
+    /// Ours: those of `-backend-config`, for one of the estates that share the directory.
+    Plumb(EstateName),
 }
 
 /// The root module's directory.
@@ -105,23 +105,26 @@ impl WorkingDirectory {
         write(&self.data.join(WORKSPACE), name.as_bytes(), Readers::Everybody)
     }
 
-    pub(crate) fn backend_note_file(&self, note: BackendNote) -> PathBuf {
-        self.data.join(match note {
-            BackendNote::Terraform => "terraform.tfstate",
-            BackendNote::Plumb => "plumb-backend.json",
-        })
+    pub(crate) fn backend_note_file(&self, note: &BackendNote) -> PathBuf {
+        match note {
+            BackendNote::Terraform => self.data.join("terraform.tfstate"),
+            BackendNote::Plumb(estate) => self.data.join(format!("plumb-backend/{estate}.json")),
+        }
     }
 
-    /// What was noted of the backend last, if anything was: both programs may take turns here.
+    /// The one of these notes that was written last, if any was: both programs may take turns here.
     ///
     /// # Errors
     /// Where that cannot be read.
-    pub(crate) fn backend_note(&self) -> Result<Option<(BackendNote, Vec<u8>)>, Failure> {
-        let written = [BackendNote::Terraform, BackendNote::Plumb].into_iter().filter_map(|note| {
-            Some((self.backend_note_file(note).metadata().ok()?.modified().ok(), note))
+    pub(crate) fn backend_note(
+        &self,
+        notes: Vec<BackendNote>,
+    ) -> Result<Option<(BackendNote, Vec<u8>)>, Failure> {
+        let written = notes.into_iter().filter_map(|note| {
+            Some((self.backend_note_file(&note).metadata().ok()?.modified().ok(), note))
         });
         let Some((_, note)) = written.max_by_key(|(when, _)| *when) else { return Ok(None) };
-        let path = self.backend_note_file(note);
+        let path = self.backend_note_file(&note);
         match std::fs::read(&path) {
             Ok(text) => Ok(Some((note, text))),
             Err(error) => Err(unreadable("the settings of the backend", &path, &error)),
@@ -130,8 +133,8 @@ impl WorkingDirectory {
 
     /// # Errors
     /// Where it cannot be written.
-    pub(crate) fn note_backend(&self, note: &[u8]) -> Result<(), Failure> {
-        write(&self.backend_note_file(BackendNote::Plumb), note, Readers::Owner)
+    pub(crate) fn note_backend(&self, estate: EstateName, note: &[u8]) -> Result<(), Failure> {
+        write(&self.backend_note_file(&BackendNote::Plumb(estate)), note, Readers::Owner)
     }
 
     /// Whether it has nothing but the data directory.

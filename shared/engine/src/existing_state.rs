@@ -12,6 +12,8 @@ pub enum ConfiguredBackend {
     Local {
         /// The file; `terraform.tfstate` where the block names none.
         path: String,
+        /// The folder that has the states of other workspaces.
+        workspace_dir: String,
     },
     /// Any other `backend` block.
     Remote {
@@ -100,13 +102,16 @@ pub fn check_existing_state(
         ConfiguredBackend::Remote { ty } => {
             return may_exist(format!("its configuration keeps state in the backend {ty:?}"));
         }
-        ConfiguredBackend::Local { path } if is_default && exists(path)? => {
+        ConfiguredBackend::Local { path, .. } if is_default && exists(path)? => {
             return may_exist(format!("the state file of its local backend, {path}, exists"));
         }
         ConfiguredBackend::Local { .. } | ConfiguredBackend::None => {}
     }
     // Of another workspace only its own state counts.
-    let own = format!("{WORKSPACES_BESIDE}/{workspace}");
+    let own = match backend {
+        ConfiguredBackend::Local { workspace_dir, .. } => format!("{workspace_dir}/{workspace}"),
+        _ => format!("{WORKSPACES_BESIDE}/{workspace}"),
+    };
     let beside: &[&str] = if is_default { &BESIDE } else { &[&own] };
     for path in beside {
         if exists(path)? {

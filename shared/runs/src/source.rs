@@ -1,7 +1,7 @@
 //! Where a run's configuration comes from: a directory, or the bundle in a saved plan.
 
 use bytes::Bytes;
-use engine::existing_state::{ConfiguredBackend, ExistingFiles};
+use engine::existing_state::{ConfiguredBackend, ExistingFiles, WORKSPACES_BESIDE};
 use engine::saved_plan::Bundle;
 use language::diagnostics::Diagnostics;
 use language::files::{DirectoryEntry, FileKind, FileSystem, Memory};
@@ -110,10 +110,13 @@ pub fn configured_backend(settings: &Settings) -> ConfiguredBackend {
         None => ConfiguredBackend::None,
         Some(Storage::Cloud(_)) => ConfiguredBackend::Cloud,
         Some(Storage::Backend(backend)) if &*backend.kind == "local" => {
-            let path = backend.config.attributes.iter().find(|a| &*a.name == "path");
-            let path = path.and_then(|a| a.expression.as_text());
+            let text = |name, otherwise: &str| {
+                let written = backend.config.attribute(name).and_then(|a| a.expression.as_text());
+                written.map_or_else(|| otherwise.to_owned(), ToString::to_string)
+            };
             ConfiguredBackend::Local {
-                path: path.map_or_else(|| "terraform.tfstate".to_owned(), ToString::to_string),
+                path: text("path", "terraform.tfstate"),
+                workspace_dir: text("workspace_dir", WORKSPACES_BESIDE),
             }
         }
         Some(Storage::Backend(backend)) => {

@@ -4,7 +4,7 @@
 //! store. Which workspaces there are is listed beside the records of the default one.
 
 use crate::project::Project;
-use engine::existing_state::{DEFAULT_WORKSPACE, WORKSPACES_BESIDE};
+use engine::existing_state::DEFAULT_WORKSPACE;
 use engine::record::key::{EstateName, EstateNameError};
 use std::fmt;
 use std::sync::Arc;
@@ -94,11 +94,11 @@ impl WorkspaceName {
     }
 
     /// The file in which Terraform keeps this workspace's state beside the configuration, if `path` is that of the default
-    /// one.
-    pub fn state_file(&self, path: &str) -> String {
+    /// one and the others are in the folder `workspaces`.
+    pub fn state_file(&self, path: &str, workspaces: &str) -> String {
         match self.is_default() {
             true => path.to_owned(),
-            false => format!("{WORKSPACES_BESIDE}/{self}/terraform.tfstate"),
+            false => format!("{workspaces}/{self}/terraform.tfstate"),
         }
     }
 }

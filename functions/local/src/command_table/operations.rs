@@ -176,10 +176,11 @@ pub(super) const COMMANDS: &[Command] = &[
                 ),
                 FlagEntry::switch("reconfigure", "Forget what -backend-config has said before."),
                 FlagEntry::switch(
-                    "migrate-state",
+                    "keep-records",
                     "The backend has changed, and the objects have not: keep their records.",
                 ),
-                FlagEntry::hidden(Flag::Switch("force-copy")),
+                FlagEntry::hidden(Flag::Ignored("migrate-state")),
+                FlagEntry::hidden(Flag::Ignored("force-copy")),
                 FlagEntry::hidden(Flag::Ignored("ignore-remote-version")),
                 COMPACT_TOO,
                 FlagEntry::hidden(Flag::IgnoredValue("var")),

@@ -10,7 +10,7 @@ use crate::former_store;
 use crate::invocation::Invocation;
 use crate::provider_installation::{self, ExistingObjects, Options};
 use crate::reporter::Voice;
-use crate::session::Session;
+use crate::session::{Session, invalid_workspace};
 use crate::tested_modules::{TestedModules, test_files};
 use engine::existing_state::{
     ConfiguredBackend, ExistingStateError, NewEstate, check_existing_state,
@@ -22,6 +22,7 @@ use records::Opening;
 use runs::RunError;
 use runs::modules::masked;
 use runs::source::RootFolder;
+use runs::workspace::WorkspaceName;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -164,12 +165,6 @@ async fn configure_backend(
     settings: &Settings,
     flags: &Flags,
 ) -> Result<(), Failure> {
-    let reconfigure = flags.switch("reconfigure", false);
-    let migrate = flags.switch("migrate-state", false) || flags.switch("force-copy", false);
-    if reconfigure && migrate {
-        let detail = "The -migrate-state and -reconfigure options are mutually-exclusive.";
-        return Err(UsageError::other("Invalid init options", detail).into());
-    }
     let arguments: Vec<&str> = flags.all(&["backend-config"]).map(|(_, value)| value).collect();
     if !arguments.is_empty() && settings.storage.is_none() {
         session.reporter.report([Diagnostic::warning(
@@ -177,11 +172,28 @@ async fn configure_backend(
             "-backend-config was used without a \"backend\" block in the configuration. It chooses no other records: `plumb -estate=NAME` does.",
         )]);
     }
-    if reconfigure || !arguments.is_empty() {
-        backend::note(&session.directory, settings.storage.as_ref(), &arguments)?;
+    let project = session.default_project()?;
+    if flags.switch("reconfigure", false) || !arguments.is_empty() {
+        let given = backend::given(&session.directory, settings.storage.as_ref(), &arguments)?;
+        session.directory.note_backend(project.estate.name.clone(), given.to_note().as_bytes())?;
     }
-    if migrate && let Some((estate, _)) = session.estate(Opening::Existing).await? {
-        estate.follow_backend().await.map_err(RunError::from)?;
+    if settings.storage.is_none() && arguments.is_empty() && !flags.switch("keep-records", false) {
+        return Ok(());
+    }
+    let Some((default, _)) = session.estate_of(&project, Opening::Existing).await? else {
+        return Ok(());
+    };
+    let mut estates = vec![default.clone()];
+    for name in default.workspaces().await.map_err(RunError::from)? {
+        let workspace = WorkspaceName::new(&name).map_err(invalid_workspace)?;
+        let project = session.default_project()?.in_workspace(&workspace)?;
+        estates.extend(session.estate_of(&project, Opening::Existing).await?.map(|(it, _)| it));
+    }
+    for estate in estates {
+        estate.forget_other_backend().await.map_err(RunError::from)?;
+        if flags.switch("keep-records", false) {
+            estate.follow_backend().await.map_err(RunError::from)?;
+        }
     }
     Ok(())
 }
@@ -220,7 +232,7 @@ async fn first_contact(
     sources: &Arc<Sources>,
     flags: &Flags,
 ) -> Result<ExistingObjects, Failure> {
-    let backend = &backend::configured(&session.directory, settings)?;
+    let backend = &session.backend()?.configured(settings);
     let known = match session.estate(Opening::Existing).await? {
         Some((estate, _)) => estate.read_header().await.map_err(RunError::from)?.is_some(),
         None => false,

@@ -5,7 +5,7 @@ use crate::failure::Failure;
 use crate::flags::Flags;
 use crate::invocation::Invocation;
 use crate::session::Session;
-use engine::existing_state::ConfiguredBackend;
+use engine::existing_state::{ConfiguredBackend, WORKSPACES_BESIDE};
 use records::Opening;
 use runs::migrate::Migration;
 use runs::terraform_backend::{BackendError, BackendSettings};
@@ -76,15 +76,17 @@ async fn read(session: &Session, place: Place) -> Result<(String, Vec<u8>), Fail
 
 /// Where the configuration says that the state is.
 fn configured(session: &Session) -> Result<Place, Failure> {
-    let beside = |path: &str| Ok(Place::File(session.workspace.state_file(path)));
+    let file = |path: &str, workspaces: &str| {
+        Ok(Place::File(session.workspace.state_file(path, workspaces)))
+    };
     if !session.directory.has_configuration() {
-        return beside(DEFAULT);
+        return file(DEFAULT, WORKSPACES_BESIDE);
     }
     let (source, _) = session.configuration()?;
     match &source.backend {
-        ConfiguredBackend::None => beside(DEFAULT),
-        ConfiguredBackend::Local { path } => beside(path),
-        ConfiguredBackend::Remote { .. } => Ok(Place::Backend(session.backend()?.for_reading())),
+        ConfiguredBackend::None => file(DEFAULT, WORKSPACES_BESIDE),
+        ConfiguredBackend::Local { path, workspace_dir } => file(path, workspace_dir),
+        ConfiguredBackend::Remote { .. } => Ok(Place::Backend(session.backend()?.settings()?)),
         ConfiguredBackend::Cloud => Err(Failure::error(
             "The state is in HCP Terraform",
             format!("It is not read from there. {FETCH}"),

@@ -184,6 +184,9 @@ fn begin(invocation: &Invocation, environment: ProcessEnvironment) -> Result<(Se
             "lock" | "lock-timeout" => {
                 "plumb locks no state, since records are written by compare-and-swap"
             }
+            "migrate-state" | "force-copy" => {
+                "`plumb migrate` takes a state over, and `plumb init -keep-records` keeps records for a backend that has changed"
+            }
             "var" | "var-file" => "this command evaluates no variables",
             _ => "no server is asked for its version",
         };

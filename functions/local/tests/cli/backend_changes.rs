@@ -40,7 +40,7 @@ fn after_another_state_was_asked_for_no_command_takes_the_records() {
         &["output"],
         &["init"],
     ] {
-        scene.run(command).assert_refused("-migrate-state");
+        scene.run(command).assert_refused("-keep-records");
     }
     scene.succeed(&["init", "-backend-config=dev.hcl"]);
     scene.succeed(&["plan", "-detailed-exitcode"]);
@@ -62,6 +62,14 @@ fn a_changed_block_is_refused_until_the_state_is_said_to_have_moved() {
         ("backend \"local\" { path = \"a\" }", "backend \"local\" { path = \"b\" }"),
         ("backend \"s3\" { key = \"a\" }", "backend \"azurerm\" { key = \"a\" }"),
         (
+            "backend \"pg\" { conn_str = \"host=h dbname=a\" }",
+            "backend \"pg\" { conn_str = \"host=h dbname=b\" }",
+        ),
+        (
+            "backend \"http\" { address = \"https://h/?e=a\" }",
+            "backend \"http\" { address = \"https://h/?e=b\" }",
+        ),
+        (
             "cloud {\n organization = \"o\"\n workspaces { name = \"a\" }\n}",
             "cloud {\n organization = \"o\"\n workspaces { name = \"b\" }\n}",
         ),
@@ -70,8 +78,9 @@ fn a_changed_block_is_refused_until_the_state_is_said_to_have_moved() {
         scene.write("main.tf", main(after).as_bytes());
         scene.run(&["plan"]).assert_refused(CHANGED);
         scene.run(&["init"]).assert_refused(CHANGED);
-        scene.run(&["init", "-migrate-state", "-reconfigure"]).assert_refused("mutually-exclusive");
-        scene.succeed(&["init", "-migrate-state"]);
+        // Scripts say these whatever they are run for.
+        scene.run(&["init", "-migrate-state", "-force-copy"]).assert_refused(CHANGED);
+        scene.succeed(&["init", "-keep-records"]);
         scene.succeed(&["plan", "-detailed-exitcode"]);
     }
 }
@@ -79,7 +88,7 @@ fn a_changed_block_is_refused_until_the_state_is_said_to_have_moved() {
 #[test]
 fn credentials_may_change_and_the_block_may_go() {
     let scene = development();
-    let note = scene.path().join(".terraform/plumb-backend.json");
+    let note = scene.path().join(".terraform/plumb-backend/default.json");
     assert_eq!(note.metadata().unwrap().permissions().mode() & 0o777, 0o600);
     scene.succeed(&["init", "-backend-config=dev.hcl", "-backend-config=secret_key=new"]);
     scene.succeed(&["init", "-reconfigure"]);
@@ -121,6 +130,7 @@ fn estates_that_are_named_have_records_of_their_own() {
     scene.succeed(&["-estate=prod", "init", "-backend-config=prod.json", "-new-estate"]);
     assert!(scene.succeed(&["-estate=prod", "plan"]).stdout.contains("1 to add"));
     scene.succeed(&["-estate=default", "plan", "-detailed-exitcode"]);
+    scene.run(&["-estate=default", "init", "-backend-config=prod.json"]).assert_refused(CHANGED);
 }
 
 #[test]
@@ -128,7 +138,9 @@ fn a_local_state_that_init_is_told_of_is_not_built_again() {
     let state = applied("", &[]).succeed(&["state", "pull"]).stdout;
     for backend in ["backend \"local\" {}", ""] {
         let scene = Scene::new(&[("main.tf", &main(backend)), ("dev.tfstate", &state)]);
-        scene.succeed(&["init", "-backend-config=path=dev.tfstate"]);
+        // Nothing is recorded for the state that was asked for by mistake.
+        scene.succeed(&["init"]);
+        scene.succeed(&["init", "-backend-config=path=./dev.tfstate"]);
         scene.run(&["plan"]).assert_refused("plumb migrate");
         scene.succeed(&["migrate"]);
         scene.succeed(&["plan", "-detailed-exitcode"]);
@@ -141,9 +153,45 @@ fn settings_that_cannot_be_read_are_refused() {
     scene.write("wrong.hcl", b"key = var.key");
     scene.run(&["init", "-backend-config=wrong.hcl"]).assert_refused("Variables not allowed");
     scene.run(&["init", "-backend-config=none.hcl"]).assert_refused("Failed to read file");
-    scene.write(".terraform/plumb-backend.json", b"{\"backend\": \"canary\"}");
+    scene.write(".terraform/plumb-backend/default.json", b"{\"backend\": \"canary\"}");
     let ran = scene.run(&["plan"]);
     ran.assert_refused("-reconfigure");
     assert!(!ran.stderr.contains("canary"), "{}", ran.stderr);
     scene.succeed(&["init", "-reconfigure"]);
+}
+
+#[test]
+fn a_block_that_terraform_was_told_otherwise_of_is_not_guessed_at() {
+    let state = applied("", &[]).succeed(&["state", "pull"]).stdout;
+    let scene = Scene::new(&[
+        ("main.tf", &main("backend \"local\" { path = \"a\" }")),
+        ("a", &state),
+        ("b", &state),
+        (
+            ".terraform/terraform.tfstate",
+            r#"{"backend": {"type": "local", "config": {"path": "b"}}}"#,
+        ),
+    ]);
+    scene.run(&["migrate"]).assert_refused(CHANGED);
+    scene.run(&["init", "-backend-config=pth=b"]).assert_refused("Invalid backend configuration");
+    scene.succeed(&["init", "-backend-config=path=b"]);
+    assert!(scene.succeed(&["migrate"]).stdout.contains("Took over b:"));
+}
+
+#[test]
+fn workspaces_are_found_in_their_folder_and_follow_together() {
+    let state = applied("", &[]).succeed(&["state", "pull"]).stdout;
+    let block = |folder: &str| main(&format!("backend \"local\" {{ workspace_dir = {folder:?} }}"));
+    let scene = Scene::new(&[
+        ("main.tf", &block("all")),
+        ("all/prod/terraform.tfstate", &state),
+        (".terraform/environment", "prod"),
+    ]);
+    scene.run(&["plan"]).assert_refused("plumb migrate");
+    scene.succeed(&["migrate"]);
+    scene.succeed(&["workspace", "select", "default"]);
+    scene.write("main.tf", block("moved").as_bytes());
+    scene.succeed(&["init", "-keep-records"]);
+    scene.succeed(&["workspace", "select", "prod"]);
+    scene.succeed(&["plan", "-detailed-exitcode"]);
 }

@@ -120,6 +120,21 @@ impl Estate {
         Ok(())
     }
 
+    /// Takes first contact back where it was made for another backend and nothing was recorded since, so that it is made anew.
+    ///
+    /// # Errors
+    /// Where the store fails, or somebody writes the estate meanwhile.
+    pub async fn forget_other_backend(&self) -> Result<(), EstateError> {
+        let Err(EstateError::OtherBackend { .. }) = self.read_header().await else { return Ok(()) };
+        let header = Estate { backend: None, ..self.clone() }.read_header().await?;
+        if let Some(header) = header.filter(|h| h.serial == 0 && h.under_way.is_empty())
+            && self.store.list(&self.keys.records()).await?.is_empty()
+        {
+            self.store.delete(&self.keys.estate()?, &header.version).await?;
+        }
+        Ok(())
+    }
+
     pub(super) fn unsealed(&self, header: EstateHeader) -> Result<EstateHeader, EstateError> {
         match header.sealed {
             None => Ok(header),

@@ -79,7 +79,7 @@ pub enum EstateError {
     #[error(
         "the records of the estate {estate} stand for the state of {recorded}, and this working directory has {configured}. A \
          plan for one state against the records of another could replace or destroy all that they have.\n\nIf these are the same \
-         objects, say so with `plumb init -migrate-state`. If they are others, give each state an estate of its own in \
+         objects, say so with `plumb init -keep-records`. If they are others, give each state an estate of its own in \
          plumb.toml, and choose with `plumb -estate=NAME`: the records here belong to `[estates.{estate}]`"
     )]
     OtherBackend {

@@ -29,7 +29,10 @@ fn refusal(backend: &ConfiguredBackend, files: &'static [&'static str]) -> Optio
 
 #[test]
 fn estates_without_records_are_refused_where_state_may_exist() {
-    let local = ConfiguredBackend::Local { path: "x/state.json".into() };
+    let local = ConfiguredBackend::Local {
+        path: "x/state.json".into(),
+        workspace_dir: "terraform.tfstate.d".into(),
+    };
     let remote = ConfiguredBackend::Remote { ty: "s3".into() };
     let none = ConfiguredBackend::None;
     for (backend, files, evidence) in [
@@ -48,7 +51,10 @@ fn estates_without_records_are_refused_where_state_may_exist() {
 #[test]
 fn new_estates_are_not() {
     assert_eq!(refusal(&ConfiguredBackend::None, &["main.tf"]), None);
-    let local = ConfiguredBackend::Local { path: "state.json".into() };
+    let local = ConfiguredBackend::Local {
+        path: "state.json".into(),
+        workspace_dir: "terraform.tfstate.d".into(),
+    };
     assert_eq!(refusal(&local, &["main.tf"]), None);
 }
 
@@ -69,7 +75,10 @@ fn another_workspace_is_refused_for_its_own_state_alone() {
     let check = |backend: &ConfiguredBackend, files: &'static [&'static str]| {
         check_existing_state(false, backend, &Files(files), "dev", NewEstate::NotDeclared).is_ok()
     };
-    let local = ConfiguredBackend::Local { path: "x/state.json".into() };
+    let local = ConfiguredBackend::Local {
+        path: "x/state.json".into(),
+        workspace_dir: "terraform.tfstate.d".into(),
+    };
     let files = &["terraform.tfstate", "terraform.tfstate.d", "x/state.json"];
     assert!(check(&ConfiguredBackend::None, files) && check(&local, files));
     assert!(!check(&ConfiguredBackend::None, &["terraform.tfstate.d/dev"]));

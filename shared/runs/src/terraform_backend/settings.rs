@@ -76,6 +76,11 @@ impl BackendSettings {
         serde_json::json!({ "backend": { "type": self.kind, "config": self.settings } }).to_string()
     }
 
+    /// The names of those that are set.
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        self.settings.keys().map(String::as_str)
+    }
+
     /// Sets one to a text.
     pub fn set(&mut self, name: &str, value: &str) {
         self.settings.insert(name.to_owned(), value.into());
