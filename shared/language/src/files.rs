@@ -2,8 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::io;
+use std::io::{self, Read};
 use std::path::{Component, Path, PathBuf};
+
+/// How many bytes are read of a pipe or a device, which may never end.
+const LONGEST_STREAM: u64 = 64 << 20;
 
 /// Where configuration, and the files that its functions name, are read from.
 ///
@@ -74,7 +77,16 @@ impl From<std::fs::FileType> for FileKind {
 
 impl FileSystem for Disk {
     fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
-        std::fs::read(self.resolve(path))
+        let mut file = std::fs::File::open(self.resolve(path))?;
+        let mut content = Vec::new();
+        if file.metadata()?.is_file() {
+            file.read_to_end(&mut content)?;
+        } else if file.take(LONGEST_STREAM + 1).read_to_end(&mut content)? as u64 > LONGEST_STREAM {
+            let detail =
+                format!("it is no regular file, and has no end within {LONGEST_STREAM} bytes");
+            return Err(io::Error::new(io::ErrorKind::FileTooLarge, detail));
+        }
+        Ok(content)
     }
     fn read_directory(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>> {
         let mut entries = Vec::new();

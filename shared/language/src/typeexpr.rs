@@ -43,18 +43,30 @@ impl TypeConstraint {
 
 /// Reads a type constraint. After an error the type is `any` in that place.
 pub fn type_constraint(expression: &Expression) -> (TypeConstraint, Diagnostics) {
-    let mut reader = Reader { errors: Diagnostics::new() };
+    let mut reader = Reader { errors: Diagnostics::new(), depth: 0 };
     let (ty, defaults) = reader.constraint(expression);
     (TypeConstraint { ty, defaults: defaults.map(Arc::new) }, reader.errors)
 }
 
 struct Reader {
     errors: Diagnostics,
+    /// Within how many constructors.
+    depth: usize,
 }
 
 type Read = (Type, Option<Defaults>);
 
+/// How many constructors may stand in each other: defaults are converted once for each of them.
+const DEEPEST: usize = 256;
+
+/// How many values a default is made of, once those within it are filled in.
+const LARGEST_DEFAULT: u32 = 1 << 16;
+
 const PRIMITIVES: [&str; 3] = ["bool", "string", "number"];
+
+fn is_too_large(default: &Value, nested: Option<&Defaults>) -> bool {
+    nested.is_some_and(|nested| nested.apply(default).extent().values > LARGEST_DEFAULT)
+}
 
 impl Reader {
     fn refuse(&mut self, detail: impl Into<String>, subject: Span) -> Read {
@@ -76,7 +88,15 @@ impl Reader {
                 return self.keyword(word, expression.span);
             }
             match &inner.kind {
-                ExpressionKind::FunctionCall(call) => self.constructor(call, expression),
+                ExpressionKind::FunctionCall(call) if self.depth == DEEPEST => {
+                    self.refuse(format!("Types may be nested {DEEPEST} levels deep. Use \"any\" for what is below."), call.name_span)
+                }
+                ExpressionKind::FunctionCall(call) => {
+                    self.depth += 1;
+                    let read = self.constructor(call, expression);
+                    self.depth -= 1;
+                    read
+                }
                 _ => self.refuse(
                     "A type specification is either a primitive type keyword (bool, number, string) or a complex type constructor call, like list(string).",
                     expression.span,
@@ -195,6 +215,12 @@ impl Reader {
             }
             if let Some((default, span)) = modifier.default {
                 match convert(&default, &ty) {
+                    Ok(default) if is_too_large(&default, nested.as_ref()) => {
+                        let detail = format!(
+                            "With the defaults within it, this default has more than {LARGEST_DEFAULT} parts, which is refused: defaults within defaults multiply."
+                        );
+                        self.errors.push(Diagnostic::error("Result too large", detail).at(span));
+                    }
                     Ok(default) => {
                         values.insert(name.clone(), default);
                     }

@@ -28,4 +28,4 @@ pub use operations::{ElementsIter, OperationError};
 pub use path::{Path, PathStep};
 pub use refine::{Contradiction, Refiner};
 pub use types::{ObjectType, Type};
-pub use value::{Bound, Elements, Kind, Refinement, Value};
+pub use value::{Bound, Elements, Extent, Kind, Refinement, Value};

@@ -420,7 +420,7 @@ impl Value {
     /// where the value or the key is; `false` for keys of another type.
     #[must_use]
     pub fn has_index(&self, key: &Value) -> Value {
-        let answer = match (self.ty(), key.kind()) {
+        let answer = match (&self.ty(), key.kind()) {
             (Type::Dynamic, _) | (_, Kind::Unknown(Type::Dynamic, _)) => Answer::Open,
             (Type::List(_) | Type::Tuple(_), Kind::Unknown(Type::Number, _))
             | (Type::Map(_), Kind::Unknown(Type::String, _)) => Answer::Open,

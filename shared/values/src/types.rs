@@ -38,6 +38,32 @@ pub struct ObjectType {
     pub optional: BTreeSet<Arc<str>>,
 }
 
+/// Gives up what it is made of one level at a time, whatever the depth.
+impl Drop for Type {
+    fn drop(&mut self) {
+        let give_up = |ty: &mut Type| {
+            if ty.rank() >= FIRST_COMPOUND {
+                deep(|| *ty = Type::Dynamic);
+            }
+        };
+        match self {
+            Type::Dynamic | Type::Bool | Type::Number | Type::String => {}
+            Type::List(element) | Type::Set(element) | Type::Map(element) => {
+                last(element).into_iter().for_each(give_up);
+            }
+            Type::Tuple(elements) => last(elements).into_iter().flatten().for_each(give_up),
+            Type::Object(object) => {
+                last(object).into_iter().flat_map(|o| o.attributes.values_mut()).for_each(give_up);
+            }
+        }
+    }
+}
+
+/// What nobody else holds. Most is shared, and counting is cheaper than asking for it.
+fn last<T: ?Sized>(shared: &mut Arc<T>) -> Option<&mut T> {
+    if Arc::strong_count(shared) == 1 { Arc::get_mut(shared) } else { None }
+}
+
 impl PartialEq for Type {
     fn eq(&self, other: &Type) -> bool {
         match (self, other) {

@@ -37,8 +37,8 @@ fn too_deep_is_refused() {
 #[test]
 fn types_without_optional_attributes_are_shared() {
     let ty = Type::list(Type::list(Type::Bool));
-    let (Type::List(declared), Type::List(shared)) = (&ty, ty.without_optional()) else {
+    let (Type::List(declared), Type::List(shared)) = &(&ty, ty.without_optional()) else {
         unreachable!()
     };
-    assert!(Arc::ptr_eq(declared, &shared));
+    assert!(Arc::ptr_eq(declared, shared));
 }

@@ -17,6 +17,7 @@ mod formatting;
 mod generating;
 mod initialization;
 mod lifecycle;
+mod limits;
 mod logging;
 mod login;
 mod migrate;

@@ -157,16 +157,16 @@ impl<'a> Composition<'a> {
                     (name.clone(), self.within(name, |this| each(this, element)))
                 });
                 let named: Vec<(Arc<str>, Value)> = named.collect();
-                return match ty {
-                    Type::Map(element) => Value::map((*element).clone(), named),
+                return match &ty {
+                    Type::Map(element) => Value::map((**element).clone(), named),
                     _ => Value::object(named),
                 };
             }
             (None, None) => return value.clone(),
         };
-        match ty {
-            Type::List(element) => Value::list((*element).clone(), elements),
-            Type::Set(element) => Value::set((*element).clone(), elements),
+        match &ty {
+            Type::List(element) => Value::list((**element).clone(), elements),
+            Type::Set(element) => Value::set((**element).clone(), elements),
             _ => Value::tuple(elements),
         }
     }

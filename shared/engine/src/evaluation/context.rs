@@ -1,5 +1,6 @@
 //! What the vertices of one walk share, and the only door through which they reach anything.
 
+use super::expansion::{MOST_INSTANCES, too_many_instances};
 use super::read_logs::{ReadLogs, Reader};
 use super::scope::ModuleScope;
 use super::{Expansion, RepetitionData, Working, evaluate_expansion_in_parts};
@@ -18,14 +19,15 @@ use language::source::Span;
 use language::variables::{InputValue, check_variable};
 use providers::Provider;
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::{Semaphore, SemaphorePermit};
-use values::Value;
 use values::address::{ModuleInstance, ModulePath, ProviderConfigAddress};
+use values::{Extent, Value};
 
-/// Levels of nesting that a record holds: the type of a value is written beside it and takes two
-/// levels for each, and readers take 10 000.
-const DEEPEST_STORED: usize = 4_000;
+/// Levels of nesting that a record holds: far more than any schema has, and few enough for all that plans, applies and shows
+/// objects to recurse over.
+const DEEPEST_STORED: u32 = 256;
 
 /// Which walk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,6 +57,8 @@ pub(crate) struct EvalContext {
     /// Whether preconditions and postconditions that fail are warnings: nothing is about to be changed.
     pub(crate) conditions_warn: bool,
     permits: Semaphore,
+    /// How many instances `count` and `for_each` have made so far.
+    instances: AtomicU64,
     diagnostics: Mutex<Diagnostics>,
 }
 
@@ -83,6 +87,7 @@ impl EvalContext {
             plan_timestamp,
             conditions_warn: false,
             permits,
+            instances: AtomicU64::new(0),
             diagnostics: Mutex::new(Diagnostics::new()),
         }
     }
@@ -154,19 +159,18 @@ impl EvalContext {
 
     /// Whether a value can be stored and read again; else it is reported.
     pub(crate) fn can_be_stored(&self, value: &Value, place: Span) -> bool {
-        if self.operation != Operation::Validate && value.holds_infinity() {
-            let detail = "This value holds an infinite number, which a record cannot.";
-            self.report([Diagnostic::error("Infinite number", detail).at(place)]);
-            return false;
-        }
-        if value.depth() <= DEEPEST_STORED {
+        let extent = value.extent();
+        let (summary, what) = if extent.depth > DEEPEST_STORED {
+            ("Value nested too deeply", format!("is nested more than {DEEPEST_STORED} levels deep"))
+        } else if extent.bytes > Extent::MOST_WRITTEN {
+            ("Result too large", format!("takes more than {} bytes", Extent::MOST_WRITTEN))
+        } else if self.operation != Operation::Validate && value.holds_infinity() {
+            ("Infinite number", "has an infinite number in it".to_owned())
+        } else {
             return true;
-        }
-        self.report([Diagnostic::error(
-            "Value nested too deeply",
-            format!("This value is nested more than {DEEPEST_STORED} levels deep, which a record cannot hold."),
-        )
-        .at(place)]);
+        };
+        let detail = format!("This value {what}, which a record cannot hold.");
+        self.report([Diagnostic::error(summary, detail).at(place)]);
         false
     }
 
@@ -202,8 +206,21 @@ impl EvalContext {
                     .put_off(Obstacle::Vertex(vertex), DeferralReason::InstanceCountUnknown);
                 None
             }
-            expansion => Some(expansion),
+            expansion => self.has_room_for(&expansion, repetition).then_some(expansion),
         }
+    }
+
+    /// Whether there may be these instances beside all others; else that is reported. Modules within modules multiply.
+    fn has_room_for(&self, expansion: &Expansion, repetition: &Repetition) -> bool {
+        let (Repetition::Count(expression) | Repetition::ForEach(expression)) = repetition else {
+            return true;
+        };
+        let more = expansion.len();
+        let before = self.instances.fetch_add(more, Ordering::Relaxed);
+        if before <= MOST_INSTANCES && before + more > MOST_INSTANCES {
+            self.report([too_many_instances(expression)]);
+        }
+        before + more <= MOST_INSTANCES
     }
 
     /// Evaluates what stands in a `check` block, which alone may look at the data source in it.

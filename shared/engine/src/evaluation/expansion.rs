@@ -95,6 +95,15 @@ impl Expansion {
         expansion
     }
 
+    /// How many keys it has.
+    pub(super) fn len(&self) -> u64 {
+        match self {
+            Expansion::Single | Expansion::Unknown(_) => 1,
+            Expansion::Count(n) => *n,
+            Expansion::ForEach(map) => map.len() as u64,
+        }
+    }
+
     pub(crate) fn keys(&self) -> Vec<InstanceKey> {
         match self {
             Expansion::Single => vec![InstanceKey::None],
@@ -228,6 +237,16 @@ pub(crate) fn evaluate_import_for_each(
     (repetitions, reads)
 }
 
+/// The most instances of resources and modules that `count` and `for_each` make in one walk.
+pub(super) const MOST_INSTANCES: u64 = 1 << 20;
+
+pub(super) fn too_many_instances(expression: &Expression) -> Diagnostic {
+    let detail = format!(
+        "With this, \"count\" and \"for_each\" make more than {MOST_INSTANCES} instances, which is refused before memory ends. Correct it, or split the configuration."
+    );
+    Diagnostic::error("Too many instances", detail).at(expression.span)
+}
+
 fn refuse(
     evaluation: &mut Evaluation<'_>,
     expression: &Expression,
@@ -291,6 +310,10 @@ fn count(
         return None;
     }
     match n.to_u64() {
+        Some(n) if n > MOST_INSTANCES => {
+            evaluation.diagnostics.push(too_many_instances(expression));
+            None
+        }
         Some(n) => Some(Expansion::Count(n)),
         None => {
             let reason = match n.is_integer() {

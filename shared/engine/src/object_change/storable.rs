@@ -35,12 +35,12 @@ pub(crate) fn with_empty_blocks(schema: &Block, object: &Value) -> Value {
     object.map_children(&mut |step, value| {
         let PathStep::Attribute(name) = step else { return value.clone() };
         let Some(nested) = schema.blocks.get(&name) else { return value.clone() };
-        match (nested.nesting, value.is_null().then(|| value.ty())) {
+        match &(nested.nesting, value.is_null().then(|| value.ty())) {
             (Nesting::Group, Some(_)) => nested.block.empty_value(),
             (Nesting::List, Some(Type::List(element))) => {
-                Value::list((*element).clone(), Vec::new())
+                Value::list((**element).clone(), Vec::new())
             }
-            (Nesting::Set, Some(Type::Set(element))) => Value::set((*element).clone(), Vec::new()),
+            (Nesting::Set, Some(Type::Set(element))) => Value::set((**element).clone(), Vec::new()),
             (Nesting::Single | Nesting::Group, None) => with_empty_blocks(&nested.block, value),
             (_, None) if !nested.block.blocks.is_empty() => {
                 value.map_children(&mut |_, block| with_empty_blocks(&nested.block, block))

@@ -177,7 +177,7 @@ fn alters(change: &ResourceInstanceChange, path: &[PathStep]) -> bool {
 /// As in Terraform, a dot leads into objects alone, and brackets into all else: nothing is replaced that it would keep.
 fn part(value: &Value, path: &[PathStep]) -> Option<Value> {
     path.iter().try_fold(value.clone(), |value, step| {
-        match (step, value.ty()) {
+        match &(step, value.ty()) {
             (PathStep::Attribute(name), Type::Object(object))
                 if object.attributes.contains_key(name) => {}
             (PathStep::Key(_), Type::Map(_))

@@ -4,12 +4,16 @@
 use super::Evaluator;
 use crate::diagnostics::Diagnostic;
 use crate::source::Span;
-use values::Value;
+use crate::syntax::ast::MAX_NESTING;
+use values::{Extent, Value};
 
 /// What all values that an evaluation makes on its way may take together, in bytes, roughly.
 const MOST: usize = 512 << 20;
 /// The longest text that a template makes, in bytes: as long as functions make them.
-const LONGEST_TEXT: usize = 64 << 20;
+pub(super) const LONGEST_TEXT: usize = 64 << 20;
+/// The most values that a value is made of, and the most types that its type is.
+const MOST_PARTS: u32 = 1 << 25;
+const REPEATED: &str = "which is refused before memory ends. A value counts as often as it is repeated: take the parts that are needed in place of the whole.";
 /// What an element of a collection takes, roughly.
 const ELEMENT: usize = 64;
 
@@ -34,6 +38,39 @@ impl Evaluator<'_> {
             true => value,
             false => Value::dynamic(),
         }
+    }
+
+    /// Whether values, taken together, have few enough parts to be compared or converted. Whatever puts values together asks, so
+    /// that whatever walks them need not. Texts stay shared on such a walk, and do not count.
+    pub(super) fn may_hold(&mut self, values: &[Value], place: Span) -> bool {
+        let mut parts = 0u32;
+        for extent in values.iter().map(Value::extent) {
+            parts = parts.saturating_add(extent.values.max(extent.types));
+            let detail = if extent.depth > MAX_NESTING {
+                format!(
+                    "This value is nested more than {MAX_NESTING} levels deep, which is refused."
+                )
+            } else if parts > MOST_PARTS {
+                format!("The values here have more than {MOST_PARTS} parts, {REPEATED}")
+            } else {
+                continue;
+            };
+            self.refuse_once(detail, place);
+            return false;
+        }
+        true
+    }
+
+    /// Whether values, taken together, are small enough to be written out.
+    pub(super) fn may_write(&mut self, values: &[Value], place: Span) -> bool {
+        let bytes = values.iter().map(|value| value.extent().bytes).fold(0, u32::saturating_add);
+        let most = Extent::MOST_WRITTEN;
+        if bytes > most {
+            let detail =
+                format!("Written out, the values here take more than {most} bytes, {REPEATED}");
+            self.refuse_once(detail, place);
+        }
+        bytes <= most
     }
 
     /// Accounts for a piece of a template; whether the text, of so many bytes, may go on.

@@ -96,7 +96,12 @@ impl Evaluator<'_> {
                 let values: Vec<Value> = (0..arguments.len())
                     .map(|at| self.argument(&arguments, at, call, function, expression, locals))
                     .collect();
-                if self.has_failed_since(start) {
+                let writes = function.returns == ParameterType::String
+                    || function.name.starts_with("format");
+                if self.has_failed_since(start)
+                    || !self.may_hold(&values, expression.span)
+                    || writes && !self.may_write(&values, expression.span)
+                {
                     return Value::dynamic();
                 }
                 match (function.name, values.as_slice()) {

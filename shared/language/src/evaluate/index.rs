@@ -65,10 +65,10 @@ fn no_attribute(name: &str, span: Span) -> Step {
 }
 
 fn attribute_by_type(value: &Value, name: &str, span: Span) -> Step {
-    match value.ty() {
+    match &value.ty() {
         Type::Dynamic => Ok(Value::dynamic().with_marks(value.marks())),
         Type::Object(_) => value.attribute(name).map_or_else(|| no_attribute(name, span), Ok),
-        Type::Map(element) => Ok(Value::unknown((*element).clone()).with_marks(value.marks())),
+        Type::Map(element) => Ok(Value::unknown((**element).clone()).with_marks(value.marks())),
         Type::List(element) if element.attributes().is_some() => {
             let known = element.attributes().is_some_and(|names| names.contains_key(name));
             let what = if known { format!("attribute {name:?}") } else { "an attribute".into() };

@@ -262,39 +262,41 @@ impl<'a> Evaluator<'a> {
     }
 
     fn evaluate_deep(&mut self, expression: &Expression, locals: Locals<'_>) -> Tracked {
-        match &expression.kind {
+        let made = match &expression.kind {
             ExpressionKind::Literal(_)
             | ExpressionKind::ScopeTraversal(_)
             | ExpressionKind::SplatItem
             | ExpressionKind::Invalid
             | ExpressionKind::JsonString(_)
-            | ExpressionKind::Template(_) => self.evaluate_tracked(expression, locals),
+            | ExpressionKind::Template(_) => return self.evaluate_tracked(expression, locals),
             ExpressionKind::Parentheses(inner) | ExpressionKind::TemplateWrap(inner) => {
-                self.evaluate_tracked(inner, locals)
+                return self.evaluate_tracked(inner, locals);
             }
             ExpressionKind::RelativeTraversal(relative) => {
-                self.relative_traversal(relative, expression, locals)
+                return self.relative_traversal(relative, expression, locals);
             }
-            ExpressionKind::Index(index) => self.index(index, expression, locals),
-            ExpressionKind::Splat(splat) => self.splat(splat, expression, locals).into(),
+            ExpressionKind::Index(index) => return self.index(index, expression, locals),
+            ExpressionKind::Splat(splat) => self.splat(splat, expression, locals),
             ExpressionKind::Conditional(conditional) => {
-                self.conditional(conditional, expression, locals).into()
+                self.conditional(conditional, expression, locals)
             }
-            ExpressionKind::Binary(binary) => self.binary(binary, expression, locals).into(),
-            ExpressionKind::Unary(unary) => self.unary(unary, expression, locals).into(),
-            ExpressionKind::FunctionCall(call) => self.call(call, expression, locals).into(),
+            ExpressionKind::Binary(binary) => self.binary(binary, expression, locals),
+            ExpressionKind::Unary(unary) => self.unary(unary, expression, locals),
+            ExpressionKind::FunctionCall(call) => self.call(call, expression, locals),
             ExpressionKind::Tuple(items) => {
                 let items: Vec<Value> =
                     items.iter().map(|item| self.evaluate(item, locals)).collect();
-                Value::tuple(items).into()
+                Value::tuple(items)
             }
-            ExpressionKind::Object(items) => self.object(items, locals).into(),
-            ExpressionKind::ForTuple(for_tuple) => {
-                self.for_tuple(for_tuple, expression, locals).into()
-            }
+            ExpressionKind::Object(items) => self.object(items, locals),
+            ExpressionKind::ForTuple(for_tuple) => self.for_tuple(for_tuple, expression, locals),
             ExpressionKind::ForObject(for_object) => {
-                self.for_object(for_object, expression, locals).into()
+                self.for_object(for_object, expression, locals)
             }
+        };
+        match self.may_hold(std::slice::from_ref(&made), expression.span) {
+            true => made.into(),
+            false => Value::dynamic().into(),
         }
     }
 

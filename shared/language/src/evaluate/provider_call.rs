@@ -63,8 +63,9 @@ impl Evaluator<'_> {
         let mut values = Vec::with_capacity(arguments.len());
         for (index, argument) in arguments.iter().enumerate() {
             let value = self.argument_value(argument, locals);
-            let ty = offered.parameter(index).map_or(&Type::Dynamic, |parameter| &parameter.ty);
-            match convert(&value, ty) {
+            let ty =
+                offered.parameter(index).map_or(Type::Dynamic, |parameter| parameter.ty.clone());
+            match convert(&value, &ty) {
                 Ok(value) => values.push(value),
                 Err(error) => {
                     let message = error.to_string();
@@ -75,7 +76,7 @@ impl Evaluator<'_> {
                 }
             }
         }
-        if self.has_failed_since(start) {
+        if self.has_failed_since(start) || !self.may_write(&values, expression.span) {
             return Value::dynamic();
         }
         let mut marks = Marks::NONE;

@@ -90,8 +90,8 @@ impl Evaluator<'_> {
         }
         let element = results.iter().map(Value::ty).find(|ty| *ty != Type::Dynamic);
         let Some(element) = element.or((!results.is_empty()).then_some(Type::Dynamic)) else {
-            let element = match self.splat_type(node, &ty, locals) {
-                Type::List(element) => (*element).clone(),
+            let element = match &self.splat_type(node, &ty, locals) {
+                Type::List(element) => (**element).clone(),
                 _ => Type::Dynamic,
             };
             return Value::list(element, Vec::new()).with_marks(marks);

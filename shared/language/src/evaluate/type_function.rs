@@ -4,9 +4,10 @@ use std::fmt::Write as _;
 
 use values::{Type, Value};
 
+use super::allowance::LONGEST_TEXT;
 use super::{Evaluator, Locals};
 use crate::diagnostics::Diagnostic;
-use crate::syntax::ast::{Expression, ExpressionKind, FunctionCall};
+use crate::syntax::ast::{Expression, ExpressionKind, FunctionCall, with_stack};
 
 /// What the console shows.
 #[derive(Clone, Debug, PartialEq)]
@@ -33,6 +34,7 @@ pub(super) fn console(
         _ => expression,
     };
     let value = evaluator.evaluate(argument, Locals::Outermost);
+    evaluator.may_write(std::slice::from_ref(&value), argument.span);
     if mentions_type(argument) && evaluator.diagnostics.is_empty() {
         evaluator.diagnostics.push(Diagnostic::error(
             "Invalid use of type function",
@@ -83,6 +85,13 @@ pub fn type_text(ty: &Type) -> String {
 }
 
 fn write_type(ty: &Type, indent: usize, out: &mut String) {
+    match out.len() > LONGEST_TEXT {
+        true => out.push('…'),
+        false => with_stack(|| write_level(ty, indent, out)),
+    }
+}
+
+fn write_level(ty: &Type, indent: usize, out: &mut String) {
     let mut within = |name: &str, element: &Type| {
         out.push_str(name);
         out.push('(');

@@ -10,15 +10,18 @@ mod pieces;
 mod rewriting;
 mod spacing;
 
-use crate::diagnostics::Diagnostics;
-use crate::source::{FileId, Sources};
+use crate::diagnostics::{Diagnostic, Diagnostics};
+use crate::source::{FileId, Sources, Span};
 use crate::syntax::{parse_body, tokens_with_comments};
 use pieces::Piece;
+
+/// The most spaces that layout writes: they grow with lines times levels, and with lines times the longest name.
+const MOST_SPACES: usize = 256 << 20;
 
 /// The text of a file in canonical layout.
 ///
 /// # Errors
-/// The file's syntax errors: what cannot be parsed is not touched.
+/// The file's syntax errors: what cannot be parsed is not touched. Or that the text would be far too long.
 pub fn format(sources: &Sources, file: FileId) -> Result<Vec<u8>, Diagnostics> {
     let text = sources.text(file);
     let (body, diagnostics) = parse_body(sources, file);
@@ -28,19 +31,26 @@ pub fn format(sources: &Sources, file: FileId) -> Result<Vec<u8>, Diagnostics> {
     let pieces = pieces::of(&text, &tokens_with_comments(&text, file));
     let rewrites = rewriting::of(&body);
     let rewritten = rewriting::apply(&pieces, &rewrites);
-    let Some(rewritten) = rewritten else { return Ok(lay_out(pieces)) };
-    let result = lay_out(rewritten);
+    let lay_out = |pieces| {
+        let pieces = spaced(pieces);
+        match pieces.iter().map(|piece| piece.spaces).sum::<usize>() > MOST_SPACES {
+            true => Err(Diagnostics::from(too_large(file))),
+            false => Ok(pieces::write(&pieces)),
+        }
+    };
+    let Some(rewritten) = rewritten else { return lay_out(pieces) };
+    let result = lay_out(rewritten)?;
     match parses(&result) {
         true => Ok(result),
         // An interpolation over several lines may mean nothing without its quotes.
-        false => Ok(lay_out(pieces)),
+        false => lay_out(pieces),
     }
 }
 
 /// A text that stands in no file, in canonical layout; no spelling is changed.
 pub(crate) fn lay_out_text(text: &[u8]) -> Vec<u8> {
     let file = Sources::new().add("", text);
-    lay_out(pieces::of(text, &tokens_with_comments(text, file)))
+    pieces::write(&spaced(pieces::of(text, &tokens_with_comments(text, file))))
 }
 
 fn parses(text: &[u8]) -> bool {
@@ -49,10 +59,17 @@ fn parses(text: &[u8]) -> bool {
     !parse_body(&sources, file).1.has_errors()
 }
 
-fn lay_out(mut pieces: Vec<Piece<'_>>) -> Vec<u8> {
+fn too_large(file: FileId) -> Diagnostic {
+    let detail = format!(
+        "Indenting and aligning this file would take more than {MOST_SPACES} spaces, which is refused before memory ends. It is left as it is."
+    );
+    Diagnostic::error("Result too large", detail).at(Span::new(file, 0, 0))
+}
+
+fn spaced(mut pieces: Vec<Piece<'_>>) -> Vec<Piece<'_>> {
     let lines = lines::of(&pieces);
     indentation::set(&mut pieces, &lines);
     spacing::set(&mut pieces, &lines);
     cells::align(&mut pieces, &lines);
-    pieces::write(&pieces)
+    pieces
 }

@@ -48,6 +48,16 @@ pub(super) fn check_length(bytes: usize) -> Result<(), CallError> {
     }
 }
 
+/// Whether a result of so many elements may be made.
+pub(super) fn check_count(count: usize) -> Result<(), CallError> {
+    match count > MOST_ELEMENTS {
+        true => Err(CallError::other(format!(
+            "the result would have {count} elements, and more than {MOST_ELEMENTS} are refused"
+        ))),
+        false => Ok(()),
+    }
+}
+
 /// A string in quotes, unless its marks forbid to show it.
 pub(super) fn quoted_unless_marked(text: &str, marks: Marks) -> String {
     hidden(marks).map_or_else(|| quoted(text), str::to_owned)

@@ -1,6 +1,7 @@
 //! What a function is, and how one is called: the rules that hold for all of them.
 
 use super::FunctionContext;
+use super::arguments::check_length;
 use values::convert::convert;
 use values::{Marks, Type, Value};
 
@@ -273,13 +274,22 @@ impl Function {
         };
         let result = match unknown || (self.unpredictable && context.pure_only) {
             true => Value::unknown(ty),
-            false => implementation(context, &converted, &ty)?,
+            false => self.bounded(implementation(context, &converted, &ty)?, arguments)?,
         };
         let result = match self.maybe_null {
             true => result,
             false => result.refine_not_null(),
         };
         Ok(result.with_marks(marks))
+    }
+
+    /// Refuses a long text that has grown: each encoding of an encoding is longer. A file is as long as it is.
+    fn bounded(&self, result: Value, arguments: &[Value]) -> Result<Value, CallError> {
+        let length = |value: &Value| value.as_str().map_or(0, str::len);
+        if !self.name.starts_with("file") && length(&result) > arguments.iter().map(length).sum() {
+            check_length(length(&result))?;
+        }
+        Ok(result)
     }
 }
 

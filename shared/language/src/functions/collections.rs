@@ -105,8 +105,8 @@ pub(super) static FUNCTIONS: &[Function] = &[
         one,
     )
     .maybe_null()
-    .typed_by(|a| match a.first().map(Value::ty) {
-        Some(Type::List(t) | Type::Set(t)) => Ok((*t).clone()),
+    .typed_by(|a| match &a.first().map(Value::ty) {
+        Some(Type::List(t) | Type::Set(t)) => Ok((**t).clone()),
         Some(Type::Tuple(types)) if types.len() < 2 => {
             Ok(types.first().cloned().unwrap_or(Type::Dynamic))
         }
@@ -213,8 +213,8 @@ fn wrapped(a: &[Value], length: usize) -> Result<usize, CallError> {
 
 fn element_type(a: &[Value]) -> Result<Type, CallError> {
     let [list, index] = a else { return Ok(Type::Dynamic) };
-    match list.ty() {
-        Type::List(t) => Ok((*t).clone()),
+    match &list.ty() {
+        Type::List(t) => Ok((**t).clone()),
         Type::Tuple(_) if !index.is_known() => Ok(Type::Dynamic),
         Type::Tuple(types) => {
             let index = wrapped(a, types.len())?;
@@ -272,7 +272,7 @@ fn lookup_type(a: &[Value]) -> Result<Type, CallError> {
         return Err(CallError::other(message));
     }
     let default = a.get(2);
-    match map.ty() {
+    match &map.ty() {
         Type::Object(object) => {
             let Some(key_text) = key.as_str() else { return Ok(Type::Dynamic) };
             match (object.attributes.get(key_text), default) {
@@ -285,12 +285,12 @@ fn lookup_type(a: &[Value]) -> Result<Type, CallError> {
                 }
             }
         }
-        Type::Map(element) => match default.map(|d| convert(d, &element)) {
+        Type::Map(element) => match default.map(|d| convert(d, element)) {
             Some(Err(_)) => Err(CallError::argument(
                 2,
                 "the default value must have the same type as the map elements",
             )),
-            _ => Ok((*element).clone()),
+            _ => Ok((**element).clone()),
         },
         _ => Err(CallError::argument(0, "lookup() requires a map as the first argument")),
     }

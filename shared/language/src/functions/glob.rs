@@ -3,10 +3,13 @@
 
 use super::arguments::MOST_ELEMENTS;
 use crate::files::{FileKind, FileSystem};
+use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
 /// How deep `**` goes: symbolic links may make a tree endless.
 const DEEPEST: usize = 255;
+/// How many braces may stand in each other.
+const DEEPEST_CHOICE: usize = 32;
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum GlobError {
@@ -14,6 +17,8 @@ pub(super) enum GlobError {
     Syntax,
     #[error("more than {MOST_ELEMENTS} files match")]
     TooMany,
+    #[error("more than {MOST_ELEMENTS} directories would have to be searched")]
+    TooFar,
 }
 
 /// The files that match a pattern below a directory, as paths relative to it. What cannot be read is
@@ -39,7 +44,8 @@ pub(super) fn files(
             name => segments.push(Segment::parse(name)?),
         }
     }
-    let mut walk = Walk { files, found: Vec::new() };
+    segments.dedup_by(|a, b| matches!((a, b), (Segment::Directories, Segment::Directories)));
+    let mut walk = Walk { files, found: Vec::new(), searched: BTreeSet::new() };
     walk.descend(&start, &PathBuf::new(), &segments, 0)?;
     let mut found: Vec<PathBuf> = walk
         .found
@@ -102,7 +108,7 @@ impl Segment {
     fn parse(name: &str) -> Result<Segment, GlobError> {
         let chars: Vec<char> = name.chars().collect();
         let mut at = 0;
-        let items = parse_items(&chars, &mut at, false)?;
+        let items = parse_items(&chars, &mut at, 0)?;
         let literal = items.iter().map(|i| match i {
             Item::Char(c) => Some(*c),
             _ => None,
@@ -114,10 +120,11 @@ impl Segment {
     }
 }
 
-fn parse_items(chars: &[char], at: &mut usize, in_choice: bool) -> Result<Vec<Item>, GlobError> {
+/// `depth` is within how many braces.
+fn parse_items(chars: &[char], at: &mut usize, depth: usize) -> Result<Vec<Item>, GlobError> {
     let mut items = Vec::new();
     while let Some(&c) = chars.get(*at) {
-        if in_choice && matches!(c, ',' | '}') {
+        if depth > 0 && matches!(c, ',' | '}') {
             break;
         }
         *at += 1;
@@ -130,13 +137,14 @@ fn parse_items(chars: &[char], at: &mut usize, in_choice: bool) -> Result<Vec<It
                 Item::Char(escaped)
             }
             '[' => parse_class(chars, at)?,
+            '{' if depth == DEEPEST_CHOICE => return Err(GlobError::Syntax),
             '{' => {
-                let mut choices = vec![parse_items(chars, at, true)?];
+                let mut choices = vec![parse_items(chars, at, depth + 1)?];
                 loop {
                     let separator = chars.get(*at).copied();
                     *at += 1;
                     match separator {
-                        Some(',') => choices.push(parse_items(chars, at, true)?),
+                        Some(',') => choices.push(parse_items(chars, at, depth + 1)?),
                         Some(_) => break,
                         None => return Err(GlobError::Syntax),
                     }
@@ -185,41 +193,41 @@ fn parse_class(chars: &[char], at: &mut usize) -> Result<Item, GlobError> {
     }
 }
 
-/// Every length of the name's start that the items match.
-fn match_lengths(items: &[Item], name: &[char], from: usize) -> Vec<usize> {
-    let mut ends = vec![from];
+/// Every length of the name's start that the items match after one of the lengths `ends`, which are in order.
+fn match_lengths(items: &[Item], name: &[char], mut ends: Vec<usize>) -> Vec<usize> {
     for item in items {
-        let mut next = Vec::new();
-        for end in ends {
-            let c = name.get(end).copied();
-            match item {
-                Item::Star => next.extend(end..=name.len()),
-                Item::Any => next.extend(c.map(|_| end + 1)),
-                Item::Char(wanted) => next.extend(c.filter(|c| c == wanted).map(|_| end + 1)),
-                Item::Class { negative, ranges } => {
-                    let inside = |c: char| ranges.iter().any(|(l, h)| (*l..=*h).contains(&c));
-                    next.extend(c.filter(|c| inside(*c) != *negative).map(|_| end + 1));
-                }
-                Item::Choice(choices) => {
-                    next.extend(choices.iter().flat_map(|c| match_lengths(c, name, end)));
-                }
+        let Some(&shortest) = ends.first() else { break };
+        let one = |fits: &dyn Fn(char) -> bool| {
+            let fitting = ends.iter().filter(|end| name.get(**end).copied().is_some_and(fits));
+            fitting.map(|end| end + 1).collect()
+        };
+        ends = match item {
+            Item::Star => (shortest..=name.len()).collect(),
+            Item::Any => one(&|_| true),
+            Item::Char(wanted) => one(&|c| c == *wanted),
+            Item::Class { negative, ranges } => {
+                one(&|c| ranges.iter().any(|(l, h)| (*l..=*h).contains(&c)) != *negative)
             }
-        }
-        next.sort_unstable();
-        next.dedup();
-        ends = next;
+            Item::Choice(choices) => {
+                let all =
+                    choices.iter().flat_map(|choice| match_lengths(choice, name, ends.clone()));
+                all.collect::<BTreeSet<usize>>().into_iter().collect()
+            }
+        };
     }
     ends
 }
 
 fn matches(items: &[Item], name: &str) -> bool {
     let name: Vec<char> = name.chars().collect();
-    match_lengths(items, &name, 0).contains(&name.len())
+    match_lengths(items, &name, vec![0]).contains(&name.len())
 }
 
 struct Walk<'a> {
     files: &'a dyn FileSystem,
     found: Vec<PathBuf>,
+    /// Directories, and how many segments were left to match there: several `**` lead to the same in many ways.
+    searched: BTreeSet<(PathBuf, usize)>,
 }
 
 impl Walk<'_> {
@@ -236,6 +244,12 @@ impl Walk<'_> {
         segments: &[Segment],
         depth: usize,
     ) -> Result<(), GlobError> {
+        if !self.searched.insert((below.to_owned(), segments.len())) {
+            return Ok(());
+        }
+        if self.searched.len() > MOST_ELEMENTS {
+            return Err(GlobError::TooFar);
+        }
         let here = start.join(below);
         let Some((first, rest)) = segments.split_first() else { return Ok(()) };
         if let Segment::Literal(name) = first {

@@ -16,7 +16,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
         ParameterType::Any,
         keys,
     )
-    .typed_by(|a| match a.first().map(Value::ty) {
+    .typed_by(|a| match &a.first().map(Value::ty) {
         Some(Type::Map(_)) => Ok(Type::list(Type::String)),
         Some(Type::Object(o)) => Ok(Type::tuple(vec![Type::String; o.attributes.len()])),
         _ => Err(CallError::argument(0, "must have map or object type")),
@@ -44,8 +44,8 @@ pub(super) static FUNCTIONS: &[Function] = &[
         ParameterType::Any,
         values,
     )
-    .typed_by(|a| match a.first().map(Value::ty) {
-        Some(Type::Map(element)) => Ok(Type::List(element)),
+    .typed_by(|a| match &a.first().map(Value::ty) {
+        Some(Type::Map(element)) => Ok(Type::List(element.clone())),
         Some(Type::Object(o)) => {
             Ok(Type::tuple(o.attributes.values().cloned().collect::<Vec<_>>()))
         }
@@ -66,7 +66,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
 
 fn keys(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
     let Some(map) = a.first() else { return Ok(Value::unknown(ty.clone())) };
-    let result = match (map.ty(), map.as_map()) {
+    let result = match &(map.ty(), map.as_map()) {
         (Type::Object(o), _) => {
             Value::tuple(o.attributes.keys().map(Value::string).collect::<Vec<_>>())
         }
@@ -81,24 +81,24 @@ fn merge_type(a: &[Value]) -> Result<Type, CallError> {
     let mut matching = true;
     let mut attributes: Option<BTreeMap<Arc<str>, Type>> = Some(BTreeMap::new());
     for value in a {
-        let ty = match (value.ty(), value.as_map()) {
+        let ty = match &(value.ty(), value.as_map()) {
             (Type::Dynamic, _) => return Ok(Type::Dynamic),
             (Type::Object(_), _) if value.is_null() => Type::empty_object(),
             (Type::Object(o), _) => {
                 if let Some(all) = &mut attributes {
                     all.extend(o.attributes.iter().map(|(k, t)| (k.clone(), t.clone())));
                 }
-                Type::Object(o)
+                Type::Object(o.clone())
             }
             (Type::Map(element), items) => {
                 match (&mut attributes, items) {
                     (Some(all), Some(items)) => {
-                        all.extend(items.keys().map(|k| (k.clone(), (*element).clone())));
+                        all.extend(items.keys().map(|k| (k.clone(), (**element).clone())));
                     }
                     (_, None) if !value.is_null() => attributes = None,
                     _ => {}
                 }
-                Type::Map(element)
+                Type::Map(element.clone())
             }
             (ty, _) => {
                 let got = quoted(&ty.friendly_name());
@@ -172,8 +172,8 @@ fn null_key(index: usize) -> CallError {
 
 fn zipmap_type(a: &[Value]) -> Result<Type, CallError> {
     let [keys, values] = a else { return Ok(Type::Dynamic) };
-    match values.ty() {
-        Type::List(element) => Ok(Type::Map(element)),
+    match &values.ty() {
+        Type::List(element) => Ok(Type::Map(element.clone())),
         Type::Tuple(_) if !keys.is_wholly_known() => Ok(Type::Dynamic),
         Type::Tuple(types) => {
             let names = elements(a, 0);

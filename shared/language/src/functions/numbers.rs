@@ -122,7 +122,7 @@ fn parse_integer(text: &str, base: u32) -> Option<IBig> {
         Some(digits) => (text.starts_with('-'), digits),
         None => (false, text),
     };
-    if digits.is_empty() {
+    if digits.is_empty() || digits.len() > Number::MOST_DIGITS {
         return None;
     }
     let value = |c: u8| match c {

@@ -3,6 +3,7 @@
 use super::FunctionContext;
 use super::arguments::{MOST_ELEMENTS, elements, equal, integer, number};
 use super::call::{CallError, Function, Parameter, ParameterType};
+use crate::syntax::ast::with_stack;
 use std::collections::BTreeSet;
 use values::convert::{convert, settle_elements, unify};
 use values::{Marks, Number, Refinement, Type, Value};
@@ -220,7 +221,9 @@ impl Flattened {
         for item in items {
             match item.ty() {
                 Type::Dynamic if !item.is_known() => self.known = false,
-                Type::List(_) | Type::Set(_) | Type::Tuple(_) if !item.is_null() => self.add(item),
+                Type::List(_) | Type::Set(_) | Type::Tuple(_) if !item.is_null() => {
+                    with_stack(|| self.add(item))
+                }
                 _ => self.items.push(item.clone()),
             }
         }
@@ -327,9 +330,9 @@ fn range(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallEr
 }
 
 fn reverse_type(a: &[Value]) -> Result<Type, CallError> {
-    match type_of(a, 0) {
+    match &type_of(a, 0) {
         Type::Tuple(types) => Ok(Type::tuple(types.iter().rev().cloned().collect::<Vec<_>>())),
-        Type::List(element) | Type::Set(element) => Ok(Type::List(element)),
+        Type::List(element) | Type::Set(element) => Ok(Type::List(element.clone())),
         ty => {
             let got = ty.friendly_name();
             let message = format!("can only reverse list or tuple values, not {got}");
@@ -345,7 +348,7 @@ fn reverse(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Cal
 
 /// Start and end as far as they are known, checked against each other and the length.
 fn bounds(a: &[Value]) -> Result<(Option<usize>, Option<usize>), CallError> {
-    let length = match (type_of(a, 0), a.first().and_then(Value::as_slice)) {
+    let length = match &(type_of(a, 0), a.first().and_then(Value::as_slice)) {
         (Type::Tuple(types), _) => Some(types.len()),
         (_, items) => items.map(<[Value]>::len),
     };
@@ -434,14 +437,4 @@ fn sort(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallEr
     }
     items.sort_by(|a, b| a.as_str().cmp(&b.as_str()));
     Ok(Value::list(Type::String, items))
-}
-
-/// Whether a result of so many elements may be made.
-pub(super) fn check_count(count: usize) -> Result<(), CallError> {
-    match count > MOST_ELEMENTS {
-        true => Err(CallError::other(format!(
-            "the result would have {count} elements, and more than {MOST_ELEMENTS} are refused"
-        ))),
-        false => Ok(()),
-    }
 }

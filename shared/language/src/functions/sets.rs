@@ -1,8 +1,8 @@
 //! Functions over sets.
 
 use super::FunctionContext;
+use super::arguments::check_count;
 use super::call::{CallError, Function, Parameter, ParameterType};
-use super::sequences::check_count;
 use std::collections::BTreeSet;
 use values::convert::{convert, unify};
 use values::{Marks, Refinement, Type, Value};
@@ -109,14 +109,14 @@ fn setproduct_type(a: &[Value]) -> Result<Type, CallError> {
     let mut members = Vec::with_capacity(a.len());
     let mut any_set = false;
     for (i, value) in a.iter().enumerate() {
-        members.push(match value.ty() {
+        members.push(match &value.ty() {
             Type::Set(element) => {
                 any_set = true;
-                (*element).clone()
+                (**element).clone()
             }
-            Type::List(element) => (*element).clone(),
+            Type::List(element) => (**element).clone(),
             Type::Tuple(types) if types.is_empty() => Type::Dynamic,
-            Type::Tuple(types) => unify(&types)
+            Type::Tuple(types) => unify(types)
                 .ok_or_else(|| CallError::argument(i, "all elements must be of the same type"))?,
             _ => return Err(CallError::argument(i, "a set or a list is required")),
         });
@@ -166,7 +166,7 @@ fn setproduct(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, 
 /// What is known of a product whose size is not; `None` where it is certainly empty.
 fn unknown_product(a: &[Value], ty: &Type) -> Option<Value> {
     const WORTH_KNOWING: u64 = 2048;
-    let longest = |v: &Value| match (v.ty(), v.as_slice()) {
+    let longest = |v: &Value| match &(v.ty(), v.as_slice()) {
         (Type::Tuple(types), _) => Some(types.len() as u64),
         (_, Some(items)) => Some(items.len() as u64),
         (_, None) => v.refinement().and_then(|r| r.length_max),

@@ -1,7 +1,7 @@
 //! Functions over strings. A character is a grapheme cluster where characters are counted, and a
 //! code point where case is mapped.
 
-use super::arguments::{check_length, integer, text};
+use super::arguments::{check_count, check_length, integer, text};
 use super::call::{CallError, Function, Parameter, ParameterType};
 use super::{FunctionContext, expressions};
 use ParameterType as T;
@@ -215,6 +215,7 @@ fn replace(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Call
 
 fn split(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
     let (separator, s) = (text(a, 0), text(a, 1));
+    check_count(s.matches(separator).count())?;
     let parts = match separator.is_empty() {
         true => s.chars().map(|c| Value::string(c.encode_utf8(&mut [0; 4]))).collect(),
         false => s.split(separator).map(Value::string).collect(),

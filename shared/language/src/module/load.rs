@@ -11,6 +11,7 @@ use super::assemble::assemble;
 use super::file::ModuleFile;
 use super::manifest::{ModuleManifest, ModuleRecord, join};
 use super::module_call::ModuleCall;
+use super::parsing::parse_file;
 use super::query_file::is_query_file;
 use super::source_address::ModuleSource;
 use super::tree::{Configuration, ModuleNode};
@@ -19,7 +20,6 @@ use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::files::{FileKind, FileSystem};
 use crate::source::Sources;
 use crate::syntax::ast::with_stack;
-use crate::syntax::{parse_body, parse_json_body};
 use crate::version::{COMPATIBLE_TERRAFORM_VERSION, Version, VersionConstraints};
 
 /// What loading may rely on.
@@ -155,10 +155,7 @@ fn read_file(
         return None;
     };
     let file = sources.add(shown, text);
-    let (body, more) = match name.ends_with(".json") {
-        true => parse_json_body(sources, file),
-        false => parse_body(sources, file),
-    };
+    let (body, more) = parse_file(name, sources, file);
     diagnostics.extend(more);
     let (decoded, more) = match is_query_file(name) {
         true => ModuleFile::decode_query(body, sources),

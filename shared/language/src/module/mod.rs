@@ -14,6 +14,7 @@ mod load;
 mod manifest;
 mod module_call;
 mod output;
+mod parsing;
 mod provider;
 mod provider_name;
 mod provider_validation;

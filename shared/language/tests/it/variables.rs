@@ -282,7 +282,7 @@ fn json_is_taken_as_it_is() {
     let expected = [("//", Value::string("c")), ("x", Value::string("${b}"))];
     assert_eq!(value, Value::object(expected));
     let deep = format!("{{\"a\": {}{}}}", "[".repeat(5_000), "]".repeat(5_000));
-    assert_eq!(given(&deep).depth(), 5_000);
+    assert_eq!(given(&deep).extent().depth, 5_000);
 }
 
 #[test]

@@ -130,7 +130,7 @@ fn read_complex(r: &mut Reader<'_>) -> Result<Type> {
         Ok(())
     })?;
     match ty {
-        Some(Type::Object(o)) if !optional.is_empty() => {
+        Some(Type::Object(ref o)) if !optional.is_empty() => {
             if let Some(name) = optional.iter().find(|n| !o.attributes.contains_key(*n)) {
                 return error(format!("optional attribute {name:?} is not an attribute"));
             }

@@ -48,8 +48,8 @@ struct Parts {
 }
 
 /// Numbers at or above 2^LIMIT are infinite, those below 2^-LIMIT zero: a short text such as
-/// `1e1000000000` must not make megabytes of digits.
-const LIMIT: i64 = 1 << 22;
+/// `1e1000000000` must not make megabytes of digits. It has room for [`Number::MOST_DIGITS`].
+const LIMIT: i64 = 1 << 16;
 
 const INTEGER_PRECISION: u32 = 64;
 const FLOAT_PRECISION: u32 = 53;
@@ -81,6 +81,9 @@ impl Parts {
 }
 
 impl Number {
+    /// The most decimal digits before or after the point: no text with more is a number.
+    pub const MOST_DIGITS: usize = 19_000;
+
     /// Zero, at the precision of integers.
     pub const ZERO: Number =
         Number { repr: Repr::Zero { negative: false, precision: INTEGER_PRECISION } };
@@ -255,6 +258,16 @@ impl Number {
             Some(i) => u64::try_from(i).ok(),
             None => self.to_integer().and_then(|i| u64::try_from(i).ok()),
         }
+    }
+
+    /// About how many decimal places lie between its first digit and the point.
+    pub(crate) fn places(&self) -> usize {
+        let top = match &self.repr {
+            Repr::Zero { .. } | Repr::Infinite { .. } => 0,
+            Repr::Small { exponent, .. } => i64::from(*exponent),
+            Repr::Big(big) => i64::from(big.exponent) + big.mantissa.bit_len() as i64,
+        };
+        top.unsigned_abs() as usize / 3
     }
 
     /// The integer, if it is one, of any size.

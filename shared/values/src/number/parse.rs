@@ -9,7 +9,7 @@ const GUARD_BITS: u32 = 64;
 
 impl Number {
     /// Reads a decimal (`1`, `-1.5e3`, `.5`, `5.`) at 512 bits; `None` where it is not a number, or
-    /// one beyond any use (more than about a million digits before or after the point).
+    /// one beyond any use (more than [`Number::MOST_DIGITS`] digits before or after the point).
     ///
     /// As in Terraform, `inf` and a binary exponent (`1p3` is 8) are taken too.
     pub fn parse(text: &str) -> Option<Number> {
@@ -48,15 +48,16 @@ impl Number {
             }
         }
         let significant = [whole, fraction].concat();
-        let mantissa = UBig::from_str_radix(&significant, 10).ok()?;
-        if mantissa.is_zero() {
+        let significant = significant.trim_start_matches('0');
+        if significant.is_empty() {
             return Some(Number::zero(negative, LITERAL_PRECISION));
         }
-        let reach = (significant.trim_start_matches('0').len() as i64).checked_add(power_ten)?;
-        // A decimal digit is more than three bits.
-        if reach.abs().max(power_ten.abs()) > LIMIT / 3 || power_two.abs() > LIMIT {
+        let reach = (significant.len() as i64).checked_add(power_ten)?;
+        let places = reach.unsigned_abs().max(power_ten.unsigned_abs());
+        if places > Number::MOST_DIGITS as u64 || power_two.unsigned_abs() > LIMIT.unsigned_abs() {
             return None;
         }
+        let mantissa = UBig::from_str_radix(significant, 10).ok()?;
         let parts = Parts { negative, mantissa, exponent: power_two + power_ten };
         let guarded = LITERAL_PRECISION + GUARD_BITS;
         let parts = match power_ten {

@@ -1,4 +1,7 @@
+mod extent;
 mod structure;
+
+pub use extent::Extent;
 
 use crate::stack::deep;
 use crate::{Marks, Number, Path, PathStep, Type};
@@ -48,6 +51,7 @@ pub struct Elements<C: Default> {
     wholly_known: bool,
     marks: Marks,
     ty: OnceLock<Type>,
+    extent: OnceLock<Extent>,
 }
 
 /// Gives up what it holds one level at a time, whatever the depth.
@@ -71,7 +75,13 @@ impl Elements<Vec<Value>> {
     fn new(items: Vec<Value>) -> Arc<Self> {
         let wholly_known = items.iter().all(Value::is_wholly_known);
         let marks = items.iter().fold(Marks::NONE, |m, v| m | v.deep_marks());
-        Arc::new(Elements { items, wholly_known, marks, ty: OnceLock::new() })
+        Arc::new(Elements {
+            items,
+            wholly_known,
+            marks,
+            ty: OnceLock::new(),
+            extent: OnceLock::new(),
+        })
     }
 }
 
@@ -79,7 +89,13 @@ impl Elements<BTreeMap<Arc<str>, Value>> {
     fn new(items: BTreeMap<Arc<str>, Value>) -> Arc<Self> {
         let wholly_known = items.values().all(Value::is_wholly_known);
         let marks = items.values().fold(Marks::NONE, |m, v| m | v.deep_marks());
-        Arc::new(Elements { items, wholly_known, marks, ty: OnceLock::new() })
+        Arc::new(Elements {
+            items,
+            wholly_known,
+            marks,
+            ty: OnceLock::new(),
+            extent: OnceLock::new(),
+        })
     }
 }
 
@@ -394,24 +410,6 @@ impl Value {
             _ => return None,
         };
         Some(found.with_marks(self.marks))
-    }
-    /// How many values are nested in each other at the deepest place; 1 where it holds nothing.
-    pub fn depth(&self) -> usize {
-        let mut deepest = 0;
-        let mut pending = vec![(self, 1)];
-        while let Some((value, depth)) = pending.pop() {
-            deepest = deepest.max(depth);
-            match value.kind() {
-                Kind::List(_, e) | Kind::Set(_, e) | Kind::Tuple(e) => {
-                    pending.extend(e.iter().map(|child| (child, depth + 1)));
-                }
-                Kind::Map(_, e) | Kind::Object(e) => {
-                    pending.extend(e.values().map(|child| (child, depth + 1)));
-                }
-                _ => {}
-            }
-        }
-        deepest
     }
     /// Whether an infinite number is in it, which has no form in JSON.
     pub fn holds_infinity(&self) -> bool {

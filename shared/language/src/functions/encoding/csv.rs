@@ -1,5 +1,7 @@
+use super::super::arguments::check_count;
 use super::super::call::CallError;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use values::quote::quoted;
 use values::{Type, Value};
 
@@ -14,13 +16,15 @@ pub(super) fn rows(text: &str) -> Result<Value, CallError> {
     let mut reader = Reader { rest: text, line: 0 };
     let names = header(&mut reader)?;
     let ty = Type::object(names.iter().map(|name| (name.as_str(), Type::String)));
+    let names: Vec<Arc<str>> = names.into_iter().map(Arc::from).collect();
     let mut rows = Vec::new();
     while let Some((line, fields)) = reader.record()? {
         if fields.len() != names.len() {
             return Err(failure(line, "wrong number of fields"));
         }
+        check_count((rows.len() + 1) * names.len())?;
         let fields = fields.iter().map(Value::string);
-        rows.push(Value::object(names.iter().map(String::as_str).zip(fields)));
+        rows.push(Value::object(names.iter().cloned().zip(fields)));
     }
     Ok(Value::list(ty, rows))
 }

@@ -3,7 +3,7 @@
 mod re2;
 
 use super::FunctionContext;
-use super::arguments::{check_length, text};
+use super::arguments::{check_count, check_length, text};
 use super::call::{CallError, Function, Parameter, ParameterType};
 use regex::{Captures, Regex};
 use std::collections::HashMap;
@@ -85,21 +85,25 @@ impl Pattern {
         }
     }
 
-    fn result(&self, captures: &Captures<'_>) -> Value {
+    /// `copied` is how many bytes the results of one call have so far: each group is a copy.
+    fn result(&self, captures: &Captures<'_>, copied: &mut usize) -> Result<Value, CallError> {
+        let groups = captures.iter().skip(self.groups.len().min(1)).flatten();
+        *copied += groups.map(|found| found.len()).sum::<usize>();
+        check_length(*copied)?;
         let group = |i: usize| match captures.get(i) {
             Some(found) => Value::string(found.as_str()),
             None => Value::null(Type::String),
         };
         if self.groups.is_empty() {
-            return group(0);
+            return Ok(group(0));
         }
         let groups = self.groups.iter().enumerate();
-        match self.groups.iter().all(Option::is_some) {
+        Ok(match self.groups.iter().all(Option::is_some) {
             true => {
                 Value::object(groups.filter_map(|(i, name)| Some((name.as_deref()?, group(i + 1)))))
             }
             false => Value::tuple(groups.map(|(i, _)| group(i + 1)).collect::<Vec<_>>()),
-        }
+        })
     }
 }
 
@@ -117,14 +121,18 @@ impl From<PatternError> for CallError {
 fn first_match(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
     let pattern = Pattern::of(text(a, 0))?;
     match pattern.regex.captures(text(a, 1)) {
-        Some(captures) => Ok(pattern.result(&captures)),
+        Some(captures) => pattern.result(&captures, &mut 0),
         None => Err(CallError::other("pattern did not match any part of the given string")),
     }
 }
 
 fn all_matches(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, CallError> {
     let pattern = Pattern::of(text(a, 0))?;
-    let matches = pattern.regex.captures_iter(text(a, 1)).map(|c| pattern.result(&c)).collect();
+    let (mut matches, mut copied) = (Vec::new(), 0);
+    for captures in pattern.regex.captures_iter(text(a, 1)) {
+        check_count((matches.len() + 1) * pattern.groups.len().max(1))?;
+        matches.push(pattern.result(&captures, &mut copied)?);
+    }
     Ok(Value::list(ty.element().cloned().unwrap_or(Type::Dynamic), matches))
 }
 
@@ -142,15 +150,19 @@ pub(super) fn replace_all(pattern: &str, text: &str, template: &str) -> Result<S
     for captures in pattern.regex.captures_iter(text) {
         let Some(whole) = captures.get(0) else { continue };
         out.push_str(text.get(copied..whole.start()).unwrap_or_default());
-        expand(&pattern, &captures, template, &mut out);
+        expand(&pattern, &captures, template, &mut out)?;
         copied = whole.end();
-        check_length(out.len())?;
     }
     out.push_str(text.get(copied..).unwrap_or_default());
     Ok(out)
 }
 
-fn expand(pattern: &Pattern, captures: &Captures<'_>, template: &str, out: &mut String) {
+fn expand(
+    pattern: &Pattern,
+    captures: &Captures<'_>,
+    template: &str,
+    out: &mut String,
+) -> Result<(), CallError> {
     let is_word = |c: char| c == '_' || c.is_alphanumeric();
     let mut rest = template;
     while let Some((before, after)) = rest.split_once('$') {
@@ -183,9 +195,11 @@ fn expand(pattern: &Pattern, captures: &Captures<'_>, template: &str, out: &mut 
                 .collect(),
         };
         if let Some(found) = groups.into_iter().find_map(|i| captures.get(i)) {
+            check_length(out.len() + found.len())?;
             out.push_str(found.as_str());
         }
         rest = after_name;
     }
     out.push_str(rest);
+    check_length(out.len())
 }

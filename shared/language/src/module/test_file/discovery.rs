@@ -9,9 +9,9 @@ use super::TestFile;
 use super::decode::{Decoded, MockSource};
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::files::{FileKind, FileSystem};
+use crate::module::parsing::parse_file;
 use crate::source::{FileId, Sources};
 use crate::syntax::ast::Body;
-use crate::syntax::{parse_body, parse_json_body};
 
 /// Where test files are, beside those in the root module's directory.
 pub const DEFAULT_DIRECTORY: &str = "tests";
@@ -106,10 +106,7 @@ fn parse(
         return None;
     };
     let file = sources.add(Arc::<str>::from(name), text);
-    let (body, more) = match name.ends_with(".json") {
-        true => parse_json_body(sources, file),
-        false => parse_body(sources, file),
-    };
+    let (body, more) = parse_file(name, sources, file);
     diagnostics.extend(more);
     Some((file, body))
 }

@@ -79,3 +79,81 @@ fn deep_json_and_yaml_are_read_or_refused() {
     // Whether or not it is read, it ends.
     let _ = scope.evaluate(&format!("yamldecode(\"{}\")", deep("[", "]", 5_000)));
 }
+
+/// `first`, and what `step` makes of `x` so many times over.
+fn repeated(first: &str, step: &str, times: usize) -> String {
+    (0..times).fold(first.to_owned(), |inner, _| format!("[for x in [{inner}] : {step}][0]"))
+}
+
+#[test]
+fn what_is_shared_counts_as_often_as_it_stands() {
+    for step in ["[x, x]", "{a = x, b = x}", "zipmap([\"a\", \"b\"], [x, x])"] {
+        is_too_large(&repeated("1", step, 60));
+    }
+    is_too_large(&format!("jsonencode({})", repeated(MEBIBYTE, "[x, x]", 10)));
+    is_too_large(&format!("format(\"%v\", {})", repeated("1e18000", "[x, x]", 18)));
+    is_too_large(&format!("concat({}...)", repeated("[[1]]", "[x, x]", 60)));
+    let aliases: String =
+        (0..40).map(|n| format!("a{0}: &a{0} [*a{n}, *a{n}]\\n", n + 1)).collect();
+    is_too_large(&format!("yamldecode(\"a0: &a0 x\\n{aliases}\")"));
+}
+
+#[test]
+fn what_is_shared_and_never_written_out_may_be_large() {
+    let everybody = repeated(MEBIBYTE, "{ for i in range(1000) : i => { user_data = x } }", 1);
+    assert_eq!(Constants::new().evaluate(&format!("length({everybody})")).0, 1000.into());
+}
+
+#[test]
+fn the_type_of_a_null_does_not_grow_without_bound() {
+    is_too_large(&repeated("1", &format!("true ? null : [{}]", ["x"; 400].join(", ")), 9));
+}
+
+#[test]
+fn values_do_not_grow_deeper_than_they_can_be_written() {
+    let deeper = format!("{}x{}", "[".repeat(5_000), "]".repeat(5_000));
+    let scope = Constants::new();
+    let deep = repeated("1", &deeper, 2);
+    for text in [format!("flatten({deep})"), format!("true ? null : {deep}")] {
+        assert!(scope.evaluate(&text).1.is_empty());
+    }
+    is_too_large(&repeated("1", &deeper, 5));
+    is_too_large(&repeated("1", &format!("true ? null : {deeper}"), 5));
+}
+
+#[test]
+fn functions_refuse_before_they_allocate() {
+    let copies = "replace(format(\"%10000s\", \"\"), \" \", \"$0\")";
+    let groups = format!("{}.+{}", "(".repeat(100), ")".repeat(100));
+    let large = "format(\"%2000000s\", \"\")";
+    for text in [
+        format!("replace({MEBIBYTE}, \"/.+/\", {copies})"),
+        "csvdecode(format(\"%s\\n%s\", join(\",\", range(1000)), replace(format(\"%1100s\", \"\"), \" \", \"${replace(format(\"%999s\", \"\"), \" \", \",\")}\\n\")))".to_owned(),
+        format!("split(\"\", {large})"),
+        format!("regex(\"{groups}\", {MEBIBYTE})"),
+        "base64encode(format(\"%60000000s\", \"\"))".to_owned(),
+    ] {
+        assert!(refused(&text).contains("are refused"), "{text}");
+    }
+}
+
+#[test]
+fn numbers_have_as_many_digits_as_can_be_written() {
+    let scope = Constants::new();
+    let written = |text: &str| scope.evaluate(&format!("tostring({text})")).0;
+    assert_eq!(written("1e-18000"), format!("0.{}1", "0".repeat(17_999)).into());
+    assert_eq!(written("1e18000"), format!("1{}", "0".repeat(18_000)).into());
+    assert!(refused("tonumber(\"1e-1000000\")").contains("cannot convert"));
+    assert!(refused("parseint(format(\"1%020000d\", 0), 10)").contains("cannot parse"));
+}
+
+#[test]
+fn patterns_of_files_end() {
+    let pattern = |part: &str| format!("replace(format(\"%200000s\", \"\"), \" \", \"{part}\")");
+    assert!(refused(&format!("fileset(\".\", {})", pattern("{"))).contains("syntax error"));
+    let scope = Constants::new();
+    let all = scope.evaluate("fileset(\".\", \"**\")").0;
+    assert_eq!(scope.evaluate(&format!("fileset(\".\", {})", pattern("**/"))).0, all);
+    let choices = format!("fileset(\".\", \"{}x{}\")", "{*".repeat(30), "}".repeat(30));
+    assert!(scope.evaluate(&choices).1.is_empty());
+}
