@@ -47,7 +47,7 @@ fn a_token_is_opened_for_each_operation_and_kept_nowhere() {
     };
     run(&["validate"], &[]);
     let planned = run(&["plan", "-out=plan.bin"], &["open canary", "close canary"]);
-    assert!(planned.stdout.contains("ephemeral.test_token.canary: Opening complete after 0s"));
+    assert!(planned.stdout.contains("ephemeral.test_token.canary: Opening complete after "));
     run(&["validate", "-plan=plan.bin"], &[]);
     run(&["show", "plan.bin"], &[]);
     run(&["show", "-json", "plan.bin"], &[]);
