@@ -7,7 +7,7 @@ use crate::failure::Failure;
 use crate::working_directory::{BackendNote, WorkingDirectory};
 use engine::backend_location::BackendLocation;
 use engine::existing_state::{ConfiguredBackend, WORKSPACES_BESIDE};
-use language::module::{Settings, Storage};
+use language::module::{Backend as Block, Settings, Storage};
 use language::source::Sources;
 use language::syntax::{parse_body, parse_json_body};
 use runs::source;
@@ -129,7 +129,7 @@ pub(crate) fn given(
     // Passing over a misspelt path would mean looking for existing state in the wrong place.
     if storage.is_some()
         && given.kind == BackendSettings::LOCAL
-        && let Some(name) = given.names().find(|name| !matches!(*name, "path" | "workspace_dir"))
+        && let Some(name) = given.names().find(|name| !Block::LOCAL_ARGUMENTS.contains(name))
     {
         let detail = format!(
             "The backend configuration argument {name:?} given on the command line is not expected for the selected backend type."

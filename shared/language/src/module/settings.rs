@@ -73,6 +73,9 @@ pub struct Backend {
 }
 
 impl Backend {
+    /// The arguments that the backend `local` has.
+    pub const LOCAL_ARGUMENTS: [&str; 2] = ["path", "workspace_dir"];
+
     /// The kinds that Terraform has, in the version that is the measure of this one.
     pub const KINDS: [&str; 12] = [
         "azurerm",
@@ -101,7 +104,7 @@ impl Backend {
     pub fn invalid_arguments(&self) -> Diagnostics {
         let mut errors = Diagnostics::new();
         for Attribute { name, name_span, expression, .. } in &self.config.attributes {
-            if &*self.kind == "local" && !matches!(&**name, "path" | "workspace_dir") {
+            if &*self.kind == "local" && !Backend::LOCAL_ARGUMENTS.contains(&&**name) {
                 let detail = format!("An argument named {name:?} is not expected here.");
                 errors.push(Diagnostic::error("Unsupported argument", detail).at(*name_span));
             } else {

@@ -71,17 +71,18 @@ impl<C: Default> Deref for Elements<C> {
     }
 }
 
+impl<C: Default> Elements<C> {
+    fn summarised(items: C, wholly_known: bool, marks: Marks) -> Arc<Self> {
+        let (ty, extent) = (OnceLock::new(), OnceLock::new());
+        Arc::new(Elements { items, wholly_known, marks, ty, extent })
+    }
+}
+
 impl Elements<Vec<Value>> {
     fn new(items: Vec<Value>) -> Arc<Self> {
         let wholly_known = items.iter().all(Value::is_wholly_known);
         let marks = items.iter().fold(Marks::NONE, |m, v| m | v.deep_marks());
-        Arc::new(Elements {
-            items,
-            wholly_known,
-            marks,
-            ty: OnceLock::new(),
-            extent: OnceLock::new(),
-        })
+        Elements::summarised(items, wholly_known, marks)
     }
 }
 
@@ -89,13 +90,7 @@ impl Elements<BTreeMap<Arc<str>, Value>> {
     fn new(items: BTreeMap<Arc<str>, Value>) -> Arc<Self> {
         let wholly_known = items.values().all(Value::is_wholly_known);
         let marks = items.values().fold(Marks::NONE, |m, v| m | v.deep_marks());
-        Arc::new(Elements {
-            items,
-            wholly_known,
-            marks,
-            ty: OnceLock::new(),
-            extent: OnceLock::new(),
-        })
+        Elements::summarised(items, wholly_known, marks)
     }
 }
 
