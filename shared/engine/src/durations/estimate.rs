@@ -104,14 +104,25 @@ impl Estimator {
         }
     }
 
-    /// The estimate for a create of which only the type is known: the longest that any create of the type could get.
+    /// The estimate that decides whether the object of an unanswered create may be adopted, and after what wait. History can only
+    /// raise it: an estimate that is too low would record an object that is still being created as done.
+    pub(crate) fn estimate_for_adoption(&self, call: &PlannedCall) -> Estimate {
+        match (self.setting(&call.ty), &call.work) {
+            (None, Work::Remote(work)) => {
+                without_history(call, work).longer(Some(self.estimate(call)))
+            }
+            _ => self.estimate(call),
+        }
+    }
+
+    /// Like [`Self::estimate_for_adoption`], for a create of which only the type is known: the longest that any create of the
+    /// type could get.
     pub(crate) fn estimate_any_create(&self, ty: &str) -> Estimate {
         self.setting(ty).unwrap_or_else(|| {
             let recorded = self.recorded.longest(ty, CallKind::Create);
-            match table::lookup(ty, CallKind::Create, |_| true) {
-                Some(listed) => Estimate::new(listed, Source::Table).longer(recorded),
-                None => recorded.unwrap_or(Estimate::new(SLOW, Source::Unknown)),
-            }
+            let listed = table::lookup(ty, CallKind::Create, |_| true);
+            let listed = listed.map(|duration| Estimate::new(duration, Source::Table));
+            listed.unwrap_or(Estimate::new(SLOW, Source::Unknown)).longer(recorded)
         })
     }
 
