@@ -49,6 +49,13 @@ pub trait Scope {
     /// Where there is no such object here. Such errors are reported even inside `try` and `can`.
     fn value(&self, reference: &Reference) -> Result<Value, Diagnostics>;
 
+    /// The context for one call of the named function.
+    #[doc(hidden)]
+    fn context_of_call(&self, function: &str) -> FunctionContext<'_> {
+        let _ = function;
+        self.function_context()
+    }
+
     /// Receives the objects and attributes that an evaluation used, once it is complete.
     fn observe(&self, reads: &ReadLog) {
         let _ = reads;

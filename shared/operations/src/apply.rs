@@ -6,11 +6,11 @@ use crate::error::RunError;
 use crate::plan::in_doubt;
 use crate::source;
 use crate::validate::{replan, with_ephemeral};
-use engine::durations::{CallSchedule, DurationSettings, Estimator, LongCall};
+use engine::durations::{CallSchedule, DurationSettings, Estimator, LongCall, TimeBudget};
 use engine::environment::clock::moment;
 use engine::environment::identifiers::{Principal, RunId};
 use engine::estate::{EstateHeader, EstateReading};
-use engine::record::body::UNSAVED;
+use engine::record::body::{Phase, UNSAVED};
 use engine::saved_plan::{ENGINE_VERSION, PlanVerifier, SavedPlan, UnverifiedPlan};
 use engine::stages::verdict::{RejectCode, Stage, Verdict};
 use engine::stages::{
@@ -18,13 +18,14 @@ use engine::stages::{
     check_upstream,
 };
 use engine::transaction::Spill;
-use engine::transaction::{Begun, Progress, Transaction, TransactionRequest, members};
+use engine::transaction::{Begun, Committed, Progress, Transaction, TransactionRequest, members};
 use engine::{
     Applied, ApplyOptions, Deadline, Ending, InFlightCalls, ProviderInputs, ProviderSettler,
     StopCause, Variables,
 };
 use jiff::Timestamp;
 use language::diagnostics::{Diagnostic, Diagnostics};
+use language::module::Configuration;
 use std::sync::Arc;
 use std::time::Duration;
 use values::address::ResourceInstance;
@@ -74,7 +75,8 @@ pub struct CallTiming {
     pub started: Timestamp,
     /// The durations that the user has set.
     pub settings: DurationSettings,
-    /// How long a longer invocation may take to start, if this one leaves calls to it. No other plan takes over until then.
+    /// How long a longer invocation may take to start; zero if there is none. If there is one, it gets every plan that does not
+    /// fit into this invocation as a whole. If it has to continue a transaction, no other plan takes over until then.
     pub handover: Duration,
 }
 
@@ -117,7 +119,8 @@ pub async fn apply(
     apply_with(workplace, request, None).await
 }
 
-/// Like [`apply`], but a provider call starts only if it can finish before the deadline.
+/// Like [`apply`], but a provider call starts only if it can finish before the deadline. If one cannot, nothing is written, and
+/// the outcome names it in [`ApplyOutcome::long_calls`].
 ///
 /// # Errors
 /// As [`apply`].
@@ -139,11 +142,29 @@ pub async fn long_calls(
     settings: &DurationSettings,
     invocation: Duration,
 ) -> Result<Vec<LongCall>, RunError> {
-    let header = workplace.estate.read_header().await?;
+    let (source, _) = source::from_bundle(&saved.bundle);
+    let budget = TimeBudget::of_length(invocation, workplace.environment.parallelism);
+    exceeding(workplace, &source.configuration, saved, settings, budget).await
+}
+
+async fn exceeding(
+    context: &OperationContext,
+    configuration: &Configuration,
+    saved: &SavedPlan,
+    settings: &DurationSettings,
+    budget: TimeBudget,
+) -> Result<Vec<LongCall>, RunError> {
+    let header = context.estate.read_header().await?;
     let recorded = header.as_ref().map(EstateHeader::durations).unwrap_or_default();
     let estimator = Estimator::new(settings.clone(), recorded);
-    let (source, _) = source::from_bundle(&saved.bundle);
-    Ok(engine::durations::long_calls(&source.configuration, &saved.plan, &estimator, invocation))
+    Ok(budget.exceeded_by(configuration, &saved.plan, &estimator))
+}
+
+impl CallTiming {
+    fn budget(&self, deadline: Deadline, parallelism: usize) -> TimeBudget {
+        let budget = TimeBudget::until(deadline, self.started, parallelism);
+        if self.handover.is_zero() { budget } else { budget.without_pause() }
+    }
 }
 
 async fn apply_with(
@@ -154,11 +175,17 @@ async fn apply_with(
     let ApplyRequest { plan, run, principal, approved_by, deadline, ephemeral, waivers, spill } =
         request;
     let estate = &workplace.estate;
-    let Admitted { mut saved, digest, mut verdicts, reread } = match plan {
+    let Admitted { mut saved, digest, mut verdicts, reread, is_decided } = match plan {
         PlanToApply::InMemory { plan, paused } => {
             let verdicts = plan.snapshot.clone();
             // A plan that was never written down cannot be tried a second time.
-            Admitted { saved: *plan, digest: UNSAVED.into(), verdicts, reread: paused }
+            Admitted {
+                saved: *plan,
+                digest: UNSAVED.into(),
+                verdicts,
+                reread: paused,
+                is_decided: false,
+            }
         }
         PlanToApply::Saved { bytes, verifier } => {
             match admit(workplace, bytes, verifier, &run).await? {
@@ -171,6 +198,15 @@ async fn apply_with(
     let (source, mut diagnostics) = source::from_bundle(&saved.bundle);
     if diagnostics.has_errors() {
         return Ok(ApplyOutcome { diagnostics, ..rejected(saved, verdicts) });
+    }
+    if let (Some(timing), Some(deadline), false) = (&timing, deadline, is_decided) {
+        let budget = timing.budget(deadline, workplace.environment.parallelism);
+        let (configuration, settings) = (&source.configuration, &timing.settings);
+        let long_calls = exceeding(workplace, configuration, &saved, settings, budget).await?;
+        if !long_calls.is_empty() {
+            let applied = Some(Applied { ending: Ending::Continue, ..Applied::default() });
+            return Ok(ApplyOutcome { applied, long_calls, ..rejected(saved, Vec::new()) });
+        }
     }
     diagnostics.extend(contract::assert(workplace.contract.as_ref()).await?);
     let is_saved = digest != UNSAVED;
@@ -276,6 +312,7 @@ async fn apply_with(
         false => {
             executing.settle_others(&settler()).await;
             doubted = executing.in_doubt();
+            executing.record_result(&applied, &diagnostics);
             executing.commit().await.map(Some)
         }
     };
@@ -341,9 +378,11 @@ struct Admitted {
     verdicts: Vec<Verdict>,
     /// Whether the world has had time to move.
     reread: bool,
+    /// Whether an earlier invocation has begun to make its changes.
+    is_decided: bool,
 }
 
-/// The authenticity stage; `Err` holds the outcome where it rejects.
+/// The authenticity stage. `Err` holds the outcome if it rejects, or if this run has already committed the plan.
 async fn admit(
     workplace: &OperationContext,
     bytes: &[u8],
@@ -353,6 +392,17 @@ async fn admit(
     let plan = UnverifiedPlan::parse(bytes)?;
     let contents = plan.contents_for_showing().clone();
     let transaction = Transaction::find(&workplace.estate, &contents.id).await?;
+    if let Some(transaction) = &transaction
+        && let digest = plan.digest().to_string()
+        && let Some(committed) =
+            Committed::read(&workplace.estate, transaction, run, &digest).await?
+    {
+        let Committed { applied, diagnostics, progress, header, in_doubt } = committed;
+        let (applied, unchanged) = (Some(applied), rejected(contents, Vec::new()));
+        let outcome =
+            ApplyOutcome { applied, diagnostics, progress, header, in_doubt, ..unchanged };
+        return Ok(Err(Box::new(outcome)));
+    }
     let facts = AuthenticityFacts {
         now: workplace.now(),
         engine: ENGINE_VERSION,
@@ -369,7 +419,8 @@ async fn admit(
         Some(plan) => {
             let digest = plan.digest().to_string();
             let saved = plan.into_contents();
-            Ok(Box::new(Admitted { saved, digest, verdicts, reread: true }))
+            let is_decided = transaction.is_some_and(|it| it.phase == Phase::Executing);
+            Ok(Box::new(Admitted { saved, digest, verdicts, reread: true, is_decided }))
         }
     })
 }

@@ -294,7 +294,7 @@ fn conclude(session: &Session, outcome: &ApplyOutcome, kind: Kind, flags: &Flags
         }
     }
     diagnostics.extend(outcome.unended.as_ref().map(RunError::to_diagnostic));
-    diagnostics.extend(deadline::too_short(&outcome.long_calls));
+    diagnostics.extend(deadline::too_short(outcome));
     if outcome.is_to_be_continued() && outcome.unended.is_none() && outcome.long_calls.is_empty() {
         reporter.diagnostics(&diagnostics, sources);
         reporter.say("\nunfinished: run the same command again\n");

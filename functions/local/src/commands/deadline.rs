@@ -2,10 +2,11 @@
 
 use crate::flags::{Flags, UsageError};
 use engine::Deadline;
-use engine::durations::{LongCall, format};
+use engine::durations::format;
 use engine::environment::clock::Clock;
 use jiff::SignedDuration;
 use language::diagnostics::Diagnostic;
+use operations::apply::ApplyOutcome;
 use std::time::Duration;
 
 pub(super) const FLAG: &str = "deadline";
@@ -36,16 +37,21 @@ pub(super) fn parse(flags: &Flags, clock: &dyn Clock) -> Result<Option<Deadline>
     Ok(Some(Deadline { end, threshold }))
 }
 
-/// The error for calls that no invocation with this deadline can hold. `calls` has the longest first.
-pub(super) fn too_short(calls: &[LongCall]) -> Option<Diagnostic> {
+/// The error for calls that no invocation with this deadline can hold.
+pub(super) fn too_short(outcome: &ApplyOutcome) -> Option<Diagnostic> {
+    let calls = &outcome.long_calls;
     let longest = calls.first()?;
     let mut list: String = calls.iter().take(LISTED).map(|call| format!("\n  - {call}")).collect();
     if calls.len() > LISTED {
         list += &format!("\n  - and {} more", calls.len() - LISTED);
     }
     let (enough, ty) = (format(longest.needs.saturating_add(OVERHEAD)), &longest.ty);
+    let so_far = match outcome.progress.is_fresh() {
+        true => "Nothing was changed",
+        false => "What was applied so far is recorded",
+    };
     let detail = format!(
-        "These calls cannot finish before the deadline, so they were not started:{list}\n\nThe plan is still usable, and what was applied so far is recorded. Run the same command with -deadline={enough}, or without a deadline. If you know that a type is faster, set its duration in plumb.toml:\n  [durations]\n  {ty} = \"DURATION\""
+        "These calls cannot finish before the deadline, so they were not started:{list}\n\n{so_far}, and the plan is still usable. Run the same command with -deadline={enough}, or without a deadline. If you know that a type is faster, set its duration in plumb.toml:\n  [durations]\n  {ty} = \"DURATION\""
     );
     Some(Diagnostic::error("The deadline is too short", detail))
 }

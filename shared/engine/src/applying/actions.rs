@@ -88,14 +88,9 @@ pub(super) async fn visit(walk: Arc<ApplyWalk>, address: ActionInstance) -> Walk
 }
 
 impl ApplyWalk {
-    /// Invokes what precedes the change of an instance. Returns whether all succeeded and there is still time for `call`.
-    pub(super) async fn invoke_before(
-        self: &Arc<Self>,
-        resource: &ResourceInstance,
-        call: &PlannedCall,
-    ) -> bool {
-        self.plan.changes.actions.at(resource, true).next().is_none()
-            || self.invoke_all(resource, true).await && self.admit(call, None)
+    /// Invokes the actions that precede the change of an instance. Returns whether all succeeded.
+    pub(super) async fn invoke_before(self: &Arc<Self>, resource: &ResourceInstance) -> bool {
+        self.invoke_all(resource, true).await
     }
 
     /// Invokes what precedes, or follows, the change of an instance, one after the other until one fails; whether all
@@ -116,6 +111,14 @@ impl ApplyWalk {
             None => error,
         };
         self.context.report([error.for_address(invocation.address.to_string())]);
+    }
+}
+
+fn vertex_of(invocation: &ActionInvocation) -> Vertex {
+    match invocation.lifecycle() {
+        None => Vertex::Invoked(invocation.address.clone()),
+        Some(trigger) if trigger.event.is_before() => Vertex::Change(trigger.resource.clone()),
+        Some(trigger) => Vertex::InvokedAfter(trigger.resource.clone()),
     }
 }
 
@@ -170,7 +173,7 @@ async fn invoke(walk: &Arc<ApplyWalk>, invocation: &ActionInvocation) -> bool {
         }
     }
     let call = PlannedCall::of_action(invocation);
-    if !walk.may_begin() || !walk.admit(&call, None) {
+    if !walk.may_begin() || !walk.admit(&vertex_of(invocation), &call) {
         return false;
     }
     let Some((declared, config)) = configured(walk, invocation).await else { return false };

@@ -8,6 +8,7 @@ use crate::durations::{CallKind, PlannedCall, has_remote_effects};
 use crate::environment::hooks::HookObject;
 use crate::evaluation::report_unread_data;
 use crate::graph::Walked;
+use crate::graph::vertex::Vertex;
 use crate::object::codec::paths_beyond_schema;
 use crate::object::{Object, ObjectStatus, StoredIdentity};
 use crate::plan::changes::{Action, ResourceInstanceChange};
@@ -53,7 +54,7 @@ async fn change(walk: &Arc<ApplyWalk>, address: &ResourceInstance) -> bool {
             false
         }
         (place, ResourceMode::Managed) => target.apply(change, place).await,
-        _ => target.read(change).await,
+        _ => walk.admit_read(&Vertex::Change(address.clone())) && target.read(change).await,
     }
 }
 
@@ -165,16 +166,16 @@ impl Target {
     async fn apply(self: &Arc<Self>, change: &ResourceInstanceChange, place: Place) -> bool {
         let kind = if change.action.creates() { CallKind::Create } else { CallKind::Update };
         let call = self.walk.planned_call(change, kind);
-        if matches!(place, Place::ToDo { .. }) && !self.walk.admit(&call, None) {
+        if matches!(place, Place::ToDo { .. }) && !self.admit(&call) {
             return false;
         }
         let Some(config) = self.configuration().await else { return false };
         let work = match place {
             Place::ToDo { again } => {
-                if again && !self.is_as_planned().await {
+                if again && !self.is_as_planned(change, &config).await {
                     return false;
                 }
-                if !self.walk.invoke_before(&self.address, &call).await {
+                if !(self.walk.invoke_before(&self.address).await && self.admit(&call)) {
                     return false;
                 }
                 self.as_planned(change, &config, None).await

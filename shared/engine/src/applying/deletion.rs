@@ -1,6 +1,7 @@
 //! Deleting the current or a deposed object of an instance.
 
 use super::answer::{Answer, STOPPED};
+use super::drift::Intent;
 use super::instance_records::{put, stored};
 use super::members::{Part, Place};
 use super::provisioning::{Provisioned, Unprovisioned};
@@ -10,6 +11,7 @@ use crate::durations::{CallKind, PlannedCall, has_remote_effects};
 use crate::environment::hooks::HookObject;
 use crate::evaluation::RepetitionData;
 use crate::graph::Walked;
+use crate::graph::vertex::Vertex;
 use crate::object::change::without_unknowns;
 use crate::object::codec::{decode, mark_by_configuration, resource_schema};
 use crate::object::read::read_object;
@@ -96,11 +98,9 @@ async fn delete(
         return false;
     };
     let call = walk.planned_call(change, CallKind::Delete);
-    // Nothing is deleted whose replacement could not be created.
-    let create = (change.action == Action::DeleteThenCreate)
-        .then(|| walk.planned_call(change, CallKind::Create));
+    let admit = || walk.admit(&Vertex::Destroy(address.clone(), deposed.cloned()), &call);
     let is_new = matches!(place, Place::ToDo { .. });
-    if is_new && !walk.admit(&call, create.as_ref()) {
+    if is_new && !admit() {
         return false;
     }
     let object = match deletion.subject(&*provider, schema, recorded, &place).await {
@@ -110,8 +110,11 @@ async fn delete(
     };
     let may_start = match is_new {
         // What precedes a replacement keeps it from being begun.
-        true => create.is_none() || walk.invoke_before(address, &call).await,
-        false => walk.pass != Pass::Recovery && walk.admit(&call, None),
+        true => {
+            change.action != Action::DeleteThenCreate
+                || walk.invoke_before(address).await && admit()
+        }
+        false => walk.pass != Pass::Recovery && admit(),
     };
     may_start && deletion.call(&*provider, schema, recorded, *object, &call).await
 }
@@ -192,8 +195,8 @@ impl Deletion<'_> {
                 return Subject::Nothing;
             }
         };
-        let (address, deposed) = (self.address, self.deposed);
-        if again && self.walk.has_moved(address, deposed, schema, &object, now.as_ref()) {
+        let (address, intent) = (self.address, Intent::Delete(self.deposed));
+        if again && self.walk.has_drifted(address, intent, schema, &object, now.as_ref()) {
             return Subject::Nothing;
         }
         match now {

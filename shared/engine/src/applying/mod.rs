@@ -2,6 +2,7 @@
 
 mod actions;
 mod answer;
+mod call_groups;
 mod change;
 mod check_results;
 mod commit;
@@ -11,10 +12,15 @@ mod drift;
 mod graph;
 mod instance_records;
 mod lookup;
+mod lost_inputs;
 mod members;
 mod outputs;
+mod pausing;
+mod placement;
+mod planned_calls;
 mod provisioning;
 mod relocation;
+mod remaining;
 mod request_token;
 mod resource;
 mod resuming;
@@ -25,7 +31,7 @@ mod target;
 mod telling;
 
 pub(crate) use graph::rehearse;
-pub use scheduling::long_calls;
+pub use placement::{TimeBudget, long_calls};
 pub use takeover::ProviderSettler;
 pub(crate) use takeover::{asked, settle, settled_without_asking};
 
@@ -48,13 +54,17 @@ use crate::provider::inputs::{FreshInputs, ProviderInputs};
 use crate::record::body::Claim;
 use crate::recorder::{RecordError, Recorder, Step};
 use crate::stages::Waiver;
-use crate::transaction::Progress;
+use crate::transaction::{Progress, StoredImpureValues, TransactionError};
 use actions::Invoked;
 use check_results::Unchecked;
+use drift::NextToDeletes;
 use instance_records::{InstanceRecords, put, stored};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use lookup::Facts;
+use lost_inputs::LostInputs;
 use members::{Members, Part, Place};
+use pausing::Pausing;
+use planned_calls::PlannedCalls;
 use providers::TypedSchema;
 use provisioning::RemovedProvisioners;
 use relocation::Relocation;
@@ -152,6 +162,13 @@ pub(crate) enum Pass {
     Recovery,
 }
 
+/// What the walks of one invocation of a transaction share.
+#[derive(Clone, Default)]
+pub(crate) struct Invocation {
+    pub(crate) schedule: Arc<CallSchedule>,
+    pub(crate) impure: Option<Arc<StoredImpureValues>>,
+}
+
 /// One apply.
 pub(crate) struct ApplyWalk {
     pub(crate) context: Arc<EvalContext>,
@@ -178,6 +195,11 @@ pub(crate) struct ApplyWalk {
     /// `None` if providers are configured with planned values.
     fresh_inputs: Option<Arc<FreshInputs>>,
     schedule: Arc<CallSchedule>,
+    /// `None` without a deadline.
+    pausing: Option<Pausing>,
+    lost: LostInputs,
+    next_to_deletes: NextToDeletes,
+    impure: Option<Arc<StoredImpureValues>>,
     pass: Pass,
     facts: Facts,
     /// Whether a provider died during a create whose object can be looked up.
@@ -235,6 +257,22 @@ impl ApplyWalk {
         let put = |state: &mut _| put(state, deposed, object);
         self.records.write(&*self.recorder, &change.address, step, put).await
     }
+    /// Stores what impure functions have used since the last call. Returns `false` after an error.
+    async fn store_impure_inputs(&self) -> bool {
+        let Some(impure) = &self.impure else { return true };
+        match impure.store().await {
+            Ok(()) => return true,
+            Err(TransactionError::TakenOver { .. }) => self.leave(),
+            Err(error) => {
+                let detail = format!(
+                    "The results of timestamp() and uuid() must stay the same if this apply is resumed, but the transaction could not be written: {error}. The changes that use them were skipped. Plan and apply again."
+                );
+                self.context
+                    .report([Diagnostic::error("Could not store generated values", detail)]);
+            }
+        }
+        false
+    }
     /// Remembers that something is left to do.
     pub(crate) fn leave(&self) {
         self.left.store(true, Ordering::SeqCst);
@@ -280,14 +318,15 @@ impl ApplyWalk {
 /// Applies a plan. What was done is recorded as it is done, whatever fails afterwards. There is no result if a
 /// [recovery](Pass::Recovery) must follow.
 pub(crate) async fn apply(
-    context: EvalContext,
+    mut context: EvalContext,
     plan: Arc<Plan>,
     recorder: Arc<dyn Recorder>,
     options: ApplyOptions,
-    schedule: Arc<CallSchedule>,
+    Invocation { schedule, impure }: Invocation,
     pass: Pass,
     inputs: ProviderInputs,
 ) -> (Option<Applied>, Diagnostics) {
+    context.impure = impure.as_ref().map(|impure| impure.values.clone());
     let graph::ApplyGraph { mut graph, deposed } =
         graph::build(&context, &plan, options.resumed.as_ref());
     let fresh_inputs = (inputs == ProviderInputs::Fresh).then(|| {
@@ -325,6 +364,19 @@ pub(crate) async fn apply(
     });
     let members = Members::new(options.resumed, parts);
     let records = InstanceRecords::new(plan.clone(), members.resumed());
+    let (mut pausing, mut lost, mut next_to_deletes) = Default::default();
+    if schedule.has_deadline() || members.resumed().is_some() {
+        let planned = PlannedCalls::new(&context.configuration, &plan);
+        let remaining =
+            remaining::remaining(&graph, &planned, &members, &records, &*recorder).await;
+        if schedule.has_deadline() {
+            pausing = Some(Pausing::new(&context, &plan, &graph, &remaining, schedule.clone()));
+        }
+        if members.resumed().is_some() {
+            lost = LostInputs::new(&context.configuration, &graph, &remaining);
+            next_to_deletes = NextToDeletes::of(&plan);
+        }
+    }
     let relocation = Relocation {
         context: &context,
         plan: &plan,
@@ -356,6 +408,10 @@ pub(crate) async fn apply(
         waivers: options.waivers,
         fresh_inputs,
         schedule,
+        pausing,
+        lost,
+        next_to_deletes,
+        impure,
         pass,
         facts: Facts::default(),
         needs_recovery: AtomicBool::new(false),
@@ -367,6 +423,7 @@ pub(crate) async fn apply(
         walk(graph, &walk_state, walk_state.context.environment.parallelism, visit, Vertex::role)
             .await;
     }
+    walk_state.context.report(walk_state.lost.errors());
     walk_state.tell_of_failures_and_doubts();
     let left = walk_state.left.load(Ordering::SeqCst);
     let ending = match (left, walk_state.context.stop.cause()) {
@@ -424,6 +481,14 @@ fn incomplete() -> Diagnostic {
 }
 
 async fn visit(walk: Arc<ApplyWalk>, vertex: Vertex) -> Walked {
+    let walked = visit_vertex(walk.clone(), vertex.clone()).await;
+    if let Some(pausing) = &walk.pausing {
+        pausing.ended(&vertex);
+    }
+    if walk.store_impure_inputs().await { walked } else { Walked::Failed }
+}
+
+async fn visit_vertex(walk: Arc<ApplyWalk>, vertex: Vertex) -> Walked {
     match vertex {
         Vertex::Done(..) | Vertex::Keyed(..) | Vertex::Settled => Walked::Done,
         Vertex::Retire(address) => {
@@ -462,6 +527,7 @@ async fn visit(walk: Arc<ApplyWalk>, vertex: Vertex) -> Walked {
             walked
         }
         Vertex::Resource(resource) => resource::finish(walk, resource).await,
+        Vertex::Change(address) if Box::pin(walk.has_lost_file(&address)).await => Walked::Failed,
         Vertex::Change(address) => change::visit(walk, address).await,
         Vertex::Destroy(address, deposed) => deletion::visit(walk, address, deposed).await,
         vertex => evaluating(move || named_value(&walk.context, &vertex)).await,

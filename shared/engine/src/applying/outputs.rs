@@ -229,7 +229,7 @@ struct Again {
 }
 
 fn again(context: &EvalContext) -> EvalContext {
-    EvalContext::new(
+    let mut again = EvalContext::new(
         context.environment.clone(),
         context.configuration.clone(),
         Operation::Apply,
@@ -237,7 +237,9 @@ fn again(context: &EvalContext) -> EvalContext {
         context.plan_timestamp,
         context.pool.clone(),
         context.stop.clone(),
-    )
+    );
+    again.impure.clone_from(&context.impure);
+    again
 }
 
 /// What the root outputs are made of.

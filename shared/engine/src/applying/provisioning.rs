@@ -289,7 +289,7 @@ impl Target {
     /// Runs the provisioners that an earlier invocation had no time to begin.
     pub(super) async fn provision_left(self: &Arc<Self>, change: &ResourceInstanceChange) -> bool {
         let planned = self.walk.planned_call(change, CallKind::Create);
-        if !self.walk.admit(&planned, None) {
+        if !self.admit(&planned) {
             return false;
         }
         let Ok(Some(object)) = self.recorded().await else { return false };

@@ -106,7 +106,7 @@ impl Target {
         claim: &Claim,
         call: &PlannedCall,
     ) -> Option<Work> {
-        self.walk.admit(call, None).then_some(())?;
+        self.admit(call).then_some(())?;
         self.as_planned(change, config, claim.token.clone()).await
     }
 
@@ -137,7 +137,7 @@ impl Target {
         if plan.changes_nothing() {
             return Some(Work::Accept(Box::new(found)));
         }
-        self.walk.admit(call, None).then_some(())?;
+        self.admit(call).then_some(())?;
         // The record must hold the object before it announces an update. It is tainted until that has succeeded.
         if self.walk.records.get(&self.address).current.is_none() {
             let tainted = self.object(change, found, ObjectStatus::Tainted);

@@ -2,8 +2,11 @@
 //! everything is known.
 
 use super::ApplyWalk;
+use super::drift::Intent;
+use crate::durations::PlannedCall;
 use crate::environment::hooks::HookObject;
-use crate::evaluation::{CheckedObject, RepetitionData, check_rules, evaluating};
+use crate::evaluation::{CheckedObject, RepetitionData, Site, check_rules, evaluating};
+use crate::graph::vertex::Vertex;
 use crate::object::Object;
 use crate::object::change::{PlanRequest, assert_object_compatible, changes_at, same_marks};
 use crate::object::codec::{decode, mark_by_configuration, resource_schema};
@@ -132,10 +135,15 @@ impl Target {
         self.provider.address().to_string()
     }
 
+    /// Whether a call for this change may start now.
+    pub(super) fn admit(&self, call: &PlannedCall) -> bool {
+        self.walk.admit(&Vertex::Change(self.address.clone()), call)
+    }
+
     /// Preconditions and configuration, with what is known now.
     pub(super) async fn configuration(self: &Arc<Self>) -> Option<Value> {
         let this = self.clone();
-        evaluating(move || {
+        let config = evaluating(move || {
             let block = this.block()?;
             let (context, module) = (&this.walk.context, &this.address.module);
             let rules = &block.lifecycle.preconditions;
@@ -144,15 +152,17 @@ impl Target {
                 return None;
             }
             let schema = &this.schema.block;
+            let site = Site::Arguments(&this.address);
             let config =
-                context.evaluate(module, &this.data, None, |e| e.body(&block.config, schema))?;
+                context.evaluate_at(site, module, &this.data, |e| e.body(&block.config, schema))?;
             if !config.is_wholly_known() {
                 this.fail("Configuration contains unknown value", NOT_MADE.into());
                 return None;
             }
             Some(config)
         })
-        .await
+        .await?;
+        self.walk.store_impure_inputs().await.then_some(config)
     }
 
     pub(super) async fn postconditions(self: &Arc<Self>, value: Value) -> bool {
@@ -297,7 +307,11 @@ impl Target {
     }
 
     /// Whether the world is still as the plan saw it; what is not was reported.
-    pub(super) async fn is_as_planned(&self) -> bool {
+    pub(super) async fn is_as_planned(
+        &self,
+        change: &ResourceInstanceChange,
+        config: &Value,
+    ) -> bool {
         let Some(planned) = self.refreshed() else { return true };
         let recorded = match self.recorded().await {
             Ok(Some(recorded)) => recorded,
@@ -312,6 +326,10 @@ impl Target {
                 return false;
             }
         };
-        !self.walk.has_moved(&self.address, None, &self.schema, planned, actual.as_ref())
+        let intent = match change.action {
+            Action::Update => Intent::Update(config),
+            _ => Intent::Delete(None),
+        };
+        !self.walk.has_drifted(&self.address, intent, &self.schema, planned, actual.as_ref())
     }
 }

@@ -1,7 +1,7 @@
 //! Runs one invocation of a decided transaction.
 
 use super::Context;
-use crate::applying::{Applied, ApplyOptions, Pass};
+use crate::applying::{Applied, ApplyOptions, Invocation, Pass};
 use crate::durations::CallSchedule;
 use crate::plan::Plan;
 use crate::transaction::Executing;
@@ -20,9 +20,11 @@ impl Context {
         options: ApplyOptions,
         schedule: &Arc<CallSchedule>,
     ) -> (Applied, Diagnostics) {
+        let impure = Some(Arc::new(executing.impure_values().await));
+        let invocation = Invocation { schedule: schedule.clone(), impure };
         let run = |options, pass| {
-            let (recorder, schedule) = (executing.recorder(), schedule.clone());
-            self.apply_pass(configuration, plan.clone(), recorder, options, schedule, pass)
+            let (recorder, invocation) = (executing.recorder(), invocation.clone());
+            self.apply_pass(configuration, plan.clone(), recorder, options, invocation, pass)
         };
         let (applied, mut diagnostics) = run(options.clone(), Pass::Main).await;
         if let Some(applied) = applied {

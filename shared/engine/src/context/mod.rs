@@ -5,9 +5,9 @@ mod importing;
 mod observing;
 mod replanning;
 
-use crate::applying::{self, Applied, ApplyOptions, Pass};
+use crate::applying::{self, Applied, ApplyOptions, Invocation, Pass};
 use crate::doubles::Doubles;
-use crate::durations::{CallSchedule, Estimator, has_remote_effects};
+use crate::durations::{Estimator, has_remote_effects};
 use crate::environment::Environment;
 use crate::environment::clock::moment;
 use crate::environment::stop::{Deadline, Stop, StopCause, StopLevel};
@@ -236,7 +236,7 @@ impl Context {
         options: ApplyOptions,
     ) -> (Applied, Diagnostics) {
         let (applied, diagnostics) = self
-            .apply_pass(configuration, plan, recorder, options, Arc::default(), Pass::Only)
+            .apply_pass(configuration, plan, recorder, options, Invocation::default(), Pass::Only)
             .await;
         (applied.unwrap_or_default(), diagnostics)
     }
@@ -248,7 +248,7 @@ impl Context {
         plan: Arc<Plan>,
         recorder: Arc<dyn Recorder>,
         options: ApplyOptions,
-        schedule: Arc<CallSchedule>,
+        invocation: Invocation,
         pass: Pass,
     ) -> (Option<Applied>, Diagnostics) {
         let _busy = self.busy.lock().await;
@@ -256,7 +256,8 @@ impl Context {
         let work = async {
             let context = self.planned(configuration, &plan, Operation::Apply, &pool);
             let inputs = self.provider_inputs;
-            applying::apply(context, plan.clone(), recorder, options, schedule, pass, inputs).await
+            applying::apply(context, plan.clone(), recorder, options, invocation, pass, inputs)
+                .await
         };
         let applied = self.supervise_until(&pool, deadline, work).await;
         applied.unwrap_or_else(|| match self.stop.cause() {

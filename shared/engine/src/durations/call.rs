@@ -2,7 +2,7 @@
 
 use super::parse;
 use crate::plan::actions::ActionInvocation;
-use crate::plan::changes::{Action, ResourceInstanceChange};
+use crate::plan::changes::ResourceInstanceChange;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -36,18 +36,6 @@ pub(crate) enum CallKind {
 }
 
 impl CallKind {
-    /// The calls that an action consists of.
-    pub(crate) fn of(action: Action) -> &'static [CallKind] {
-        match action {
-            Action::NoOp | Action::Read | Action::Forget => &[],
-            Action::Create => &[CallKind::Create],
-            Action::Update => &[CallKind::Update],
-            Action::Delete => &[CallKind::Delete],
-            Action::DeleteThenCreate => &[CallKind::Delete, CallKind::Create],
-            Action::CreateThenDelete => &[CallKind::Create, CallKind::Delete],
-        }
-    }
-
     /// The verb, which is also the name of the argument in a `timeouts` block.
     pub(crate) fn as_str(self) -> &'static str {
         match self {

@@ -1,7 +1,7 @@
 //! Estimates how long a provider call may take.
 
 use super::call::{CallKind, PlannedCall, RemoteWork, Work};
-use super::{RecordedDurations, format, table};
+use super::{Bond, GroupEstimate, RecordedDurations, format, table};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
@@ -152,6 +152,15 @@ pub struct LongCall {
     pub needs: Duration,
     kind: CallKind,
     source: Source,
+    /// Set if `needs` is the time of several calls, of which this is the slowest.
+    among: Option<Among>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Among {
+    /// `None` for the whole plan.
+    bond: Option<Bond>,
+    own_duration: Duration,
 }
 
 impl LongCall {
@@ -162,7 +171,29 @@ impl LongCall {
             needs: estimate.duration,
             kind: call.kind,
             source: estimate.source,
+            among: None,
         }
+    }
+
+    /// The group of which this is the slowest call.
+    pub(crate) fn with_group(self, group: &GroupEstimate) -> LongCall {
+        self.among(Some(group.bond.clone()), group.duration(Duration::ZERO))
+    }
+
+    /// The plan of which this is the slowest call.
+    pub(crate) fn with_plan(self, duration: Duration) -> LongCall {
+        self.among(None, duration)
+    }
+
+    fn among(self, bond: Option<Bond>, needs: Duration) -> LongCall {
+        LongCall { needs, among: Some(Among { bond, own_duration: self.needs }), ..self }
+    }
+
+    /// Longest first, without repetitions.
+    pub(crate) fn sorted(mut calls: Vec<LongCall>) -> Vec<LongCall> {
+        calls.sort_by(|a, b| b.needs.cmp(&a.needs).then_with(|| a.address.cmp(&b.address)));
+        calls.dedup();
+        calls
     }
 }
 
@@ -179,7 +210,17 @@ impl fmt::Display for LongCall {
             Source::DeclaredTimeout => "the provider's default timeout",
             Source::Unknown => "no duration is known for this type yet",
         };
-        let (address, verb, needs) = (&self.address, self.kind.as_str(), format(self.needs));
-        write!(f, "{address} may take {needs} to {verb} ({source})")
+        let mut own = self.needs;
+        if let Some(Among { bond, own_duration }) = &self.among {
+            let total = format(self.needs);
+            match bond {
+                Some(bond) => write!(f, "{bond} cannot be split, and may take {total}")?,
+                None => write!(f, "the plan as a whole may take {total}")?,
+            }
+            f.write_str("; among these calls, ")?;
+            own = *own_duration;
+        }
+        let (address, verb, own) = (&self.address, self.kind.as_str(), format(own));
+        write!(f, "{address} may take {own} to {verb} ({source})")
     }
 }

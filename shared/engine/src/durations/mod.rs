@@ -5,14 +5,18 @@
 
 mod call;
 mod estimate;
+mod group;
 mod recorded;
 mod schedule;
 mod table;
 
+#[doc(hidden)]
+pub use crate::applying::TimeBudget;
 pub use crate::applying::long_calls;
 pub(crate) use call::{CallKind, PlannedCall, has_remote_effects};
 pub(crate) use estimate::Estimate;
 pub use estimate::{DurationSettings, Estimator, LongCall};
+pub(crate) use group::{Bond, GroupEstimate};
 pub use recorded::RecordedDurations;
 pub use schedule::CallSchedule;
 pub(crate) use schedule::{Admission, CallEnd};

@@ -2,7 +2,7 @@
 
 use super::call::{PlannedCall, Work};
 use super::estimate::{Estimate, SLOW, Source};
-use super::{Estimator, LongCall, RecordedDurations};
+use super::{Estimator, GroupEstimate, LongCall, RecordedDurations};
 use crate::environment::stop::Deadline;
 use jiff::Timestamp;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -43,6 +43,20 @@ struct State {
     postponed: bool,
     declined: Vec<(LongCall, Admission)>,
     observed: RecordedDurations,
+}
+
+/// How much of the invocation is left.
+struct Time {
+    /// For one call.
+    call: Window,
+    /// For a group, whose last call must still be able to start.
+    group: Window,
+    is_early: bool,
+}
+
+struct Window {
+    total: Duration,
+    left: Duration,
 }
 
 impl CallSchedule {
@@ -94,32 +108,79 @@ impl CallSchedule {
         self.state().postponed = true;
     }
 
-    /// Decides whether `call` starts now. `then` is a call that must be able to follow, if only in another invocation.
+    pub(crate) fn has_deadline(&self) -> bool {
+        self.deadline.is_some()
+    }
+
+    /// Decides whether a call that belongs to no group starts now. Groups that have started need `reserved` if it does.
     pub(crate) fn admit(
         &self,
         call: &PlannedCall,
-        then: Option<&PlannedCall>,
+        reserved: Duration,
         now: Timestamp,
     ) -> Admission {
-        let Some(deadline) = self.deadline else { return Admission::Now };
-        let mut state = self.state();
-        let origin = *state.origin.get_or_insert(now);
-        let longest = between(origin, deadline.calls_end());
-        for call in std::iter::once(call).chain(then) {
-            let estimate = self.estimate(call);
-            if estimate.duration > longest {
-                state.declined.push((LongCall::new(call, estimate), Admission::TooLong));
-                return Admission::TooLong;
-            }
-        }
+        let Some(time) = self.time(now) else { return Admission::Now };
         let estimate = self.estimate(call);
-        let is_early = between(origin, now) <= between(origin, deadline.end) / 3;
         let is_harmless = matches!(call.work, Work::Sleep(_));
-        if estimate.duration <= between(now, deadline.calls_end()) && (is_early || is_harmless) {
+        let admission = if estimate.duration > time.call.total {
+            Admission::TooLong
+        } else if estimate.duration <= time.call.left
+            && reserved <= time.group.left
+            && (time.is_early || is_harmless)
+        {
             return Admission::Now;
+        } else {
+            Admission::Later
+        };
+        self.decline(Some(LongCall::new(call, estimate)), admission)
+    }
+
+    /// Decides whether a group starts now. `backlog` is the work that was admitted and has not ended.
+    pub(crate) fn admit_group(
+        &self,
+        group: &GroupEstimate,
+        slowest: Option<&LongCall>,
+        reserved: Duration,
+        backlog: Duration,
+        now: Timestamp,
+    ) -> Admission {
+        let Some(time) = self.time(now) else { return Admission::Now };
+        let admission = if group.duration(Duration::ZERO) > time.group.total {
+            Admission::TooLong
+        } else if time.is_early
+            && group.duration(backlog).max(reserved) <= time.group.left
+            && group.with_prerequisites.is_none_or(|end| end <= time.group.total)
+        {
+            return Admission::Now;
+        } else {
+            Admission::Later
+        };
+        self.decline(slowest.map(|call| call.clone().with_group(group)), admission)
+    }
+
+    /// Decides whether a call of a group that has started does too. It only has to fit.
+    pub(crate) fn admit_promised(&self, call: &PlannedCall, now: Timestamp) -> Admission {
+        let estimate = self.estimate(call);
+        match self.time(now).is_none_or(|time| estimate.duration <= time.call.left) {
+            true => Admission::Now,
+            false => self.decline(Some(LongCall::new(call, estimate)), Admission::Later),
         }
-        state.declined.push((LongCall::new(call, estimate), Admission::Later));
-        Admission::Later
+    }
+
+    fn decline(&self, call: Option<LongCall>, admission: Admission) -> Admission {
+        self.state().declined.extend(call.map(|call| (call, admission)));
+        admission
+    }
+
+    fn time(&self, now: Timestamp) -> Option<Time> {
+        let deadline = self.deadline?;
+        let origin = *self.state().origin.get_or_insert(now);
+        let until = |end| Window { total: between(origin, end), left: between(now, end) };
+        Some(Time {
+            call: until(deadline.calls_end()),
+            group: until(deadline.starts_end()),
+            is_early: between(origin, now) <= between(origin, deadline.end) / 3,
+        })
     }
 
     /// Notes how long a call took.
@@ -149,8 +210,5 @@ fn between(earlier: Timestamp, later: Timestamp) -> Duration {
 }
 
 fn sorted<'a>(declined: impl Iterator<Item = &'a (LongCall, Admission)>) -> Vec<LongCall> {
-    let mut calls: Vec<LongCall> = declined.map(|(call, _)| call.clone()).collect();
-    calls.sort_by(|a, b| b.needs.cmp(&a.needs).then_with(|| a.address.cmp(&b.address)));
-    calls.dedup();
-    calls
+    LongCall::sorted(declined.map(|(call, _)| call.clone()).collect())
 }

@@ -2,8 +2,8 @@
 
 use crate::environment::clock::{Clock, sleep_until};
 use jiff::{SignedDuration, Timestamp};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::Notify;
 
@@ -39,6 +39,22 @@ struct Inner {
     level: AtomicU8,
     interrupted: AtomicBool,
     changed: Notify,
+    hand_over: Mutex<HandOver>,
+}
+
+#[derive(Default)]
+struct HandOver {
+    is_requested: bool,
+    delays: usize,
+}
+
+/// While this exists, [`Stop::hand_over`] is only noted, so that calls which belong together can still start.
+pub(crate) struct DelayedHandOver(Stop);
+
+impl Drop for DelayedHandOver {
+    fn drop(&mut self) {
+        self.0.change_hand_over(|hand_over| hand_over.delays -= 1);
+    }
 }
 
 impl Stop {
@@ -76,8 +92,26 @@ impl Stop {
         self.level()
     }
     /// Leaves what has not begun to another invocation, as a deadline does; what is in flight has all its time.
+    /// An apply first finishes the calls that a pause must not separate from those that have started.
     pub fn hand_over(&self) {
-        self.raise(StopLevel::Draining);
+        self.change_hand_over(|hand_over| hand_over.is_requested = true);
+    }
+    pub(crate) fn is_handing_over(&self) -> bool {
+        self.hand_over_state().is_requested
+    }
+    pub(crate) fn delay_hand_over(&self) -> DelayedHandOver {
+        self.change_hand_over(|hand_over| hand_over.delays += 1);
+        DelayedHandOver(self.clone())
+    }
+    fn change_hand_over(&self, change: impl FnOnce(&mut HandOver)) {
+        let mut hand_over = self.hand_over_state();
+        change(&mut hand_over);
+        if hand_over.is_requested && hand_over.delays == 0 {
+            self.raise(StopLevel::Draining);
+        }
+    }
+    fn hand_over_state(&self) -> MutexGuard<'_, HandOver> {
+        self.0.hand_over.lock().unwrap_or_else(PoisonError::into_inner)
     }
     fn raise(&self, level: StopLevel) {
         self.0.level.fetch_max(level as u8, Ordering::SeqCst);
@@ -132,6 +166,11 @@ impl Deadline {
     /// When calls in flight are asked to stop.
     pub(crate) fn calls_end(&self) -> Timestamp {
         self.when(StopLevel::Graceful)
+    }
+
+    /// From when no call starts any more.
+    pub(crate) fn starts_end(&self) -> Timestamp {
+        self.when(StopLevel::Draining)
     }
 
     /// Whether less time is left than a new provider call may need.

@@ -3,7 +3,7 @@
 use super::expansion::{MOST_INSTANCES, too_many_instances};
 use super::read_logs::{ReadLogs, Reader};
 use super::scope::ModuleScope;
-use super::{Expansion, RepetitionData, Working, evaluate_expansion_in_parts};
+use super::{Expansion, ImpureValues, RepetitionData, Site, Working, evaluate_expansion_in_parts};
 use crate::checks::{CheckStatus, Collected, Rule};
 use crate::environment::Environment;
 use crate::environment::stop::Stop;
@@ -60,6 +60,8 @@ pub(crate) struct EvalContext {
     pub(crate) conditions_warn: bool,
     /// Set if the walk notes clean instances, and may skip some.
     pub(crate) clean: Option<Arc<CleanTracker>>,
+    /// Set while a transaction is applied.
+    pub(crate) impure: Option<Arc<ImpureValues>>,
     pub(super) memo: Memo,
     permits: Semaphore,
     /// How many instances `count` and `for_each` have made so far.
@@ -92,6 +94,7 @@ impl EvalContext {
             plan_timestamp,
             conditions_warn: false,
             clean: None,
+            impure: None,
             memo: Memo::default(),
             permits,
             instances: AtomicU64::new(0),
@@ -190,7 +193,22 @@ impl EvalContext {
         this: Option<Value>,
         evaluate: impl FnOnce(&mut Evaluation<'_>) -> T,
     ) -> Option<T> {
-        self.evaluate_reading(None, module, data, this, evaluate)
+        self.evaluate_reading(None, None, module, data, this, evaluate)
+    }
+
+    /// Like [`EvalContext::evaluate`], but impure functions return the same values in every invocation of an apply.
+    pub(crate) fn evaluate_at<T>(
+        &self,
+        site: Site<'_>,
+        module: &ModuleInstance,
+        data: &RepetitionData,
+        evaluate: impl FnOnce(&mut Evaluation<'_>) -> T,
+    ) -> Option<T> {
+        let reader = match site {
+            Site::Provider(address) => Some(Reader::Provider(address.without_key())),
+            _ => None,
+        };
+        self.evaluate_reading(reader.as_ref(), Some(site), module, data, None, evaluate)
     }
 
     /// The instances of a block in one instance of its module; `None` after an error, and where they are not known yet and
@@ -270,7 +288,7 @@ impl EvalContext {
         this: Option<Value>,
         evaluate: impl FnOnce(&mut Evaluation<'_>) -> T,
     ) -> Option<T> {
-        self.evaluate_reading(Some(reader), module, data, this, evaluate)
+        self.evaluate_reading(Some(reader), None, module, data, this, evaluate)
     }
 
     /// Evaluates for what is looked at alone, while planning: nothing is reported, since what is wrong is found again
@@ -293,6 +311,7 @@ impl EvalContext {
     fn evaluate_reading<T>(
         &self,
         reader: Option<&Reader>,
+        site: Option<Site<'_>>,
         module: &ModuleInstance,
         data: &RepetitionData,
         this: Option<Value>,
@@ -300,6 +319,7 @@ impl EvalContext {
     ) -> Option<T> {
         let node = self.node(&module.path())?;
         let scope = ModuleScope::new(self, node, module, data, this);
+        let scope = site.into_iter().fold(scope, ModuleScope::at);
         let mut evaluation = Evaluation::new(&scope);
         let result = evaluate(&mut evaluation);
         if let Some(reader) = reader.filter(|_| self.keeps_reads()) {

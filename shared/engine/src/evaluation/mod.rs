@@ -8,6 +8,7 @@ pub(crate) mod declared;
 pub(crate) mod declared_action;
 mod deprecations;
 mod expansion;
+mod impure;
 pub(crate) mod named_values;
 mod provider_functions;
 pub(crate) mod provider_instances;
@@ -24,6 +25,7 @@ pub(crate) use expansion::{
     Expansion, RepetitionData, evaluate_expansion, evaluate_expansion_in_parts,
     evaluate_import_for_each, written_key,
 };
+pub(crate) use impure::{ImpureValues, Site};
 pub(crate) use read_logs::Reader;
 pub(crate) use scope::{ModuleScope, unsupported_attribute, unsupported_in_block};
 pub(crate) use threads::evaluating;

@@ -3,7 +3,7 @@
 
 use super::deprecations;
 use super::working::Named;
-use super::{CheckedObject, EvalContext, Operation, Reader, RepetitionData, check_rules_for};
+use super::{CheckedObject, EvalContext, Operation, Reader, RepetitionData, Site, check_rules_for};
 use crate::graph::Walked;
 use crate::graph::vertex::Vertex;
 use language::diagnostics::Diagnostic;
@@ -120,7 +120,8 @@ fn argument(context: &EvalContext, module: &ModuleInstance, variable: &Variable)
         Operation::Validate => RepetitionData::unknown(),
         _ => context.working.call_data(module),
     };
-    let (given, reads) = context.evaluate(&parent, &data, None, |evaluation| {
+    let site = Site::Variable(module, &variable.name);
+    let (given, reads) = context.evaluate_at(site, &parent, &data, |evaluation| {
         evaluation.expression_in_parts(&argument.expression)
     })?;
     deprecations::check_given(context, variable, &given, Some(argument.expression.span));
@@ -200,8 +201,9 @@ pub(crate) fn local(context: &EvalContext, path: &ModulePath, name: &Arc<str>) -
     let mut ok = true;
     for module in context.working.module_instances(path).iter() {
         let data = RepetitionData::default();
-        let evaluated =
-            context.evaluate(module, &data, None, |e| e.expression_in_parts(&local.expression));
+        let evaluated = context.evaluate_at(Site::Local(module, name), module, &data, |e| {
+            e.expression_in_parts(&local.expression)
+        });
         match evaluated {
             Some((value, reads)) => {
                 let named = Named::Local(name.clone());
@@ -234,8 +236,9 @@ pub(crate) fn output(context: &EvalContext, path: &ModulePath, name: &Arc<str>) 
             ok = false;
             continue;
         }
-        let evaluated =
-            context.evaluate(module, &data, None, |e| e.expression_in_parts(&output.expression));
+        let evaluated = context.evaluate_at(Site::Output(module, name), module, &data, |e| {
+            e.expression_in_parts(&output.expression)
+        });
         let evaluated = evaluated.and_then(|evaluated| typed_output(context, output, evaluated));
         let Some((mut value, reads)) = evaluated else {
             ok = false;
@@ -406,8 +409,7 @@ pub(super) async fn configure_provider(
     }
     let config = match block {
         Some(block) => {
-            let reader = Reader::Provider(address.without_key());
-            context.evaluate_for(&reader, &module_of_provider(address), data, None, |e| {
+            context.evaluate_at(Site::Provider(address), &module_of_provider(address), data, |e| {
                 e.body(&block.config, &schema.provider.block)
             })
         }

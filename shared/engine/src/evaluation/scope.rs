@@ -2,6 +2,7 @@
 
 use super::context::{EvalContext, Operation};
 use super::expansion::{RepetitionData, written_key};
+use super::impure::{Site, SiteValues};
 use super::working::Named;
 use super::{deprecations, provider_functions};
 use crate::object::codec::resource_schema;
@@ -32,6 +33,8 @@ pub(crate) struct ModuleScope<'a> {
     own: Option<&'a ResourceInstance>,
     /// The `check` block that the expression stands in.
     check: Option<Arc<str>>,
+    /// Set if impure functions must return the same values in every invocation.
+    site: Option<SiteValues<'a>>,
 }
 
 impl<'a> ModuleScope<'a> {
@@ -42,7 +45,14 @@ impl<'a> ModuleScope<'a> {
         data: &'a RepetitionData,
         this: Option<Value>,
     ) -> ModuleScope<'a> {
-        ModuleScope { context, node, module, data, this, own: None, check: None }
+        ModuleScope { context, node, module, data, this, own: None, check: None, site: None }
+    }
+
+    /// The same for an expression that later invocations of an apply evaluate again.
+    pub(super) fn at(self, site: Site<'a>) -> ModuleScope<'a> {
+        let EvalContext { impure, environment, .. } = self.context;
+        let site = impure.as_deref().map(|values| SiteValues::new(values, environment, site));
+        ModuleScope { site, ..self }
     }
 
     /// The same for what stands in a `check` block.
@@ -427,6 +437,17 @@ impl Scope for ModuleScope<'_> {
             now: environment.clock.now(),
             plan_timestamp: self.context.plan_timestamp,
             random: &*environment.random,
+        }
+    }
+
+    fn context_of_call(&self, function: &str) -> FunctionContext<'_> {
+        let context = self.function_context();
+        match &self.site {
+            Some(site) if function == "timestamp" => {
+                FunctionContext { now: site.time(), ..context }
+            }
+            Some(site) => FunctionContext { random: site, ..context },
+            None => context,
         }
     }
 

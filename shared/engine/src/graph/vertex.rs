@@ -84,6 +84,14 @@ impl Vertex {
         matches!(self, Vertex::Resource(own) | Vertex::Keyed(own, _) if own == resource)
     }
 
+    /// Whether its visit may start a provider call that the plan lists.
+    pub(crate) fn makes_calls(&self) -> bool {
+        matches!(
+            self,
+            Vertex::Change(_) | Vertex::Destroy(..) | Vertex::InvokedAfter(_) | Vertex::Invoked(_)
+        )
+    }
+
     /// When it is visited.
     pub(crate) fn role(&self) -> Role {
         match self {

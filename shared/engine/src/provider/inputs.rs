@@ -281,6 +281,7 @@ fn sibling(caller: &EvalContext) -> EvalContext {
         caller.stop.clone(),
     );
     context.deferrals.permission = caller.deferrals.permission;
+    context.impure.clone_from(&caller.impure);
     context
 }
 

@@ -8,12 +8,14 @@
 
 mod claiming;
 mod error;
+mod impure_inputs;
 mod invocations;
 mod lease;
 mod members;
 mod others;
 mod progress;
 mod recorder;
+mod result;
 mod settling;
 mod takeover;
 mod verify;
@@ -23,12 +25,15 @@ mod volatile_inputs;
 pub use crate::compat::transaction_items::*;
 pub use claiming::is_only_busy;
 pub use error::{Holder, TransactionError};
+pub(crate) use impure_inputs::StoredImpureValues;
 pub use invocations::{CutOffInvocation, CutOffInvocations};
 pub(crate) use lease::Lease;
 pub use members::{Member, members};
 pub use others::{Others, TransactionStatus};
 pub use progress::{ClaimStatus, MemberProgress, Progress};
 pub use recorder::{EstateRecorder, Spill};
+#[doc(hidden)]
+pub use result::Committed;
 pub use settling::{InFlight, Settled, Settler};
 
 use crate::durations::RecordedDurations;
@@ -41,6 +46,7 @@ use crate::record::body::{
     FORMAT, JournalBody, Phase, TransactionBody, UnknownFields, WrittenBy, encode,
 };
 use recorder::RecorderStart;
+use result::StoredResult;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -107,6 +113,7 @@ pub struct Executing {
     /// When what was asked of providers can come to pass no more, on the clock that counts suspension. Fixed when it is first
     /// asked for: by then they have ended.
     quiet: OnceLock<Duration>,
+    result: Option<StoredResult>,
 }
 
 impl Transaction {
@@ -212,7 +219,7 @@ impl Transaction {
             members: self.members.clone(),
             lease: self.lease.clone(),
         }));
-        Executing { transaction: self, recorder, reading, quiet: OnceLock::new() }
+        Executing { transaction: self, recorder, reading, quiet: OnceLock::new(), result: None }
     }
 
     /// Refuses for good: the claims are taken back, and the plan cannot be used again.
@@ -415,7 +422,14 @@ impl Executing {
         let outputs = self.write_journal().await?;
         let finished = self.transaction.finished_others().await;
         // Done before it leaves the list: whoever reads in between sees that its claims have ended.
-        self.transaction.lease.release(|body| body.phase = Phase::Done).await?;
+        let end = |body: &mut TransactionBody| {
+            body.phase = Phase::Done;
+            // The run may have to report the result again, however long the apply took.
+            body.expires = body.expires.max(estate.clock.seconds() + result::KEPT_FOR);
+            self.result.iter().for_each(|result| result.write_to(body));
+            impure_inputs::forget(body);
+        };
+        self.transaction.lease.release(end).await?;
         self.transaction.leave_with(&finished).await?;
         let expiry = self.transaction.terms.plan_expiry;
         let header = &self.transaction.header;

@@ -1,6 +1,6 @@
 //! How far a transaction is, as its records say.
 
-use crate::record::body::Claim;
+use crate::record::body::{Claim, ClaimState};
 use crate::state::InstanceState;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -37,6 +37,17 @@ pub enum ClaimStatus {
         /// Whether something failed, so that dependents are skipped.
         failed: bool,
     },
+}
+
+impl ClaimStatus {
+    pub(super) fn of(claim: Claim) -> ClaimStatus {
+        match claim.state {
+            ClaimState::Claimed => ClaimStatus::ToDo(claim),
+            ClaimState::Applying => ClaimStatus::InFlight(claim),
+            ClaimState::Unfinished => ClaimStatus::Unfinished(claim),
+            ClaimState::Done => ClaimStatus::Done { failed: claim.failed },
+        }
+    }
 }
 
 impl MemberProgress {

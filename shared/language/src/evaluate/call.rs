@@ -121,7 +121,9 @@ impl Evaluator<'_> {
                     ("templatestring", [text, vars]) => self.template_text(text, vars),
                     ("type", [value]) => Ok(self.type_of(value)),
                     _ => match self.scope {
-                        Some(scope) => function.call(&scope.function_context(), &values),
+                        Some(scope) => {
+                            function.call(&scope.context_of_call(function.name), &values)
+                        }
                         None => Ok(Value::dynamic()),
                     },
                 }

@@ -14,7 +14,7 @@ use crate::run::runner::{Compute, Runner, StepAnswer, StepName};
 use crate::run::state::Status;
 use engine::stages::verdict::{RejectCode, Verdict};
 use engine::state::existing_state::NewEstate;
-use engine::transaction::{TransactionError, is_only_busy};
+use engine::transaction::{Transaction, TransactionError, is_only_busy};
 use engine::{Deadline, Ending};
 use language::source::Sources;
 use operations::RunError;
@@ -39,8 +39,8 @@ pub async fn apply(
     step(environment, invocation, async |step| work(step, &runner).await).await
 }
 
-/// Like [`apply`], within the time of a runner. If only changes are left that do not fit into an invocation, the rest of the
-/// transaction moves to the long runner.
+/// Like [`apply`], within the time of a runner. A plan that is not expected to fit into an invocation moves to the long
+/// runner before anything is written.
 ///
 /// # Errors
 /// As [`apply`].
@@ -88,9 +88,15 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     if options.new_estate {
         state_source::record_backend(&mut workplace, settings, &source, &inputs);
     }
-    // An apply that has begun must be able to finish.
+    // An apply that has begun must be able to finish. One that only moved to the long runner has no transaction yet.
     let has_begun = step.state.status == Status::Applying;
-    if !has_begun {
+    let may_have_written = has_begun
+        && (options.unresolved().is_some()
+            || Transaction::find(&workplace.estate, &plan.id)
+                .await
+                .map_err(RunError::from)?
+                .is_some());
+    if !may_have_written {
         if settings.read_only {
             return step.misconfigured(&state_source::read_only().into(), &source).await;
         }

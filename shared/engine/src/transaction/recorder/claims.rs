@@ -302,13 +302,7 @@ impl EstateRecorder {
     pub(crate) fn progress(&self) -> Progress {
         let slots = lock(&self.slots);
         let member = |(address, slot): (&ResourceInstance, &Arc<Slot>)| {
-            let claim = self.own_claim(slot)?;
-            let standing = match claim.state {
-                ClaimState::Claimed => ClaimStatus::ToDo(claim),
-                ClaimState::Applying => ClaimStatus::InFlight(claim),
-                ClaimState::Unfinished => ClaimStatus::Unfinished(claim),
-                ClaimState::Done => ClaimStatus::Done { failed: claim.failed },
-            };
+            let standing = ClaimStatus::of(self.own_claim(slot)?);
             let state = slot.state.clone();
             Some((address.clone(), MemberProgress { standing, state }))
         };

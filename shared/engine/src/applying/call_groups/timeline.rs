@@ -1,0 +1,47 @@
+//! Predicts when each vertex of a walk ends, if every call takes as long as its estimate.
+
+use crate::graph::{Graph, VertexId};
+use std::cmp::Reverse;
+use std::collections::{BinaryHeap, VecDeque};
+use std::hash::Hash;
+use std::time::Duration;
+
+pub(super) struct Timeline {
+    /// By vertex, from the start of the walk.
+    pub(super) ends: Vec<Duration>,
+    /// Every vertex comes after its dependencies.
+    pub(super) order: Vec<VertexId>,
+}
+
+impl Timeline {
+    /// Like the real walk, this starts vertices in the order in which they become ready.
+    pub(super) fn of<V: Clone + Eq + Hash>(
+        graph: &Graph<V>,
+        costs: &[Duration],
+        parallelism: usize,
+    ) -> Timeline {
+        let dependents = graph.dependents();
+        let mut waiting: Vec<usize> =
+            graph.ids().map(|id| graph.dependencies(id).count()).collect();
+        let mut ready: VecDeque<_> = graph.ids().filter(|id| waiting[id.index()] == 0).collect();
+        let mut timeline = Timeline { ends: vec![Duration::ZERO; graph.len()], order: Vec::new() };
+        let (mut running, mut now) = (BinaryHeap::new(), Duration::ZERO);
+        loop {
+            while running.len() < parallelism.max(1)
+                && let Some(id) = ready.pop_front()
+            {
+                running.push(Reverse((now.saturating_add(costs[id.index()]), id)));
+            }
+            let Some(Reverse((end, id))) = running.pop() else { return timeline };
+            now = end;
+            timeline.ends[id.index()] = end;
+            timeline.order.push(id);
+            for dependent in &dependents[id.index()] {
+                waiting[dependent.index()] -= 1;
+                if waiting[dependent.index()] == 0 {
+                    ready.push_back(*dependent);
+                }
+            }
+        }
+    }
+}

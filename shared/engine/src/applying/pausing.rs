@@ -1,0 +1,155 @@
+//! Decides where an apply pauses: a [group of calls](super::call_groups) starts only if all of it can finish.
+
+use super::call_groups::CallGroups;
+use super::remaining::Remaining;
+use crate::durations::{Admission, CallSchedule, GroupEstimate, LongCall, PlannedCall};
+use crate::environment::stop::{DelayedHandOver, Stop};
+use crate::evaluation::EvalContext;
+use crate::graph::Graph;
+use crate::graph::vertex::Vertex;
+use crate::hashing::HashMap;
+use crate::plan::Plan;
+use jiff::Timestamp;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+/// The groups of one walk, and what was decided for each.
+pub(super) struct Pausing {
+    schedule: Arc<CallSchedule>,
+    stop: Stop,
+    groups: CallGroups,
+    /// The group and the estimate of each vertex that makes calls.
+    vertices: HashMap<Vertex, (usize, Duration)>,
+    /// The slowest call of each group that has several, for messages.
+    slowest: HashMap<usize, LongCall>,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// By group. A decision holds for the rest of the invocation.
+    decisions: Vec<Option<Admission>>,
+    /// The estimates of all calls that were admitted and have not ended.
+    backlog: Duration,
+    /// Of the admitted groups, the one with the longest chain. Other calls must leave it enough time.
+    longest: Option<GroupEstimate>,
+    delayed_hand_over: Option<DelayedHandOver>,
+}
+
+impl Pausing {
+    pub(super) fn new(
+        context: &EvalContext,
+        plan: &Plan,
+        graph: &Graph<Vertex>,
+        remaining: &[Remaining],
+        schedule: Arc<CallSchedule>,
+    ) -> Pausing {
+        let duration = |call: &PlannedCall| schedule.estimate(call).duration;
+        let cost = |own: &Remaining| {
+            own.calls.iter().map(duration).fold(Duration::ZERO, Duration::saturating_add)
+        };
+        let costs: Vec<Duration> = remaining.iter().map(cost).collect();
+        let parallelism = context.environment.parallelism;
+        let groups = CallGroups::new(&context.configuration, plan, graph, &costs, parallelism);
+        let vertices = graph.ids().filter(|id| graph.vertex(*id).makes_calls());
+        let vertices = vertices
+            .map(|id| (graph.vertex(id).clone(), (groups.index_of(id), costs[id.index()])))
+            .collect();
+        let slowest = groups.groups.iter().enumerate().filter_map(|(index, group)| {
+            group.estimate.as_ref()?;
+            let calls = &remaining[group.slowest?.index()].calls;
+            let call = calls.iter().max_by_key(|call| duration(call))?;
+            Some((index, LongCall::new(call, schedule.estimate(call))))
+        });
+        let slowest = slowest.collect();
+        let state = State { decisions: vec![None; groups.groups.len()], ..State::default() };
+        let (stop, state) = (context.stop.clone(), Mutex::new(state));
+        Pausing { schedule, stop, groups, vertices, slowest, state }
+    }
+
+    /// Whether a call of a vertex may start now. A data source's read has no `call`: it is held back only with its group.
+    pub(super) fn admit(
+        &self,
+        vertex: &Vertex,
+        call: Option<&PlannedCall>,
+        now: Timestamp,
+    ) -> Admission {
+        let Some((index, _)) = self.vertices.get(vertex).copied() else { return Admission::Now };
+        let (group, mut state) = (&self.groups.groups[index], self.state());
+        let admission = match (state.decisions[index], &group.estimate, call) {
+            // Only calls that overran their estimates can have used up the time.
+            (Some(Admission::Now), _, Some(call)) => self.schedule.admit_promised(call, now),
+            (Some(decision), ..) => return decision,
+            (None, None, None) => return Admission::Now,
+            (None, ..) if self.stop.is_handing_over() => Admission::Later,
+            (None, Some(estimate), _) => {
+                let slowest = self.slowest.get(&index);
+                self.schedule.admit_group(
+                    estimate,
+                    slowest,
+                    state.reserved(group.work),
+                    state.backlog,
+                    now,
+                )
+            }
+            (None, None, Some(call)) => self.schedule.admit(call, state.reserved(group.work), now),
+        };
+        match admission {
+            Admission::Now => self.promise(&mut state, index),
+            declined => self.decline(&mut state, index, declined),
+        }
+        admission
+    }
+
+    /// Notes that a vertex has ended, whatever its result.
+    pub(super) fn ended(&self, vertex: &Vertex) {
+        let Some((index, cost)) = self.vertices.get(vertex).copied() else { return };
+        let mut state = self.state();
+        if state.decisions[index] == Some(Admission::Now) {
+            state.backlog = state.backlog.saturating_sub(cost);
+        }
+    }
+
+    /// Admits a group, and all that it still waits for.
+    fn promise(&self, state: &mut State, index: usize) {
+        let mut pending = vec![index];
+        while let Some(index) = pending.pop() {
+            if state.decisions[index].is_some() {
+                continue;
+            }
+            let group = &self.groups.groups[index];
+            state.decisions[index] = Some(Admission::Now);
+            state.backlog = state.backlog.saturating_add(group.work);
+            pending.extend(&group.prerequisites);
+            let Some(estimate) = &group.estimate else { continue };
+            if state.longest.as_ref().is_none_or(|longest| longest.chain < estimate.chain) {
+                state.longest = Some(estimate.clone());
+            }
+            state.delayed_hand_over.get_or_insert_with(|| self.stop.delay_hand_over());
+        }
+    }
+
+    /// Declines a group, and all that wait for it: some of their calls may be ready, but they could not finish.
+    fn decline(&self, state: &mut State, index: usize, admission: Admission) {
+        state.decisions[index].get_or_insert(admission);
+        let mut pending = self.groups.groups[index].dependents.clone();
+        while let Some(index) = pending.pop() {
+            if state.decisions[index].is_none() {
+                state.decisions[index] = Some(admission);
+                pending.extend(&self.groups.groups[index].dependents);
+            }
+        }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl State {
+    /// How long the admitted groups may still take if this much work is admitted too.
+    fn reserved(&self, work: Duration) -> Duration {
+        let Some(longest) = &self.longest else { return Duration::ZERO };
+        longest.duration(self.backlog.saturating_add(work).saturating_sub(longest.work))
+    }
+}

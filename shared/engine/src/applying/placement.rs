@@ -1,0 +1,107 @@
+//! Decides whether a plan fits into invocations of some length, before anything is written.
+
+use super::call_groups::CallGroups;
+use super::graph::rehearse;
+use super::planned_calls::PlannedCalls;
+use crate::durations::{Estimate, Estimator, LongCall, PlannedCall};
+use crate::environment::stop::Deadline;
+use crate::graph::VertexId;
+use crate::plan::Plan;
+use jiff::Timestamp;
+use language::module::Configuration;
+use std::time::Duration;
+
+/// Terraform's default.
+const DEFAULT_PARALLELISM: usize = 10;
+
+/// The time that one invocation has for calls.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub struct TimeBudget {
+    /// For one call, which may run into the deadline's threshold.
+    call: Duration,
+    /// For several, the last of which must start before the threshold.
+    calls: Duration,
+    parallelism: usize,
+    may_pause: bool,
+}
+
+impl TimeBudget {
+    /// For an invocation that is running.
+    pub fn until(deadline: Deadline, started: Timestamp, parallelism: usize) -> TimeBudget {
+        let until = |end: Timestamp| end.duration_since(started).try_into().unwrap_or_default();
+        let (call, calls) = (until(deadline.calls_end()), until(deadline.starts_end()));
+        TimeBudget { call, calls, parallelism, may_pause: true }
+    }
+
+    /// For a future invocation. Calls may run into the threshold, which leaves that much for starting providers.
+    pub fn of_length(invocation: Duration, parallelism: usize) -> TimeBudget {
+        let calls = invocation - Deadline::threshold_of(invocation);
+        TimeBudget { call: calls, calls, parallelism, may_pause: true }
+    }
+
+    /// Requires the whole plan to fit into one invocation.
+    #[must_use]
+    pub fn without_pause(self) -> TimeBudget {
+        TimeBudget { may_pause: false, ..self }
+    }
+
+    /// The calls, and the groups of calls, that do not fit, longest first.
+    pub fn exceeded_by(
+        self,
+        configuration: &Configuration,
+        plan: &Plan,
+        estimator: &Estimator,
+    ) -> Vec<LongCall> {
+        let (graph, calls) =
+            (rehearse(configuration, plan), PlannedCalls::new(configuration, plan));
+        let estimated = |id: VertexId| -> Vec<(Estimate, PlannedCall)> {
+            let all = calls.all(graph.vertex(id)).into_iter();
+            all.map(|call| (estimator.estimate(&call), call)).collect()
+        };
+        let slowest = |id: VertexId| {
+            let (estimate, call) = estimated(id).into_iter().max_by_key(|(it, _)| it.duration)?;
+            Some(LongCall::new(&call, estimate))
+        };
+        let (mut long, mut costs) = (Vec::new(), vec![Duration::ZERO; graph.len()]);
+        for id in graph.ids() {
+            for (estimate, call) in estimated(id) {
+                costs[id.index()] = costs[id.index()].saturating_add(estimate.duration);
+                long.extend(
+                    (estimate.duration > self.call).then(|| LongCall::new(&call, estimate)),
+                );
+            }
+        }
+        let groups = CallGroups::new(configuration, plan, &graph, &costs, self.parallelism);
+        for group in &groups.groups {
+            if let Some(estimate) = &group.estimate
+                && estimate.duration(Duration::ZERO) > self.calls
+                && let Some(call) = group.slowest.and_then(slowest)
+                // Otherwise its one long call says it all.
+                && (call.needs <= self.call || estimate.duration(Duration::ZERO) > call.needs)
+            {
+                long.push(call.with_group(estimate));
+            }
+        }
+        if long.is_empty() && !self.may_pause && groups.duration > self.calls {
+            let call = graph.ids().max_by_key(|id| costs[id.index()]).and_then(slowest);
+            long.extend(call.map(|call| call.with_plan(groups.duration)));
+        }
+        LongCall::sorted(long)
+    }
+}
+
+/// The calls of a plan that cannot finish in an invocation of this length, longest first. Calls that must run in one invocation
+/// count as one.
+pub fn long_calls(
+    configuration: &Configuration,
+    plan: &Plan,
+    estimator: &Estimator,
+    invocation: Duration,
+) -> Vec<LongCall> {
+    TimeBudget::of_length(invocation, DEFAULT_PARALLELISM).exceeded_by(
+        configuration,
+        plan,
+        estimator,
+    )
+}

@@ -1,0 +1,61 @@
+//! What earlier invocations have left to do at each vertex of the apply graph.
+
+use super::instance_records::InstanceRecords;
+use super::members::{Members, Part, Place};
+use super::planned_calls::PlannedCalls;
+use crate::durations::PlannedCall;
+use crate::graph::Graph;
+use crate::graph::vertex::Vertex;
+use crate::recorder::{InvocationStanding, Recorder};
+
+/// One vertex.
+#[derive(Default)]
+pub(super) struct Remaining {
+    /// The calls that this invocation may make.
+    pub(super) calls: Vec<PlannedCall>,
+    /// Whether an earlier invocation has started one of its calls.
+    pub(super) has_begun: bool,
+}
+
+/// By vertex. Nothing remains of what waits for a failure.
+pub(super) async fn remaining(
+    graph: &Graph<Vertex>,
+    planned: &PlannedCalls<'_>,
+    members: &Members,
+    records: &InstanceRecords,
+    recorder: &dyn Recorder,
+) -> Vec<Remaining> {
+    let (mut all, mut failed) = (Vec::new(), Vec::new());
+    for id in graph.ids() {
+        let (vertex, mut own) = (graph.vertex(id), Remaining::default());
+        for invocation in planned.invocations(vertex) {
+            let standing = recorder.invocation(&invocation.id()).await;
+            own.has_begun |= standing.is_some();
+            match standing {
+                None => own.calls.push(PlannedCall::of_action(&invocation)),
+                Some(InvocationStanding::Done) => {}
+                Some(_) => failed.push(id),
+            }
+        }
+        if let Some(change) = planned.change(vertex) {
+            let part = match vertex {
+                Vertex::Destroy(_, deposed) => Part::Destroy(deposed.as_ref()),
+                _ => Part::Change,
+            };
+            let place = members.place(change, part, || records.at_first(&change.address));
+            own.has_begun |= !matches!(place, Place::ToDo { .. });
+            match place {
+                Place::Done => {}
+                Place::Failed => failed.push(id),
+                _ => own.calls.extend(planned.resource_call(vertex)),
+            }
+        }
+        all.push(own);
+    }
+    for (own, is_skipped) in all.iter_mut().zip(graph.depending(failed)) {
+        if is_skipped {
+            own.calls.clear();
+        }
+    }
+    all
+}

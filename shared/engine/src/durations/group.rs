@@ -1,0 +1,46 @@
+//! How long a group of calls may take that must run in one invocation.
+
+use std::fmt;
+use std::time::Duration;
+
+/// Why an apply cannot pause between some calls. Each variant has an address for messages.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Bond {
+    Replacement(String),
+    EphemeralValue(String),
+    WrittenFile(String),
+}
+
+impl fmt::Display for Bond {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Bond::Replacement(address) => {
+                write!(f, "the replacement of {address} and what waits for it")
+            }
+            Bond::EphemeralValue(address) => write!(f, "the changes that use {address}"),
+            Bond::WrittenFile(address) => {
+                write!(f, "writing files in {address} and the changes that may read them")
+            }
+        }
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct GroupEstimate {
+    pub(crate) bond: Bond,
+    /// The longest sequence of its calls in which each waits for the one before.
+    pub(crate) chain: Duration,
+    /// The sum of the estimates of its calls.
+    pub(crate) work: Duration,
+    pub(crate) parallelism: usize,
+    /// When it ends, from the start of the walk, if it has to wait for calls outside it. Some of its own may be ready earlier.
+    pub(crate) with_prerequisites: Option<Duration>,
+}
+
+impl GroupEstimate {
+    /// The most that it takes while `other_work` competes with it. The chain is delayed only while all slots are busy.
+    pub(crate) fn duration(&self, other_work: Duration) -> Duration {
+        let competing = self.work.saturating_sub(self.chain).saturating_add(other_work);
+        self.chain.saturating_add(competing / u32::try_from(self.parallelism).unwrap_or(1).max(1))
+    }
+}
