@@ -1,4 +1,4 @@
-//! SIGINT and SIGTERM: the first asks to stop, the second stops.
+//! SIGINT and SIGTERM: the first lets changes in flight finish, and the second cancels them.
 
 use crate::reporter::Reporter;
 use crate::terminal;
@@ -15,14 +15,14 @@ pub(crate) struct Words {
 
 /// Of what changes an estate.
 pub(crate) const CHANGES: Words = Words {
-    first: "\nInterrupt received.\nPlease wait for plumb to exit. Changes in flight will be finished and recorded, and no new ones will start.\n\nGracefully shutting down...\n",
-    second: "\nTwo interrupts received. Exiting immediately. Provider calls in flight were abandoned; run \"plumb plan\" to check their results.\n",
+    first: "\nInterrupt received.\nPlease wait for plumb to exit. Changes in flight will be finished and recorded, and no new ones will start.\nInterrupt again to cancel them.\n\nGracefully shutting down...\n",
+    second: "\nTwo interrupts received. Cancelling the provider calls in flight and exiting. Run \"plumb plan\" to check their results.\n",
 };
 
 /// Of tests, which are recorded nowhere.
 pub(crate) const TESTS: Words = Words {
     first: "\nInterrupt received.\nPlease wait for plumb to exit. The current run block will finish, and test resources will be destroyed.\n\nGracefully shutting down...\n",
-    second: "\nTwo interrupts received. Exiting immediately. Provider calls in flight were abandoned, and test resources were not destroyed.\n",
+    second: "\nTwo interrupts received. Cancelling the provider calls in flight and exiting. Test resources are not destroyed.\n",
 };
 
 /// Of queries, which change nothing.

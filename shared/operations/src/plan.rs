@@ -188,9 +188,10 @@ async fn make_plan(
 /// Warns of creates in doubt, also where the plan does not touch them: a destroy would seem to leave nothing.
 fn doubts(reading: &EstateReading) -> impl Iterator<Item = Diagnostic> {
     let doubted = reading.records.iter().filter(|(_, facts)| facts.doubt.is_some());
-    doubted.map(|(address, _)| {
+    doubted.map(|(address, facts)| {
+        let found: String = facts.candidates().iter().map(|c| format!("\n\n{}", c.advice(address))).collect();
         let detail = format!(
-            "The creation of {address} was interrupted, so an object may exist that this plan does not show. If it exists, run `plumb adopt {quoted} ID`. If it does not, or after you delete it or import it at another address, run `plumb dismiss {quoted}`.",
+            "The creation of {address} was interrupted or failed, so an object may exist that this plan does not show. If it exists, run `plumb adopt {quoted} ID`. If it does not, or after you delete it or import it at another address, run `plumb dismiss {quoted}`.{found}",
             quoted = values::quote::shell_quoted(&address)
         );
         Diagnostic::warning("A create is in doubt", detail)

@@ -1,6 +1,8 @@
 //! What a provider answered to a change: checked and recorded.
 
 use super::ApplyWalk;
+use super::adoption::Objection;
+use super::lookup::Lookup;
 use super::target::{FinalPlan, Target};
 use crate::durations::has_remote_effects;
 use crate::environment::stop::{StopCause, StopLevel};
@@ -50,10 +52,14 @@ impl ApplyWalk {
         }
     }
 
-    /// Whether providers were asked to stop because the deadline is near.
+    /// Whether providers were asked to cancel their calls.
+    pub(super) fn has_cancelled(&self) -> bool {
+        self.context.stop.level() >= StopLevel::Graceful
+    }
+
+    /// Whether that was because the deadline is near.
     pub(super) fn has_cut_short(&self) -> bool {
-        let stop = &self.context.stop;
-        stop.level() >= StopLevel::Graceful && stop.cause() == Some(StopCause::Deadline)
+        self.has_cancelled() && self.context.stop.cause() == Some(StopCause::Deadline)
     }
 }
 
@@ -90,6 +96,11 @@ impl Target {
                     }
                     self.fail_at_deadline(change);
                 }
+                let is_remote_create =
+                    plan.creates() && has_remote_effects(&change.provider.provider);
+                if error.is_some() && !has_result && is_remote_create && self.walk.has_cancelled() {
+                    return self.put_off(plan);
+                }
                 self.report(response.diagnostics);
                 (error.is_none(), error, response.value)
             }
@@ -102,8 +113,7 @@ impl Target {
         let identity =
             identity.as_ref().filter(|given| !given.is_null()).or(plan.identity.as_ref());
         let Some(state) = new_state else {
-            // Nothing came back: an update leaves what was there, a create nothing that is known.
-            self.restore(plan.creates()).await;
+            self.settle_without_result(change, plan).await;
             let error = error.unwrap_or_else(|| "no object returned".into());
             return Taken::failed(plan.prior.clone(), error);
         };
@@ -156,7 +166,7 @@ impl Target {
         }
         let error = error.or_else(|| (!ok).then(|| INVALID_RESULT.to_owned()));
         if state.is_null() {
-            self.restore(plan.creates()).await;
+            self.settle_without_result(change, plan).await;
             return Taken { ok: false, value: state, error };
         }
         let status = match !ok && change.action != Action::Update {
@@ -171,6 +181,30 @@ impl Target {
         match self.record_made(change, object).await {
             Ok(()) => Taken { ok: true, value: state, error },
             Err(unprovisioned) => Taken { ok: false, value: state, error: unprovisioned },
+        }
+    }
+
+    /// Ends a call that failed and returned no object. An error does not prove that a create made nothing, so its key is looked
+    /// up, at once: an ordinary failure must not wait.
+    async fn settle_without_result(&self, change: &ResourceInstanceChange, plan: &FinalPlan) {
+        let settling = self.settling(change);
+        let claim = self.walk.recorder.claim(&self.address).filter(|claim| {
+            // A setting exists before its create too, and the next apply overwrites it.
+            plan.creates() && (claim.token.is_some() || !settling.is_repeatable(claim))
+        });
+        let Some(claim) = claim else { return self.restore(plan.creates()).await };
+        match self.walk.answer(settling.look_up(&claim)).await {
+            Some(Lookup::Absent | Lookup::NoKey | Lookup::Refused(_)) => self.restore(true).await,
+            // The token proves whose object it is, so the recovery pass may adopt it.
+            _ if claim.token.is_some() => self.walk.members.leave_in_flight(&self.address),
+            // The same error results if the provider's own retry, or somebody else, took the name. Their object may be identical.
+            Some(Lookup::Found(found)) => {
+                let candidate = Objection::CreateFailed.against(found.shown_id(&claim));
+                self.doubt(&claim, vec![candidate]).await;
+            }
+            Some(Lookup::Inconclusive(_) | Lookup::Failed(_)) | None => {
+                self.doubt(&claim, Vec::new()).await;
+            }
         }
     }
 

@@ -1,11 +1,13 @@
 //! Making one change: create, update, or read while applying.
 
-use super::lookup::NewObject;
+use super::adoption::PlannedObject;
+use super::lookup::{NewObject, Search};
 use super::members::{Part, Place};
-use super::target::{Basis, FinalPlan, Target};
+use super::target::{FinalPlan, Target};
 use super::{ApplyWalk, Pass, request_token};
 use crate::durations::{CallKind, PlannedCall, has_remote_effects};
 use crate::environment::hooks::HookObject;
+use crate::environment::stop::StopCause;
 use crate::evaluation::report_unread_data;
 use crate::graph::Walked;
 use crate::graph::vertex::Vertex;
@@ -15,7 +17,7 @@ use crate::plan::changes::{Action, ResourceInstanceChange};
 use crate::plan::deferral::Deferral;
 use crate::planning::{read_data_source, unread};
 use crate::provider::diagnostics::accepted;
-use crate::record::body::{ClaimedAction, ClaimedObject};
+use crate::record::body::{ClaimedAction, ClaimedObject, CreateIntent};
 use crate::recorder::{Call, CallRefused, Step};
 use providers::{ApplyResourceRequest, ProviderSchema};
 use std::sync::Arc;
@@ -204,7 +206,7 @@ impl Target {
         config: &Value,
         token: Option<String>,
     ) -> Option<Work> {
-        let plan = self.final_plan(change, config, &Basis::Planned).await?;
+        let plan = self.final_plan(change, config).await?;
         if change.action != Action::Update || !plan.changes_nothing() {
             return Some(Work::Call { plan, config: config.clone(), token });
         }
@@ -262,6 +264,11 @@ impl Target {
 
     /// Announces a call; `false` where it must not be made.
     pub(super) async fn begin(&self, call: &Call) -> bool {
+        // An interrupt may have come while the call was prepared, and would then wait for all of it.
+        if self.walk.context.stop.cause() == Some(StopCause::Interrupt) {
+            self.walk.leave();
+            return false;
+        }
         match self.walk.recorder.begin(&self.address, call).await {
             Ok(()) => true,
             Err(CallRefused::Unrecorded(e)) => {
@@ -286,7 +293,7 @@ impl Target {
         let Some(schemas) = self.walk.context.pool.schema(&change.provider.provider) else {
             return false;
         };
-        let call = self.described(change, &plan, config, &schemas, token).await;
+        let call = self.described(change, &plan, planned, &schemas, token).await;
         if !self.begin(&call).await {
             return false;
         }
@@ -298,9 +305,7 @@ impl Target {
         let environment = &self.walk.context.environment;
         environment.hook(|h| h.pre_apply(&object, action, &plan.prior, &plan.planned));
         let is_findable = call.token.is_some() || call.import_identity.is_some();
-        // The update of an adopted object is only a part of its create.
-        let stopwatch =
-            (plan.creates() == change.action.creates()).then(|| self.walk.stopwatch(planned));
+        let stopwatch = self.walk.stopwatch(planned);
         let request = ApplyResourceRequest {
             ty: self.address.resource.ty.clone(),
             prior_state: plan.prior.unmark_deep(),
@@ -312,9 +317,7 @@ impl Target {
         };
         let answer = self.walk.answer(self.provider.apply_resource(request)).await;
         let taken = self.take_answer(change, &plan, answer).await;
-        if let Some(stopwatch) = stopwatch {
-            stopwatch.stop(taken.ok);
-        }
+        stopwatch.stop(taken.ok);
         if is_findable && self.walk.members.is_left_in_flight(&self.address) {
             self.walk.needs_recovery.store(true, Ordering::SeqCst);
         }
@@ -327,7 +330,7 @@ impl Target {
         &self,
         change: &ResourceInstanceChange,
         plan: &FinalPlan,
-        config: &Value,
+        planned: &PlannedCall,
         schemas: &ProviderSchema,
         token: Option<String>,
     ) -> Call {
@@ -346,10 +349,22 @@ impl Target {
         let token =
             token.or_else(|| request_token::is_known(schemas).then(|| request_token::new(random)));
         let replaced = (change.action == Action::CreateThenDelete).then_some(&change.before);
-        let new = NewObject { config, planned: &plan.planned, replaced, facts: &self.walk.facts };
-        let import_identity = match token.is_none() && update.reaches_outside {
-            true => self.settling(change).locator(&new).await,
-            false => None,
+        let (config, facts) = (&plan.config, &self.walk.facts);
+        let new = NewObject { config, planned: &plan.planned, replaced, facts };
+        let search = match token.is_none() && update.reaches_outside {
+            true => self.settling(change).search_for(&new).await,
+            false => Search::Impossible,
+        };
+        let intent = |key| {
+            let estimate = self.walk.schedule.estimator().estimate_for_adoption(planned);
+            let estimate = Some(estimate.duration.as_secs());
+            let values = PlannedObject::store(&self.schema, config, &plan.planned);
+            CreateIntent { key, estimate, started: None, values }.to_json()
+        };
+        let import_identity = match search {
+            Search::Key(key) => Some(intent(Some(key))),
+            Search::Listing => Some(intent(None)),
+            Search::Impossible => token.is_some().then(|| intent(None)),
         };
         let current = self.walk.records.get(&self.address).current;
         let put_aside =

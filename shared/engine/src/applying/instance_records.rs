@@ -98,6 +98,12 @@ impl InstanceRecords {
         self.lock().insert(address.clone(), state);
     }
 
+    /// Notes that the record no longer has a current object.
+    pub(crate) fn drop_current(&self, address: &ResourceInstance) {
+        let state = InstanceState { current: None, ..self.get(address) };
+        self.lock().insert(address.clone(), state);
+    }
+
     /// Whether an action has changed the instance.
     pub(crate) fn is_touched(&self, address: &ResourceInstance) -> bool {
         self.lock().contains_key(address)

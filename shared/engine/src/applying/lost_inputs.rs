@@ -112,6 +112,13 @@ fn name(vertex: &Vertex) -> String {
     }
 }
 
+impl Target {
+    /// Whether this change is refused because an ephemeral value that it uses was lost.
+    pub(super) fn has_lost_value(&self) -> bool {
+        self.walk.lost.refuses(&Vertex::Change(self.address.clone()))
+    }
+}
+
 impl ApplyWalk {
     /// Whether an earlier invocation wrote a file that is missing here and that calls of this one may need. Reports it if so.
     pub(super) async fn has_lost_file(self: &Arc<Self>, address: &ResourceInstance) -> bool {

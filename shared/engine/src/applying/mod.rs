@@ -1,6 +1,7 @@
 //! Applying a plan: each change is made and recorded, in the order of the graph.
 
 mod actions;
+mod adoption;
 mod answer;
 mod call_groups;
 mod change;
@@ -30,10 +31,12 @@ mod takeover;
 mod target;
 mod telling;
 
+pub(crate) use adoption::complete_adopted;
 pub(crate) use graph::rehearse;
 pub use placement::{TimeBudget, long_calls};
+pub(crate) use settling::Settling;
 pub use takeover::ProviderSettler;
-pub(crate) use takeover::{asked, settle, settled_without_asking};
+pub(crate) use takeover::{Takeover, asked, settle, settled_without_asking};
 
 use crate::checks::CheckResults;
 use crate::durations::CallSchedule;

@@ -113,7 +113,7 @@ impl ApplyWalk {
     }
 
     fn is_told_to_stop(&self) -> bool {
-        self.context.stop.level() >= StopLevel::Graceful
+        self.has_cancelled() || self.context.stop.cause() == Some(StopCause::Interrupt)
     }
 
     fn stopped(&self, detail: &str) -> Diagnostic {

@@ -1,20 +1,24 @@
 //! Continues a create or update whose answer was never recorded.
 //!
 //! An interrupted call is never counted as done, because a read cannot tell whether an object is ready and providers do more
-//! work after their own wait. The exception is the create of a fast type, whose object is adopted and brought up to the plan.
+//! work after their own wait. The exception is a create whose object is found and [adopted](super::adoption).
 
 use super::Pass;
+use super::adoption::{
+    Decision, Finishing, Objection, PlannedObject, UnansweredCreate, Unfinished,
+};
 use super::change::Work;
 use super::settling::{Outcome, Settling};
-use super::target::{Basis, Target};
+use super::target::Target;
 use crate::durations::{PlannedCall, has_remote_effects};
 use crate::object::codec::mark_by_configuration;
 use crate::object::{Object, ObjectStatus};
 use crate::plan::changes::{Action, ResourceInstanceChange};
-use crate::record::body::{Claim, ClaimedAction};
-use crate::recorder::Step;
+use crate::record::body::{Candidate, Claim, ClaimedAction, ClaimedObject, CreateIntent};
+use crate::recorder::Call;
 use language::diagnostics::Diagnostic;
 use providers::ProviderDiagnostic;
+use std::sync::atomic::Ordering;
 use values::Value;
 use values::quote::shell_quoted;
 
@@ -39,6 +43,7 @@ impl Target {
             schema: &self.schema,
             configured: &change.provider,
             address: &self.address,
+            prior: &self.walk.plan.prior,
         }
     }
 
@@ -61,38 +66,81 @@ impl Target {
             walk.outlast(&self.address, walk.quiet_from(claim)).await.then_some(())?;
             return self.repeat(change, config, claim, call).await;
         }
-        let estimate = walk.schedule.estimate(call);
-        let is_findable = claim.token.is_some() || claim.import_identity.is_some();
-        let from = match creates && is_findable {
+        if creates {
+            return self.resume_create(change, config, claim, call).await;
+        }
+        walk.outlast(&self.address, walk.quiet_from(claim)).await.then_some(())?;
+        if self.doubt_found_object(claim).await {
+            return None;
+        }
+        let recorded = walk.records.get(&self.address).current;
+        match settling.settle_change(recorded.as_ref()).await {
+            Outcome::There(mut object) => {
+                object.value = mark_by_configuration(&self.schema, config, &object.value);
+                self.fail_unanswered(change, *object).await;
+            }
+            Outcome::NotThere => self.is_gone().await,
+            Outcome::NotNow(errors) => {
+                walk.context.report(errors);
+                match may_repeat {
+                    // The next invocation asks again.
+                    true => walk.leave(),
+                    false => walk.members.leave_in_flight(&self.address),
+                }
+            }
+        }
+        None
+    }
+
+    async fn resume_create(
+        &self,
+        change: &ResourceInstanceChange,
+        config: &Value,
+        claim: &Claim,
+        call: &PlannedCall,
+    ) -> Option<Work> {
+        let (walk, is_recovery) = (&self.walk, self.walk.pass == Pass::Recovery);
+        if !has_remote_effects(&change.provider.provider) {
+            self.restore(true).await;
+            return None;
+        }
+        let (intent, estimator) = (CreateIntent::of(claim), walk.schedule.estimator());
+        let mut estimate = estimator.estimate_for_adoption(call);
+        if let Some(claimed) = intent.estimate.filter(|own| *own > estimate.duration.as_secs()) {
+            estimate = estimator.estimate_as_claimed(&self.address.resource.ty, claimed);
+        }
+        let from = match claim.token.is_some() || intent.key.is_some() {
             true => estimate.lookup_from(claim.started, walk.quiet_from(claim)),
             false => walk.quiet_from(claim),
         };
         walk.outlast(&self.address, from).await.then_some(())?;
-        let recorded = walk.records.get(&self.address).current;
-        match settling.settle(claim, recorded.as_ref()).await {
-            Outcome::There(mut object) => {
-                object.value = mark_by_configuration(&self.schema, config, &object.value);
-                if change.action.creates() && estimate.is_fast() {
-                    return self.adopt(change, config, *object, call).await;
-                }
-                self.fail_unanswered(change, *object).await;
+        // The stored plan is the one that was sent. Only the configuration at hand has the write-only values.
+        let stored = intent.values.and_then(|values| PlannedObject::load(&self.schema, &values));
+        let planned = match stored {
+            Some(stored) => Some(stored.planned),
+            None if !claim.can_be_looked_up() => None,
+            None => self.final_plan(change, config).await.map(|plan| plan.planned),
+        };
+        let planned = planned.map(|planned| PlannedObject::new(config, &planned));
+        let create = UnansweredCreate { claim, estimate, planned: planned.as_ref() };
+        match self.settling(change).settle_create(&create).await {
+            Decision::Adopt(object) => return Some(self.adopted(config, *object)),
+            Decision::Finish(finishing) => {
+                let object = self.finish(change, &create, &finishing, call).await?;
+                return Some(self.adopted(config, object));
             }
-            Outcome::NotThere if creates && may_repeat => {
-                return self.repeat(change, config, claim, call).await;
-            }
-            Outcome::NotThere if creates => self.restore(true).await,
-            Outcome::NotThere => self.is_gone().await,
-            Outcome::NotNow(errors) if may_repeat => {
+            Decision::NotMade if is_recovery || self.has_lost_value() => self.restore(true).await,
+            Decision::NotMade => return self.repeat(change, config, claim, call).await,
+            Decision::NotNow(errors) => {
                 walk.context.report(errors);
-                // The next invocation asks again.
-                walk.leave();
-            }
-            Outcome::InDoubt(errors) | Outcome::NotNow(errors) => {
-                walk.context.report(errors);
-                match creates {
-                    true => self.doubt(claim).await,
-                    false => walk.members.leave_in_flight(&self.address),
+                match is_recovery && !walk.context.stop.is_stopping() {
+                    true => self.doubt(claim, Vec::new()).await,
+                    false => walk.leave(),
                 }
+            }
+            Decision::Doubt(candidates, errors) => {
+                walk.context.report(errors);
+                self.doubt(claim, candidates).await;
             }
         }
         None
@@ -110,23 +158,10 @@ impl Target {
         self.as_planned(change, config, claim.token.clone()).await
     }
 
-    /// Takes the object that a create made, and updates it with whatever the create had not set yet.
-    async fn adopt(
-        &self,
-        change: &ResourceInstanceChange,
-        config: &Value,
-        found: Object,
-        call: &PlannedCall,
-    ) -> Option<Work> {
-        let config = self.settling(change).adoption_config(config);
-        let plan = self.final_plan(change, &config, &Basis::Adopted(&found)).await;
-        let Some(plan) = plan.filter(|plan| plan.requires_replace.is_empty()) else {
-            self.fail_unanswered(change, found).await;
-            return None;
-        };
+    fn adopted(&self, config: &Value, found: Object) -> Work {
         if self.walk.pass == Pass::Recovery {
             let detail = format!(
-                "The provider stopped while it created {}. The object was found, so it is not created again.",
+                "The create of {} ended without a result. The object was found, so it is not created again.",
                 self.address
             );
             self.report(vec![ProviderDiagnostic::warning(
@@ -134,20 +169,65 @@ impl Target {
                 detail,
             )]);
         }
-        if plan.changes_nothing() {
-            return Some(Work::Accept(Box::new(found)));
-        }
-        self.admit(call).then_some(())?;
-        // The record must hold the object before it announces an update. It is tainted until that has succeeded.
-        if self.walk.records.get(&self.address).current.is_none() {
-            let tainted = self.object(change, found, ObjectStatus::Tainted);
-            self.record(&tainted, Step::Unfinished).await.then_some(())?;
-        }
-        Some(Work::Call { plan, config, token: None })
+        let value = mark_by_configuration(&self.schema, config, &found.value);
+        Work::Accept(Box::new(Object { value, ..found }))
     }
 
-    /// Fails a change whose object was recorded before its call had finished.
+    /// Updates a found object with what its create had left. The update is announced as that create once more, so that it is
+    /// settled in the same way if it is interrupted too.
+    async fn finish(
+        &self,
+        change: &ResourceInstanceChange,
+        create: &UnansweredCreate<'_>,
+        finishing: &Finishing,
+        call: &PlannedCall,
+    ) -> Option<Object> {
+        let (walk, claim) = (&self.walk, create.claim);
+        self.admit(call).then_some(())?;
+        let intent = CreateIntent { started: create.started(), ..CreateIntent::of(claim) };
+        let sensitive = claim.sensitive_paths.iter().filter_map(|path| path.to_path().ok());
+        let announced = Call {
+            provider: Some(change.provider.clone()),
+            sensitive_paths: sensitive.collect(),
+            token: claim.token.clone(),
+            import_identity: Some(intent.to_json()),
+            ..Call::new(ClaimedObject::Current, ClaimedAction::Create)
+        };
+        self.begin(&announced).await.then_some(())?;
+        match walk.answer(self.settling(change).finish(finishing)).await {
+            Some(Ok(object)) => return Some(object),
+            None => walk.leave(),
+            Some(Err(_)) if walk.has_cancelled() => walk.leave(),
+            Some(Err(Unfinished::Unanswered(errors))) if walk.pass == Pass::Main => {
+                walk.context.report(errors);
+                walk.members.leave_in_flight(&self.address);
+                walk.needs_recovery.store(true, Ordering::SeqCst);
+            }
+            Some(Err(Unfinished::Unanswered(errors) | Unfinished::Failed(errors))) => {
+                walk.context.report(errors);
+                let candidate = Objection::UpdateFailed.against(finishing.id.clone());
+                self.doubt(claim, vec![candidate]).await;
+            }
+        }
+        None
+    }
+
+    /// Turns an object that an earlier release recorded on the strength of its name into a doubt. Returns whether there was one.
+    async fn doubt_found_object(&self, claim: &Claim) -> bool {
+        let current = self.walk.records.get(&self.address).current;
+        let Some(candidate) = claim.found_object(current.as_ref()) else { return false };
+        self.walk.records.drop_current(&self.address);
+        self.doubt(claim, vec![candidate]).await;
+        true
+    }
+
+    /// Fails a change whose object an earlier release recorded before its call had finished.
     pub(super) async fn fail_unfinished(&self, change: &ResourceInstanceChange) {
+        if let Some(claim) = self.walk.recorder.claim(&self.address)
+            && self.doubt_found_object(&claim).await
+        {
+            return;
+        }
         match self.recorded().await {
             Ok(Some(object)) => self.fail_unanswered(change, object).await,
             Ok(None) => self.is_gone().await,
@@ -185,11 +265,11 @@ impl Target {
         );
     }
 
-    /// Records that an object may exist which cannot be identified.
-    async fn doubt(&self, claim: &Claim) {
+    /// Records that the create may have made an object, which a person has to identify.
+    pub(super) async fn doubt(&self, claim: &Claim, candidates: Vec<Candidate>) {
         let recorder = &self.walk.recorder;
         self.walk.members.step(&self.address, false);
-        if let Err(e) = recorder.doubt(&self.address, claim).await {
+        if let Err(e) = recorder.doubt_with(&self.address, claim, candidates).await {
             self.fail(&e.summary, e.detail);
         }
         self.walk.members.note_doubt(&self.address);

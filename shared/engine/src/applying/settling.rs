@@ -1,32 +1,27 @@
-//! What became of a provider call whose answer is not recorded: the world is read, or the provider asked
-//! for what it may have made.
+//! Reads remote objects to find the outcome of a provider call whose response is not recorded.
 
-use crate::durations::has_remote_effects;
 use crate::environment::hooks::HookObject;
 use crate::evaluation::EvalContext;
-use crate::object::codec::decode;
-use crate::object::read::read_object;
-use crate::object::{Object, StoredObject};
-use crate::provider::diagnostics::CallFailure;
-use crate::record::body::{Claim, ClaimedAction};
+use crate::object::change::with_empty_blocks;
+use crate::object::codec::{check_storable, decode, mark_by_schema};
+use crate::object::read::{read_object, read_request};
+use crate::object::{Object, StoredIdentity, StoredObject};
+use crate::provider::diagnostics::{CallFailure, accepted, not_deferred};
+use crate::state::State;
 use language::diagnostics::Diagnostic;
 use providers::{Provider, TypedSchema};
 use values::address::{ProviderConfigAddress, ResourceInstance};
 
-/// What became of a call.
+/// The object of an unanswered update or delete.
 #[derive(Debug)]
 pub(crate) enum Outcome {
-    /// There is this object: one that was updated or not, or not deleted, or was made.
     There(Box<Object>),
-    /// There is none: it was deleted, is gone, or was never made.
     NotThere,
-    /// An object may have been made, and nothing tells which.
-    InDoubt(Vec<Diagnostic>),
     /// The provider could not be asked.
     NotNow(Vec<Diagnostic>),
 }
 
-/// Who is asked about a call.
+/// The provider to ask about one instance.
 pub(crate) struct Settling<'a> {
     pub(crate) context: &'a EvalContext,
     pub(crate) provider: &'a dyn Provider,
@@ -34,21 +29,14 @@ pub(crate) struct Settling<'a> {
     /// The provider configuration.
     pub(crate) configured: &'a ProviderConfigAddress,
     pub(crate) address: &'a ResourceInstance,
+    /// The records that the current plan was made from.
+    pub(crate) prior: &'a State,
 }
 
 impl Settling<'_> {
-    /// Finds out what became of a claim's call. `recorded` is the object that was changed or deleted.
-    pub(crate) async fn settle(&self, claim: &Claim, recorded: Option<&StoredObject>) -> Outcome {
-        match (claim.action, recorded) {
-            (ClaimedAction::Create, _) if has_remote_effects(&self.configured.provider) => {
-                self.find_created(claim).await
-            }
-            (ClaimedAction::Create, _) | (_, None) => Outcome::NotThere,
-            (_, Some(recorded)) => self.changed(recorded).await,
-        }
-    }
-
-    async fn changed(&self, recorded: &StoredObject) -> Outcome {
+    /// Reads the object that was being updated or deleted.
+    pub(crate) async fn settle_change(&self, recorded: Option<&StoredObject>) -> Outcome {
+        let Some(recorded) = recorded else { return Outcome::NotThere };
         let mut outcome = match decode(self.provider, self.schema, self.address, recorded).await {
             Ok((object, _)) => self.read(&object).await,
             Err(errors) => Outcome::NotNow(errors),
@@ -59,7 +47,7 @@ impl Settling<'_> {
         outcome
     }
 
-    pub(super) async fn read(&self, known: &Object) -> Outcome {
+    async fn read(&self, known: &Object) -> Outcome {
         let object = HookObject { address: self.address, deposed: None };
         let read = read_object(self.context, self.provider, self.schema, &object, known);
         match read.await {
@@ -67,6 +55,21 @@ impl Settling<'_> {
             Ok((None, _)) => Outcome::NotThere,
             Err(failure) => Outcome::NotNow(self.diagnostics(failure)),
         }
+    }
+
+    /// Reads an object that may not be ours, without showing the read to the user.
+    pub(super) async fn read_quietly(&self, known: &Object) -> Result<Option<Object>, CallFailure> {
+        let request = read_request(self.context, self.schema, self.address, known);
+        let (answer, _) = accepted(self.provider.read_resource(request).await)?;
+        not_deferred(answer.deferred)?;
+        check_storable(self.provider, self.schema, self.address, &answer.state)?;
+        let identity = StoredIdentity::of(self.schema, answer.identity.as_ref());
+        let state = with_empty_blocks(&self.schema.block, &answer.state);
+        Ok((!state.is_null()).then(|| Object {
+            private: answer.private,
+            identity: identity.or_else(|| known.identity.clone()),
+            ..Object::of(mark_by_schema(self.schema, &state))
+        }))
     }
 
     pub(super) fn diagnostics(&self, failure: CallFailure) -> Vec<Diagnostic> {

@@ -1,24 +1,23 @@
-//! Settling the calls that a dead transaction of somebody else had in flight: without its plan, from its claims
-//! and from our own configuration of providers.
+//! Settles the calls that another, dead transaction had in flight, from its claims and with our own provider configurations.
 
+use super::adoption::{Decision, Objection, PlannedObject, UnansweredCreate, Unfinished};
 use super::settling::{Outcome, Settling};
 use crate::context::Context;
 use crate::durations::{Estimate, Estimator, has_remote_effects};
 use crate::environment::stop::Deadline;
 use crate::evaluation::EvalContext;
 use crate::evaluation::provider_instances::matches_block;
-use crate::object::codec::{encode, resource_schema};
-use crate::object::{DeposedKey, Object, ObjectStatus, StoredObject};
+use crate::object::codec::{encode, mark_by_schema, resource_schema};
+use crate::object::{DeposedKey, Object, StoredObject};
 use crate::plan::Plan;
 use crate::planning::with_providers;
 use crate::provider::meta::running_for;
-use crate::record::body::{Claim, ClaimedAction, ClaimedObject, SharedAddresses};
+use crate::record::body::{Claim, ClaimedAction, ClaimedObject, CreateIntent, SharedAddresses};
 use crate::state::InstanceState;
-use crate::transaction::{InFlight, Settled, Settler};
+use crate::transaction::{InFlight, Reservation, Settled, Settlement, Settler};
 use async_trait::async_trait;
 use language::diagnostics::Diagnostic;
 use language::module::Configuration;
-use providers::TypedSchema;
 use std::sync::Arc;
 use values::Marks;
 use values::address::ProviderConfigAddress;
@@ -44,7 +43,7 @@ impl ProviderSettler {
         ProviderSettler { context, configuration, plan, deadline, estimator: Estimator::default() }
     }
 
-    /// Sets the estimates that decide whether the object of an unanswered create is adopted or tainted.
+    /// Sets the estimates that decide whether the object of an unanswered create may be adopted.
     #[must_use]
     pub fn with_estimator(self, estimator: Estimator) -> ProviderSettler {
         ProviderSettler { estimator, ..self }
@@ -54,9 +53,121 @@ impl ProviderSettler {
 #[async_trait]
 impl Settler for ProviderSettler {
     async fn settle(&self, in_flight: &InFlight) -> Settled {
-        let ProviderSettler { context, configuration, plan, deadline, estimator } = self;
-        context.settle(configuration, plan, in_flight, *deadline, estimator).await
+        self.take_over(in_flight, None).await.settled
     }
+
+    async fn settle_and_finish(
+        &self,
+        in_flight: &InFlight,
+        reservation: &dyn Reservation,
+    ) -> Settlement {
+        self.take_over(in_flight, Some(reservation)).await
+    }
+}
+
+impl ProviderSettler {
+    async fn take_over(
+        &self,
+        in_flight: &InFlight,
+        reservation: Option<&dyn Reservation>,
+    ) -> Settlement {
+        let ty = &in_flight.address.resource.ty;
+        let estimate = match CreateIntent::of(&in_flight.claim).estimate {
+            Some(claimed) => self.estimator.estimate_as_claimed(ty, claimed),
+            None => self.estimator.estimate_any_create(ty),
+        };
+        let takeover = Takeover { in_flight, estimate, deadline: self.deadline, reservation };
+        self.context.settle(&self.configuration, &self.plan, &takeover).await
+    }
+}
+
+/// One call to settle.
+pub(crate) struct Takeover<'a> {
+    pub(crate) in_flight: &'a InFlight,
+    /// The estimate of the call, if it is a create.
+    estimate: Estimate,
+    pub(crate) deadline: Option<Deadline>,
+    /// `None` if no update may be sent.
+    reservation: Option<&'a dyn Reservation>,
+}
+
+impl Takeover<'_> {
+    /// The second from which the call can be settled.
+    pub(crate) fn not_before(&self) -> i64 {
+        let InFlight { claim, quiet, .. } = self.in_flight;
+        let has_key = claim.token.is_some() || CreateIntent::of(claim).key.is_some();
+        match claim.action == ClaimedAction::Create && has_key {
+            true => self.estimate.lookup_from(claim.started, *quiet),
+            false => *quiet,
+        }
+    }
+
+    async fn settle_create(&self, settling: &Settling<'_>) -> Settlement {
+        let InFlight { claim, recorded, .. } = self.in_flight;
+        let values = CreateIntent::of(claim).values;
+        let planned = values.and_then(|values| PlannedObject::load(settling.schema, &values));
+        let create = UnansweredCreate { claim, estimate: self.estimate, planned: planned.as_ref() };
+        let finishing = match settling.settle_create(&create).await {
+            Decision::NotMade => return Settled::Known(Box::new(not_made(recorded, claim))).into(),
+            Decision::Adopt(object) => return self.record(settling, *object).into(),
+            Decision::Doubt(candidates, _) => return Settlement::doubt(candidates),
+            Decision::NotNow(errors) => return not_now(errors).into(),
+            Decision::Finish(finishing) => finishing,
+        };
+        let candidate = |objection: Objection| objection.against(finishing.id.clone());
+        let Some(reservation) = self.reservation else {
+            return Settlement::doubt(vec![candidate(Objection::NeedsUpdate)]);
+        };
+        let (context, needs) = (settling.context, self.estimate.duration);
+        let end = context.environment.clock.now().checked_add(needs);
+        let has_time = self.deadline.is_none_or(|d| end.is_ok_and(|end| end <= d.calls_end()));
+        if !has_time
+            || context.stop.is_stopping()
+            || !reservation.reserve(candidate(Objection::NeedsUpdate), needs).await
+        {
+            let reason = "its object needs an update, which this run cannot start any more";
+            return Settled::NotNow(reason.into()).into();
+        }
+        match settling.finish(&finishing).await {
+            Ok(object) => self.record(settling, object).into(),
+            Err(Unfinished::Unanswered(errors)) => not_now(errors).into(),
+            Err(Unfinished::Failed(_)) => {
+                Settlement::doubt(vec![candidate(Objection::UpdateFailed)])
+            }
+        }
+    }
+
+    async fn settle_change(&self, settling: &Settling<'_>) -> Settled {
+        let (key, object) = subject(self.in_flight);
+        match settling.settle_change(object).await {
+            Outcome::NotNow(errors) => not_now(errors),
+            Outcome::There(object) => self.record(settling, *object),
+            Outcome::NotThere => {
+                let mut state = self.in_flight.recorded.clone();
+                super::put(&mut state, key.as_ref(), None);
+                Settled::Known(Box::new(state))
+            }
+        }
+    }
+
+    /// The instance with this object in the claimed place.
+    fn record(&self, settling: &Settling<'_>, object: Object) -> Settled {
+        let value = mark_by_schema(settling.schema, &object.value);
+        let object = as_claimed(Object { value, ..object }, &self.in_flight.claim);
+        match encode(settling.configured, settling.schema, &object) {
+            Ok(stored) => {
+                let mut state = self.in_flight.recorded.clone();
+                super::put(&mut state, subject(self.in_flight).0.as_ref(), Some(stored));
+                Settled::Known(Box::new(state))
+            }
+            Err(error) => Settled::NotNow(error.to_string()),
+        }
+    }
+}
+
+fn not_now(errors: impl IntoIterator<Item = Diagnostic>) -> Settled {
+    let lines = errors.into_iter().map(|error| format!("{}: {}", error.summary, error.detail));
+    Settled::NotNow(lines.collect::<Vec<_>>().join("; "))
 }
 
 /// The key and the object, if one is recorded, that a call is about.
@@ -94,31 +205,24 @@ pub(crate) fn settled_without_asking(
     in_flight: &InFlight,
 ) -> Option<Settled> {
     let InFlight { claim, recorded, .. } = in_flight;
-    let is_identified = claim.token.is_some() || claim.import_identity.is_some();
     match (claim.action, !has_remote_effects(&provider.provider)) {
         (ClaimedAction::Create, true) => Some(Settled::Known(Box::new(not_made(recorded, claim)))),
-        (ClaimedAction::Create, false) if !is_identified => Some(Settled::InDoubt),
+        (ClaimedAction::Create, false) if !claim.can_be_looked_up() => Some(Settled::InDoubt),
         _ => None,
     }
 }
 
-/// Finds out what became of one call, of which nothing can come to pass any more.
+/// Finds the outcome of a call whose request cannot arrive any more.
 pub(crate) async fn settle(
     context: EvalContext,
     plan: &Plan,
-    in_flight: &InFlight,
+    takeover: &Takeover<'_>,
     provider_address: &ProviderConfigAddress,
-    create: Estimate,
-) -> Settled {
-    let InFlight { address, claim, recorded, .. } = in_flight;
-    let (key, object) = subject(in_flight);
+) -> Settlement {
+    let InFlight { address, claim, .. } = takeover.in_flight;
     let reading = with_providers(context, plan, [provider_address].into()).await;
     let context = &reading.walk.context;
     let errors = context.take_diagnostics();
-    let not_now = |errors: &mut dyn Iterator<Item = Diagnostic>| {
-        let said: Vec<String> = errors.map(|e| format!("{}: {}", e.summary, e.detail)).collect();
-        Settled::NotNow(said.join("; "))
-    };
     let pool = &context.pool;
     let provider = running_for(context, provider_address, &address.module.path())
         .filter(|_| !errors.has_errors() && matches_block(context, provider_address));
@@ -129,35 +233,15 @@ pub(crate) async fn settle(
     let (Some(provider), Some(schema)) = (provider, schema) else {
         // Without a reason, the configuration at hand has no such provider: waiting would not help.
         return match errors.has_errors() || context.stop.is_stopping() {
-            true => not_now(&mut errors.into_iter()),
-            false => Settled::InDoubt,
+            true => not_now(errors).into(),
+            false => Settled::InDoubt.into(),
         };
     };
-    let settling =
-        Settling { context, provider: &*provider, schema, configured: provider_address, address };
-    match settling.settle(claim, object).await {
-        Outcome::InDoubt(_) => Settled::InDoubt,
-        Outcome::NotNow(errors) => not_now(&mut errors.into_iter()),
-        Outcome::NotThere if claim.action == ClaimedAction::Create => {
-            Settled::Known(Box::new(not_made(recorded, claim)))
-        }
-        Outcome::NotThere => {
-            let mut state = recorded.clone();
-            super::put(&mut state, key.as_ref(), None);
-            Settled::Known(Box::new(state))
-        }
-        Outcome::There(object) => {
-            let mut object = as_claimed(*object, claim);
-            let is_incomplete = claim.action == ClaimedAction::Create
-                && (!create.is_fast() || settling.may_have_leftovers(&object));
-            if is_incomplete || claim.provisioners.is_some() {
-                object.status = ObjectStatus::Tainted;
-            }
-            match there(recorded, key.as_ref(), provider_address, schema, &object) {
-                Ok(state) => Settled::Known(Box::new(state)),
-                Err(problem) => Settled::NotNow(problem),
-            }
-        }
+    let (provider, configured, prior) = (&*provider, provider_address, &*plan.prior);
+    let settling = Settling { context, provider, schema, configured, address, prior };
+    match claim.action {
+        ClaimedAction::Create => takeover.settle_create(&settling).await,
+        _ => takeover.settle_change(&settling).await.into(),
     }
 }
 
@@ -168,19 +252,6 @@ fn not_made(recorded: &InstanceState, claim: &Claim) -> InstanceState {
     let aside = aside.and_then(|key| state.deposed.remove(&key));
     state.current = state.current.take().or(aside);
     state
-}
-
-fn there(
-    recorded: &InstanceState,
-    key: Option<&DeposedKey>,
-    provider: &ProviderConfigAddress,
-    schema: &TypedSchema,
-    object: &Object,
-) -> Result<InstanceState, String> {
-    let stored = encode(provider, schema, object).map_err(|e| e.to_string())?;
-    let mut state = recorded.clone();
-    super::put(&mut state, key, Some(stored));
-    Ok(state)
 }
 
 /// What a create has made, with what its claim says of it and the world does not.

@@ -41,14 +41,6 @@ pub(super) struct Target {
 /// Something went wrong, which was reported.
 pub(super) struct Reported;
 
-/// What a change starts from.
-pub(super) enum Basis<'a> {
-    /// What the plan saw, which is what there is.
-    Planned,
-    /// The object that an unanswered create made.
-    Adopted(&'a Object),
-}
-
 /// A change that only waits to be made.
 pub(super) struct FinalPlan {
     pub(super) prior: Value,
@@ -177,20 +169,17 @@ impl Target {
         .await
     }
 
-    /// What the change is now that everything is known. One from what was planned is checked against
-    /// that.
+    /// Plans the change again now that everything is known, and checks it against the approved plan.
     pub(super) async fn final_plan(
         &self,
         change: &ResourceInstanceChange,
         config: &Value,
-        basis: &Basis<'_>,
     ) -> Option<FinalPlan> {
         let block = self.block()?;
         let schema = &self.schema;
-        let known = match (basis, change.action) {
-            (Basis::Adopted(object), _) => Some(*object),
-            (Basis::Planned, Action::Update) => Some(self.refreshed()?),
-            (Basis::Planned, _) => None,
+        let known = match change.action {
+            Action::Update => Some(self.refreshed()?),
+            _ => None,
         };
         let (prior, private) = match known {
             Some(object) => (object.value.clone(), object.private.clone()),
@@ -201,11 +190,7 @@ impl Target {
         let (ty, unmarked) = (&self.address.resource.ty, config.unmark_deep());
         let valid = accepted(self.provider.validate_resource_config(ty, &unmarked, true).await);
         valid.map_err(|failure| self.report_failure(failure)).ok()?;
-        let ignored = match basis {
-            Basis::Planned => ignored_paths(&block.lifecycle.ignore_changes, &schema.block, &prior),
-            // A create sets ignored attributes too.
-            Basis::Adopted(_) => Vec::new(),
-        };
+        let ignored = ignored_paths(&block.lifecycle.ignore_changes, &schema.block, &prior);
         let request = PlanRequest {
             provider: &*self.provider,
             schema,
@@ -234,9 +219,7 @@ impl Target {
         let response = answer.response;
         let mut requires_replace = response.requires_replace;
         requires_replace.retain(|path| !prior.is_null() && changes_at(path, &prior, &planned));
-        if matches!(basis, Basis::Planned)
-            && !self.is_consistent(change, &planned, &requires_replace)
-        {
+        if !self.is_consistent(change, &planned, &requires_replace) {
             return None;
         }
         let identity = response.planned_identity.filter(|planned| !planned.is_null()).or(identity);

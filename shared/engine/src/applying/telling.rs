@@ -1,6 +1,7 @@
 //! What is said at the end: what earlier invocations left, and what is in doubt.
 
 use super::ApplyWalk;
+use crate::recorder::Recorder;
 use language::diagnostics::Diagnostic;
 use std::collections::BTreeSet;
 use values::address::ResourceInstance;
@@ -25,7 +26,7 @@ impl ApplyWalk {
             self.context
                 .report([Diagnostic::error("An earlier attempt of this apply failed", detail)]);
         }
-        self.context.report_first(in_doubt(&doubted));
+        self.context.report_first(in_doubt(&doubted, &*self.recorder));
     }
 }
 
@@ -34,15 +35,20 @@ fn list(addresses: &BTreeSet<ResourceInstance>) -> String {
     lines.join("\n")
 }
 
-/// Objects may exist, and nothing tells which.
-fn in_doubt(addresses: &BTreeSet<ResourceInstance>) -> Option<Diagnostic> {
+/// The error for creates that may have made an object, with the candidates that were found.
+fn in_doubt(addresses: &BTreeSet<ResourceInstance>, recorder: &dyn Recorder) -> Option<Diagnostic> {
     let example = addresses.first()?;
+    let entry = |address: &ResourceInstance| {
+        let candidates = recorder.candidates(address).into_iter();
+        let advice = candidates.map(|candidate| format!("\n    {}", candidate.advice(address)));
+        format!("  - {address}{}", advice.collect::<String>())
+    };
     let detail = format!(
-        "The creation of these resources was interrupted, and their provider cannot determine the result:\n{}\n\nTo \
+        "The creation of these resources was interrupted or failed, and may have left an object:\n{}\n\nTo \
          avoid duplicates, they are not created again, and plans that affect them are rejected. Check whether each \
-         object exists. If it does, run \"plumb adopt ADDRESS ID\"; if not, run \"plumb dismiss ADDRESS\" (\"plumb \
+         create made an object. If it did, run \"plumb adopt ADDRESS ID\"; if not, run \"plumb dismiss ADDRESS\" (\"plumb \
          dismiss {}\").",
-        list(addresses),
+        addresses.iter().map(entry).collect::<Vec<_>>().join("\n"),
         values::quote::shell_quoted(example)
     );
     let error = Diagnostic::error("An unrecorded object may exist", detail);

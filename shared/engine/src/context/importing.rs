@@ -1,17 +1,25 @@
 //! Finding and reading one object that exists, to record it.
 
 use super::{Context, Variables};
+use crate::applying::{Settling, complete_adopted};
 use crate::evaluation::Operation;
 use crate::moving::Moves;
 use crate::object::StoredObject;
 use crate::object::codec::{encode, resource_schema};
 use crate::plan::{Plan, PlanMode};
 use crate::planning::{self, PlanOptions, Rehearsed, Target};
+use crate::provider::meta::running_for;
 use crate::state::State;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
 use std::sync::Arc;
 use values::address::ResourceInstance;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    Import,
+    Adoption,
+}
 
 impl Context {
     /// Has the provider of an instance find an object by its identifier, and reads it. Nothing is written. `None`
@@ -26,6 +34,31 @@ impl Context {
         previous: Arc<State>,
         address: &ResourceInstance,
         id: &str,
+    ) -> (Option<StoredObject>, Diagnostics) {
+        self.import_for(Purpose::Import, configuration, variables, previous, (address, id)).await
+    }
+
+    /// Like [`Context::import`], for an object that an interrupted create of this configuration made. It gets the configured
+    /// values of the arguments that an import cannot read, and no write-only value.
+    #[doc(hidden)]
+    pub async fn import_created(
+        &self,
+        configuration: &Arc<Configuration>,
+        variables: Variables,
+        previous: Arc<State>,
+        address: &ResourceInstance,
+        id: &str,
+    ) -> (Option<StoredObject>, Diagnostics) {
+        self.import_for(Purpose::Adoption, configuration, variables, previous, (address, id)).await
+    }
+
+    async fn import_for(
+        &self,
+        purpose: Purpose,
+        configuration: &Arc<Configuration>,
+        variables: Variables,
+        previous: Arc<State>,
+        (address, id): (&ResourceInstance, &str),
     ) -> (Option<StoredObject>, Diagnostics) {
         if let Some(refusal) = taken_by_move(configuration, &previous, address) {
             return (None, [refusal].into_iter().collect());
@@ -42,14 +75,18 @@ impl Context {
             let _busy = self.busy.lock().await;
             let pool = self.pool();
             let now = Some(self.environment.clock.now());
+            let variables = variables.clone();
             let context = self.evaluation(configuration, Operation::Plan, variables, now, &pool);
             let work = planning::plan(context, options, previous, Rehearsed::default());
             self.supervise(&pool, work).await
         };
-        let Some((plan, found)) = found else { return (None, super::interrupted()) };
+        let Some((mut plan, found)) = found else { return (None, super::interrupted()) };
         // What a plan would warn of is not what was asked for.
         let told = found.into_iter().filter(Diagnostic::is_error);
         let mut diagnostics = super::without_repetitions(told.collect());
+        if purpose == Purpose::Adoption && !diagnostics.has_errors() {
+            diagnostics.extend(self.complete(configuration, variables, &mut plan, address).await);
+        }
         if diagnostics.has_errors() {
             return (None, diagnostics);
         }
@@ -64,6 +101,52 @@ impl Context {
                 diagnostics.push(error.for_address(address.to_string()));
                 (None, diagnostics)
             }
+        }
+    }
+
+    /// Replaces the imported object in `plan` with the one to adopt.
+    async fn complete(
+        &self,
+        configuration: &Arc<Configuration>,
+        variables: Variables,
+        plan: &mut Plan,
+        address: &ResourceInstance,
+    ) -> Diagnostics {
+        let Some(mut read) = plan.refreshed.get(address).cloned() else {
+            return Diagnostics::new();
+        };
+        let Some(imported) = &read.current else { return Diagnostics::new() };
+        let _busy = self.busy.lock().await;
+        let (pool, unobserved) = (self.pool(), self.unobserved());
+        let now = Some(self.environment.clock.now());
+        let context = unobserved.evaluation(configuration, Operation::Plan, variables, now, &pool);
+        let work = async {
+            let reading = planning::with_providers(context, plan, [&read.provider].into()).await;
+            let (context, configured) = (&*reading.walk.context, &read.provider);
+            let provider = running_for(context, configured, &address.module.path());
+            let schemas = pool.schema(&configured.provider);
+            let schema = schemas.as_ref().and_then(|all| all.resources.get(&address.resource.ty));
+            let (Some(provider), Some(schema), Some(config)) =
+                (provider, schema, &read.configuration)
+            else {
+                let detail = format!(
+                    "The configuration of {address} or of its provider cannot be evaluated. Run \"plumb validate\" to see why."
+                );
+                let error = Diagnostic::error("The object cannot be recorded", detail);
+                return Err(context.take_diagnostics().into_iter().chain([error]).collect());
+            };
+            let (provider, prior) = (&*provider, &*plan.prior);
+            let settling = Settling { context, provider, schema, configured, address, prior };
+            complete_adopted(&settling, imported, config).await
+        };
+        match unobserved.supervise(&pool, work).await {
+            Some(Ok((object, warnings))) => {
+                read.current = Some(object);
+                plan.refreshed.insert(address.clone(), read);
+                warnings.into_iter().collect()
+            }
+            Some(Err(errors)) => errors.into_iter().collect(),
+            None => super::interrupted(),
         }
     }
 

@@ -5,9 +5,9 @@ mod importing;
 mod observing;
 mod replanning;
 
-use crate::applying::{self, Applied, ApplyOptions, Invocation, Pass};
+use crate::applying::{self, Applied, ApplyOptions, Invocation, Pass, Takeover};
 use crate::doubles::Doubles;
-use crate::durations::{Estimator, has_remote_effects};
+use crate::durations::has_remote_effects;
 use crate::environment::Environment;
 use crate::environment::clock::moment;
 use crate::environment::stop::{Deadline, Stop, StopCause, StopLevel};
@@ -22,10 +22,9 @@ use crate::provider::in_flight::InFlightCalls;
 use crate::provider::inputs::ProviderInputs;
 use crate::provider::pool::ProviderPool;
 use crate::provisioning;
-use crate::record::body::ClaimedAction;
 use crate::recorder::Recorder;
 use crate::state::State;
-use crate::transaction::{Executing, InFlight, Settled};
+use crate::transaction::{Executing, Settled, Settlement};
 use jiff::Timestamp;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::{
@@ -253,13 +252,14 @@ impl Context {
     ) -> (Option<Applied>, Diagnostics) {
         let _busy = self.busy.lock().await;
         let (pool, deadline) = (self.pool(), options.deadline);
+        let changing = self.for_changes();
         let work = async {
-            let context = self.planned(configuration, &plan, Operation::Apply, &pool);
+            let context = changing.planned(configuration, &plan, Operation::Apply, &pool);
             let inputs = self.provider_inputs;
             applying::apply(context, plan.clone(), recorder, options, invocation, pass, inputs)
                 .await
         };
-        let applied = self.supervise_until(&pool, deadline, work).await;
+        let applied = changing.supervise_until(&pool, deadline, work).await;
         applied.unwrap_or_else(|| match self.stop.cause() {
             Some(StopCause::Deadline) => (Some(Applied::continued()), Diagnostics::new()),
             _ => (Some(Applied::default()), interrupted()),
@@ -276,6 +276,16 @@ impl Context {
         executing: &Executing,
         deadline: Option<Deadline>,
     ) -> Result<(), InFlightCalls> {
+        // A commit would leave these to a person, although the next apply can look them up.
+        let creates = executing.creates_to_look_up();
+        if self.stop.cause() == Some(StopCause::Interrupt) && !creates.is_empty() {
+            let now = self.environment.clock.now();
+            let none = || InFlightCalls::new(Vec::new(), now, Duration::ZERO);
+            let mut unanswered = executing.unanswered().unwrap_or_else(none);
+            unanswered.addresses.extend(creates);
+            unanswered.addresses.sort();
+            return Err(unanswered);
+        }
         let Some(unanswered) = executing.unanswered() else { return Ok(()) };
         match unanswered.outlast(&self.environment, deadline, self.stop.aborted()).await {
             true => Ok(()),
@@ -312,40 +322,40 @@ impl Context {
         &self,
         configuration: &Arc<Configuration>,
         plan: &Plan,
-        in_flight: &InFlight,
-        deadline: Option<Deadline>,
-        estimator: &Estimator,
-    ) -> Settled {
+        takeover: &Takeover<'_>,
+    ) -> Settlement {
         let _busy = self.busy.lock().await;
+        let in_flight = takeover.in_flight;
         let Some(provider) = applying::asked(configuration, in_flight) else {
-            return Settled::InDoubt;
+            return Settled::InDoubt.into();
         };
         if let Some(settled) = applying::settled_without_asking(&provider, in_flight) {
-            return settled;
+            return settled.into();
         }
-        let (address, claim) = (&in_flight.address, &in_flight.claim);
-        let estimate = estimator.estimate_any_create(&address.resource.ty);
         if has_remote_effects(&provider.provider) {
-            let environment = &self.environment;
-            let quiet = match claim.action {
-                ClaimedAction::Create => estimate.lookup_from(claim.started, in_flight.quiet),
-                _ => in_flight.quiet,
-            };
-            let unanswered = InFlightCalls::until(address, environment.clock.now(), quiet);
+            let (environment, quiet) = (&self.environment, takeover.not_before());
+            let waiting = InFlightCalls::until(&in_flight.address, environment.clock.now(), quiet);
             let stopping = self.stop.reached(StopLevel::Draining);
-            if !unanswered.outlast(environment, deadline, stopping).await {
+            if !waiting.outlast(environment, takeover.deadline, stopping).await {
                 let until = moment(quiet);
-                return Settled::NotNow(format!("it may still take effect until {until}"));
+                return Settled::NotNow(format!("it may still take effect until {until}")).into();
             }
         }
-        let unobserved = self.unobserved();
+        // It may send the update that finishes a create.
+        let unobserved = self.unobserved().for_changes();
         let pool = self.pool();
         let work = async {
             let context = unobserved.planned(configuration, plan, Operation::Plan, &pool);
-            applying::settle(context, plan, in_flight, &provider, estimate).await
+            applying::settle(context, plan, takeover, &provider).await
         };
-        let settled = unobserved.supervise(&pool, work).await;
-        settled.unwrap_or_else(|| Settled::NotNow("the operation was stopped".into()))
+        let settled = unobserved.supervise_until(&pool, takeover.deadline, work).await;
+        settled.unwrap_or_else(|| Settled::NotNow("the operation was stopped".into()).into())
+    }
+
+    /// The same context for work that changes remote objects, which the first interrupt does not cancel.
+    fn for_changes(&self) -> Context {
+        let context = Context::new(self.environment.clone(), self.stop.for_changes());
+        context.with_doubles(self.doubles.clone()).with_provider_inputs(self.provider_inputs)
     }
 
     /// A context in the same surroundings, without observers.
@@ -513,7 +523,8 @@ impl Context {
             for hook in &self.environment.hooks {
                 hook.stopping();
             }
-            pool.stop().await;
+            let abandon = self.stop.abandon_when_cancelled(&*self.environment.clock);
+            tokio::join!(biased; pool.stop(), abandon);
             std::future::pending::<()>().await;
         };
         tokio::select! {

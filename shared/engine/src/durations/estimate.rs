@@ -57,7 +57,7 @@ impl Estimate {
         Estimate { duration, source }
     }
 
-    /// Whether the object of an unanswered create is adopted once this time has passed. That of a slow one is tainted.
+    /// Whether the object of an unanswered create is adopted once this time has passed. That of a slow one is in doubt.
     pub(crate) fn is_fast(self) -> bool {
         self.duration <= FAST
     }
@@ -124,6 +124,11 @@ impl Estimator {
             let listed = listed.map(|duration| Estimate::new(duration, Source::Table));
             listed.unwrap_or(Estimate::new(SLOW, Source::Unknown)).longer(recorded)
         })
+    }
+
+    /// The estimate that the claim of a create stored, unless the user has set a longer one since.
+    pub(crate) fn estimate_as_claimed(&self, ty: &str, seconds: u64) -> Estimate {
+        Estimate::new(Duration::from_secs(seconds), Source::Recorded).longer(self.setting(ty))
     }
 
     fn setting(&self, ty: &str) -> Option<Estimate> {

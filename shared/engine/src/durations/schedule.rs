@@ -96,6 +96,10 @@ impl CallSchedule {
         self.estimator.estimate(call)
     }
 
+    pub(crate) fn estimator(&self) -> &Estimator {
+        &self.estimator
+    }
+
     /// Notes that a change is ready to be made.
     pub(crate) fn ready(&self, now: Timestamp) {
         if self.deadline.is_some() {

@@ -2,7 +2,7 @@
 
 use crate::environment::clock::{Clock, sleep_until};
 use jiff::{SignedDuration, Timestamp};
-use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
+use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::Notify;
@@ -30,14 +30,28 @@ pub enum StopCause {
     Interrupt,
 }
 
-/// A signal to stop, shared by whoever asks and whoever works.
+/// How long providers have to respond after a second interrupt has cancelled their calls.
+const CANCELLING: Duration = Duration::from_secs(3);
+
+/// A signal to stop, shared by the code that requests it and the code that works.
 #[derive(Clone, Default)]
-pub struct Stop(Arc<Inner>);
+pub struct Stop(Arc<Inner>, Work);
+
+/// The kind of work that a [`Stop`] reports its level for. Only interrupts treat them differently.
+#[derive(Clone, Copy, Default)]
+enum Work {
+    /// Cancelling it loses nothing, so the first interrupt does.
+    #[default]
+    Reading,
+    /// Cancelling it may lose an object, so only the second interrupt does.
+    Changing,
+}
 
 #[derive(Default)]
 struct Inner {
-    level: AtomicU8,
-    interrupted: AtomicBool,
+    reading: AtomicU8,
+    changing: AtomicU8,
+    interrupts: AtomicU8,
     changed: Notify,
     hand_over: Mutex<HandOver>,
 }
@@ -57,14 +71,27 @@ impl Drop for DelayedHandOver {
     }
 }
 
+impl Inner {
+    fn level_of(&self, work: Work) -> &AtomicU8 {
+        match work {
+            Work::Reading => &self.reading,
+            Work::Changing => &self.changing,
+        }
+    }
+}
+
 impl Stop {
     /// Nobody has asked yet.
     pub fn new() -> Stop {
         Stop::default()
     }
+    /// The same signal, as it applies to provider calls and provisioners that change something.
+    pub(crate) fn for_changes(&self) -> Stop {
+        Stop(self.0.clone(), Work::Changing)
+    }
     /// How far stopping has gone.
     pub fn level(&self) -> StopLevel {
-        match self.0.level.load(Ordering::SeqCst) {
+        match self.0.level_of(self.1).load(Ordering::SeqCst) {
             0 => StopLevel::Running,
             1 => StopLevel::Draining,
             2 => StopLevel::Graceful,
@@ -77,19 +104,37 @@ impl Stop {
     }
     /// Who asked, if anybody did. A person's word counts more than a deadline.
     pub fn cause(&self) -> Option<StopCause> {
-        match (self.0.interrupted.load(Ordering::SeqCst), self.is_stopping()) {
+        match (self.interrupts() > 0, self.is_stopping()) {
             (true, _) => Some(StopCause::Interrupt),
             (false, true) => Some(StopCause::Deadline),
             (false, false) => None,
         }
     }
-    /// A person asks to stop; the second time for good.
+    fn interrupts(&self) -> u8 {
+        self.0.interrupts.load(Ordering::SeqCst)
+    }
+    /// Interrupts the operation. The first request cancels reads and lets changes in flight finish. The second abandons reads and
+    /// cancels changes, which are abandoned a few seconds later or by a third request.
     pub fn request(&self) -> StopLevel {
-        match self.0.interrupted.swap(true, Ordering::SeqCst) {
-            false => self.raise(StopLevel::Graceful),
-            true => self.raise(StopLevel::Hard),
+        let count = |earlier: u8| Some(earlier.saturating_add(1));
+        match self.0.interrupts.fetch_update(Ordering::SeqCst, Ordering::SeqCst, count) {
+            Ok(0) => self.raise_each(StopLevel::Graceful, StopLevel::Draining),
+            Ok(1) => self.raise_each(StopLevel::Hard, StopLevel::Graceful),
+            _ => self.raise(StopLevel::Hard),
         }
         self.level()
+    }
+    /// Like [`Stop::request`], but the first request cancels changes in flight too.
+    #[doc(hidden)]
+    pub fn cancel(&self) {
+        self.request();
+        self.raise(StopLevel::Graceful);
+    }
+    /// Abandons the changes that have not responded soon after a second interrupt.
+    pub(crate) async fn abandon_when_cancelled(&self, clock: &dyn Clock) {
+        self.until(|stop| stop.interrupts() >= 2).await;
+        clock.sleep(CANCELLING).await;
+        self.raise(StopLevel::Hard);
     }
     /// Leaves what has not begun to another invocation, as a deadline does; what is in flight has all its time.
     /// An apply first finishes the calls that a pause must not separate from those that have started.
@@ -114,7 +159,11 @@ impl Stop {
         self.0.hand_over.lock().unwrap_or_else(PoisonError::into_inner)
     }
     fn raise(&self, level: StopLevel) {
-        self.0.level.fetch_max(level as u8, Ordering::SeqCst);
+        self.raise_each(level, level);
+    }
+    fn raise_each(&self, reading: StopLevel, changing: StopLevel) {
+        self.0.reading.fetch_max(reading as u8, Ordering::SeqCst);
+        self.0.changing.fetch_max(changing as u8, Ordering::SeqCst);
         self.0.changed.notify_waiters();
     }
     /// Returns when stopping has gone at least so far.
@@ -263,6 +312,16 @@ mod tests {
         assert_eq!(*seen.lock().unwrap(), order);
         assert_eq!(clock.now(), end);
         assert_eq!(stop.cause(), Some(StopCause::Deadline));
+    }
+
+    #[tokio::test]
+    async fn changes_are_cancelled_one_interrupt_later_than_reads() {
+        let (stop, clock) = (Stop::new(), TestClock::default());
+        let changes = stop.for_changes();
+        assert_eq!((stop.request(), changes.level()), (StopLevel::Graceful, StopLevel::Draining));
+        assert_eq!((stop.request(), changes.level()), (StopLevel::Hard, StopLevel::Graceful));
+        changes.abandon_when_cancelled(&clock).await;
+        assert_eq!((changes.level(), clock.elapsed()), (StopLevel::Hard, CANCELLING));
     }
 
     #[test]

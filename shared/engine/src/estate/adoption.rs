@@ -7,8 +7,8 @@ use crate::environment::identifiers::{PlanId, Principal, RunId, WriteId, hexadec
 use crate::estate::TransactionConfig;
 use crate::object::StoredObject;
 use crate::record::body::{
-    ClaimState, Decided, DecisionBody, FORMAT, InstanceBody, ObjectBody, Phase, RecordKind,
-    TransactionBody, UnknownFields, WrittenBy, decode, encode,
+    ClaimState, Decided, DecisionBody, DoubtDetails, FORMAT, InstanceBody, ObjectBody, Phase,
+    RecordKind, TransactionBody, UnknownFields, WrittenBy, decode, encode,
 };
 use records::{Key, StoreError, Version};
 use values::address::ResourceInstance;
@@ -105,6 +105,18 @@ pub enum AdoptionError {
         /// The instance.
         address: Box<ResourceInstance>,
         /// When that is over, seconds since the epoch.
+        until: i64,
+    },
+    /// A takeover may be updating the object in order to adopt it.
+    #[error(
+        "another run began to adopt the object of {address}, and its update may take effect until {}. Nothing was \
+         changed. If the create is still in doubt after that time, run this command again",
+        moment(*until)
+    )]
+    BeingAdopted {
+        /// The instance.
+        address: Box<ResourceInstance>,
+        /// Seconds since the epoch.
         until: i64,
     },
     /// The file is not a result for this instance.
@@ -222,8 +234,8 @@ impl Estate {
         self.take(address, found, kept, Decided::AdoptFile(file.to_owned()), by).await
     }
 
-    /// Records an object that a provider has found, where a create was in doubt: as tainted, where provisioners were to
-    /// run on it and did not.
+    /// Records an object that a provider has found, for a create that is in doubt. It is never tainted, even if its provisioners did
+    /// not run.
     ///
     /// # Errors
     /// Where nothing is in doubt, or the instance has an object; where a transaction works on it.
@@ -287,6 +299,7 @@ impl Estate {
             let run = self.note(address, Decided::DismissDoubt, by).await?;
             // Nothing was made: what was put aside for it is current again.
             let put_aside = body.doubt.take().and_then(|doubt| doubt.put_aside);
+            DoubtDetails::remove(&mut body.unknown);
             if body.object.is_none()
                 && let Some(object) = put_aside.and_then(|key| body.deposed.remove(&key))
             {
@@ -350,6 +363,11 @@ impl Estate {
                 }
             }
         }
+        let details = DoubtDetails::read(body.doubt.as_ref(), &body.unknown);
+        let reserved = details.and_then(|details| details.reserved_until);
+        if let Some(until) = reserved.filter(|until| self.clock.seconds() < *until) {
+            return Err(AdoptionError::BeingAdopted { address: Box::new(address.clone()), until });
+        }
         Ok(Found { key, body: Some(body), version: record.version })
     }
 
@@ -392,7 +410,7 @@ impl Estate {
         // A result settles what its own transaction left in doubt, and says nothing of another's.
         let doubt = before.as_ref().and_then(|b| b.doubt.clone());
         let doubt = doubt.filter(|d| !is_object && settles.as_ref() != Some(&d.transaction));
-        let adopted = InstanceBody {
+        let mut adopted = InstanceBody {
             kind: if live { RecordKind::Live } else { RecordKind::Tombstone },
             revision: if live { hexadecimal(&*self.random) } else { String::new() },
             write_id: WriteId::new(&*self.random),
@@ -403,6 +421,9 @@ impl Estate {
             moved_from: body.moved_from.clone().or(before.and_then(|b| b.moved_from)),
             ..body
         };
+        if adopted.doubt.is_none() {
+            DoubtDetails::remove(&mut adopted.unknown);
+        }
         let bytes = encode(&found.key, &adopted)?;
         self.written(
             swap_instance(&*self.store, &found.key, bytes, &found.version).await?,

@@ -3,8 +3,8 @@ use super::outputs::read_output;
 use super::{Estate, EstateError, EstateHeader};
 use crate::object::DeposedKey;
 use crate::record::body::{
-    BodyError, Claim, ClaimState, ClaimedAction, Doubt, InstanceBody, MovedFrom, RecordKind,
-    SharedAddresses, UnknownFields, WrittenBy, decode,
+    BodyError, Candidate, Claim, ClaimState, ClaimedAction, Doubt, DoubtDetails, InstanceBody,
+    MovedFrom, RecordKind, SharedAddresses, UnknownFields, WrittenBy, decode,
 };
 use crate::record::key::KeyKind;
 use crate::state::{InstanceState, Revision, State};
@@ -64,6 +64,12 @@ pub struct StrayFacts {
 }
 
 impl RecordFacts {
+    /// The objects that its create in doubt may have made.
+    #[doc(hidden)]
+    pub fn candidates(&self) -> Vec<Candidate> {
+        DoubtDetails::candidates(self.doubt.as_ref(), &self.unknown)
+    }
+
     /// Whether its object was moved away, and only the record's removal is still to come.
     pub(crate) fn is_void(&self) -> bool {
         self.kind == RecordKind::Live && self.revision.0.is_empty()

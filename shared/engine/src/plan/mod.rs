@@ -196,7 +196,7 @@ pub struct RefreshedInstance {
     /// Where its objects come from.
     pub seen: Seen,
     /// What a data source was read with. Its result does not tell: attributes that were left out may
-    /// be computed. `None` for a managed resource.
+    /// be computed. `None` for a managed resource, unless a command imports it.
     pub configuration: Option<values::Value>,
     /// The current object; `None` where the world has it no more.
     pub current: Option<crate::object::Object>,

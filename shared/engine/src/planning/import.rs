@@ -282,6 +282,30 @@ pub(super) fn report_undeclared(walk: &PlanWalk, addresses: &[ResourceInstance])
     }));
 }
 
+/// The arguments of an instance that a command imports, as far as they can be evaluated. Errors are not reported, because an
+/// import does not need a complete configuration.
+pub(super) async fn requested_configuration(
+    walk: &Arc<PlanWalk>,
+    declared: &Arc<Declared>,
+    address: &ResourceInstance,
+    data: &RepetitionData,
+) -> Option<Value> {
+    if walk.options.mode != PlanMode::RefreshOnly || !walk.options.imports.contains_key(address) {
+        return None;
+    }
+    let (walk, declared, module, data) =
+        (walk.clone(), declared.clone(), address.module.clone(), data.clone());
+    evaluating(move || {
+        let block = declared.block()?;
+        walk.context.evaluate(&module, &data, None, |evaluation| {
+            let config = evaluation.body(&block.config, &declared.schema.block);
+            evaluation.diagnostics = Default::default();
+            config
+        })
+    })
+    .await
+}
+
 /// Has the provider find an object, and reads it. `None` after an error.
 pub(super) async fn read(
     walk: &PlanWalk,

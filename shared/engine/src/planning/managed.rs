@@ -81,12 +81,13 @@ pub(crate) async fn plan(
     };
     let now = current.as_ref().and_then(|c| c.now.clone());
     if current.is_some() || !deposed.is_empty() {
+        let configuration = import::requested_configuration(walk, declared, address, data).await;
         walk.outcome.refreshed(
             address.clone(),
             RefreshedInstance {
                 provider: declared.provider_address.clone(),
                 seen: walk.seen(),
-                configuration: None,
+                configuration,
                 current: now.clone(),
                 deposed,
             },

@@ -4,7 +4,7 @@ pub mod in_memory;
 
 use crate::checks::CheckResults;
 use crate::object::DeposedKey;
-use crate::record::body::{Claim, ClaimedAction, ClaimedObject, ProvisionersStanding};
+use crate::record::body::{Candidate, Claim, ClaimedAction, ClaimedObject, ProvisionersStanding};
 use crate::state::{InstanceState, OutputState, State};
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
@@ -39,7 +39,7 @@ pub struct Call {
     pub sensitive_paths: Vec<Path>,
     /// A request token by which the provider finds what it was asked to create.
     pub token: Option<String>,
-    /// An identity, fixed by the configuration, by which what is created can be imported.
+    /// The key by which the object of a create can be found, with what else is needed to settle the create.
     pub import_identity: Option<serde_json::Value>,
     /// How far the provisioners are that run once the object is made, where it has any.
     pub provisioners: Option<ProvisionersStanding>,
@@ -125,7 +125,7 @@ pub enum Step {
     /// Nothing more is done to it, since something failed; its dependents are skipped by every later
     /// invocation too.
     Failed,
-    /// We stopped the provider while it worked: the next invocation waits for its read to settle.
+    /// The object is recorded before its call has finished. Only earlier releases write this.
     Unfinished,
     /// The object is made, and its provisioners are left to the next invocation.
     BeforeProvisioners,
@@ -224,6 +224,32 @@ pub trait Recorder: Send + Sync {
     async fn doubt(&self, address: &ResourceInstance, claim: &Claim) -> Result<(), RecordError> {
         let _ = (address, claim);
         Ok(())
+    }
+
+    /// Like [`Recorder::doubt`], with the objects that the create may have made.
+    #[doc(hidden)]
+    async fn doubt_with(
+        &self,
+        address: &ResourceInstance,
+        claim: &Claim,
+        candidates: Vec<Candidate>,
+    ) -> Result<(), RecordError> {
+        let _ = candidates;
+        self.doubt(address, claim).await
+    }
+
+    /// The candidates of the instance's doubt.
+    #[doc(hidden)]
+    fn candidates(&self, address: &ResourceInstance) -> Vec<Candidate> {
+        let _ = address;
+        Vec::new()
+    }
+
+    /// This transaction's claim on the instance, as it is recorded now.
+    #[doc(hidden)]
+    fn claim(&self, address: &ResourceInstance) -> Option<Claim> {
+        let _ = address;
+        None
     }
 
     /// What a read of the world, or the configuration alone, says of an instance that no action

@@ -2,7 +2,7 @@ use super::PLAN_AGAIN;
 use crate::estate::{EstateReading, RecordFacts};
 use crate::plan::changes::Action;
 use crate::plan::dependents::{Leaving, SelfReferringModules};
-use crate::record::body::{Claim, ClaimState, Doubt, TransactionBody, WrittenBy};
+use crate::record::body::{Candidate, Claim, ClaimState, Doubt, TransactionBody, WrittenBy};
 use crate::saved_plan::{SavedPlan, SetMember};
 use crate::stages::verdict::{Outcome, RejectCode, Stage, Verdict};
 use crate::state::InstanceState;
@@ -32,7 +32,7 @@ pub fn check_records(plan: &SavedPlan, reading: &EstateReading, others: &Others)
             verdicts.extend(moved_since(address, member, Some(facts)));
         }
         if let Some(doubt) = &facts.doubt {
-            verdicts.push(doubtful(address, doubt));
+            verdicts.push(doubtful(address, doubt, &facts.candidates()));
         }
     }
     let deleted = deleted(plan, reading);
@@ -71,11 +71,28 @@ fn in_doubt(address: &ResourceInstance, message: String) -> Verdict {
     ))
 }
 
-/// That an object may exist which no record describes.
-pub(crate) fn doubtful(address: &ResourceInstance, doubt: &Doubt) -> Verdict {
+/// The verdict for an instance whose create is in doubt.
+pub(crate) fn doubtful(
+    address: &ResourceInstance,
+    doubt: &Doubt,
+    candidates: &[Candidate],
+) -> Verdict {
     let message =
         format!("transaction {} may have created an unrecorded object", doubt.transaction);
-    in_doubt(address, message)
+    with_candidates(address, message, candidates)
+}
+
+fn with_candidates(address: &ResourceInstance, message: String, found: &[Candidate]) -> Verdict {
+    if found.is_empty() {
+        return in_doubt(address, message);
+    }
+    let findings: String = found.iter().map(|one| format!("; {}", one.finding())).collect();
+    let commands: Vec<_> = found.iter().map(|one| format!("`{}`", one.command(address))).collect();
+    in_doubt(address, message + &findings).remedy(format!(
+        "if that transaction created it, run {}; if it created nothing, run `plumb dismiss {}`",
+        commands.join(" or "),
+        shell_quoted(&address)
+    ))
 }
 
 fn moved_since(
@@ -217,7 +234,7 @@ fn doubtful_dependents(
             "transaction {} may have created an unrecorded object that depends on {on}, which the plan deletes",
             doubt.transaction
         );
-        verdicts.push(in_doubt(address, message));
+        verdicts.push(with_candidates(address, message, &facts.candidates()));
     }
     verdicts
 }

@@ -5,7 +5,8 @@ use super::{Member, Settler, Transaction, TransactionError};
 use crate::environment::identifiers::{PlanId, WriteId};
 use crate::estate::{EstateReading, Swapped, swap_instance};
 use crate::record::body::{
-    Claim, ClaimState, ClaimedAction, InstanceBody, RecordKind, TransactionBody, decode, encode,
+    Claim, ClaimState, ClaimedAction, DoubtDetails, InstanceBody, RecordKind, TransactionBody,
+    decode, encode,
 };
 use crate::stages::verdict::{RejectCode, Verdict};
 use crate::stages::{busy, doubtful, moved};
@@ -127,7 +128,8 @@ impl Transaction {
                 }
             }
             if let Some(doubt) = &body.doubt {
-                return Ok(Outcome::Refused(Box::new(doubtful(address, doubt))));
+                let candidates = DoubtDetails::candidates(Some(doubt), &body.unknown);
+                return Ok(Outcome::Refused(Box::new(doubtful(address, doubt, &candidates))));
             }
             let revision = match body.kind {
                 RecordKind::Live => body.revision.as_str(),

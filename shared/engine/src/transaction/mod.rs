@@ -15,6 +15,7 @@ mod members;
 mod others;
 mod progress;
 mod recorder;
+mod reservation;
 mod result;
 mod settling;
 mod takeover;
@@ -35,6 +36,8 @@ pub use recorder::{EstateRecorder, Spill};
 #[doc(hidden)]
 pub use result::Committed;
 pub use settling::{InFlight, Settled, Settler};
+#[doc(hidden)]
+pub use settling::{Reservation, Settlement};
 
 use crate::durations::RecordedDurations;
 use crate::environment::identifiers::{PlanId, Principal, RunId, WriteId};
@@ -399,6 +402,11 @@ impl Executing {
         let quiet = *self.quiet.get_or_init(|| clock.elapsed() + margin);
         let left = quiet.saturating_sub(clock.elapsed());
         Some(InFlightCalls::new(addresses, clock.now(), left))
+    }
+
+    /// The unanswered creates that another apply could look up. A commit would turn them into doubts.
+    pub(crate) fn creates_to_look_up(&self) -> Vec<ResourceInstance> {
+        self.recorder.creates_to_look_up()
     }
 
     /// Actions that the dead had begun, as far as this transaction comes upon them until its end.

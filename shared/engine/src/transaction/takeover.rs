@@ -3,7 +3,8 @@
 //! Every step is a compare-and-swap that another invocation may have made before, so a takeover that dies is
 //! gone on with by the next one; the transaction leaves the estate's list only once nothing is open.
 
-use super::settling::{InFlight, Settled, Settler};
+use super::reservation::{RecordReservation, Reserved};
+use super::settling::{InFlight, Settled, Settlement, Settler};
 use super::{Holder, Transaction, TransactionError, lease};
 use crate::environment::clock::moment;
 use crate::environment::identifiers::{PlanId, WriteId, hexadecimal};
@@ -12,8 +13,8 @@ use crate::estate::{
 };
 use crate::object::ObjectStatus;
 use crate::record::body::{
-    Claim, ClaimState, ClaimedAction, Doubt, InstanceBody, Phase, ProvisionersStanding, RecordKind,
-    TransactionBody, decode, encode,
+    Claim, ClaimState, ClaimedAction, DoubtDetails, InstanceBody, Phase, ProvisionersStanding,
+    RecordKind, TransactionBody, decode, encode,
 };
 use crate::state::InstanceState;
 use futures::stream::{self, StreamExt, TryStreamExt};
@@ -268,62 +269,45 @@ impl Transaction {
         let Some(facts) = reading.records.get(address) else { return Ok(false) };
         let Some(claim) = &facts.claim else { return Ok(false) };
         let key = self.estate.keys.instance(address)?;
-        let settled = match claim.state {
-            ClaimState::Claimed | ClaimState::Done => None,
-            ClaimState::Applying | ClaimState::Unfinished => {
-                let recorded = reading.state.instances.get(address);
-                let recorded = recorded.map(|s| (**s).clone()).unwrap_or_default();
-                let in_flight = InFlight {
-                    address: address.clone(),
-                    claim: claim.clone(),
-                    recorded,
-                    quiet: dead.quiet_from.get(&claim.attempt).copied().unwrap_or_default(),
-                };
-                let settled = match (claim.provisioners, settler) {
-                    // What was made is recorded, as tainted, and stays so.
-                    (Some(ProvisionersStanding::Begun), _) => {
-                        Settled::Known(Box::new(in_flight.recorded.clone()))
-                    }
-                    // The object is recorded, but its create did not finish.
-                    _ if (claim.state, claim.action)
-                        == (ClaimState::Unfinished, ClaimedAction::Create) =>
-                    {
-                        let mut state = in_flight.recorded.clone();
-                        if let Some(object) = &mut state.current {
-                            object.status = ObjectStatus::Tainted;
-                        }
-                        Settled::Known(Box::new(state))
-                    }
-                    (_, Some(settler)) => settler.settle(&in_flight).await,
-                    (_, None)
-                        if may_change_an_object(claim)
-                            && self.estate.clock.seconds() < in_flight.quiet =>
-                    {
-                        Settled::NotNow(format!(
-                            "it may still take effect until {}",
-                            moment(in_flight.quiet)
-                        ))
-                    }
-                    (_, None) => Settled::InDoubt,
-                };
-                if let Settled::NotNow(reason) = settled {
+        let (mut expected, mut settled) = (facts.version.clone(), None);
+        if matches!(claim.state, ClaimState::Applying | ClaimState::Unfinished) {
+            let recorded = reading.state.instances.get(address);
+            let in_flight = InFlight {
+                address: address.clone(),
+                claim: claim.clone(),
+                recorded: recorded.map(|s| (**s).clone()).unwrap_or_default(),
+                quiet: dead.quiet_from.get(&claim.attempt).copied().unwrap_or_default(),
+            };
+            let reservation = RecordReservation::new(self, &key, claim, &facts.version);
+            let settlement = self.outcome(&in_flight, settler, &reservation).await;
+            match (reservation.result()?, &settlement.settled) {
+                (Some(Reserved::Lost), _) => return Ok(false),
+                // The update may still take effect, so the doubt stays reserved.
+                (Some(Reserved::Won(_)), Settled::NotNow(_)) => return Ok(true),
+                (Some(Reserved::Won(version)), _) => expected = version,
+                (None, Settled::NotNow(reason)) => {
                     return Err(TransactionError::Unsettled {
                         address: Box::new(address.clone()),
                         run: dead.run.clone(),
                         principal: dead.principal.clone(),
-                        reason,
+                        reason: reason.clone(),
                     });
                 }
-                Some((settled, in_flight.recorded))
+                (None, _) => {}
             }
-        };
+            settled = Some((settlement, in_flight.recorded));
+        }
         let Some(record) = self.estate.store.get(&key).await? else { return Ok(false) };
-        if record.version != facts.version {
+        if record.version != expected {
             return Ok(false);
         }
         let mut body = decode::<InstanceBody>(&key, &record.body)?;
-        if let Some((settled, recorded)) = settled {
-            self.settle(&key, &mut body, claim, settled, &recorded).await?;
+        if expected != facts.version {
+            body.doubt = None;
+            DoubtDetails::remove(&mut body.unknown);
+        }
+        if let Some((settlement, recorded)) = settled {
+            self.settle(&key, &mut body, claim, settlement, &recorded).await?;
         }
         if facts.is_void() {
             // Its object is at another record already.
@@ -333,16 +317,46 @@ impl Transaction {
         self.put_body(&key, body, &record.version).await
     }
 
+    async fn outcome(
+        &self,
+        in_flight: &InFlight,
+        settler: Option<&dyn Settler>,
+        reservation: &RecordReservation<'_>,
+    ) -> Settlement {
+        let InFlight { claim, recorded, quiet, .. } = in_flight;
+        // The provider returned the object, but its create or its provisioners did not finish.
+        let is_incomplete = claim.provisioners == Some(ProvisionersStanding::Begun)
+            || (claim.state, claim.action) == (ClaimState::Unfinished, ClaimedAction::Create);
+        match settler {
+            _ if claim.found_object(recorded.current.as_ref()).is_some() => Settled::InDoubt.into(),
+            _ if is_incomplete => {
+                let mut state = recorded.clone();
+                if let Some(object) = &mut state.current {
+                    object.status = ObjectStatus::Tainted;
+                }
+                Settled::Known(Box::new(state)).into()
+            }
+            Some(settler) => settler.settle_and_finish(in_flight, reservation).await,
+            None if may_change_an_object(claim) && self.estate.clock.seconds() < *quiet => {
+                Settled::NotNow(format!("it may still take effect until {}", moment(*quiet))).into()
+            }
+            None => Settled::InDoubt.into(),
+        }
+    }
+
     async fn settle(
         &self,
         key: &Key,
         body: &mut InstanceBody,
         claim: &Claim,
-        settled: Settled,
+        settlement: Settlement,
         recorded: &InstanceState,
     ) -> Result<(), TransactionError> {
         let estate = &self.estate;
-        match settled {
+        if body.doubt_found_object(claim, estate.clock.seconds()) {
+            return Ok(());
+        }
+        match settlement.settled {
             Settled::Known(state) if state.same_objects(recorded) => {}
             Settled::Known(state) => {
                 let ours = self.lease.body().await;
@@ -352,7 +366,7 @@ impl Transaction {
                 body.depend_as_claimed(claim);
             }
             _ if claim.action == ClaimedAction::Create => {
-                body.doubt = Some(Doubt::about(claim, estate.clock.seconds()));
+                body.set_doubt(claim, estate.clock.seconds(), settlement.candidates);
             }
             // The object is known, and every plan reads it; what rests on what was recorded of it is stale.
             _ if body.kind == RecordKind::Live => {

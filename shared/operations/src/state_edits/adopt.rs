@@ -6,7 +6,7 @@ use crate::source::Source;
 use engine::Variables;
 use engine::environment::identifiers::{Principal, RunId};
 use engine::estate::{Adopted, Estate};
-use language::diagnostics::Diagnostics;
+use language::diagnostics::{Diagnostic, Diagnostics};
 use values::address::ResourceInstance;
 
 /// Records the result of a run that was kept beside its record; `run` where there are several.
@@ -62,15 +62,29 @@ pub async fn adopt_object(
     let ObjectRequest { source, variables, address, id } = request;
     // Before a provider is asked for anything.
     workplace.estate.check_doubtful(&address).await?;
-    let state = workplace.estate.read().await?.state;
+    let reading = workplace.estate.read().await?;
+    let doubt = reading.records.get(&address).and_then(|facts| facts.doubt.as_ref());
+    let is_unprovisioned = doubt.is_some_and(|doubt| doubt.unprovisioned);
     let context = workplace.context();
-    let (object, diagnostics) =
-        context.import(&source.configuration, variables, state, &address, &id).await;
+    let (object, mut diagnostics) = context
+        .import_created(&source.configuration, variables, reading.state, &address, &id)
+        .await;
     let adopted = match object {
         Some(object) => {
             Some(workplace.estate.adopt_object(&address, &id, &object, principal).await?)
         }
         None => None,
     };
+    if adopted.is_some() && is_unprovisioned {
+        diagnostics.push(unprovisioned(&address));
+    }
     Ok((adopted, diagnostics))
+}
+
+fn unprovisioned(address: &ResourceInstance) -> Diagnostic {
+    let detail = format!(
+        "The create of {address} was interrupted before its provisioners started, and they do not run for an adopted object. Do their work yourself, or run `plumb taint {}` to have the next apply replace the object.",
+        values::quote::shell_quoted(address)
+    );
+    Diagnostic::warning("Provisioners were not run", detail)
 }

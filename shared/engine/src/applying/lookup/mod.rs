@@ -1,19 +1,23 @@
 //! Finds the object of a create whose answer was lost.
 //!
-//! Before the create, [`Settling::locator`] works out a key from the configuration and checks that no object has it. The claim
-//! stores the key. An object that has it afterwards was made by that create.
+//! Before the create, [`Settling::search_for`] works out a key from the configuration and checks that no object has it. The claim
+//! stores the key. An object that has it afterwards may have been made by that create: [`super::adoption`] decides.
 
 mod aws;
+mod candidates;
+mod found;
+mod initial;
 mod locator;
 
+pub(super) use found::{Found, Lookup};
+
 use super::request_token;
-use super::settling::{Outcome, Settling};
+use super::settling::Settling;
 use crate::hashing::HashMap;
 use crate::object::Object;
 use crate::object::codec;
-use crate::object::read::read_request;
 use crate::provider::diagnostics::{CallFailure, accepted, not_deferred};
-use crate::record::body::Claim;
+use crate::record::body::{Claim, CreateIntent};
 use locator::Locator;
 use providers::{ImportResourceRequest, ProviderDiagnostic, ReadDataSourceRequest};
 use std::collections::BTreeMap;
@@ -68,6 +72,15 @@ impl Facts {
     }
 }
 
+/// How the object of a create can be found if the response is lost.
+pub(super) enum Search {
+    /// By this key, which no object has yet.
+    Key(serde_json::Value),
+    /// Only as a candidate among all objects of its type.
+    Listing,
+    Impossible,
+}
+
 /// An object that is about to be created.
 pub(super) struct NewObject<'a> {
     pub(super) config: &'a Value,
@@ -99,7 +112,7 @@ impl Settling<'_> {
 
     /// Whether an unanswered create can be sent again without making a second object.
     pub(super) fn is_repeatable(&self, claim: &Claim) -> bool {
-        let is_named = claim.import_identity.is_some();
+        let is_named = CreateIntent::of(claim).key.is_some();
         claim.token.is_some() || is_named && self.rule().is_some_and(|rule| rule.is_repeatable)
     }
 
@@ -116,31 +129,35 @@ impl Settling<'_> {
         }
     }
 
-    /// Whether a found object may still have defaults that its create was to remove, and that no plan would show.
-    pub(super) fn may_have_leftovers(&self, found: &Object) -> bool {
-        let cleared = self.rule().and_then(|rule| found.value.attribute(rule.cleared?));
-        cleared.is_some_and(|set| set.unmark().as_slice().is_some_and(|items| !items.is_empty()))
+    /// Works out how to find the object, before its create. A key that an object has already is useless, because that object
+    /// would be mistaken for the new one.
+    pub(super) async fn search_for(&self, new: &NewObject<'_>) -> Search {
+        let rule = self.rule();
+        let locator = match rule {
+            Some(rule) => self.locator_by(rule.method, new).await,
+            None => Locator::identity(self.schema, new.config),
+        };
+        let is_repeatable = rule.is_some_and(|rule| rule.is_repeatable);
+        let Some(locator) = locator else {
+            // Earlier releases would take the claim of such a setting for one with a key, and send its create again.
+            let can_list = !is_repeatable && self.list_config(None).is_some();
+            return if can_list { Search::Listing } else { Search::Impossible };
+        };
+        let is_usable = match rule {
+            Some(_) => is_repeatable || matches!(self.exists(&locator).await, Ok(false)),
+            None => self.is_unused_identity(&locator, new).await,
+        };
+        locator.into_claim().filter(|_| is_usable).map_or(Search::Impossible, Search::Key)
     }
 
-    /// The key to store before a create. There is none if the configuration does not fix one, or if an object has it already,
-    /// which would be mistaken for the new one.
-    pub(super) async fn locator(&self, new: &NewObject<'_>) -> Option<serde_json::Value> {
-        let Some(rule) = self.rule() else { return self.unused_identity(new).await?.into_claim() };
-        let locator = self.locator_by(rule.method, new).await?;
-        let is_usable = rule.is_repeatable || matches!(self.exists(&locator).await, Ok(false));
-        is_usable.then_some(locator)?.into_claim()
-    }
-
-    async fn unused_identity(&self, new: &NewObject<'_>) -> Option<Locator> {
-        let locator = Locator::identity(self.schema, new.config)?;
-        if new.replaced.and_then(|old| Locator::identity(self.schema, old)).as_ref()
-            == Some(&locator)
-        {
-            return None;
+    async fn is_unused_identity(&self, locator: &Locator, new: &NewObject<'_>) -> bool {
+        let replaced = new.replaced.and_then(|old| Locator::identity(self.schema, old));
+        if replaced.as_ref() == Some(locator) {
+            return false;
         }
         // Some providers report a missing object by failing the import.
-        let Ok(Some(imported)) = self.import_by(&locator).await else { return Some(locator) };
-        matches!(self.is_readable(&imported).await, Ok(false)).then_some(locator)
+        let Ok(Some(imported)) = self.import_by(locator).await else { return true };
+        matches!(self.is_readable(&imported).await, Ok(false))
     }
 
     async fn locator_by(&self, method: Method, new: &NewObject<'_>) -> Option<Locator> {
@@ -201,29 +218,46 @@ impl Settling<'_> {
         }
     }
 
-    /// An import may succeed without asking the remote system. Unlike [`Settling::read`], this is not shown to the user.
+    /// An import may succeed without asking the remote system.
     async fn is_readable(&self, imported: &Object) -> Result<bool, CallFailure> {
-        let request = read_request(self.context, self.schema, self.address, imported);
-        let (found, _) = accepted(self.provider.read_resource(request).await)?;
-        Ok(!found.state.is_null())
+        Ok(self.read_quietly(imported).await?.is_some())
     }
 
-    /// Looks for the object that the create of a claim may have made.
-    pub(super) async fn find_created(&self, claim: &Claim) -> Outcome {
-        let locator = match (&claim.token, &claim.import_identity) {
+    /// Looks for an object with the request token or the key of a claim.
+    pub(super) async fn look_up(&self, claim: &Claim) -> Lookup {
+        let locator = match (&claim.token, CreateIntent::of(claim).key) {
             (Some(token), _) => Locator::ImportId(request_token::import_id(token)),
-            (None, Some(json)) => Locator::from_claim(json),
-            (None, None) => return Outcome::InDoubt(Vec::new()),
+            (None, Some(json)) => Locator::from_claim(&json),
+            (None, None) => return Lookup::NoKey,
         };
-        match self.import_by(&locator).await {
-            Ok(Some(object)) => self.read(&object).await,
-            Ok(None) => Outcome::NotThere,
-            Err(failure) if claim.token.is_some() || matches!(locator, Locator::DataSource(_)) => {
-                Outcome::NotNow(self.diagnostics(failure))
+        let imported = match (self.import_by(&locator).await, &locator) {
+            (Ok(Some(imported)), _) => imported,
+            (Ok(None), _) => return Lookup::Absent,
+            (Err(failure @ CallFailure::Refused(_)), Locator::Identity(_)) => {
+                return Lookup::Refused(self.diagnostics(failure));
             }
-            // The import may have failed because the object is missing, or for any other reason.
-            Err(failure) => Outcome::InDoubt(self.diagnostics(failure)),
-        }
+            (Err(failure @ CallFailure::Refused(_)), Locator::ImportId(_))
+                if claim.token.is_none() =>
+            {
+                return Lookup::Inconclusive(self.diagnostics(failure));
+            }
+            (Err(failure), _) => return Lookup::Failed(self.diagnostics(failure)),
+        };
+        let object = match self.read_quietly(&imported).await {
+            Ok(Some(object)) => object,
+            Ok(None) => return Lookup::Absent,
+            Err(failure) => return Lookup::Failed(self.diagnostics(failure)),
+        };
+        let own_id = text(&object.value, "id");
+        let id = match locator {
+            Locator::ImportId(id) if claim.token.is_some() => own_id.or(Some(id)),
+            Locator::ImportId(id) => Some(id),
+            Locator::DataSource(arguments) => {
+                own_id.map(|id| in_region(id, arguments.get(aws::REGION)))
+            }
+            Locator::Identity(_) => own_id,
+        };
+        Lookup::Found(Box::new(Found { object, id }))
     }
 
     async fn import_by(&self, locator: &Locator) -> Result<Option<Object>, CallFailure> {
@@ -319,7 +353,7 @@ impl Settling<'_> {
     }
 }
 
-fn with_attributes<'a>(
+pub(super) fn with_attributes<'a>(
     object: &Value,
     changes: impl IntoIterator<Item = (&'a str, Value)>,
 ) -> Value {

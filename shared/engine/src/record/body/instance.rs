@@ -1,4 +1,4 @@
-use super::{Body, ObjectBody, ObjectStatusBody, PathBody, UnknownFields, WrittenBy};
+use super::{Body, ObjectBody, PathBody, UnknownFields, WrittenBy};
 use crate::environment::identifiers::{PlanId, WriteId};
 use crate::object::DeposedKey;
 use crate::plan::changes::Action;
@@ -86,7 +86,7 @@ pub struct Claim {
     /// A request token by which the provider finds what it was asked to create.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<String>,
-    /// An import identity that the configuration determines.
+    /// The key by which the object of a create can be found, with what else is needed to settle the create.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub import_identity: Option<serde_json::Value>,
     /// What is sensitive in what a create makes: the world does not tell whoever finds it there.
@@ -261,9 +261,6 @@ impl Doubt {
 
     /// Adds to the object, once it is found, what was known when it was made, whatever the configuration says by now.
     pub(crate) fn complete(&self, object: &mut ObjectBody) {
-        if self.unprovisioned {
-            object.status = ObjectStatusBody::Tainted;
-        }
         object.depend_on(&self.dependencies);
         object.sensitive_paths.extend(self.sensitive_paths.iter().cloned());
         object.create_before_destroy |= self.put_aside.is_some();

@@ -3,7 +3,9 @@
 //! Fields that this version does not know are kept when a body is written again; a format that it does
 //! not know is refused. Errors name the key and never quote the body, which may hold secrets.
 
+mod candidates;
 mod checks;
+mod create_intent;
 mod decision;
 mod estate;
 mod instance;
@@ -15,7 +17,11 @@ mod plan_key;
 mod transaction;
 mod workspace;
 
+#[doc(hidden)]
+pub use candidates::Candidate;
+pub(crate) use candidates::DoubtDetails;
 pub(crate) use checks::ChecksBody;
+pub(crate) use create_intent::{CreateIntent, IntendedValues};
 pub use decision::{Decided, DecisionBody};
 pub use estate::{EstateBody, Seal};
 pub use instance::{

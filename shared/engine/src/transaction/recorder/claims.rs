@@ -6,7 +6,7 @@ use crate::environment::identifiers::hexadecimal;
 use crate::estate::{Swapped, swap_instance};
 use crate::hashing::{HashMap, HashSet};
 use crate::record::body::{
-    Claim, ClaimState, ClaimedAction, Doubt, InstanceBody, JournalOutcome, PathBody,
+    Candidate, Claim, ClaimState, ClaimedAction, Doubt, InstanceBody, JournalOutcome, PathBody,
     ProvisionersStanding, RecordKind, decode, encode,
 };
 use crate::recorder::{Call, CallRefused, NothingMore, RecordError, Step};
@@ -131,8 +131,13 @@ impl EstateRecorder {
         let refused = |why: &dyn std::fmt::Display| not_begun(address, why);
         let key = self.estate.keys.instance(address).map_err(|e| refused(&e))?;
         let kind = Kind::Result(Mark { claim: Some(claim), doubt: None, outcome: None });
-        let body = self.body(&key, address, &state, slot, &kind).map_err(|e| refused(&e))?;
-        let encoded = encode(&key, &body).map_err(|e| refused(&e))?;
+        let mut body = self.body(&key, address, &state, slot, &kind).map_err(|e| refused(&e))?;
+        let mut encoded = encode(&key, &body).map_err(|e| refused(&e))?;
+        if self.estate.store.check_claim_size(&key, &encoded).is_err()
+            && body.claim.as_mut().is_some_and(Claim::drop_intended_values)
+        {
+            encoded = encode(&key, &body).map_err(|e| refused(&e))?;
+        }
         match swap_instance(&*self.estate.store, &key, encoded, &slot.version).await {
             Ok(Swapped::Written(version)) => {
                 self.wrote(address, version, body, state);
@@ -207,11 +212,15 @@ impl EstateRecorder {
         &self,
         address: &ResourceInstance,
         claim: &Claim,
+        candidates: Vec<Candidate>,
     ) -> Result<(), RecordError> {
         let mut mark = self.mark(address, Step::Failed);
         mark.outcome = Some(JournalOutcome::InDoubt);
-        mark.doubt = Some(Doubt::about(claim, self.estate.clock.seconds()));
-        let state = self.slot(address).state.clone();
+        mark.doubt = Some((Doubt::about(claim, self.estate.clock.seconds()), candidates));
+        let mut state = (*self.slot(address).state).clone();
+        if claim.found_object(state.current.as_ref()).is_some() {
+            state.current = None;
+        }
         self.put(address, &state, Kind::Result(mark)).await
     }
 
@@ -242,10 +251,17 @@ impl EstateRecorder {
         let slots = lock(&self.slots);
         let unanswered = |(address, slot): (&ResourceInstance, &Arc<Slot>)| {
             let claim = self.own_claim(slot)?;
-            let lost = claim.state == ClaimState::Applying && slot.stray.is_none();
+            let is_open = claim.state == ClaimState::Applying
+                || claim.found_object(slot.state.current.as_ref()).is_some();
+            let lost = is_open && slot.stray.is_none();
             lost.then(|| (address.clone(), claim))
         };
         slots.iter().filter_map(unanswered).collect()
+    }
+
+    pub(crate) fn creates_to_look_up(&self) -> Vec<ResourceInstance> {
+        let creates = self.unanswered().into_iter().filter(|(_, claim)| claim.can_be_looked_up());
+        creates.map(|(address, _)| address).collect()
     }
 
     /// Instances whose update or delete was begun and never answered: it may still reach the world, and a plan that has read
@@ -267,17 +283,20 @@ impl EstateRecorder {
                 let ours = body
                     .claim
                     .as_ref()
-                    .is_some_and(|c| c.transaction == *plan && c.state == ClaimState::Applying);
+                    .is_some_and(|c| c.transaction == *plan && c.state == claim.state);
                 if !ours {
                     return false;
                 }
                 if let Some(claim) = &mut body.claim {
                     (claim.state, claim.failed) = (ClaimState::Done, true);
                 }
+                if body.doubt_found_object(&claim, now) {
+                    return true;
+                }
                 match (claim.provisioners, claim.action) {
                     // What was made is recorded, as tainted.
                     (Some(ProvisionersStanding::Begun), _) => {}
-                    (_, ClaimedAction::Create) => body.doubt = Some(Doubt::about(&claim, now)),
+                    (_, ClaimedAction::Create) => body.set_doubt(&claim, now, Vec::new()),
                     _ if body.kind == RecordKind::Live => {
                         body.revision = hexadecimal(&*self.estate.random);
                         body.depend_as_claimed(&claim);

@@ -12,8 +12,8 @@ use crate::estate::{
 };
 use crate::hashing::HashMap;
 use crate::record::body::{
-    Claim, Doubt, FORMAT, InstanceBody, JournalEntry, JournalOutcome, MovedFrom, ObjectBody,
-    RecordKind, UnknownFields, WrittenBy, decode, encode,
+    Candidate, Claim, Doubt, DoubtDetails, FORMAT, InstanceBody, JournalEntry, JournalOutcome,
+    MovedFrom, ObjectBody, RecordKind, UnknownFields, WrittenBy, decode, encode,
 };
 use crate::recorder::{
     Call, CallRefused, InvocationStanding, NothingMore, OutputsWritten, RecordError, Recorder,
@@ -96,7 +96,7 @@ enum Kind {
 #[derive(Clone, Default, PartialEq)]
 struct Mark {
     claim: Option<Claim>,
-    doubt: Option<Doubt>,
+    doubt: Option<(Doubt, Vec<Candidate>)>,
     /// For the journal; `None` where something begins, or goes on.
     outcome: Option<JournalOutcome>,
 }
@@ -198,6 +198,14 @@ impl EstateRecorder {
             Kind::Refresh | Kind::Result(_) | Kind::Moved(..) => hexadecimal(&*self.estate.random),
         };
         let carried = slot.carried.as_deref();
+        let mut unknown = carried.map_or_else(UnknownFields::new, |c| c.unknown.clone());
+        let doubt = match kind {
+            Kind::Result(Mark { doubt: Some((doubt, candidates)), .. }) => {
+                DoubtDetails::new(doubt, candidates.clone()).write(&mut unknown);
+                Some(doubt.clone())
+            }
+            _ => carried.and_then(|c| c.doubt.clone()),
+        };
         Ok(InstanceBody {
             format: FORMAT,
             address: address.to_string(),
@@ -221,11 +229,8 @@ impl EstateRecorder {
                 Kind::Refresh => carried.and_then(|c| c.claim.clone()),
                 Kind::Result(mark) | Kind::Moved(_, mark) => mark.claim.clone(),
             },
-            doubt: match kind {
-                Kind::Result(Mark { doubt: Some(doubt), .. }) => Some(doubt.clone()),
-                _ => carried.and_then(|c| c.doubt.clone()),
-            },
-            unknown: carried.map_or_else(UnknownFields::new, |c| c.unknown.clone()),
+            doubt,
+            unknown,
         })
     }
 
@@ -475,8 +480,25 @@ impl Recorder for EstateRecorder {
     }
 
     async fn doubt(&self, address: &ResourceInstance, claim: &Claim) -> Result<(), RecordError> {
+        self.doubt_with(address, claim, Vec::new()).await
+    }
+
+    async fn doubt_with(
+        &self,
+        address: &ResourceInstance,
+        claim: &Claim,
+        candidates: Vec<Candidate>,
+    ) -> Result<(), RecordError> {
         let _turn = self.turns.end_of_call(address).await;
-        self.put_doubt(address, claim).await
+        self.put_doubt(address, claim, candidates).await
+    }
+
+    fn candidates(&self, address: &ResourceInstance) -> Vec<Candidate> {
+        self.slot(address).carried.as_deref().map(RecordFacts::candidates).unwrap_or_default()
+    }
+
+    fn claim(&self, address: &ResourceInstance) -> Option<Claim> {
+        self.own_claim(&self.slot(address))
     }
 
     async fn write_moved(

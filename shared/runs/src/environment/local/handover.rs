@@ -24,7 +24,7 @@ impl Handover {
 
     /// Interrupts the engine that is working here now. Later work is not affected.
     pub(crate) fn interrupt(&self) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).stop.request();
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).stop.cancel();
     }
 
     /// What somebody who begins to work here listens to. One works here at a time.

@@ -1,0 +1,120 @@
+//! Compares a found object with the plan.
+//!
+//! A contradiction is something that the object has and the plan does not: another value, an extra tag or an extra element. A
+//! blank value is none, because it may be work that the create had not done yet.
+
+use super::PlannedObject;
+use crate::applying::settling::Settling;
+use std::sync::Arc;
+use values::{Kind, Value};
+
+/// Whether a value is null, zero or empty, or consists of blocks that have only such values.
+pub(crate) fn is_blank(value: &Value) -> bool {
+    match value.kind() {
+        Kind::Null(_) => true,
+        Kind::Unknown(..) => false,
+        Kind::Bool(set) => !set,
+        Kind::Number(number) => number.is_zero(),
+        Kind::String(text) => text.is_empty(),
+        Kind::Map(_, entries) => entries.is_empty(),
+        Kind::Object(attributes) => attributes.values().all(is_blank),
+        Kind::List(_, items) | Kind::Set(_, items) | Kind::Tuple(items) => {
+            items.iter().all(|item| matches!(item.kind(), Kind::Object(_)) && is_blank(item))
+        }
+    }
+}
+
+/// Whether `found` has something that `planned` does not. Both are without marks.
+pub(crate) fn contradicts(found: &Value, planned: &Value) -> bool {
+    if !found.is_known() || !planned.is_known() || is_blank(found) || found == planned {
+        return false;
+    }
+    match (found.kind(), planned.kind()) {
+        (Kind::Object(found), Kind::Object(planned))
+        | (Kind::Map(_, found), Kind::Map(_, planned)) => found
+            .iter()
+            .any(|(name, found)| planned.get(name).is_none_or(|own| contradicts(found, own))),
+        (Kind::List(_, found), Kind::List(_, planned))
+        | (Kind::Tuple(found), Kind::Tuple(planned)) => {
+            found.len() > planned.len()
+                || found.iter().zip(planned.iter()).any(|(found, own)| contradicts(found, own))
+        }
+        (Kind::Set(_, found), Kind::Set(_, planned)) => {
+            found.iter().any(|found| planned.iter().all(|own| contradicts(found, own)))
+        }
+        (Kind::String(found), Kind::String(planned)) => !is_same_document(found, planned),
+        _ => true,
+    }
+}
+
+fn is_same_document(first: &str, second: &str) -> bool {
+    let document = |text| serde_json::from_str::<serde_json::Map<_, _>>(text).ok();
+    document(first).is_some_and(|first| Some(first) == document(second))
+}
+
+impl Settling<'_> {
+    /// The top-level attributes in which `found` contradicts the plan. `updated` is the provider's plan from `found` to the
+    /// configuration: a difference that the provider would not change, such as the form of a policy, does not count.
+    pub(super) fn contradictions(
+        &self,
+        found: &Value,
+        create: &PlannedObject,
+        updated: &Value,
+    ) -> Vec<Arc<str>> {
+        let differs = |name: &str, found: &Value| {
+            let (config, planned) =
+                (create.config.attribute(name)?, create.planned.attribute(name)?);
+            let (found, updated) = (self.without_initial(name, found), updated.attribute(name)?);
+            let is_computed = self.schema.block.attributes.get(name).is_some_and(|a| a.computed);
+            Some(if is_blank(&config) && self.starts_empty(name) {
+                !is_blank(&found)
+            } else if config.is_null() && is_computed {
+                // The provider chose the value, as it does for default tags. That of a takeover may be configured otherwise.
+                !is_blank(&planned)
+                    && (contradicts(&found, &planned) || contradicts(&updated, &planned))
+            } else {
+                contradicts(&found, &planned)
+                    && (!updated.is_known() || contradicts(&found, &updated))
+            })
+        };
+        let attributes = found.as_map().into_iter().flatten();
+        let differing = attributes.filter(|(name, value)| differs(name, value).unwrap_or(true));
+        differing.map(|(name, _)| name.clone()).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use values::Type;
+
+    fn tags(pairs: &[(&str, &str)]) -> Value {
+        Value::map(Type::String, pairs.iter().map(|(key, text)| (*key, Value::string(text))))
+    }
+
+    fn set(items: &[&str]) -> Value {
+        Value::set(Type::String, items.iter().map(Value::string).collect())
+    }
+
+    #[test]
+    fn only_what_the_object_has_and_the_plan_does_not_is_a_contradiction() {
+        let text = Value::string;
+        for (found, planned, expected) in [
+            (tags(&[]), tags(&[("a", "1")]), false),
+            (tags(&[("a", "1")]), tags(&[("a", "1"), ("b", "2")]), false),
+            (tags(&[("a", "2")]), tags(&[("a", "1")]), true),
+            (tags(&[("a", "1"), ("b", "")]), tags(&[("a", "1")]), true),
+            (tags(&[("a", "1")]), Value::null(Type::map(Type::String)), true),
+            (set(&["a"]), set(&["a", "b"]), false),
+            (set(&["a", "c"]), set(&["a", "b"]), true),
+            (Value::number(0_i64), Value::number(30_i64), false),
+            (Value::number(7_i64), Value::number(30_i64), true),
+            (Value::from(true), Value::from(false), true),
+            (text("x"), Value::unknown(Type::String), false),
+            (text(r#"{"a": 1, "b": 2}"#), text(r#"{"b":2,"a":1}"#), false),
+            (text(r#"{"a": 1}"#), text(r#"{"a": 2}"#), true),
+        ] {
+            assert_eq!(contradicts(&found, &planned), expected, "{found:?} {planned:?}");
+        }
+    }
+}

@@ -1,0 +1,89 @@
+//! Lists the objects that a create without a key may have made. They are only shown, and never adopted.
+
+use super::{Found, aws, in_region, text, with_attributes};
+use crate::applying::adoption::{
+    CreationTime, Objection, PlannedObject, UnansweredCreate, contradicts, is_blank,
+};
+use crate::applying::settling::Settling;
+use crate::object::Object;
+use crate::object::codec::mark_by_schema;
+use crate::record::body::Candidate;
+use providers::{ListRequest, ListedObject};
+use std::ops::ControlFlow;
+use std::time::Duration;
+use values::Value;
+
+/// How many objects are examined, and for how long. A provider may read each one.
+const MAX_LISTED: i64 = 1000;
+const MAX_LISTING_TIME: Duration = Duration::from_secs(30);
+
+const MAX_SHOWN: usize = 5;
+
+impl Settling<'_> {
+    /// The configuration that lists all objects of the type, if the provider can do that without arguments.
+    pub(super) fn list_config(&self, region: Option<&String>) -> Option<Value> {
+        let schemas = self.context.pool.schema(&self.configured.provider)?;
+        let block = &schemas.lists.get(&self.address.resource.ty)?.block;
+        if block.attributes.values().any(|attribute| attribute.required) {
+            return None;
+        }
+        let region = region.filter(|_| block.attributes.contains_key(aws::REGION));
+        Some(with_attributes(&block.empty_value(), region.map(|r| (aws::REGION, Value::string(r)))))
+    }
+
+    /// The unrecorded objects that do not contradict the configuration, closest first. A listing that fails shows fewer.
+    pub(crate) async fn list_candidates(&self, create: &UnansweredCreate<'_>) -> Vec<Candidate> {
+        let planned = create.planned.filter(|_| create.claim.can_be_looked_up());
+        let Some(planned) = planned else { return Vec::new() };
+        let region = text(&planned.config, aws::REGION);
+        let Some(config) = self.list_config(region.as_ref()) else { return Vec::new() };
+        let ty = self.address.resource.ty.clone();
+        let request = ListRequest { ty, config, include_resource: true, limit: MAX_LISTED };
+        let mut similar = Vec::new();
+        let mut take = |listed: ListedObject| {
+            let is_new = |o: &Value| !CreationTime::of(self.schema, o).precedes(create.started());
+            let object = listed.object.filter(is_new);
+            similar.extend(object.and_then(|o| Some((missing_arguments(&o, planned)?, o))));
+            ControlFlow::Continue(())
+        };
+        tokio::select! {
+            biased;
+            _ = self.provider.list(request, &mut take) => {}
+            () = self.context.environment.clock.sleep(MAX_LISTING_TIME) => {}
+        }
+        similar.sort_by_key(|(missing, _)| *missing);
+        let recorded = self.recorded_ids();
+        let unrecorded = similar.into_iter().filter_map(|(_, object)| {
+            let id = text(&object, "id").filter(|id| !recorded.contains(id))?;
+            let object = Object::of(mark_by_schema(self.schema, &object));
+            Some(Found { object, id: Some(in_region(id, region.as_ref())) })
+        });
+        let shown = unrecorded.take(MAX_SHOWN);
+        shown.map(|found| Objection::HasNoKey.against(found.shown_id(create.claim))).collect()
+    }
+
+    /// The IDs of the objects of this type that the plan knows.
+    fn recorded_ids(&self) -> crate::hashing::HashSet<String> {
+        let instances = self.prior.instances.iter();
+        let same_type = instances.filter(|(at, _)| at.resource.ty == self.address.resource.ty);
+        let objects = same_type.flat_map(|(_, own)| own.current.iter().chain(own.deposed.values()));
+        let id = |attributes: &str| {
+            let attributes: serde_json::Value = serde_json::from_str(attributes).ok()?;
+            Some(attributes.get("id")?.as_str()?.to_owned())
+        };
+        objects.filter_map(|object| id(&object.attributes)).collect()
+    }
+}
+
+/// How many configured arguments an object lacks. `None` if it contradicts one.
+fn missing_arguments(object: &Value, create: &PlannedObject) -> Option<usize> {
+    let mut missing = 0;
+    for (name, _) in create.config.as_map()?.iter().filter(|(_, value)| !is_blank(value)) {
+        let (found, planned) = (object.attribute(name)?, create.planned.attribute(name)?);
+        if !planned.is_null() && contradicts(&found, &planned) {
+            return None;
+        }
+        missing += usize::from(is_blank(&found));
+    }
+    Some(missing)
+}
