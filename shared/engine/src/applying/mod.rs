@@ -39,7 +39,7 @@ pub use takeover::ProviderSettler;
 pub(crate) use takeover::{Takeover, asked, settle, settled_without_asking};
 
 use crate::checks::CheckResults;
-use crate::durations::CallSchedule;
+use crate::durations::{CallSchedule, PlanFacts};
 use crate::environment::stop::{Deadline, StopCause, StopLevel};
 use crate::ephemeral;
 use crate::evaluation::declared_action;
@@ -186,6 +186,7 @@ pub(crate) struct ApplyWalk {
     instances: HashMap<ConfigResource, Vec<ResourceInstance>>,
     /// What runs when resources are destroyed that nothing declares any more.
     removed: RemovedProvisioners,
+    plan_facts: PlanFacts,
     deposed: HashMap<ResourceInstance, DeposedKey>,
     /// Instances whose records are not where the plan wants them, since moving or importing failed.
     unmoved: BTreeSet<ResourceInstance>,
@@ -394,6 +395,7 @@ pub(crate) async fn apply(
     unmoved.extend(unimported);
     let walk_state = Arc::new(ApplyWalk {
         context: Arc::new(context),
+        plan_facts: PlanFacts::of(&plan),
         plan,
         recorder,
         records,

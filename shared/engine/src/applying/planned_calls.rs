@@ -1,7 +1,7 @@
 //! The provider calls that each vertex of the apply graph makes.
 
 use super::provisioning::RemovedProvisioners;
-use crate::durations::{CallKind, PlannedCall};
+use crate::durations::{CallKind, PlanFacts, PlannedCall};
 use crate::graph::vertex::Vertex;
 use crate::hashing::HashMap;
 use crate::object::DeposedKey;
@@ -16,6 +16,7 @@ pub(super) struct PlannedCalls<'a> {
     configuration: &'a Configuration,
     plan: &'a Plan,
     removed: RemovedProvisioners,
+    facts: PlanFacts,
     changes: HashMap<(&'a ResourceInstance, Option<&'a DeposedKey>), &'a ResourceInstanceChange>,
     commands: HashMap<&'a ActionInstance, &'a ActionInvocation>,
 }
@@ -29,6 +30,7 @@ impl<'a> PlannedCalls<'a> {
             configuration,
             plan,
             removed: RemovedProvisioners::find(configuration),
+            facts: PlanFacts::of(plan),
             changes: changes.map(|it| ((&it.address, it.deposed.as_ref()), it)).collect(),
             commands: commands.map(|it| (&it.address, it)).collect(),
         }
@@ -56,7 +58,7 @@ impl<'a> PlannedCalls<'a> {
             _ => CallKind::Create,
         };
         let provisioned = self.removed.any_run_with(self.configuration, change, kind);
-        Some(PlannedCall::of_change(change, kind, provisioned))
+        Some(PlannedCall::of_change(change, kind, provisioned, self.configuration, &self.facts))
     }
 
     /// The actions that a vertex invokes. Those before a replacement count with its create.

@@ -1,8 +1,12 @@
 //! The facts about a planned provider call that its duration depends on.
 
-use super::parse;
+use super::estimate::SLOW;
+use super::table::{self, Condition, Listing};
+use super::{PlanFacts, parse};
 use crate::plan::actions::ActionInvocation;
 use crate::plan::changes::ResourceInstanceChange;
+use language::module::Configuration;
+use language::syntax::ast::Body;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,7 +21,16 @@ const WITHOUT_REMOTE_EFFECTS: [&str; 4] = ["null", "random", "time", "tls"];
 const SDK_TIMEOUTS: &str = "e2bfb730-ecaa-11e6-8f88-34363bc7c4c0";
 
 /// Stands for the object as a whole among the attributes of a call.
-pub(super) const WHOLE_OBJECT: &str = "*";
+const WHOLE_OBJECT: &str = "*";
+
+/// Stands for the attributes of an update of tags alone, which therefore has a history of its own.
+const TAGS_ALONE: &str = "*tags";
+
+/// Stands for the object of a delete that a conditional row applies to, so that it does not make ordinary deletes look slow.
+const CONDITIONAL_DELETE: &str = "*conditional";
+
+/// The attributes that an update of tags alone may change. A change of `timeouts` is not sent to the remote system.
+const TAG_UPDATE_ATTRIBUTES: [&str; 3] = ["tags", "tags_all", "timeouts"];
 
 /// Whether a provider's calls can change anything outside the record. An interrupted call that cannot is simply made again.
 pub(crate) fn has_remote_effects(provider: &ProviderAddress) -> bool {
@@ -63,12 +76,12 @@ pub(super) enum Work {
     /// Nothing but a configured sleep, which may be zero. Interrupting it does no harm.
     Sleep(Duration),
     /// A remote system, or a provisioner.
-    Remote(RemoteWork),
+    Remote(Box<RemoteWork>),
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct RemoteWork {
-    /// The top-level attributes that the call sets or changes.
+    /// The top-level attributes that the call sets or changes. Its duration is recorded under each.
     pub(super) attributes: BTreeSet<Arc<str>>,
     /// The address of the resource block, if provisioners run: their time says nothing about other resources of the type.
     pub(super) provisioned: Option<Arc<str>>,
@@ -76,6 +89,9 @@ pub(super) struct RemoteWork {
     pub(super) configured_timeout: Option<Duration>,
     /// The provider's default timeout.
     pub(super) declared_timeout: Option<Duration>,
+    pub(super) listing: Listing,
+    /// The table's estimate, if the call changes only tags and that is quick for its type.
+    pub(super) tag_update: Option<Duration>,
 }
 
 impl PlannedCall {
@@ -84,6 +100,8 @@ impl PlannedCall {
         change: &ResourceInstanceChange,
         kind: CallKind,
         provisioned: bool,
+        configuration: &Configuration,
+        facts: &PlanFacts,
     ) -> PlannedCall {
         let ty = change.address.resource.ty.clone();
         let object = if kind == CallKind::Delete { &change.before } else { &change.after };
@@ -92,12 +110,33 @@ impl PlannedCall {
             None => Work::Sleep(sleep(&ty, kind, object)),
             // Only sensitivity changes, which needs no call.
             Some(attributes) if attributes.is_empty() => Work::Sleep(Duration::ZERO),
-            Some(attributes) => Work::Remote(RemoteWork {
-                attributes,
-                provisioned: provisioned.then(|| change.address.config().to_string().into()),
-                configured_timeout: configured_timeout(object, kind),
-                declared_timeout: declared_timeout(&change.private, kind),
-            }),
+            Some(attributes) => {
+                let resource = change.address.config();
+                let listing = table::lookup(&ty, kind, |condition| match condition {
+                    Condition::Sets(name) if kind == CallKind::Update => attributes.contains(name),
+                    Condition::Sets(name) | Condition::Has(name) => has(object, name),
+                    Condition::PlanRemoves(removal) => facts.removes(removal),
+                });
+                let tag_update = listing.tag_update.filter(|_| {
+                    let block = configuration.resource(&resource).map(|block| &*block.config);
+                    kind == CallKind::Update && are_tags(&attributes, &listing, object, block)
+                });
+                let attributes = match kind {
+                    CallKind::Update if tag_update.is_some() => [TAGS_ALONE.into()].into(),
+                    CallKind::Delete if listing.conditional.is_some() => {
+                        [CONDITIONAL_DELETE.into()].into()
+                    }
+                    _ => attributes,
+                };
+                Work::Remote(Box::new(RemoteWork {
+                    attributes,
+                    provisioned: provisioned.then(|| resource.to_string().into()),
+                    configured_timeout: configured_timeout(object, kind),
+                    declared_timeout: declared_timeout(&change.private, kind),
+                    listing,
+                    tag_update,
+                }))
+            }
         };
         PlannedCall { address: change.address.to_string(), ty, kind, work }
     }
@@ -108,12 +147,14 @@ impl PlannedCall {
             address: invocation.address.to_string(),
             ty: invocation.address.action.ty.clone(),
             kind: CallKind::Invoke,
-            work: Work::Remote(RemoteWork {
+            work: Work::Remote(Box::new(RemoteWork {
                 attributes: [WHOLE_OBJECT.into()].into(),
                 provisioned: None,
                 configured_timeout: configured_timeout(&invocation.config, CallKind::Invoke),
                 declared_timeout: None,
-            }),
+                listing: Listing::default(),
+                tag_update: None,
+            })),
         }
     }
 }
@@ -135,14 +176,53 @@ fn attributes(change: &ResourceInstanceChange, kind: CallKind) -> BTreeSet<Arc<s
             set.map(|(name, _)| name.clone()).chain(whole).collect()
         }
         CallKind::Update => {
-            let before = change.before.unmark_deep();
-            let changed = planned.filter(|(name, value)| {
-                !value.is_wholly_known() || before.attribute(name).as_ref() != Some(*value)
-            });
+            let changed = planned.filter(|(name, _)| differs(change, name));
             changed.map(|(name, _)| name.clone()).collect()
         }
         CallKind::Delete | CallKind::Invoke => whole.collect(),
     }
+}
+
+/// Whether an update may change an attribute.
+pub(super) fn differs(change: &ResourceInstanceChange, name: &str) -> bool {
+    let of = |object: &Value| object.attribute(name).map(|value| value.unmark_deep());
+    let after = of(&change.after);
+    after.as_ref().is_some_and(|value| !value.is_wholly_known()) || after != of(&change.before)
+}
+
+/// Whether an object may have an attribute set. SDKv2 stores an empty string or zero for one that is not.
+pub(super) fn has(object: &Value, name: &str) -> bool {
+    object.attribute(name).map(|value| value.unmark()).is_some_and(|value| {
+        let is_zero = value.as_str() == Some("") || value.as_number().is_some_and(|n| n.is_zero());
+        !value.is_known() || is_set(&value) && !is_zero
+    })
+}
+
+/// Whether the changed attributes of an update are only tags. Providers also mark attributes that they compute as unknown, which
+/// asks for no change. An unknown attribute that the resource's `block` sets may be any change.
+fn are_tags(
+    changed: &BTreeSet<Arc<str>>,
+    listing: &Listing,
+    after: &Value,
+    block: Option<&Body>,
+) -> bool {
+    let is_tags = |name: &str| {
+        TAG_UPDATE_ATTRIBUTES.contains(&name) || listing.tag_attributes.contains(&name)
+    };
+    let is_computed = |name: &str| {
+        after.attribute(name).is_some_and(|value| !value.unmark().is_known())
+            && block.is_some_and(|block| !may_set(block, name))
+    };
+    changed.iter().any(|name| is_tags(name))
+        && changed.iter().all(|name| is_tags(name) || is_computed(name))
+}
+
+fn may_set(body: &Body, name: &str) -> bool {
+    let has_block = body.blocks.iter().any(|block| {
+        &*block.type_name == name || block.labels.first().is_some_and(|label| &*label.text == name)
+    });
+    // In JSON, blocks are attributes, and one of them holds all dynamic blocks.
+    has_block || body.attribute(name).is_some() || body.attribute("dynamic").is_some()
 }
 
 /// Unknown attributes of a new object are nearly all computed ones, which say nothing about its configuration.
@@ -160,14 +240,21 @@ fn sleep(ty: &str, kind: CallKind, object: &Value) -> Duration {
         _ => return Duration::ZERO,
     };
     match object.attribute(argument) {
-        Some(value) if !value.is_known() => super::estimate::SLOW,
+        Some(value) if !value.is_known() => SLOW,
         value => value.and_then(|value| parse(value.unmark().as_str()?)).unwrap_or_default(),
     }
 }
 
+/// The timeout in the `timeouts` block. One that is not known while planning counts as slow.
 fn configured_timeout(object: &Value, kind: CallKind) -> Option<Duration> {
     let timeouts = object.attribute("timeouts")?.unmark_deep();
-    let of = |name: &str| parse(timeouts.attribute(name)?.as_str()?);
+    if !timeouts.is_known() {
+        return Some(SLOW);
+    }
+    let of = |name: &str| match timeouts.attribute(name)? {
+        value if value.is_known() => parse(value.as_str()?),
+        _ => Some(SLOW),
+    };
     of(kind.as_str()).or_else(|| of("default"))
 }
 

@@ -1,13 +1,14 @@
 //! Estimates how long a provider call may take.
 
 use super::call::{CallKind, PlannedCall, RemoteWork, Work};
-use super::{Bond, GroupEstimate, RecordedDurations, format, table};
+use super::{RecordedDurations, table};
 use std::collections::BTreeMap;
-use std::fmt;
 use std::time::Duration;
 
 /// The estimate for a call about which nothing is known.
 pub(super) const SLOW: Duration = Duration::from_secs(60 * 60);
+
+const UNKNOWN: Estimate = Estimate { duration: SLOW, source: Source::Unknown };
 
 /// The longest estimate of a create that is worth waiting out, in order to adopt its object after a crash.
 const FAST: Duration = Duration::from_secs(3 * 60);
@@ -31,7 +32,7 @@ impl FromIterator<(String, Duration)> for DurationSettings {
     }
 }
 
-/// Where an estimate comes from, in order of precedence.
+/// Where an estimate comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Source {
     Setting,
@@ -40,7 +41,9 @@ pub(super) enum Source {
     Sleep,
     Provisioner,
     ConfiguredTimeout,
+    TagUpdate,
     Table,
+    ConditionalRow,
     DeclaredTimeout,
     Unknown,
 }
@@ -57,7 +60,7 @@ impl Estimate {
         Estimate { duration, source }
     }
 
-    /// Whether the object of an unanswered create is adopted once this time has passed. That of a slow one is in doubt.
+    /// Whether the object of an unanswered create may be adopted once this time has passed.
     pub(crate) fn is_fast(self) -> bool {
         self.duration <= FAST
     }
@@ -98,20 +101,23 @@ impl Estimator {
         };
         let history = self.recorded.history(work.subject(&call.ty), call.kind, &work.attributes);
         match history.longest {
-            Some(recorded) if history.is_complete => recorded,
-            // A tag change that took seconds says nothing about a change of instance class, but a slow call is a warning.
-            partial => without_history(call, work).longer(partial),
+            Some(recorded) if history.is_complete => recorded.longer(minimum(work)),
+            // A quick change of one attribute says nothing about a change of instance class, but a slow call is a warning.
+            partial => without_history(work).longer(partial),
         }
     }
 
     /// The estimate that decides whether the object of an unanswered create may be adopted, and after what wait. History can only
     /// raise it: an estimate that is too low would record an object that is still being created as done.
     pub(crate) fn estimate_for_adoption(&self, call: &PlannedCall) -> Estimate {
-        match (self.setting(&call.ty), &call.work) {
-            (None, Work::Remote(work)) => {
-                without_history(call, work).longer(Some(self.estimate(call)))
+        let estimate = self.estimate(call);
+        match &call.work {
+            Work::Remote(work) if estimate.source != Source::Setting => {
+                // A short timeout ends the provider's wait, but not the creation of the object.
+                let listed = from(work.listing.usual, Source::Table);
+                without_history(work).longer(listed).longer(Some(estimate))
             }
-            _ => self.estimate(call),
+            _ => estimate,
         }
     }
 
@@ -120,9 +126,9 @@ impl Estimator {
     pub(crate) fn estimate_any_create(&self, ty: &str) -> Estimate {
         self.setting(ty).unwrap_or_else(|| {
             let recorded = self.recorded.longest(ty, CallKind::Create);
-            let listed = table::lookup(ty, CallKind::Create, |_| true);
-            let listed = listed.map(|duration| Estimate::new(duration, Source::Table));
-            listed.unwrap_or(Estimate::new(SLOW, Source::Unknown)).longer(recorded)
+            let listing = table::lookup(ty, CallKind::Create, |_| true);
+            let usual = from(listing.usual, Source::Table).unwrap_or(UNKNOWN);
+            usual.longer(from(listing.conditional, Source::ConditionalRow)).longer(recorded)
         })
     }
 
@@ -136,96 +142,36 @@ impl Estimator {
     }
 }
 
-fn without_history(call: &PlannedCall, work: &RemoteWork) -> Estimate {
-    let listed = || table::lookup(&call.ty, call.kind, |name| work.attributes.contains(name));
-    let estimate = (work.configured_timeout.map(|d| Estimate::new(d, Source::ConfiguredTimeout)))
-        .or_else(|| listed().map(|d| Estimate::new(d, Source::Table)))
-        .or_else(|| work.declared_timeout.map(|d| Estimate::new(d, Source::DeclaredTimeout)))
-        .unwrap_or(Estimate::new(SLOW, Source::Unknown));
+fn without_history(work: &RemoteWork) -> Estimate {
     // A provisioner has no timeout.
-    estimate.longer(work.provisioned.as_ref().map(|_| Estimate::new(SLOW, Source::Provisioner)))
+    provider_time(work).longer(from(work.provisioned.as_ref().map(|_| SLOW), Source::Provisioner))
 }
 
-/// A provider call that an invocation is too short for.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LongCall {
-    /// The address of the resource instance or action.
-    pub address: String,
-    /// The resource type or action type, which is the key of its setting.
-    pub ty: String,
-    /// How long the call may take.
-    pub needs: Duration,
-    kind: CallKind,
-    source: Source,
-    /// Set if `needs` is the time of several calls, of which this is the slowest.
-    among: Option<Among>,
+/// The estimate for the provider's part of a call, from the plan and the table.
+fn provider_time(work: &RemoteWork) -> Estimate {
+    if let Some(duration) = work.tag_update {
+        let at_most = work.listing.usual.unwrap_or(duration);
+        return Estimate::new(duration.min(at_most), Source::TagUpdate);
+    }
+    let estimate = from(work.configured_timeout, Source::ConfiguredTimeout)
+        .or(from(work.listing.usual, Source::Table))
+        .or(from(work.declared_timeout, Source::DeclaredTimeout))
+        .unwrap_or(UNKNOWN);
+    // Providers extend the timeout in such cases, so a shorter one does not limit the call.
+    estimate.longer(from(work.listing.conditional, Source::ConditionalRow))
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Among {
-    /// `None` for the whole plan.
-    bond: Option<Bond>,
-    own_duration: Duration,
+/// The estimate that quick earlier calls cannot lower, because they were made for other objects or in other circumstances.
+fn minimum(work: &RemoteWork) -> Option<Estimate> {
+    if work.tag_update.is_some() {
+        return None;
+    }
+    let is_binding = work.configured_timeout.is_some()
+        || work.listing.depends_on_size
+        || work.listing.conditional.is_some();
+    is_binding.then(|| provider_time(work))
 }
 
-impl LongCall {
-    pub(crate) fn new(call: &PlannedCall, estimate: Estimate) -> LongCall {
-        LongCall {
-            address: call.address.clone(),
-            ty: call.ty.to_string(),
-            needs: estimate.duration,
-            kind: call.kind,
-            source: estimate.source,
-            among: None,
-        }
-    }
-
-    /// The group of which this is the slowest call.
-    pub(crate) fn with_group(self, group: &GroupEstimate) -> LongCall {
-        self.among(Some(group.bond.clone()), group.duration(Duration::ZERO))
-    }
-
-    /// The plan of which this is the slowest call.
-    pub(crate) fn with_plan(self, duration: Duration) -> LongCall {
-        self.among(None, duration)
-    }
-
-    fn among(self, bond: Option<Bond>, needs: Duration) -> LongCall {
-        LongCall { needs, among: Some(Among { bond, own_duration: self.needs }), ..self }
-    }
-
-    /// Longest first, without repetitions.
-    pub(crate) fn sorted(mut calls: Vec<LongCall>) -> Vec<LongCall> {
-        calls.sort_by(|a, b| b.needs.cmp(&a.needs).then_with(|| a.address.cmp(&b.address)));
-        calls.dedup();
-        calls
-    }
-}
-
-impl fmt::Display for LongCall {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let source = match self.source {
-            Source::Setting => "set in [durations]",
-            Source::Recorded => "twice as long as earlier calls took",
-            Source::Interrupted => "an earlier call was interrupted at a deadline",
-            Source::Sleep => "its configured sleep",
-            Source::Provisioner => "it runs a provisioner whose duration is not recorded yet",
-            Source::ConfiguredTimeout => "its timeouts block",
-            Source::Table => "the built-in estimate for this type",
-            Source::DeclaredTimeout => "the provider's default timeout",
-            Source::Unknown => "no duration is known for this type yet",
-        };
-        let mut own = self.needs;
-        if let Some(Among { bond, own_duration }) = &self.among {
-            let total = format(self.needs);
-            match bond {
-                Some(bond) => write!(f, "{bond} cannot be split, and may take {total}")?,
-                None => write!(f, "the plan as a whole may take {total}")?,
-            }
-            f.write_str("; among these calls, ")?;
-            own = *own_duration;
-        }
-        let (address, verb, own) = (&self.address, self.kind.as_str(), format(own));
-        write!(f, "{address} may take {own} to {verb} ({source})")
-    }
+fn from(duration: Option<Duration>, source: Source) -> Option<Estimate> {
+    duration.map(|duration| Estimate::new(duration, source))
 }

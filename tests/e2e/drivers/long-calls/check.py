@@ -88,11 +88,6 @@ SAMPLE = [
 SLOW = DATABASE + """
 resource "aws_dsql_cluster" "framework" {}
 
-resource "aws_efs_mount_target" "declared" {
-  file_system_id = "fs-12345678"
-  subnet_id      = "subnet-12345678"
-}
-
 resource "aws_s3_bucket" "configured" {
   bucket = "configured"
   timeouts {
@@ -199,8 +194,7 @@ def slow_calls_are_not_started(estate):
     assert status == 1 and output.count("Error:") == 1, output
     for expected in [
         "aws_db_instance.app may take 1h to create (the built-in estimate",
-        "aws_dsql_cluster.framework may take 1h to create (no duration is known",
-        "aws_efs_mount_target.declared may take 30m to create (the provider's default timeout)",
+        "aws_dsql_cluster.framework may take 30m to create (the built-in estimate",
         "aws_s3_bucket.configured may take 25m to create (its timeouts block)",
     ]:
         assert expected in flat(output), f"{expected!r} is missing in:\n{output}"

@@ -1,0 +1,93 @@
+//! A call, a group of calls or a plan that does not fit into an invocation, as messages name it.
+
+use super::call::{CallKind, PlannedCall};
+use super::estimate::{Estimate, Source};
+use super::{Bond, GroupEstimate, format};
+use std::fmt;
+use std::time::Duration;
+
+/// A provider call that an invocation is too short for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LongCall {
+    /// The address of the resource instance or action.
+    pub address: String,
+    /// The resource type or action type, which is the key of its setting.
+    pub ty: String,
+    /// How long the call may take.
+    pub needs: Duration,
+    kind: CallKind,
+    source: Source,
+    /// Set if `needs` is the time of several calls, of which this is the slowest.
+    among: Option<Among>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Among {
+    /// `None` for the whole plan.
+    bond: Option<Bond>,
+    own_duration: Duration,
+}
+
+impl LongCall {
+    pub(crate) fn new(call: &PlannedCall, estimate: Estimate) -> LongCall {
+        LongCall {
+            address: call.address.clone(),
+            ty: call.ty.to_string(),
+            needs: estimate.duration,
+            kind: call.kind,
+            source: estimate.source,
+            among: None,
+        }
+    }
+
+    /// The group of which this is the slowest call.
+    pub(crate) fn with_group(self, group: &GroupEstimate) -> LongCall {
+        self.among(Some(group.bond.clone()), group.duration(Duration::ZERO))
+    }
+
+    /// The plan of which this is the slowest call.
+    pub(crate) fn with_plan(self, duration: Duration) -> LongCall {
+        self.among(None, duration)
+    }
+
+    fn among(self, bond: Option<Bond>, needs: Duration) -> LongCall {
+        LongCall { needs, among: Some(Among { bond, own_duration: self.needs }), ..self }
+    }
+
+    /// Longest first, without repetitions.
+    pub(crate) fn sorted(mut calls: Vec<LongCall>) -> Vec<LongCall> {
+        calls.sort_by(|a, b| b.needs.cmp(&a.needs).then_with(|| a.address.cmp(&b.address)));
+        calls.dedup();
+        calls
+    }
+}
+
+impl fmt::Display for LongCall {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let source = match self.source {
+            Source::Setting => "set in [durations]",
+            Source::Recorded => "twice as long as earlier calls took",
+            Source::Interrupted => "an earlier call was interrupted at a deadline",
+            Source::Sleep => "its configured sleep",
+            Source::Provisioner => "it runs a provisioner whose duration is not recorded yet",
+            Source::ConfiguredTimeout => "its timeouts block",
+            Source::Table => "the built-in estimate for this type",
+            Source::TagUpdate => "the built-in estimate for an update of tags",
+            Source::ConditionalRow => "the built-in estimate for such an object in this plan",
+            Source::DeclaredTimeout => "the provider's default timeout",
+            Source::Unknown => "no duration is known for this type yet",
+        };
+        let mut own = self.needs;
+        if let Some(Among { bond, own_duration }) = &self.among {
+            let total = format(self.needs);
+            match bond {
+                Some(bond) => write!(f, "{bond} cannot be split, and may take {total}")?,
+                None => write!(f, "the plan as a whole may take {total}")?,
+            }
+            f.write_str("; among these calls, ")?;
+            own = *own_duration;
+        }
+        let (address, verb, own) = (&self.address, self.kind.as_str(), format(own));
+        write!(f, "{address} may take {own} to {verb} ({source})")
+    }
+}
