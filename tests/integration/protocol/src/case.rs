@@ -104,6 +104,8 @@ pub struct Case {
     pub existing: u8,
     /// Whether the provider finds a create again by its request token.
     pub tokens: bool,
+    /// Whether objects have unique names, by which an interrupted create is looked up.
+    pub names: bool,
     /// Which faults may happen, and how often.
     pub faults: Faults,
 }
@@ -138,6 +140,8 @@ impl Case {
             record_writes: writes,
             revisions,
             transaction_writes: [0; TRANSACTIONS],
+            seen_free: 0,
+            lookalikes: 0,
             reads_held: 0,
             changes: [0; RECORDS],
             changed: [[0; RECORDS]; PLANS],

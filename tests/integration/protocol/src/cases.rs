@@ -32,6 +32,7 @@ const NONE: Faults = Faults {
     thaws: 0,
     refusals: 0,
     interferences: 0,
+    foreign_creates: 0,
 };
 const ONE_OF_EACH: Faults =
     Faults { crashes: 1, lost_answers: 1, delayed_writes: 1, thaws: 1, ..NONE };
@@ -48,6 +49,7 @@ pub fn cases() -> Vec<Case> {
         plans,
         existing,
         tokens: false,
+        names: false,
         faults,
     };
     vec![
@@ -101,6 +103,30 @@ pub fn cases() -> Vec<Case> {
                 0b000,
                 Faults { crashes: 1, lost_answers: 1, delayed_writes: 1, thaws: 1, ..NONE },
                 vec![plan(&[(0, Create, 0), (1, Create, 0b001)], &[]).invoked(2)],
+            )
+        },
+        Case {
+            names: true,
+            ..case(
+                "same-name",
+                "somebody else takes the name of a create that fails or is resumed; a later transaction deletes the record",
+                0b000,
+                Faults { crashes: 1, refusals: 1, foreign_creates: 1, ..NONE },
+                vec![plan(&[(0, Create, 0)], &[]).invoked(2), plan(&[(0, Delete, 0)], &[]).late()],
+            )
+        },
+        Case {
+            names: true,
+            ..case(
+                "same-name-takeover",
+                "somebody else takes the name of a create that is taken over; a later transaction updates the record",
+                0b000,
+                Faults { crashes: 1, foreign_creates: 1, ..NONE },
+                vec![
+                    plan(&[(0, Create, 0)], &[]),
+                    plan(&[(0, Create, 0)], &[]),
+                    plan(&[(0, Update, 0)], &[]).late(),
+                ],
             )
         },
         case(
@@ -217,6 +243,9 @@ pub fn large_cases() -> Vec<Case> {
             }
             "twins" => ("twins-large", TWINS, &[3]),
             "twins-with-tokens" => ("twins-with-tokens-large", TWINS, &[3]),
+            "same-name" => {
+                ("same-name-large", Faults { refusals: 1, foreign_creates: 1, ..TWICE }, &[3, 1])
+            }
             "phantom" => {
                 ("phantom-large", Faults { crashes: 2, thaws: 1, lost_answers: 1, ..NONE }, &[1, 2])
             }

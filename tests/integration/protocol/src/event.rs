@@ -1,8 +1,10 @@
 //! All that can happen next: steps of invocations, and what the world around them does.
 
 use crate::case::planned_now;
+use crate::execution::CallEnd;
 use crate::invocation::Answer;
 use crate::model::Model;
+use crate::names::create_foreign;
 use crate::rules::Invariant;
 use crate::state::{
     FOREIGN, GONE, INVOCATIONS, Invocation, NEVER, OBJECTS, PLANS, Phase, Planned, Position,
@@ -23,7 +25,7 @@ pub(crate) enum Event {
     },
     TakeEffect {
         index: u8,
-        refused: bool,
+        end: CallEnd,
     },
     /// A call of a dead invocation never reaches the provider.
     NeverReached(u8),
@@ -32,6 +34,11 @@ pub(crate) enum Event {
     Arrives(u8),
     Interfere {
         object: u8,
+        value: u8,
+    },
+    /// Somebody else creates an object with the name of a record.
+    ForeignCreate {
+        record: u8,
         value: u8,
     },
 }
@@ -82,15 +89,19 @@ impl Model {
                 push(Event::Take { index: name, answer }, &|next| self.take(next, index, answer));
             }
             let running = invocation.status == Status::Running;
-            if invocation.in_flight.is_some() {
-                push(Event::TakeEffect { index: name, refused: false }, &|next| {
-                    self.take_effect(next, index, false)
+            if let Some((record, _)) = invocation.in_flight {
+                push(Event::TakeEffect { index: name, end: CallEnd::Normal }, &|next| {
+                    self.take_effect(next, index, CallEnd::Normal)
                 });
                 if running && state.faults.refusals > 0 {
-                    push(Event::TakeEffect { index: name, refused: true }, &|next| {
-                        next.faults.refusals -= 1;
-                        self.take_effect(next, index, true)
-                    });
+                    let has_key = invocation.known[record as usize].has_key();
+                    let late_failure = has_key.then_some(CallEnd::FailsWithoutId);
+                    for end in [CallEnd::Refused].into_iter().chain(late_failure) {
+                        push(Event::TakeEffect { index: name, end }, &|next| {
+                            next.faults.refusals -= 1;
+                            self.take_effect(next, index, end)
+                        });
+                    }
                 }
                 if !running {
                     push(Event::NeverReached(name), &|next| {
@@ -134,6 +145,15 @@ impl Model {
                         Ok(())
                     });
                 }
+            }
+        }
+        if state.faults.foreign_creates > 0 {
+            for (record, value) in self.foreign_creates(state) {
+                push(Event::ForeignCreate { record, value }, &|next| {
+                    next.faults.foreign_creates -= 1;
+                    create_foreign(next, record, value);
+                    Ok(())
+                });
             }
         }
         steps

@@ -2,11 +2,22 @@
 
 use crate::case::{Action, Call};
 use crate::model::{Model, Step, after_step};
+use crate::names::{check_owner, holder_of_name};
 use crate::rules::{Invariant, Mutation};
 use crate::state::{
     Claim, ClaimState, Ending, FOREIGN, GONE, NEVER, OBJECTS, Phase, Position, Purpose, Record,
-    State, Status, created_object, home, value_of,
+    State, Status, created_object, foreign_object, home, value_of,
 };
+
+/// How a provider call ends.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum CallEnd {
+    /// It takes effect if it can, and reports that.
+    Normal,
+    Refused,
+    /// A create makes its object, and then fails without an id.
+    FailsWithoutId,
+}
 
 impl Model {
     /// The first request of a member's execution, where its record is known.
@@ -28,7 +39,7 @@ impl Model {
                 state.invocations[index].failed |= 1 << member.record;
                 self.advance(state, index)
             }
-            ClaimState::Applying => {
+            ClaimState::Applying | ClaimState::ApplyingWithKey => {
                 state.invocations[index].position = Position::Step;
                 Ok(())
             }
@@ -46,7 +57,13 @@ impl Model {
                     let result = after_step(self, state, plan, &member, known);
                     self.send_record(state, index, Purpose::Result, member.record, known, result);
                 } else {
-                    let marked = Claim { state: ClaimState::Applying, attempt, ..claim };
+                    let creates = member.action.calls()[claim.step as usize] == Call::Create;
+                    let mark =
+                        match creates && self.take_name_as_key(state, claim.plan, member.record) {
+                            true => ClaimState::ApplyingWithKey,
+                            false => ClaimState::Applying,
+                        };
+                    let marked = Claim { state: mark, attempt, ..claim };
                     let marked = Record { claim: Some(marked), ..known };
                     self.send_record(state, index, Purpose::Mark, member.record, known, marked);
                 }
@@ -88,7 +105,7 @@ impl Model {
             _ if claim.attempt > state.invocations[index].attempt => {
                 self.stop(state, index, Ending::Superseded)
             }
-            ClaimState::Applying => {
+            ClaimState::Applying | ClaimState::ApplyingWithKey => {
                 state.invocations[index].position = Position::SettleByReading { seen: record }
             }
             ClaimState::Claimed => {
@@ -137,20 +154,25 @@ impl Model {
         &self,
         state: &mut State,
         index: usize,
-        refused: bool,
+        end: CallEnd,
     ) -> Result<(), Invariant> {
         let Some((key, step)) = state.invocations[index].in_flight.take() else { return Ok(()) };
         let plan = state.invocations[index].plan;
         let Some(&member) = self.plans[plan as usize].member(key) else { return Ok(()) };
-        let succeeded =
-            !refused && self.effect(state, plan, key, member.action.calls()[step as usize])?;
+        let took_effect = end != CallEnd::Refused
+            && self.effect(state, plan, key, member.action.calls()[step as usize])?;
         if state.invocations[index].status != Status::Running {
             return Ok(());
         }
         let known = state.invocations[index].known[key as usize];
-        if succeeded {
+        if took_effect && end == CallEnd::Normal {
             let result = after_step(self, state, plan, &member, known);
             self.send_record(state, index, Purpose::Result, key, known, result);
+        } else if known.has_key()
+            && holder_of_name(state, key).is_some()
+            && !self.without(Mutation::TrustFailedCreate)
+        {
+            state.invocations[index].position = Position::SettleByReading { seen: known };
         } else {
             self.write_off(state, index, key, known);
         }
@@ -162,6 +184,9 @@ impl Model {
             let identity = created_object(plan, key);
             if state.world[identity as usize] != NEVER {
                 return Err(Invariant::Repeated);
+            }
+            if self.case.names && holder_of_name(state, key) == Some(foreign_object(key)) {
+                return Ok(false);
             }
             let twin = (0..OBJECTS as u8).any(|other| {
                 let value = state.world[other as usize];
@@ -185,6 +210,7 @@ impl Model {
         if value == GONE {
             return if interfered { Ok(false) } else { Err(Invariant::SameState) };
         }
+        check_owner(state, object.identity)?;
         if value == value_of(plan) {
             return Err(Invariant::Repeated);
         }

@@ -11,7 +11,7 @@ use std::hash::{BuildHasherDefault, Hash, Hasher};
 use crate::event::Event;
 use crate::model::Model;
 use crate::rules::Invariant;
-use crate::state::State;
+use crate::state::{State, foreign_object, home};
 
 /// What an exploration came to.
 #[derive(Clone, Debug, Default)]
@@ -28,6 +28,8 @@ pub struct Outcome {
     pub winners: BTreeSet<u8>,
     /// Ends of all transactions with a create in doubt.
     pub doubts: u64,
+    /// Ends of all transactions in which a record holds somebody else's object.
+    pub foreign_adoptions: u64,
     /// The first violation, with the steps that lead to it.
     pub violation: Option<Violation>,
 }
@@ -167,6 +169,10 @@ impl Model {
             outcome.finals += 1;
             if steps.is_empty() {
                 outcome.doubts += u64::from(state.records.iter().any(|record| record.doubt));
+                let mut objects = state.records.iter().filter_map(|record| record.object);
+                outcome.foreign_adoptions += u64::from(
+                    objects.any(|object| object.identity == foreign_object(home(object.identity))),
+                );
                 outcome.winners.insert(state.changed.iter().enumerate().fold(
                     0,
                     |mask, (plan, changed)| {

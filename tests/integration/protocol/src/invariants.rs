@@ -2,7 +2,7 @@
 
 use crate::model::{Model, refers_to};
 use crate::rules::Invariant;
-use crate::state::{GONE, NEVER, OBJECTS, PLANS, RECORDS, State, home};
+use crate::state::{GONE, NEVER, OBJECTS, PLANS, RECORDS, State, foreign_object, home};
 
 /// No two records hold one object, except that a move's source is void while its target says so.
 pub(crate) fn one_record_per_object(state: &State) -> Result<(), Invariant> {
@@ -73,6 +73,7 @@ pub(crate) fn settled(model: &Model, state: &State) -> Result<(), Invariant> {
                     return Err(Invariant::ResultLost);
                 }
             }
+            None if identity as u8 == foreign_object(home(identity as u8)) => {}
             None if exists && !noted(home(identity as u8) as usize) => {
                 return Err(Invariant::ResultLost);
             }

@@ -35,11 +35,17 @@ pub enum Mutation {
     ForgetDoubt,
     /// The lease is not looked at before a provider call.
     CallWithoutLease,
+    /// The object that has the name of an interrupted create is adopted, whatever its value.
+    AdoptByName,
+    /// A name becomes the key of a create although an object already has it.
+    SkipNameCheck,
+    /// A create that failed without an id counts as not made, although it has a key.
+    TrustFailedCreate,
 }
 
 impl Mutation {
     /// All of them.
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 19] = [
         Self::DropVerify,
         Self::VerifyBeforeClaim,
         Self::ForgetWriteId,
@@ -56,6 +62,9 @@ impl Mutation {
         Self::DropRefusedResult,
         Self::ForgetDoubt,
         Self::CallWithoutLease,
+        Self::AdoptByName,
+        Self::SkipNameCheck,
+        Self::TrustFailedCreate,
     ];
 }
 
@@ -77,6 +86,8 @@ pub enum Invariant {
     ResultLost,
     /// No two records hold one object, except a move's target and its void source.
     TwoRecords,
+    /// No transaction updates or deletes somebody else's object, unless it is indistinguishable from a planned one.
+    NotOurs,
     /// A decided transaction finds its claims wherever it left them, until it ends or is fenced.
     ClaimsHeld,
     /// An ended transaction changes no record any more.

@@ -10,8 +10,8 @@ pub(crate) const PLANS: usize = 3;
 pub(crate) const TRANSACTIONS: usize = PLANS + RECORDS;
 /// Invocations per case; the last place is the probe's.
 pub(crate) const INVOCATIONS: usize = 5;
-/// Provider objects: one that each record may begin with, and one that each transaction may create for each record.
-pub(crate) const OBJECTS: usize = RECORDS * (PLANS + 1);
+/// Provider objects. Each record may begin with one, each transaction may create one for it, and so may somebody else.
+pub(crate) const OBJECTS: usize = RECORDS * (PLANS + 2);
 
 /// A provider object that was never made.
 pub(crate) const NEVER: u8 = 0;
@@ -32,6 +32,11 @@ pub(crate) fn created_object(plan: u8, record: u8) -> u8 {
     (RECORDS as u8) * (plan + 1) + record
 }
 
+/// The provider object that somebody else creates with the name of `record`.
+pub(crate) fn foreign_object(record: u8) -> u8 {
+    created_object(PLANS as u8, record)
+}
+
 /// The record that a provider object was made for.
 pub(crate) fn home(object: u8) -> u8 {
     object % RECORDS as u8
@@ -49,6 +54,8 @@ pub(crate) struct Object {
 pub(crate) enum ClaimState {
     Claimed,
     Applying,
+    /// Like `Applying`, for a create whose name was free just before and is its key.
+    ApplyingWithKey,
     Done,
     /// Over without the change: the provider refused, or what it depends on failed.
     Failed,
@@ -75,6 +82,13 @@ pub(crate) struct Record {
     pub(crate) moved_from: Option<(u8, u8)>,
     pub(crate) claim: Option<Claim>,
     pub(crate) doubt: bool,
+}
+
+impl Record {
+    /// Whether a create is in flight that can be looked up by its name.
+    pub(crate) fn has_key(&self) -> bool {
+        self.claim.is_some_and(|claim| claim.state == ClaimState::ApplyingWithKey)
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -309,6 +323,8 @@ pub struct Faults {
     pub refusals: u8,
     /// Somebody changes or deletes a provider object by hand.
     pub interferences: u8,
+    /// Somebody else creates an object with a name that a plan uses.
+    pub foreign_creates: u8,
 }
 
 /// Everything that exists at one moment.
@@ -331,6 +347,10 @@ pub(crate) struct State {
     pub(crate) revisions: [u8; RECORDS],
     pub(crate) transaction_writes: [u8; TRANSACTIONS],
     // Known to the checker alone.
+    /// Objects whose plan has seen that their name is free, as a bit mask.
+    pub(crate) seen_free: u16,
+    /// Other people's objects that are indistinguishable from a planned one, as a bit mask.
+    pub(crate) lookalikes: u16,
     /// Transactions whose reads held when their last claim landed, as a bit mask.
     pub(crate) reads_held: u8,
     /// Changes that each record has seen.

@@ -2,6 +2,7 @@
 
 use crate::case::{Action, Call};
 use crate::model::{Model, Step};
+use crate::names::Lookup;
 use crate::rules::{Invariant, Mutation};
 use crate::state::{
     Body, Claim, ClaimState, GONE, NEVER, Object, Phase, Position, Purpose, Record, State,
@@ -64,7 +65,7 @@ impl Model {
         let key = self.record_of(state, index);
         let action = self.plans[claim.plan as usize].member(key).map(|member| member.action);
         match (claim.state, action) {
-            (ClaimState::Applying, _) => {
+            (ClaimState::Applying | ClaimState::ApplyingWithKey, _) => {
                 state.invocations[index].position = Position::SettleByReading { seen };
                 Ok(())
             }
@@ -141,6 +142,18 @@ impl Model {
         }
     }
 
+    /// Looks for the object of an interrupted create, by its request token or its name.
+    fn look_up_create(&self, state: &State, plan: u8, key: u8, seen: &Record) -> Lookup {
+        let created = created_object(plan, key);
+        match state.world[created as usize] {
+            NEVER | GONE if self.case.tokens => Lookup::Absent,
+            _ if self.case.tokens => Lookup::Adopt(created),
+            _ if seen.has_key() => self.look_up_name(state, plan, key),
+            _ if self.without(Mutation::ForgetDoubt) => Lookup::Absent,
+            _ => Lookup::Doubt,
+        }
+    }
+
     /// What was in flight is read from the world, after the margin in which its call may still take effect.
     pub(crate) fn settle_by_reading(&self, state: &mut State, index: usize, seen: Record) {
         let Some(claim) = seen.claim else { return };
@@ -159,19 +172,20 @@ impl Model {
         let failed = Claim { state: ClaimState::Failed, ..claim };
         let mut record = Record { claim: Some(todo), ..seen };
         match call {
-            Some(Call::Create) => {
-                let identity = created_object(claim.plan, key);
-                let value = state.world[identity as usize];
-                if !self.case.tokens && !self.without(Mutation::ForgetDoubt) {
+            Some(Call::Create) => match self.look_up_create(state, claim.plan, key, &seen) {
+                Lookup::Absent => {}
+                Lookup::Doubt => {
                     record.doubt = true;
                     record.claim = Some(failed);
-                } else if self.case.tokens && value != NEVER && value != GONE {
+                }
+                Lookup::Adopt(identity) => {
+                    let value = state.world[identity as usize];
                     record.object =
                         Some(Object { identity, value, dependencies: member.dependencies });
                     record.revision = self.fresh_revision(state, key);
                     record.claim = Some(finished);
                 }
-            }
+            },
             Some(call @ (Call::Delete | Call::Update)) => {
                 if let Some(object) = seen.object {
                     let value = state.world[object.identity as usize];

@@ -41,6 +41,10 @@ fn keeps_every_invariant(case: Case) {
         "twins-with-tokens" => {
             assert_eq!(outcome.doubts, 0, "a create that can be identified never is")
         }
+        "same-name" | "same-name-takeover" => assert!(
+            outcome.doubts > 0 && outcome.foreign_adoptions > 0,
+            "{name}: a lookalike is adopted, and any other candidate is a doubt: {outcome:?}"
+        ),
         _ => {}
     }
 }

@@ -3,7 +3,7 @@
 use protocol::{Invariant, Model, Mutation, cases};
 
 /// The case that shows best what each rule is for, and the invariant that breaks there first.
-const MISSED: [(Mutation, &str, Invariant); 16] = [
+const MISSED: [(Mutation, &str, Invariant); 20] = [
     (Mutation::DropVerify, "write-skew", Invariant::Serializable),
     (Mutation::VerifyBeforeClaim, "write-skew", Invariant::Serializable),
     (Mutation::ForgetWriteId, "twins", Invariant::Repeated),
@@ -20,6 +20,10 @@ const MISSED: [(Mutation, &str, Invariant); 16] = [
     (Mutation::DropRefusedResult, "same-create", Invariant::ResultLost),
     (Mutation::ForgetDoubt, "twins", Invariant::ResultLost),
     (Mutation::CallWithoutLease, "same-record", Invariant::SameState),
+    (Mutation::AdoptByName, "same-name", Invariant::NotOurs),
+    (Mutation::AdoptByName, "same-name-takeover", Invariant::NotOurs),
+    (Mutation::SkipNameCheck, "same-name", Invariant::NotOurs),
+    (Mutation::TrustFailedCreate, "same-name", Invariant::ResultLost),
 ];
 
 #[test]
