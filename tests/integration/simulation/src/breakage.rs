@@ -21,11 +21,15 @@ pub enum Breakage {
     SkipDependentsCheck,
     /// Writes are not compared with what is there.
     WriteUnconditionally,
+    /// The provider hides the creation time that objects report, as if the engine did not check it.
+    IgnoreCreationTime,
+    /// A slow type is not declared to the engine, as if it adopted objects of any type.
+    AdoptSlowTypes,
 }
 
 impl Breakage {
     /// All of them.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 11] = [
         Self::ForgetWriteId,
         Self::TakeOverLiveLease,
         Self::SkipLeaseCheck,
@@ -35,6 +39,8 @@ impl Breakage {
         Self::ForgetDoubt,
         Self::SkipDependentsCheck,
         Self::WriteUnconditionally,
+        Self::IgnoreCreationTime,
+        Self::AdoptSlowTypes,
     ];
 
     /// Whether simulations notice that it is missing. Run, attempt and times tell bodies apart without a write id, and what is

@@ -47,11 +47,11 @@ impl Configuration {
     /// A configuration of a few resources.
     #[must_use]
     pub fn rolled(dice: &mut Dice, focus: Focus) -> Self {
-        let names = dice.happens(500);
+        let names = dice.happens(500) || focus == Focus::Names;
         let create_first = !names && dice.happens(500);
         let mut made = Self { focus, names, create_first, ..Self::default() };
         let size = match focus {
-            Focus::Contention => 1,
+            Focus::Contention | Focus::Names => 1,
             Focus::Everything | Focus::Creates | Focus::Links => 2 + dice.below(3),
         };
         for _ in 0..size {
@@ -82,6 +82,8 @@ impl Configuration {
             Focus::Contention => 3 + 2 * dice.below(2),
             Focus::Creates => 8,
             Focus::Links => 7 + dice.below(3),
+            // Mostly creates, and whatever would harm an object that was adopted by mistake.
+            Focus::Names => [8, 8, 8, 5, 0, 9][dice.below(6)],
         };
         let Some(name) = self.any(dice) else { return self.add(dice) };
         let literal = Expression::Literal(dice.below(1000));
@@ -123,7 +125,7 @@ impl Configuration {
             NAMES.into_iter().filter(|name| !self.blocks.contains_key(*name)).collect();
         let Some(name) = dice.pick(&free).map(ToString::to_string) else { return };
         self.moved.remove(&name);
-        let named = self.names && dice.happens(500);
+        let named = self.names && dice.happens(if self.focus == Focus::Names { 850 } else { 500 });
         self.labels += 1;
         // Other configurations that grow from the same one may mean the same thing by it.
         let label = format!("{name}{}", self.labels);

@@ -23,10 +23,14 @@ pub struct Faults {
     pub call_delayed: u32,
     /// A change that a provider refuses, or makes half.
     pub call_fails: u32,
+    /// A create with a key that makes its object and then fails without an id.
+    pub call_fails_without_id: u32,
     /// A change that takes long.
     pub call_slow: u32,
     /// A process that is killed, of all steps.
     pub killed: u32,
+    /// A process that is killed just when it has announced a call, or while that is under way, of all calls.
+    pub killed_at_call: u32,
     /// A process that is suspended, of all steps.
     pub suspended: u32,
     /// A process that is suspended just when it has announced a call, or while that is under way, of all calls.
@@ -49,8 +53,10 @@ impl Faults {
             call_dies: 0,
             call_delayed: 0,
             call_fails: 0,
+            call_fails_without_id: 0,
             call_slow: 0,
             killed: 0,
+            killed_at_call: 0,
             suspended: 0,
             suspended_at_call: 0,
             by_hand: 0,
@@ -75,8 +81,10 @@ impl Faults {
             call_dies: rate(20, 150),
             call_delayed: rate(100, 500),
             call_fails: rate(50, 250),
+            call_fails_without_id: 0,
             call_slow: rate(100, 500),
             killed: rate(2, 8),
+            killed_at_call: 0,
             suspended: rate(2, 8),
             suspended_at_call: rate(5, 20),
             by_hand: rate(1, 4),
@@ -94,6 +102,15 @@ impl Faults {
             },
             Focus::Creates => Self { call_dies: 200, killed: rate(2, 8), ..none },
             Focus::Links => Self { call_delayed: rate(200, 600), ..none },
+            Focus::Names => Self {
+                read_fails: rate(5, 20),
+                call_dies: rate(50, 200),
+                call_delayed: 300,
+                call_fails_without_id: 150,
+                call_slow: 700,
+                killed_at_call: 200,
+                ..if dice.happens(300) { rolled } else { none }
+            },
         }
     }
 

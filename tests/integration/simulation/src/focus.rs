@@ -16,12 +16,14 @@ pub enum Focus {
     Creates,
     /// What one team deletes, another refers to.
     Links,
+    /// Creates are interrupted, and other people create objects with the same names.
+    Names,
 }
 
 impl Focus {
     /// What a seed concentrates on; where a rule is taken away, on what that rule is for.
     #[must_use]
-    pub fn rolled(dice: &mut Dice, breakage: Option<Breakage>) -> Self {
+    pub fn rolled(seed: u64, dice: &mut Dice, breakage: Option<Breakage>) -> Self {
         let rolled = match dice.below(10) {
             0 | 1 => Self::Contention,
             2 => Self::Creates,
@@ -29,7 +31,9 @@ impl Focus {
             _ => Self::Everything,
         };
         match breakage {
+            None if seed.is_multiple_of(4) => Self::Names,
             None => rolled,
+            Some(Breakage::IgnoreCreationTime | Breakage::AdoptSlowTypes) => Self::Names,
             Some(Breakage::WriteUnconditionally | Breakage::ClearClaimWithResult) => {
                 Self::Everything
             }
@@ -45,13 +49,35 @@ impl Focus {
         }
     }
 
+    /// How many teams work on the estate. With few, an interrupted create can wait for an hour before another takes over.
+    #[must_use]
+    pub fn teams(self, dice: &mut Dice) -> usize {
+        match self {
+            Self::Names => 1 + dice.below(2),
+            _ => 2 + dice.below(3),
+        }
+    }
+
     /// How often a team plans and applies.
     #[must_use]
     pub fn rounds(self) -> usize {
         match self {
             Self::Everything => 1,
             Self::Creates | Self::Links => 2,
-            Self::Contention => 3,
+            Self::Contention | Self::Names => 3,
+        }
+    }
+
+    /// An extra wait before an interrupted apply is resumed or taken over: none, less than an hour, or more.
+    #[must_use]
+    pub fn absence(self, dice: &mut Dice) -> Option<Duration> {
+        if self != Self::Names {
+            return None;
+        }
+        match dice.below(4) {
+            0 => None,
+            1 => Some(Duration::from_mins(75) + dice.time(Duration::from_mins(60))),
+            _ => Some(Duration::from_mins(25) + dice.time(Duration::from_mins(25))),
         }
     }
 
@@ -60,7 +86,7 @@ impl Focus {
     pub fn pause(self, most: Duration) -> Duration {
         match self {
             Self::Everything => most,
-            Self::Creates | Self::Contention | Self::Links => most / 8,
+            Self::Creates | Self::Contention | Self::Links | Self::Names => most / 8,
         }
     }
 }

@@ -1,5 +1,6 @@
 //! What must hold when everything has ended and the estate was brought in order.
 
+use crate::adoptions::{self, objects_in};
 use crate::operator::recorded;
 use crate::scenario::Scene;
 use crate::storage::Written;
@@ -20,13 +21,14 @@ pub(crate) fn broken(scene: &Scene, reading: Option<&EstateReading>) -> Vec<Stri
     }
     broken.extend(unserializable(scene));
     broken.extend(let_go(scene));
+    broken.extend(adoptions::check(scene));
     if scene.answers_are_recorded {
         broken.extend(forgotten(scene));
     }
     broken
 }
 
-/// Each thing is in one record, and each record's objects exist.
+/// Each thing that a plan created is in one record, and each record's objects exist.
 fn accounts(scene: &Scene, reading: &EstateReading) -> Vec<String> {
     let mut broken = Vec::new();
     let mut places = BTreeMap::<String, Vec<String>>::new();
@@ -36,6 +38,7 @@ fn accounts(scene: &Scene, reading: &EstateReading) -> Vec<String> {
     let inner = scene.scheduler.lock();
     for (id, thing) in &inner.world.things.all {
         match places.get(id).map(Vec::as_slice) {
+            None if thing.made_by.is_none() => {}
             None => broken.push(format!(
                 "ResultLost: {id} ({}) was made by plan {:?}, and no record says so",
                 thing.facts.label, thing.made_by
@@ -94,10 +97,7 @@ fn forgotten(scene: &Scene) -> Vec<String> {
 
 /// The stamps of all objects in a record's body.
 fn stamps_in(body: &serde_json::Value) -> impl Iterator<Item = &str> {
-    let deposed = body["deposed"].as_object().into_iter().flat_map(|deposed| deposed.values());
-    std::iter::once(&body["object"])
-        .chain(deposed)
-        .filter_map(|object| object["values"]["stamp"].as_str())
+    objects_in(body).filter_map(|object| object["values"]["stamp"].as_str())
 }
 
 /// A state of a record that lasted until another transaction changed it.

@@ -7,14 +7,17 @@
 //!
 //! Afterwards a process without trouble brings the estate in order, and what must always hold is looked at.
 
+mod adoptions;
 pub mod breakage;
 pub mod configuration;
 pub mod dice;
 pub mod faults;
 pub mod focus;
 mod idle;
+mod interrupts;
 mod invariants;
 mod operator;
+pub mod ownership;
 pub mod process;
 pub mod provider;
 mod recovery;
@@ -22,8 +25,10 @@ pub mod request;
 mod scenario;
 pub mod scheduler;
 mod simulation;
+pub mod situation;
 pub mod storage;
 pub mod store;
+mod strangers;
 pub mod things;
 pub mod trace;
 pub mod world;

@@ -2,6 +2,7 @@
 #![expect(clippy::print_stdout, reason = "a program whose output is its purpose")]
 
 use simulation::{Report, Simulation, breakage::Breakage};
+use std::collections::BTreeMap;
 use std::time::Instant;
 
 fn main() -> std::io::Result<()> {
@@ -18,11 +19,13 @@ fn main() -> std::io::Result<()> {
     let traced = number(1).is_none();
     let begun = Instant::now();
     let (mut failed, mut steps) = (0, 0);
+    let mut situations = BTreeMap::new();
     let last = number(1).unwrap_or(first);
     for seed in first..=last {
-        let Report { violations, trace, lasted, steps: taken } =
+        let Report { violations, reached, trace, lasted, steps: taken } =
             Simulation { seed, breakage: named, traced }.run()?;
         steps += taken;
+        reached.into_iter().for_each(|situation| *situations.entry(situation).or_insert(0) += 1);
         trace.lines().iter().for_each(|line| println!("{line}"));
         if traced {
             println!("{taken} steps, {} s of simulated time", lasted.as_secs());
@@ -33,6 +36,7 @@ fn main() -> std::io::Result<()> {
             violations.iter().skip(1).for_each(|violation| println!("    {violation}"));
         }
     }
+    situations.iter().for_each(|(situation, seeds)| println!("{seeds:>6} reach {situation:?}"));
     let (count, took) = (last - first + 1, begun.elapsed().as_secs_f64());
     println!("{failed} of {count} fail; {steps} steps, {took:.1} s");
     Ok(())

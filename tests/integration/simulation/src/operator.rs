@@ -1,5 +1,6 @@
 //! Somebody who looks at what the records leave open, and knows the world.
 
+use crate::adoptions::{holds_objects, objects_in};
 use crate::configuration::Configuration;
 use crate::dice::Dice;
 use crate::process::workplace;
@@ -104,8 +105,11 @@ impl Scene {
             let open = self.unrecorded(&reading, &doubt.transaction, address);
             let here = reading.state.instances.get(address);
             let occupied = here.is_some_and(|state| state.current.is_some());
-            match (open.first(), occupied) {
+            let wanted = self.wanted_from_stranger(&reading, &doubt.transaction, address);
+            match (open.first().or(wanted.as_ref()), occupied) {
                 (Some(id), false) => {
+                    let now = self.scheduler.now();
+                    self.scheduler.lock().world.things.ownership.adopted_by_person(id, now);
                     let source = read_source(&workplace)?;
                     let is_declared = source.configuration.resource(&address.config()).is_some();
                     let request = ObjectRequest {
@@ -197,6 +201,38 @@ impl Scene {
         ids.filter(|id| !recorded.contains(id)).collect()
     }
 
+    /// A stranger's thing that has the name of a create in doubt, if the operator chooses to manage it, as one in two do.
+    fn wanted_from_stranger(
+        &self,
+        reading: &EstateReading,
+        plan: &PlanId,
+        address: &ResourceInstance,
+    ) -> Option<String> {
+        let plans = self.plans();
+        let made = plans.iter().find(|made| made.saved.id == *plan && made.number % 2 == 0)?;
+        let inner = self.scheduler.lock();
+        let thing = inner.world.things.named(made.labels.get(address)?)?;
+        let is_wanted = thing.made_by.is_none() && thing.ty == *address.resource.ty;
+        Some(thing.facts.id.clone()).filter(|id| is_wanted && !recorded_ids(reading).contains(id))
+    }
+
+    /// Strangers delete those of their things that no record holds, which frees the names.
+    pub(crate) fn free_names(&self) {
+        let unrecorded: Vec<String> = {
+            let world = &self.scheduler.lock().world;
+            let is_recorded = |id: &String| {
+                let mut records = world.storage.records.iter();
+                records.any(|(key, record)| holds_objects(key) && ids_in(&record.body).contains(id))
+            };
+            let foreign = world.things.all.iter().filter(|(_, thing)| thing.made_by.is_none());
+            foreign.map(|(id, _)| id.clone()).filter(|id| !is_recorded(id)).collect()
+        };
+        if !unrecorded.is_empty() {
+            self.note(format_args!("strangers delete {unrecorded:?}"));
+            self.delete_by_hand(&unrecorded);
+        }
+    }
+
     /// Somebody who looks from time to time at what is open.
     pub(crate) async fn operator(self, configuration: Configuration, mut dice: Dice) {
         for round in 1..=3 {
@@ -210,8 +246,7 @@ impl Scene {
 fn ids_in(body: &[u8]) -> Vec<String> {
     let Ok(json) = serde_json::from_slice::<serde_json::Value>(body) else { return Vec::new() };
     let id = |object: &serde_json::Value| object["values"]["id"].as_str().map(str::to_owned);
-    let deposed = json["deposed"].as_object().into_iter().flat_map(|deposed| deposed.values());
-    std::iter::once(&json["object"]).chain(deposed).filter_map(id).collect()
+    objects_in(&json).filter_map(id).collect()
 }
 
 fn recorded_ids(reading: &EstateReading) -> BTreeSet<String> {

@@ -28,6 +28,12 @@ use std::time::Duration;
 /// When simulations begin, in seconds since the epoch.
 const BEGINNING: i64 = 1_700_000_000;
 
+/// The moment at a time since the simulation began.
+pub(crate) fn moment(since: Duration) -> Timestamp {
+    let seconds = i64::try_from(since.as_secs()).unwrap_or_default();
+    Timestamp::from_second(BEGINNING + seconds).unwrap_or(Timestamp::MAX)
+}
+
 struct SimulatedClock {
     scheduler: Scheduler,
     process: ProcessId,

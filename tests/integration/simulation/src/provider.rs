@@ -1,7 +1,10 @@
 //! A provider whose things are in the simulated world. Planning needs nobody's permission; whatever asks the world does.
 
+use crate::breakage::Breakage;
+use crate::process::moment;
 use crate::request::{Kind, ProcessId};
 use crate::scheduler::Scheduler;
+use crate::situation::Situation;
 use crate::things::{Change, Facts, Outcome, PlanNumber};
 use crate::world::World;
 use async_trait::async_trait;
@@ -16,7 +19,7 @@ use providers::{
     UpgradeResourceStateRequest,
 };
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use values::address::ProviderAddress;
 use values::schema::{Attribute, Block, Schema};
@@ -28,6 +31,7 @@ pub const THING: &str = "sim_thing";
 pub const NAMED: &str = "sim_named";
 
 const TOKEN: &str = "plumbline_request_token";
+const CREATED: &str = "created_at";
 
 /// The address of the provider.
 #[must_use]
@@ -47,6 +51,15 @@ struct SimulatedProvider {
     plan: Option<PlanNumber>,
     address: ProviderAddress,
     schema: Arc<ProviderSchema>,
+    hides_creation_time: bool,
+    /// The creates of named things that it has planned and not yet been asked to make, by name.
+    creates: Mutex<BTreeMap<String, PlannedCreate>>,
+}
+
+struct PlannedCreate {
+    facts: Facts,
+    /// Whether the provider has since responded that the name is free.
+    has_key: bool,
 }
 
 impl SimulatedProviders {
@@ -59,12 +72,15 @@ impl SimulatedProviders {
         random: Arc<dyn Random>,
     ) -> Self {
         let tokens = scheduler.lock().world.tokens;
+        let breakage = scheduler.lock().faults.breakage();
         let provider = SimulatedProvider {
             scheduler,
             process,
             plan,
             address: address(),
             schema: Arc::new(schema(tokens)),
+            hides_creation_time: breakage == Some(Breakage::IgnoreCreationTime),
+            creates: Mutex::default(),
         };
         Self { provider: Arc::new(provider), builtin: Arc::new(BuiltinProvider::new(random, None)) }
     }
@@ -91,6 +107,7 @@ fn schema(tokens: bool) -> ProviderSchema {
         ("link", text().optional()),
         ("stamp", text().computed()),
         ("hits", text().computed()),
+        (CREATED, text().computed()),
     ];
     let attributes = attributes.into_iter().map(|(name, a)| (Arc::from(name), a)).collect();
     let resource =
@@ -122,7 +139,7 @@ fn text(object: &Value, name: &str) -> Option<String> {
 }
 
 /// What a value says of a thing; unknown attributes are left out.
-fn facts(object: &Value) -> Option<Facts> {
+pub(crate) fn facts(object: &Value) -> Option<Facts> {
     (!object.is_null()).then(|| Facts {
         id: text(object, "id").unwrap_or_default(),
         label: text(object, "label").unwrap_or_default(),
@@ -131,10 +148,12 @@ fn facts(object: &Value) -> Option<Facts> {
         link: text(object, "link"),
         stamp: text(object, "stamp").unwrap_or_default(),
         hits: text(object, "hits").and_then(|hits| hits.parse().ok()).unwrap_or_default(),
+        created: None,
     })
 }
 
-fn value(facts: &Facts) -> Value {
+fn value(facts: &Facts, hides_creation_time: bool) -> Value {
+    let created = facts.created.filter(|_| !hides_creation_time).map(|at| moment(at).to_string());
     let optional = |text: &Option<String>| match text {
         Some(text) => Value::string(text),
         None => Value::null(Type::String),
@@ -147,6 +166,7 @@ fn value(facts: &Facts) -> Value {
         ("link", optional(&facts.link)),
         ("stamp", Value::string(&facts.stamp)),
         ("hits", Value::string(facts.hits.to_string())),
+        (CREATED, optional(&created)),
     ])
 }
 
@@ -157,6 +177,14 @@ fn identity(ty: &str, facts: &Facts) -> Option<Value> {
 impl SimulatedProvider {
     fn null(&self, ty: &str) -> Value {
         self.schema.resources.get(ty).map_or_else(Value::dynamic_null, TypedSchema::null)
+    }
+
+    fn creates(&self) -> MutexGuard<'_, BTreeMap<String, PlannedCreate>> {
+        self.creates.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn value(&self, facts: &Facts) -> Value {
+        value(facts, self.hides_creation_time)
     }
 
     fn died(&self, call: &'static str) -> ProviderError {
@@ -250,13 +278,14 @@ impl Provider for SimulatedProvider {
         let found = self
             .look(format!("read {id}"), move |world| {
                 let found = world.things.all.get(&id).map(|thing| thing.at(world.now));
+                found.iter().for_each(|facts| world.things.ownership.seen(facts, world.now));
                 let words = found.as_ref().map_or_else(|| "gone".to_owned(), |f| f.stamp.clone());
                 (found, words)
             })
             .await?;
         Ok(Response::ok(ReadResourceResponse {
             identity: found.as_ref().and_then(|facts| identity(&request.ty, facts)),
-            state: found.as_ref().map_or_else(|| self.null(&request.ty), value),
+            state: found.as_ref().map_or_else(|| self.null(&request.ty), |facts| self.value(facts)),
             private: request.private,
             deferred: None,
         }))
@@ -282,11 +311,15 @@ impl Provider for SimulatedProvider {
             if created || replaced {
                 attributes.insert("id".into(), unknown());
                 attributes.insert("hits".into(), unknown());
+                attributes.insert(CREATED.into(), Value::unknown(Type::String));
             }
             if created || replaced || updated {
                 attributes.insert("stamp".into(), unknown());
             }
             planned = Value::object(attributes);
+            if let Some(facts) = facts(&planned).filter(|_| created && &*request.ty == NAMED) {
+                self.creates().insert(facts.label.clone(), PlannedCreate { facts, has_key: false });
+            }
         }
         Ok(Response::ok(PlanResourceResponse {
             planned_state: planned,
@@ -303,7 +336,12 @@ impl Provider for SimulatedProvider {
         request: ApplyResourceRequest,
     ) -> Result<Response<ApplyResourceResponse>, ProviderError> {
         let meta = request.provider_meta.as_ref();
+        let creates = request.prior_state.is_null();
+        let label =
+            text(&request.planned_state, "label").filter(|_| creates && &*request.ty == NAMED);
+        let planned_create = label.and_then(|label| self.creates().remove(&label));
         let change = Change {
+            has_key: planned_create.is_some_and(|create| create.has_key),
             plan: self.plan,
             ty: request.ty.to_string(),
             prior: facts(&request.prior_state),
@@ -319,6 +357,10 @@ impl Provider for SimulatedProvider {
         let (null, ty, private) =
             (self.null(&request.ty), request.ty.clone(), request.planned_private.clone());
         let (deletes, prior) = (change.planned.is_none(), request.prior_state.clone());
+        let (process, hides_creation_time) = (self.process, self.hides_creation_time);
+        if creates {
+            self.scheduler.lock().world.invocation(process).create_sent.notify_one();
+        }
         let sent = self.scheduler.now();
         let perform = move |world: &mut World| {
             let outcome = world.change(&change, sent);
@@ -337,9 +379,21 @@ impl Provider for SimulatedProvider {
                 true => Some("stopped before its end"),
                 false => outcome.refused,
             };
-            let now = thing.map(|thing| thing.at(world.now));
+            let mut now = thing.map(|thing| thing.at(world.now));
+            if creates && stopped && !world.returns_id_when_cancelled() {
+                world.things.reached.insert(Situation::CancelledWithoutId);
+                now = None;
+            }
+            if let Some(facts) = now.as_ref().filter(|_| creates) {
+                world.things.ownership.reported(&facts.id);
+                if refused.is_none() && world.invocation(process).stop_requests == 1 {
+                    world.things.reached.insert(Situation::FinishedAfterStopRequest);
+                }
+            }
             let new_state = match (&now, refused) {
-                (Some(facts), _) if !deletes || refused.is_some() => Some(value(facts)),
+                (Some(facts), _) if !deletes || refused.is_some() => {
+                    Some(value(facts, hides_creation_time))
+                }
                 // What was known of it is all that can be told.
                 (_, Some(_)) if !prior.is_null() => Some(prior),
                 _ => Some(null),
@@ -371,7 +425,11 @@ impl Provider for SimulatedProvider {
         let token = request.id.strip_prefix(TOKEN).and_then(|rest| rest.strip_prefix('='));
         let token = token.map(str::to_owned);
         let label = request.identity.as_ref().and_then(|identity| text(identity, "label"));
-        let by_token = token.is_some();
+        let imports_nothing =
+            self.scheduler.lock().world.things.ownership.named_type.imports_nothing;
+        let may_be_empty = token.is_some() || imports_nothing;
+        let name = label.clone().unwrap_or_default();
+        let intent = self.plan.zip(self.creates().get(&name).map(|create| create.facts.clone()));
         let (ty, id) = (request.ty.to_string(), request.id.to_string());
         let what = format!("import {id}{}", label.as_deref().unwrap_or_default());
         let found = self
@@ -383,17 +441,28 @@ impl Provider for SimulatedProvider {
                     (None, None) => things.all.get(&id),
                 };
                 let found = thing.map(|thing| thing.at(world.now));
+                match (&found, &intent) {
+                    (Some(facts), _) => world.things.ownership.seen(facts, world.now),
+                    (None, Some((plan, planned))) => {
+                        world.things.ownership.name_seen_free(*plan, planned.clone(), world.now);
+                        world.strangers.around_create(planned, world.now);
+                    }
+                    (None, None) => {}
+                }
                 let words = found.as_ref().map_or_else(|| "none".to_owned(), |f| f.id.clone());
                 (found, words)
             })
             .await?;
-        if found.is_none() && !by_token {
+        if let Some(create) = self.creates().get_mut(&name) {
+            create.has_key = found.is_none();
+        }
+        if found.is_none() && !may_be_empty {
             let none = ProviderDiagnostic::error("Cannot import what does not exist", "");
             return Ok(Response::failed(none));
         }
         let imported = found.iter().map(|facts| ImportedResource {
             ty: request.ty.clone(),
-            state: value(facts),
+            state: self.value(facts),
             private: Arc::from([]),
             identity: identity(&request.ty, facts),
         });

@@ -31,6 +31,7 @@ impl Scene {
             if clean && !self.go_on(round, dice).await && !self.anything_open().await {
                 return;
             }
+            self.free_names();
             self.scheduler.sleep(OUTSIDE, seconds(30)).await;
         }
         self.violated(format!("ClaimedForever: the estate does not come in order: {told}"));

@@ -36,6 +36,13 @@ pub(crate) struct Request {
     pub(crate) exchange: Box<dyn Exchange>,
 }
 
+impl Request {
+    /// Whether it is a provider call whose sender waits for the response.
+    pub(crate) fn is_awaited_call(&self) -> bool {
+        self.kind == Kind::Call && self.stage != Stage::Forgotten
+    }
+}
+
 /// How far a request has come.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Stage {

@@ -4,7 +4,9 @@
 use crate::configuration::Configuration;
 use crate::dice::Dice;
 use crate::focus::Focus;
+use crate::interrupts::Interrupts;
 use crate::process::{Habits, workplace};
+use crate::provider::{NAMED, facts};
 use crate::request::{OUTSIDE, ProcessId};
 use crate::scheduler::{Ended, Scheduler};
 use crate::things::PlanNumber;
@@ -12,7 +14,7 @@ use engine::environment::identifiers::{Principal, RunId};
 use engine::saved_plan::{HmacKey, SavedPlan};
 use engine::state::existing_state::NewEstate;
 use engine::transaction::{TransactionError, is_only_busy};
-use engine::{Deadline, Ending, PlanOptions, Stop, Variables};
+use engine::{Deadline, Ending, PlanOptions, Variables};
 use jiff::SignedDuration;
 use language::files::Memory;
 use operations::RunError;
@@ -76,7 +78,7 @@ impl Scene {
             scheduler,
             habits,
             focus,
-            answers_are_recorded: focus != Focus::Everything,
+            answers_are_recorded: !matches!(focus, Focus::Everything | Focus::Names),
             plans: Arc::default(),
             violations: Arc::default(),
             expiry,
@@ -130,6 +132,7 @@ impl Scene {
                 self.note(format_args!("{name} is {}: {}", made.saved.id, summary(&made.saved)));
                 let changes = made.changes.clone();
                 self.scheduler.lock().world.things.changed_by.insert(number, changes);
+                self.show_to_strangers(&made.saved);
                 self.plans.lock().unwrap_or_else(PoisonError::into_inner).push(made.clone());
                 Some(made)
             }
@@ -142,6 +145,23 @@ impl Scene {
                 self.violated(format!("Panicked: {name}: {why}"));
                 None
             }
+        }
+    }
+
+    fn show_to_strangers(&self, saved: &SavedPlan) {
+        let world = &mut self.scheduler.lock().world;
+        for change in &saved.plan.changes.resources {
+            let is_new = change.before.is_null() && &*change.address.resource.ty == NAMED;
+            if let Some(planned) = facts(&change.after).filter(|_| is_new) {
+                world.strangers.before_apply(&planned, world.now);
+            }
+        }
+    }
+
+    /// Nobody attends to an interrupted apply for a while, if the focus has that.
+    async fn stay_away(&self, dice: &mut Dice) {
+        if let Some(absence) = self.focus.absence(dice) {
+            self.scheduler.sleep(OUTSIDE, absence).await;
         }
     }
 
@@ -198,8 +218,7 @@ impl Scene {
         dice: &mut Dice,
     ) -> Invoked {
         let slice = dice.happens(400).then(|| seconds(8) + dice.time(seconds(40)));
-        let interrupted = (may_fail && self.focus == Focus::Everything && dice.happens(60))
-            .then(|| (dice.time(seconds(20)), dice.happens(300), dice.time(seconds(10))));
+        let interrupted = may_fail.then(|| Interrupts::rolled(dice, self.focus)).flatten();
         let slice = slice.filter(|_| may_fail);
         let run = RunId::from_stored(format!("run-{}-{:04x}", made.number, dice.below(65536)));
         let (scene, plan) = (self.clone(), made.clone());
@@ -225,7 +244,7 @@ impl Scene {
         made: MadePlan,
         run: RunId,
         slice: Option<Duration>,
-        interrupted: Option<(Duration, bool, Duration)>,
+        interrupted: Option<Interrupts>,
     ) -> (Invoked, String) {
         let number = Some(made.number);
         let workplace =
@@ -238,6 +257,7 @@ impl Scene {
             let end = workplace.environment.clock.now().checked_add(slice).ok()?;
             Some(Deadline { end, threshold: seconds(6) })
         });
+        self.scheduler.lock().world.invocation(process).has_deadline = deadline.is_some();
         let key = key();
         let request = ApplyRequest {
             plan: PlanToApply::Saved { bytes: &made.bytes, verifier: &key },
@@ -296,24 +316,6 @@ impl Scene {
         }
     }
 
-    /// A person who asks to stop, once or twice.
-    async fn interrupt(
-        &self,
-        process: ProcessId,
-        stop: Stop,
-        interrupted: Option<(Duration, bool, Duration)>,
-    ) {
-        if let Some((after, twice, pause)) = interrupted {
-            self.scheduler.sleep(process, after).await;
-            stop.request();
-            if twice {
-                self.scheduler.sleep(process, pause).await;
-                stop.request();
-            }
-        }
-        std::future::pending().await
-    }
-
     /// A team: makes a plan, waits for approval, and applies it in as many invocations as it takes; and then perhaps
     /// changes something more.
     async fn team(self, mut configuration: Configuration, mut dice: Dice) {
@@ -353,6 +355,9 @@ impl Scene {
                 }
                 false => self.apply(&made, &name, true, dice).await,
             };
+            if invoked == Invoked::Killed {
+                self.stay_away(dice).await;
+            }
             match invoked {
                 Invoked::Over => return,
                 Invoked::Killed if dice.happens(300) => return,
@@ -379,9 +384,12 @@ impl Scene {
             }
             self.scheduler.lock().faults = faults;
         }
+        if self.focus == Focus::Names {
+            self.scheduler.lock().world.strangers.start();
+        }
         let mut teams = Vec::new();
         let mut last = base.clone();
-        for _ in 0..2 + dice.below(3) {
+        for _ in 0..self.focus.teams(&mut dice) {
             let from = if dice.happens(700) { &base } else { &last };
             last = from.changed(&mut dice);
             teams.push(tokio::task::spawn_local(self.clone().team(last.clone(), dice.fork())));

@@ -52,6 +52,8 @@ pub struct Inner {
     processes: BTreeMap<ProcessId, Process>,
     next: usize,
     told: Vec<(ProcessId, String)>,
+    /// A process that the next step kills.
+    doomed: Option<ProcessId>,
 }
 
 struct Process {
@@ -102,6 +104,7 @@ impl Scheduler {
             processes: [(OUTSIDE, outside)].into(),
             next: 1,
             told: Vec::new(),
+            doomed: None,
         })))
     }
 
@@ -247,7 +250,13 @@ impl Scheduler {
     pub fn hurry(&self, process: ProcessId) {
         let mut inner = self.lock();
         let now = inner.world.now;
-        let Inner { requests, dice, .. } = &mut *inner;
+        let Inner { requests, dice, world, .. } = &mut *inner;
+        let invocation = world.invocation(process);
+        let is_too_soon = invocation.stop_requests == 1 && !invocation.has_deadline;
+        if is_too_soon && requests.iter().any(|r| r.process == process && r.is_awaited_call()) {
+            let violation = "CancelledEarly: the first request to stop cancels a call";
+            world.things.violations.push(violation.to_owned());
+        }
         for request in requests.iter_mut() {
             let waits = request.stage == Stage::Answered && request.not_before > now;
             if request.process == process
@@ -400,7 +409,11 @@ impl Inner {
                 }
             }
         }
-        self.world.now = self.world.now.max(until);
+        let world = &mut self.world;
+        world.now = world.now.max(until);
+        for line in world.strangers.act(&mut world.things, world.now) {
+            self.trace.note(world.now, format_args!("{line}"));
+        }
     }
 
     fn tell(&mut self, index: usize, words: &str) {
@@ -429,6 +442,9 @@ impl Inner {
                 let may_fail = self.processes.get(&process).is_some_and(|p| p.may_fail);
                 if at_call && may_fail && self.dice.happens(self.faults.suspended_at_call) {
                     self.suspend(process);
+                }
+                if at_call && may_fail && self.dice.happens(self.faults.killed_at_call) {
+                    self.doomed = Some(process);
                 }
             }
         }
@@ -512,9 +528,8 @@ impl Inner {
     /// What befalls processes and the world; whether somebody was killed.
     fn trouble(&mut self) -> bool {
         let Faults { killed, suspended, by_hand, .. } = self.faults;
-        if self.dice.happens(killed)
-            && let Some(victim) = self.victim()
-        {
+        let doomed = self.doomed.take();
+        if let Some(victim) = doomed.or_else(|| self.dice.happens(killed).then(|| self.victim())?) {
             let now = self.world.now;
             let name = self.name(victim);
             self.trace.note(now, format_args!("{name} is killed"));

@@ -10,10 +10,12 @@ use crate::process::Habits;
 use crate::provider::{NAMED, THING};
 use crate::scenario::Scene;
 use crate::scheduler::{Scheduler, Step};
+use crate::situation::Situation;
 use crate::trace::Trace;
 use crate::world::{Times, World};
 use engine::estate::TransactionConfig;
 use records::BulkRead;
+use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::runtime::Builder;
 use tokio::task::LocalSet;
@@ -37,6 +39,8 @@ pub struct Simulation {
 pub struct Report {
     /// What was broken; nothing, where all is well.
     pub violations: Vec<String>,
+    /// The situations that it has reached.
+    pub reached: BTreeSet<Situation>,
     /// How many things happened.
     pub steps: u64,
     /// What happened.
@@ -58,7 +62,7 @@ impl Simulation {
     /// Where no runtime can be made.
     pub fn run(self) -> std::io::Result<Report> {
         let mut dice = Dice::new(self.seed);
-        let focus = Focus::rolled(&mut dice, self.breakage);
+        let focus = Focus::rolled(self.seed, &mut dice, self.breakage);
         let faults = Faults::rolled(&mut dice, focus, self.breakage);
         let terms = TransactionConfig {
             plan_expiry: if dice.happens(300) { 400 } else { 24 * 60 * 60 },
@@ -71,15 +75,23 @@ impl Simulation {
         };
         let time = |seconds: i64| Duration::from_secs(seconds.unsigned_abs());
         let (lease, margin, skew) = (time(terms.lease), time(terms.margin), time(terms.skew));
-        let world = World::new(&mut dice, &faults, &Times { lease, margin, skew });
+        let mut world = World::new(&mut dice, &faults, &Times { lease, margin, skew });
+        if focus == Focus::Names {
+            world.vary_named_type(self.breakage);
+        }
         let bulk_read = match dice.happens(500) {
             true => BulkRead::WithList,
             false => BulkRead::OneByOne,
         };
         // Estimates that are too short, that are about right, and that the estate has to record first.
         let setting = [Some(0), Some(6), None][(self.seed % 3) as usize];
-        let set = |ty: &str| Some((ty.to_owned(), Duration::from_secs(setting?)));
-        let durations = [THING, NAMED].into_iter().filter_map(set).collect();
+        let is_slow = world.things.ownership.named_type.is_slow
+            && self.breakage != Some(Breakage::AdoptSlowTypes);
+        let settings = [(THING, setting), (NAMED, if is_slow { Some(600) } else { setting })];
+        let set = |(ty, seconds): (&str, Option<u64>)| {
+            Some((ty.to_owned(), Duration::from_secs(seconds?)))
+        };
+        let durations = settings.into_iter().filter_map(set).collect();
         let habits = Habits { terms, bulk_read, parallelism: 1 + dice.below(4), durations };
         let trace = Trace::new(self.traced);
         let scheduler = Scheduler::new(world, faults, dice.fork(), trace);
@@ -97,7 +109,8 @@ impl Simulation {
         violations.sort();
         violations.dedup();
         let lasted = inner.world.now;
-        Ok(Report { violations, steps, trace: std::mem::take(&mut inner.trace), lasted })
+        let reached = std::mem::take(&mut inner.world.things.reached);
+        Ok(Report { violations, reached, steps, trace: std::mem::take(&mut inner.trace), lasted })
     }
 }
 

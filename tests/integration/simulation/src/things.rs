@@ -1,5 +1,8 @@
 //! The real world: things that a provider makes, changes and deletes, apart from all records of them.
 
+use crate::ownership::Ownership;
+use crate::provider::NAMED;
+use crate::situation::Situation;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -23,6 +26,8 @@ pub struct Facts {
     pub stamp: String,
     /// What the world changes by itself.
     pub hits: u64,
+    /// When it was created, if it reports that.
+    pub created: Option<Duration>,
 }
 
 /// A thing.
@@ -34,7 +39,7 @@ pub struct Thing {
     pub facts: Facts,
     /// Until then, it has this value instead.
     pub unfinished: Option<(Duration, Option<String>)>,
-    /// Which plan made it.
+    /// The plan that created it, or `None` for a stranger.
     pub made_by: Option<PlanNumber>,
     /// The request token it was made with.
     pub token: Option<String>,
@@ -62,6 +67,10 @@ pub struct Things {
     pub changed_by: BTreeMap<PlanNumber, BTreeSet<String>>,
     /// What was broken.
     pub violations: Vec<String>,
+    /// Who created each thing.
+    pub ownership: Ownership,
+    /// The situations that the simulation has reached.
+    pub reached: BTreeSet<Situation>,
     created: BTreeMap<(PlanNumber, String), String>,
     updated: BTreeSet<(PlanNumber, String)>,
     deleted_by_hand: BTreeSet<String>,
@@ -83,6 +92,8 @@ pub struct Change {
     pub planned: Option<Facts>,
     /// A request token.
     pub token: Option<String>,
+    /// Whether it is a create whose sender has just seen that the name is free.
+    pub has_key: bool,
 }
 
 /// How far a provider goes.
@@ -94,6 +105,8 @@ pub enum Extent {
     Slowly(Duration),
     /// Part of the way, and fails.
     Half,
+    /// A create makes the thing, but fails before it sets the value, and returns no id.
+    WithoutId,
     /// Nowhere: it refuses.
     Nowhere,
 }
@@ -135,17 +148,51 @@ impl Things {
         self.all.values().find(|thing| thing.ty == ty && thing.facts.label == label)
     }
 
+    /// The thing that has a unique name.
+    #[must_use]
+    pub fn named(&self, label: &str) -> Option<&Thing> {
+        self.by_label(NAMED, label)
+    }
+
+    /// Adds a new thing, and gives it the attributes that the cloud computes.
+    fn add(&mut self, mut thing: Thing, now: Duration) -> Facts {
+        self.ids += 1;
+        let created = self.ownership.named_type.reports_creation_time.then_some(now);
+        let (id, stamp) = (format!("t{}", self.ids), self.stamp());
+        let facts = Facts { id, stamp, hits: 0, created, ..thing.facts };
+        thing.facts = facts.clone();
+        self.ownership.created(&thing, now);
+        self.all.insert(facts.id.clone(), thing);
+        facts
+    }
+
+    /// A stranger creates a thing whose name is free.
+    pub(crate) fn create_foreign(&mut self, facts: Facts, now: Duration) -> Facts {
+        let ty = NAMED.to_owned();
+        self.add(Thing { ty, facts, unfinished: None, made_by: None, token: None }, now)
+    }
+
     /// Makes, changes or deletes a thing.
-    pub fn change(&mut self, change: &Change, extent: Extent) -> Outcome {
+    pub fn change(&mut self, change: &Change, extent: Extent, now: Duration) -> Outcome {
+        if let Some(prior) = &change.prior {
+            let verb = if change.planned.is_some() { "updates" } else { "deletes" };
+            self.ownership.changed(&prior.id, now, || format!("plan {:?} {verb}", change.plan));
+        }
         match (&change.prior, &change.planned) {
-            (None, Some(planned)) => self.create(change, planned, extent),
+            (None, Some(planned)) => self.create(change, planned, extent, now),
             (Some(prior), Some(planned)) => self.update(change, prior, planned, extent),
             (Some(prior), None) => self.delete(change, prior, extent),
             (None, None) => Outcome { id: None, refused: None },
         }
     }
 
-    fn create(&mut self, change: &Change, planned: &Facts, extent: Extent) -> Outcome {
+    fn create(
+        &mut self,
+        change: &Change,
+        planned: &Facts,
+        extent: Extent,
+        now: Duration,
+    ) -> Outcome {
         let refused = |why| Outcome { id: None, refused: Some(why) };
         if let Some(token) = &change.token
             && let Some(made) = self.by_token(token)
@@ -155,11 +202,21 @@ impl Things {
         if extent == Extent::Nowhere {
             return refused("refused");
         }
-        if change.ty == "sim_named" && self.by_label(&change.ty, &planned.label).is_some() {
+        if let Some(holder) = self.named(&planned.label).filter(|_| change.ty == NAMED) {
+            if holder.made_by.is_none() {
+                self.reached.insert(Situation::NameTakenByStranger);
+            }
             return refused("the name is taken");
         }
-        self.ids += 1;
-        let id = format!("t{}", self.ids);
+        self.check_link(planned);
+        let value = planned.value.clone().filter(|_| extent != Extent::WithoutId);
+        let facts = Facts { value, ..planned.clone() };
+        let unfinished = match extent {
+            Extent::Slowly(until) => Some((until, None)),
+            _ => None,
+        };
+        let (made_by, token, ty) = (change.plan, change.token.clone(), change.ty.clone());
+        let id = self.add(Thing { ty, facts, unfinished, made_by, token }, now).id;
         if let Some(plan) = change.plan {
             let key = (plan, planned.label.clone());
             // What was deleted by hand cannot be told from what was never made.
@@ -171,14 +228,10 @@ impl Things {
                 ));
             }
         }
-        self.check_link(planned);
-        let facts = Facts { id: id.clone(), stamp: self.stamp(), hits: 0, ..planned.clone() };
-        let unfinished = match extent {
-            Extent::Slowly(until) => Some((until, None)),
-            _ => None,
-        };
-        let (made_by, token, ty) = (change.plan, change.token.clone(), change.ty.clone());
-        self.all.insert(id.clone(), Thing { ty, facts, unfinished, made_by, token });
+        if extent == Extent::WithoutId {
+            self.reached.insert(Situation::FailedWithoutId);
+            return refused("made, and failed without an id");
+        }
         let refused = (extent == Extent::Half).then_some("made, and then something failed");
         Outcome { id: Some(id), refused }
     }
@@ -196,6 +249,9 @@ impl Things {
         };
         if extent == Extent::Nowhere {
             return Outcome { id: Some(id), refused: Some("refused") };
+        }
+        if change.ty == NAMED && self.named(&planned.label).is_some_and(|t| t.facts.id != id) {
+            return Outcome { id: Some(id), refused: Some("the name is taken") };
         }
         let made_by = thing.made_by;
         let (old, before) = (thing.facts.stamp.clone(), thing.facts.value.clone());
@@ -239,6 +295,8 @@ impl Things {
             .all
             .values()
             .filter(|other| other.facts.link.as_ref() == Some(&id))
+            // No plan can know what a stranger's thing refers to.
+            .filter(|other| other.made_by.is_some() || self.ownership.was_changed(&other.facts.id))
             .filter(|other| !own.is_some_and(|labels| labels.contains(&other.facts.label)))
             .map(|other| other.facts.id.clone())
             .collect();

@@ -3,9 +3,15 @@
 use crate::breakage::Breakage;
 use crate::dice::Dice;
 use crate::faults::Faults;
+use crate::ownership::NamedType;
+use crate::request::ProcessId;
 use crate::storage::Storage;
+use crate::strangers::Strangers;
 use crate::things::{Change, Extent, Outcome, Things};
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::Notify;
 
 /// What exists.
 pub struct World {
@@ -25,9 +31,20 @@ pub struct World {
     pub slow_until: Option<Duration>,
     /// Whether creates carry request tokens.
     pub tokens: bool,
+    pub(crate) strangers: Strangers,
+    invocations: BTreeMap<ProcessId, Invocation>,
     dice: Dice,
     call_fails: u32,
+    call_fails_without_id: u32,
     call_slow: u32,
+}
+
+/// What the person who runs a process and its provider know of each other.
+#[derive(Default)]
+pub(crate) struct Invocation {
+    pub(crate) create_sent: Arc<Notify>,
+    pub(crate) stop_requests: usize,
+    pub(crate) has_deadline: bool,
 }
 
 impl World {
@@ -41,6 +58,7 @@ impl World {
             Some(Breakage::TakeOverLiveLease) => (times.margin, times.lease * 8),
             _ => (times.margin, times.skew),
         };
+        let (tokens, dice) = (dice.happens(400), dice.fork());
         Self {
             now: Duration::ZERO,
             things: Things::default(),
@@ -49,21 +67,50 @@ impl World {
             skew,
             longest_suspension: times.lease * 5,
             slow_until: None,
-            tokens: dice.happens(400),
-            dice: dice.fork(),
+            tokens,
+            strangers: Strangers::new(dice.clone().fork()),
+            invocations: BTreeMap::new(),
+            dice,
+            call_fails_without_id: faults.call_fails_without_id,
             call_fails: faults.call_fails,
             call_slow: faults.call_slow,
         }
     }
 
+    /// Chooses how objects with names behave.
+    pub fn vary_named_type(&mut self, breakage: Option<Breakage>) {
+        let dice = &mut self.dice;
+        self.things.ownership.named_type = NamedType {
+            reports_creation_time: dice.happens(600),
+            is_slow: dice.happens(150) || breakage == Some(Breakage::AdoptSlowTypes),
+            imports_nothing: dice.happens(500),
+        };
+        // With request tokens, no object is looked up by its name.
+        self.tokens &= dice.happens(200);
+    }
+
+    pub(crate) fn invocation(&mut self, process: ProcessId) -> &mut Invocation {
+        self.invocations.entry(process).or_default()
+    }
+
+    /// Whether a cancelled create returns the id of its object.
+    pub(crate) fn returns_id_when_cancelled(&mut self) -> bool {
+        self.dice.happens(300)
+    }
+
     /// Nothing fails any more.
     pub fn heal(&mut self) {
-        (self.call_fails, self.call_slow) = (0, 0);
+        (self.call_fails, self.call_fails_without_id, self.call_slow) = (0, 0, 0);
+        self.strangers.stop();
     }
 
     /// A provider does what it is asked to, or fails.
     pub fn change(&mut self, change: &Change, sent: Duration) -> Outcome {
         let extent = match () {
+            // Without a key, such an object is lost, as it is in Terraform.
+            () if change.has_key && self.dice.happens(self.call_fails_without_id) => {
+                Extent::WithoutId
+            }
             () if self.dice.happens(self.call_fails) => match self.dice.happens(500) {
                 true => Extent::Half,
                 false => Extent::Nowhere,
@@ -78,7 +125,7 @@ impl World {
             () => Extent::Whole,
         };
         self.things.check_ready(change, self.now);
-        self.things.change(change, extent)
+        self.things.change(change, extent, self.now)
     }
 
     /// Somebody changes something by hand.

@@ -5,12 +5,15 @@
 mod breakages;
 mod seeds;
 
-use simulation::Simulation;
 use simulation::breakage::Breakage;
+use simulation::{Report, Simulation};
 
 /// What is wrong with a simulation that fails, with the command that shows its course.
 fn failure(seed: u64, breakage: Option<Breakage>) -> Option<String> {
-    let report = Simulation { seed, breakage, traced: false }.run().unwrap();
+    describe(seed, breakage, &Simulation { seed, breakage, traced: false }.run().unwrap())
+}
+
+fn describe(seed: u64, breakage: Option<Breakage>, report: &Report) -> Option<String> {
     let found = (!report.violations.is_empty()).then(|| report.violations.join("\n    "))?;
     let rule = breakage.map_or_else(String::new, |breakage| format!(" {breakage:?}"));
     Some(format!(

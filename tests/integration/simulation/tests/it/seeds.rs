@@ -1,10 +1,14 @@
-use crate::failure;
+use crate::{describe, failure};
 use simulation::Simulation;
+use simulation::situation::Situation;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// How many seeds are tried where nothing else is said.
 const SEEDS: u64 = 2000;
+
+/// How many of them must reach each situation.
+const SEEDS_PER_SITUATION: usize = 5;
 
 #[test]
 fn the_same_seed_takes_the_same_course() {
@@ -37,18 +41,25 @@ fn what_must_always_hold_holds_for_every_seed() {
     let first = number("SIMULATION_FIRST").unwrap_or(1);
     let seeds = number("SIMULATION_SEEDS").unwrap_or(SEEDS);
     let (next, failures) = (AtomicU64::new(first), Mutex::new(Vec::new()));
+    let reached = Mutex::new(Vec::new());
     let work = || {
         loop {
             let seed = next.fetch_add(1, Ordering::Relaxed);
             if seed >= first + seeds || failures.lock().unwrap().len() >= 5 {
                 return;
             }
-            let found = failure(seed, None);
-            failures.lock().unwrap().extend(found);
+            let report = Simulation::new(seed).run().unwrap();
+            failures.lock().unwrap().extend(describe(seed, None, &report));
+            reached.lock().unwrap().extend(report.reached);
         }
     };
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     std::thread::scope(|scope| (0..threads).for_each(|_| drop(scope.spawn(work))));
     let failures = failures.into_inner().unwrap();
     assert!(failures.is_empty(), "{}", failures.join("\n"));
+    let reached = reached.into_inner().unwrap();
+    for situation in Situation::ALL.into_iter().filter(|_| seeds >= SEEDS) {
+        let count = reached.iter().filter(|other| **other == situation).count();
+        assert!(count >= SEEDS_PER_SITUATION, "only {count} seeds reach {situation:?}");
+    }
 }
