@@ -1,11 +1,11 @@
 //! Types and values of the Terraform language.
 //!
-//! [`Value`] is cheap to clone: collections are shared, and each collection carries a summary of
-//! what it holds (unknowns, marks), so that asking costs nothing. Unknown values carry
-//! [`Refinement`]s. [`Marks`] (sensitive, ephemeral) travel with values.
+//! [`Value`] is cheap to clone because collections are shared. Each collection caches whether it
+//! contains unknowns or marks, so checking takes constant time. Unknown values carry
+//! [`Refinement`]s. [`Marks`] (sensitive, ephemeral) propagate through operations.
 //!
-//! The codecs are those of Terraform: the JSON of state and plan ([`json`]) and the MessagePack of
-//! the plugin protocol ([`msgpack`]).
+//! The codecs match Terraform's: JSON for state and plans ([`json`]), and MessagePack for the
+//! plugin protocol ([`msgpack`]).
 
 pub mod address;
 pub mod convert;

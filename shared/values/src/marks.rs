@@ -1,6 +1,6 @@
-/// What is known about a value beside the value itself: it must not be shown, or must not be kept.
+/// Flags on a value that restrict its use: it must not be shown, or must not be stored.
 ///
-/// Marks are a small set; operations give the union of their operands' marks.
+/// The result of an operation carries the union of its operands' marks.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, PartialOrd, Ord)]
 pub struct Marks(u8);
 
@@ -16,12 +16,12 @@ impl Marks {
     pub const fn is_empty(self) -> bool {
         self.0 == 0
     }
-    /// The marks of both.
+    /// Returns the marks that are in either set.
     #[must_use]
     pub const fn union(self, other: Marks) -> Marks {
         Marks(self.0 | other.0)
     }
-    /// The marks that both have.
+    /// Returns the marks that are in both sets.
     #[must_use]
     pub const fn intersection(self, other: Marks) -> Marks {
         Marks(self.0 & other.0)

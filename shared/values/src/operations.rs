@@ -1,5 +1,5 @@
-//! The operators of the language on values: unknown operands give unknown results, and marks of the
-//! operands are those of the result.
+//! The language's operators. Unknown operands give unknown results, and a result inherits the marks
+//! of its operands.
 
 use crate::convert::set_order;
 use crate::stack::deep;
@@ -9,30 +9,30 @@ use std::sync::Arc;
 /// An operator cannot be applied to these operands.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum OperationError {
-    /// An operand is of another type; operands are converted before.
+    /// An operand has the wrong type. Operators do not convert, so the caller must do that first.
     #[error("{} required", .want.friendly_constraint_name())]
     Type {
-        /// What the operator takes.
+        /// The type that the operator requires.
         want: Type,
-        /// What was given.
+        /// The operand's type.
         got: Type,
     },
     /// An operand is null.
     #[error("argument must not be null")]
     Null,
-    /// Infinity less infinity.
+    /// Infinities of opposite sign were added.
     #[error("can't compute sum of opposing infinities")]
     OpposingInfinities,
-    /// Infinity less itself.
+    /// An infinity was subtracted from itself.
     #[error("can't subtract infinity from itself")]
     InfinityLessInfinity,
     /// Zero times infinity.
     #[error("can't multiply zero by infinity")]
     ZeroTimesInfinity,
-    /// Zero by zero, or infinity by infinity.
+    /// Zero was divided by zero, or infinity by infinity.
     #[error("can't divide zero by zero or infinity by infinity")]
     UndefinedQuotient,
-    /// The rest of a division with zero and infinity.
+    /// The operands of `%` are zero and infinity.
     #[error("can't use modulo with zero and infinity")]
     UndefinedRemainder,
 }
@@ -96,11 +96,11 @@ fn boolean(v: &Value) -> Result<Option<bool>> {
     }
 }
 
-/// Arithmetic and logic. An unknown operand gives an unknown result that is not null; operands of
-/// unknown type are taken.
+/// Arithmetic and logic. An unknown operand gives an unknown result that is not null. Operands of
+/// unknown type are accepted.
 ///
 /// # Errors
-/// Where an operand is null or of another type, or where there is no result.
+/// Fails if an operand is null or has the wrong type, or if the result is undefined.
 impl Value {
     fn arithmetic(
         &self,
@@ -127,7 +127,7 @@ impl Value {
     pub fn mul(&self, other: &Value) -> Result<Value> {
         self.arithmetic(other, Number::mul, OperationError::ZeroTimesInfinity)
     }
-    /// `self / other`; a number by zero is infinite.
+    /// `self / other`. Dividing a nonzero number by zero gives infinity.
     pub fn div(&self, other: &Value) -> Result<Value> {
         self.arithmetic(other, Number::div, OperationError::UndefinedQuotient)
     }
@@ -155,20 +155,20 @@ impl Value {
         };
         Ok(answer.value(self.marks() | other.marks()))
     }
-    /// `self && other`; unknown where either is.
+    /// `self && other`. The result is unknown if either operand is.
     pub fn and(&self, other: &Value) -> Result<Value> {
         self.logic(other, |a, b| a && b)
     }
-    /// `self || other`; unknown where either is.
+    /// `self || other`. The result is unknown if either operand is.
     pub fn or(&self, other: &Value) -> Result<Value> {
         self.logic(other, |a, b| a || b)
     }
 }
 
-/// Comparison of numbers: the range of an unknown number may decide.
+/// Comparison of numbers. An unknown operand can still give a known result if its bounds decide it.
 ///
 /// # Errors
-/// Where an operand is null or no number.
+/// Fails if an operand is null or not a number.
 impl Value {
     /// `self < other`
     pub fn lt(&self, other: &Value) -> Result<Value> {
@@ -216,8 +216,8 @@ fn bounds(v: &Value) -> (Option<&Number>, Option<&Number>) {
 }
 
 impl Value {
-    /// `self == other`: unknown where what is not known yet may decide. What is known of an unknown
-    /// value may decide already. Marks inside are those of the result too.
+    /// `self == other`. The result is unknown if it depends on an unknown value whose refinement
+    /// does not decide it. It inherits all marks of both operands, including nested ones.
     #[must_use]
     pub fn equals(&self, other: &Value) -> Value {
         equal(self, other).value(self.deep_marks() | other.deep_marks())
@@ -262,7 +262,7 @@ fn equal(a: &Value, b: &Value) -> Answer {
     })
 }
 
-/// Whether nothing unknown inside may still change the type.
+/// Whether the value's type is final, that is, no unknown inside it has a dynamic type.
 fn type_is_known(v: &Value) -> bool {
     if v.is_wholly_known() {
         return true;
@@ -286,7 +286,7 @@ fn known_equals_unknown(known: &Value, unknown: &Value) -> Answer {
     Answer::Open
 }
 
-/// Whether an unknown value, as far as its refinement says, may turn out to be this one.
+/// Whether the refinement of `unknown` allows it to become `known`.
 fn may_be(unknown: &Value, known: &Value) -> bool {
     let Some(r) = unknown.refinement() else { return true };
     match known.kind() {
@@ -312,7 +312,7 @@ fn may_be(unknown: &Value, known: &Value) -> bool {
     }
 }
 
-/// Whether a type is what the constraint, taken loosely, allows: dynamic parts allow all.
+/// Whether `ty` matches `constraint`, in which a dynamic type matches anything.
 fn conforms(ty: &Type, constraint: &Type) -> bool {
     deep(|| match (ty, constraint) {
         (_, Type::Dynamic) => true,
@@ -371,9 +371,9 @@ fn equal_elements(a: &Value, b: &Value) -> Answer {
     }
 }
 
-/// Collections.
+/// Operations on collections.
 impl Value {
-    /// Fewest and most elements that a known collection or structure may come to have.
+    /// The minimum and maximum length of a known collection, tuple or object.
     fn length_range(&self) -> Option<(u64, u64)> {
         let exactly = |n: usize| Some((n as u64, n as u64));
         match self.kind() {
@@ -384,9 +384,9 @@ impl Value {
         }
     }
 
-    /// Number of elements or attributes, with the marks of the whole; `None` where the value is
-    /// null or has no length. Unknown elements of a set may turn out to be the same, so that its
-    /// length is a range.
+    /// Returns the number of elements or attributes, with this value's marks, or `None` if the
+    /// value is null or has no length. Unknown elements of a set may turn out to be equal, so the
+    /// length of such a set is an unknown number with bounds.
     pub fn length(&self) -> Option<Value> {
         let length = match self.kind() {
             Kind::Unknown(Type::Dynamic, _) => Value::unknown_not_null(Type::Number),
@@ -416,8 +416,9 @@ impl Value {
         Some(length.with_marks(self.marks()))
     }
 
-    /// Whether a list, tuple or map has an element of this key: a whole number or a string. Unknown
-    /// where the value or the key is; `false` for keys of another type.
+    /// Whether a list, tuple or map has an element at `key`, a whole number or a string. The result
+    /// is `false` for a key of the wrong type, and unknown if it depends on an unknown value or
+    /// key.
     #[must_use]
     pub fn has_index(&self, key: &Value) -> Value {
         let answer = match (&self.ty(), key.kind()) {
@@ -440,9 +441,9 @@ impl Value {
         answer.value(self.marks() | key.marks())
     }
 
-    /// The element of a list, tuple or map at a key, or the attribute of an object, with the marks
-    /// of the whole and of the key; `None` where there is none. Unknown where the value or the key
-    /// is.
+    /// Returns the element of a list, tuple or map at `key`, or the attribute of an object, or
+    /// `None` if there is none. The result inherits the marks of this value and of the key, and is
+    /// unknown if either is.
     pub fn index(&self, key: &Value) -> Option<Value> {
         let ty = self.ty();
         let found = match (&ty, key.kind()) {
@@ -468,8 +469,8 @@ impl Value {
         Some(found.with_marks(self.marks() | key.marks()))
     }
 
-    /// Whether a set has an element: unknown where something not known yet may decide; `None` where
-    /// this is no set, or null.
+    /// Whether a set contains `element`. The result is unknown if it depends on an unknown value.
+    /// Returns `None` if this value is null or not a set.
     pub fn has_element(&self, element: &Value) -> Option<Value> {
         let marks = self.marks() | element.deep_marks();
         let answer = match self.kind() {
@@ -495,7 +496,7 @@ impl Value {
         Some(answer.value(marks))
     }
 
-    /// Whether elements can be gone through, once the value is known.
+    /// Whether the value's type can be iterated. The value itself may be null or unknown.
     pub fn is_iterable(&self) -> bool {
         matches!(
             self.ty(),
@@ -503,9 +504,9 @@ impl Value {
         )
     }
 
-    /// Every element with its key, in order: index, key or attribute name; a set's elements are
-    /// their own keys. `None` for what is null, unknown or has no elements. The marks of the whole
-    /// are not added: who iterates decides where they go.
+    /// Iterates over the elements in order, each with its index, key or attribute name. A set's
+    /// elements are their own keys. Returns `None` for a null, unknown or primitive value. The
+    /// elements do not inherit this value's marks: the caller decides where those go.
     pub fn elements(&self) -> Option<ElementsIter<'_>> {
         Some(match self.kind() {
             Kind::List(_, e) | Kind::Tuple(e) => ElementsIter::Indexed(e.iter().enumerate()),
@@ -523,11 +524,11 @@ fn is_below(n: &Number, length: usize) -> bool {
 /// Elements and their keys; see [`Value::elements`].
 #[derive(Debug, Clone)]
 pub enum ElementsIter<'a> {
-    /// Of a list or tuple.
+    /// The elements of a list or tuple, keyed by index.
     Indexed(std::iter::Enumerate<std::slice::Iter<'a, Value>>),
-    /// Of a set.
+    /// The elements of a set, each its own key.
     Set(std::slice::Iter<'a, Value>),
-    /// Of a map or object.
+    /// The elements of a map or object, keyed by name.
     Named(std::collections::btree_map::Iter<'a, Arc<str>, Value>),
 }
 

@@ -2,7 +2,7 @@ use crate::{Kind, Value};
 use std::fmt;
 use std::sync::Arc;
 
-/// A way from a value to one inside it.
+/// The location of a value nested inside another.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
 pub struct Path(pub Vec<PathStep>);
 
@@ -28,7 +28,7 @@ impl Path {
     pub fn attribute(name: impl Into<Arc<str>>) -> Path {
         Path(vec![PathStep::Attribute(name.into())])
     }
-    /// This path and one step more.
+    /// Returns this path with `step` appended.
     #[must_use]
     pub fn child(&self, step: PathStep) -> Path {
         let mut steps = Vec::with_capacity(self.0.len() + 1);
@@ -40,12 +40,12 @@ impl Path {
     pub fn is_root(&self) -> bool {
         self.0.is_empty()
     }
-    /// Whether `self` leads to, or to something inside, what `prefix` leads to.
+    /// Whether this path equals `prefix` or points inside it.
     pub fn starts_with(&self, prefix: &Path) -> bool {
         self.0.starts_with(&prefix.0)
     }
-    /// What this path leads to in `value`; `None` where there is nothing, or where it leads
-    /// through null or unknown.
+    /// Returns the part of `value` at this path, or `None` if it does not exist or the path passes
+    /// through a null or unknown value.
     pub fn get(&self, value: &Value) -> Option<Value> {
         let mut current = value.clone();
         for step in &self.0 {
@@ -67,7 +67,7 @@ impl Path {
     }
 }
 
-/// As Terraform writes paths in messages: `.a.b[0]["k"]`.
+/// Formats the path as Terraform's messages do: `.a.b[0]["k"]`.
 impl fmt::Display for Path {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.iter().try_for_each(|s| write!(f, "{s}"))

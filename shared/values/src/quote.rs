@@ -1,8 +1,8 @@
-//! Strings and characters in quotes, as Terraform writes them in messages and plans.
+//! Quoting and escaping for messages, plans, shell commands and URLs.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
-/// A string in quotes as Terraform's messages write it: escapes of Go's `%q`.
+/// Quotes a string as Terraform's messages do, with the escapes of Go's `%q`.
 pub fn quoted(s: &str) -> String {
     let mut out = String::with_capacity(s.len() + 2);
     out.push('"');
@@ -27,12 +27,14 @@ pub fn quoted(s: &str) -> String {
     out
 }
 
-/// A word in single quotes, as a POSIX shell reads it back unchanged. For addresses in commands that messages recommend.
+/// Single-quotes a word so that a POSIX shell reads it back unchanged. Use it for addresses in commands that messages
+/// recommend.
 pub fn shell_quoted(word: &impl std::fmt::Display) -> String {
     format!("'{}'", word.to_string().replace('\'', r"'\''"))
 }
 
-/// Text as one segment of a URL's path, or one value of its query: everything but RFC 3986's unreserved characters is escaped.
+/// Encodes text as one segment of a URL's path or one value of its query. Everything except RFC 3986's unreserved
+/// characters is escaped.
 pub fn percent_encoded(text: &str) -> String {
     const ESCAPED: &AsciiSet =
         &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
@@ -65,7 +67,7 @@ fn is_printable(c: char) -> bool {
     c == '\'' || unicode_normalization::char::is_combining_mark(c) || c.escape_debug().len() == 1
 }
 
-/// A character in single quotes, as Terraform's messages write it.
+/// Single-quotes a character as Terraform's messages do.
 pub fn quoted_char(c: char) -> String {
     match c {
         '\'' => "'\\''".into(),

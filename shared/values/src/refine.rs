@@ -1,19 +1,19 @@
-//! Building of unknown values of which something is known.
+//! Refinements: facts about an unknown value, such as its bounds or that it is not null.
 
 use crate::{Bound, Kind, Marks, Number, Refinement, Type, Value};
 use std::sync::Arc;
 
-/// What was said of an unknown value contradicts itself, or the value.
+/// The refinements of a value contradict each other or the value itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the refinements of the unknown value contradict each other")]
 pub struct Contradiction;
 
-/// Lists whose length is known become known lists of unknown elements up to this length; the bound
-/// keeps a claimed length from costing memory.
+/// An unknown list of known length is expanded into a list of unknown elements, up to this length.
+/// The limit stops a huge length in a refinement from exhausting memory.
 const LONGEST_EXPANDED: u64 = 10_000;
 
-/// Narrows down a value. Statements about a known value change nothing; statements that do not
-/// apply to the type are ignored.
+/// A builder that adds refinements to an unknown value. A known value is left unchanged, and
+/// refinements that do not apply to the type are ignored.
 #[derive(Debug, Clone)]
 #[must_use]
 pub struct Refiner {
@@ -25,7 +25,7 @@ pub struct Refiner {
 }
 
 impl Value {
-    /// Starts to narrow down an unknown value.
+    /// Starts adding refinements to an unknown value.
     pub fn refine(&self) -> Refiner {
         Refiner {
             original: self.unmark(),
@@ -35,7 +35,7 @@ impl Value {
             contradiction: false,
         }
     }
-    /// The value, known not to be null (a null value is kept as it is).
+    /// Refines an unknown value as not null. A known value, even null, is returned unchanged.
     #[must_use]
     pub fn refine_not_null(&self) -> Value {
         if self.is_known() || self.is_definitely_not_null() {
@@ -49,20 +49,20 @@ impl Refiner {
     fn ty(&self) -> Type {
         self.original.ty()
     }
-    /// It is not null.
+    /// Declares that the value is not null.
     pub fn not_null(mut self) -> Refiner {
         self.contradiction |= self.original.is_null() || self.null;
         self.known.not_null = true;
         self
     }
-    /// It is null.
+    /// Declares that the value is null.
     pub fn null(mut self) -> Refiner {
         self.contradiction |=
             self.known.not_null || self.original.is_known() && !self.original.is_null();
         self.null = true;
         self
     }
-    /// A number not below (or above) this.
+    /// Declares a lower bound for a number.
     pub fn number_min(mut self, value: &Number, inclusive: bool) -> Refiner {
         if self.ty() != Type::Number {
             return self;
@@ -77,7 +77,7 @@ impl Refiner {
         self.check_bounds();
         self
     }
-    /// A number not above (or below) this.
+    /// Declares an upper bound for a number.
     pub fn number_max(mut self, value: &Number, inclusive: bool) -> Refiner {
         if self.ty() != Type::Number {
             return self;
@@ -101,7 +101,7 @@ impl Refiner {
             false => min.value >= max.value,
         };
     }
-    /// A collection of at least so many elements.
+    /// Declares the minimum length of a collection.
     pub fn length_min(mut self, length: u64) -> Refiner {
         if self.ty().is_collection() && length > self.known.length_min.unwrap_or(0) {
             self.known.length_min = Some(length);
@@ -109,7 +109,7 @@ impl Refiner {
         }
         self
     }
-    /// A collection of at most so many elements.
+    /// Declares the maximum length of a collection.
     pub fn length_max(mut self, length: u64) -> Refiner {
         let bounded = length < i64::MAX as u64;
         if self.ty().is_collection()
@@ -121,7 +121,7 @@ impl Refiner {
         }
         self
     }
-    /// A collection of exactly so many elements.
+    /// Declares the exact length of a collection.
     pub fn length(self, length: u64) -> Refiner {
         self.length_min(length).length_max(length)
     }
@@ -130,12 +130,12 @@ impl Refiner {
             self.contradiction |= self.known.length_min.unwrap_or(0) > max;
         }
     }
-    /// A string that starts with this, and goes on with anything: what the next character could
-    /// still change at the end of the prefix is left out.
+    /// Declares the prefix of a string that may continue with any text. The end of the prefix is
+    /// dropped if the next character could combine with it.
     pub fn string_prefix(self, prefix: &str) -> Refiner {
         self.string_prefix_full(safe_prefix(prefix))
     }
-    /// A string that starts with exactly this.
+    /// Declares the prefix of a string, without dropping its end.
     pub fn string_prefix_full(mut self, prefix: impl AsRef<str>) -> Refiner {
         if self.ty() != Type::String {
             return self;
@@ -151,18 +151,19 @@ impl Refiner {
         self
     }
 
-    /// The value: known, where only one is left. Where the statements contradict each other, the
-    /// value that narrowing down began with.
+    /// Returns the refined value, which is known if the refinements allow only one value. If they
+    /// contradict each other, returns the original value.
     #[must_use]
     pub fn finish(self) -> Value {
         let original = self.original.clone().with_marks(self.marks);
         self.try_finish().unwrap_or(original)
     }
 
-    /// As [`Refiner::finish`], for statements that come from elsewhere.
+    /// Like [`Refiner::finish`], but reports contradictions. Use it for refinements from an outside
+    /// source, such as a provider.
     ///
     /// # Errors
-    /// Where the statements contradict each other.
+    /// Fails if the refinements contradict each other.
     pub fn try_finish(self) -> Result<Value, Contradiction> {
         if self.contradiction {
             return Err(Contradiction);
@@ -213,8 +214,8 @@ fn of_length(ty: &Type, length: u64) -> Option<Value> {
     })
 }
 
-/// The part of a prefix that no continuation can change: without the last grapheme cluster, unless
-/// that is a punctuation mark which ends a cluster for sure.
+/// Returns the part of `prefix` that appending text cannot change. The last grapheme cluster is
+/// dropped, unless it is a punctuation mark or space that is taken to end a cluster.
 pub(crate) fn safe_prefix(prefix: &str) -> String {
     use unicode_normalization::UnicodeNormalization;
     use unicode_segmentation::UnicodeSegmentation;

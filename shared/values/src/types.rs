@@ -9,7 +9,7 @@ use std::sync::Arc;
 /// optional object attributes).
 #[derive(Clone)]
 pub enum Type {
-    /// `any`: a type not known yet, or any type where it stands in a constraint.
+    /// `any`: a type that is not known yet or, in a constraint, any type.
     Dynamic,
     /// `bool`
     Bool,
@@ -38,7 +38,7 @@ pub struct ObjectType {
     pub optional: BTreeSet<Arc<str>>,
 }
 
-/// Gives up what it is made of one level at a time, whatever the depth.
+/// Grows the stack as needed, so that dropping a deeply nested type cannot overflow it.
 impl Drop for Type {
     fn drop(&mut self) {
         let give_up = |ty: &mut Type| {
@@ -59,7 +59,8 @@ impl Drop for Type {
     }
 }
 
-/// What nobody else holds. Most is shared, and counting is cheaper than asking for it.
+/// Returns the contents if this is the last reference. Most types are shared, and reading the count first is cheaper
+/// than `Arc::get_mut`.
 fn last<T: ?Sized>(shared: &mut Arc<T>) -> Option<&mut T> {
     if Arc::strong_count(shared) == 1 { Arc::get_mut(shared) } else { None }
 }
@@ -106,7 +107,7 @@ impl Hash for Type {
     }
 }
 
-/// Rank of the first type that is made of others.
+/// The lowest rank of a type that contains other types.
 const FIRST_COMPOUND: u8 = 4;
 
 impl Type {
@@ -146,11 +147,11 @@ impl Type {
             optional: BTreeSet::new(),
         }))
     }
-    /// The object type without attributes.
+    /// The object type with no attributes.
     pub fn empty_object() -> Type {
         Type::Object(Arc::new(ObjectType::default()))
     }
-    /// The tuple type without elements.
+    /// The tuple type with no elements.
     pub fn empty_tuple() -> Type {
         Type::Tuple(Arc::from([]))
     }
@@ -177,7 +178,7 @@ impl Type {
             _ => None,
         }
     }
-    /// Whether [`Type::Dynamic`] stands anywhere inside.
+    /// Whether this type is or contains [`Type::Dynamic`].
     pub fn has_dynamic(&self) -> bool {
         deep(|| match self {
             Type::Dynamic => true,
@@ -201,7 +202,8 @@ impl Type {
     /// to this constraint.
     #[must_use]
     pub fn without_optional(&self) -> Type {
-        // Mostly there are none, and a copy at each level of a deep type would take memory that grows with its square.
+        // Most types have no optional attributes. Copying a deep type at each level would take memory quadratic in its
+        // depth.
         if !self.has_optional() {
             return self.clone();
         }
@@ -223,7 +225,7 @@ impl Type {
     pub fn friendly_name(&self) -> String {
         self.name_with(false)
     }
-    /// As [`Type::friendly_name`], where the type is a constraint: "any type" for dynamic.
+    /// Like [`Type::friendly_name`], but for a constraint, in which dynamic is called "any type".
     pub fn friendly_constraint_name(&self) -> String {
         self.name_with(true)
     }

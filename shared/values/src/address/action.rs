@@ -2,7 +2,7 @@ use super::{InstanceKey, ModuleInstance, ModulePath};
 use std::fmt;
 use std::sync::Arc;
 
-/// An action within its module: `action.aws_lambda_invoke.warm`.
+/// An action's address relative to its module: `action.aws_lambda_invoke.warm`.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Action {
     /// Type of the action.
@@ -11,21 +11,21 @@ pub struct Action {
     pub name: Arc<str>,
 }
 
-/// An action as the configuration declares it: module path without keys, and action.
+/// The address of an `action` block in the configuration, without instance keys.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ConfigAction {
     /// The module that declares it.
     pub module: ModulePath,
-    /// The action there.
+    /// The action within that module.
     pub action: Action,
 }
 
-/// An action in one instance of its module; expands to instances.
+/// An action in one instance of its module, before its own `count` or `for_each` is expanded.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct AbsoluteAction {
     /// The module instance.
     pub module: ModuleInstance,
-    /// The action there.
+    /// The action within that module.
     pub action: Action,
 }
 
@@ -34,29 +34,29 @@ pub struct AbsoluteAction {
 pub struct ActionInstance {
     /// The module instance.
     pub module: ModuleInstance,
-    /// The action there.
+    /// The action within that module.
     pub action: Action,
-    /// Which instance of it.
+    /// The `count` index or `for_each` key.
     pub key: InstanceKey,
 }
 
 impl Action {
-    /// The local name of the provider that the type implies: what stands before the first `_`.
+    /// The provider's local name that the type implies: the part before the first `_`.
     pub fn implied_provider(&self) -> &str {
         self.ty.split('_').next().unwrap_or(&self.ty)
     }
-    /// This action in a module instance.
+    /// Returns this action's address in the given module instance.
     pub fn absolute(&self, module: &ModuleInstance) -> AbsoluteAction {
         AbsoluteAction { module: module.clone(), action: self.clone() }
     }
-    /// This action in a module.
+    /// Returns this action's address in the given module.
     pub fn in_module(&self, module: &ModulePath) -> ConfigAction {
         ConfigAction { module: module.clone(), action: self.clone() }
     }
 }
 
 impl AbsoluteAction {
-    /// One instance.
+    /// Returns the address of the instance with this key.
     pub fn instance(&self, key: InstanceKey) -> ActionInstance {
         ActionInstance { module: self.module.clone(), action: self.action.clone(), key }
     }
@@ -67,7 +67,7 @@ impl ActionInstance {
     pub fn containing(&self) -> AbsoluteAction {
         AbsoluteAction { module: self.module.clone(), action: self.action.clone() }
     }
-    /// The same without any instance key.
+    /// Returns the block's address, with all instance keys removed.
     pub fn config(&self) -> ConfigAction {
         ConfigAction { module: self.module.path(), action: self.action.clone() }
     }

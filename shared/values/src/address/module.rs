@@ -13,7 +13,7 @@ pub enum InstanceKey {
     String(Arc<str>),
 }
 
-/// A module as the configuration names it, without instance keys; the root is empty.
+/// A module's address in the configuration, without instance keys. The root module's is empty.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
 pub struct ModulePath(pub Arc<[Arc<str>]>);
 
@@ -26,7 +26,7 @@ pub struct ModuleStep {
     pub key: InstanceKey,
 }
 
-/// One instance of a module; the root is empty.
+/// The address of one module instance. The root module's is empty.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
 pub struct ModuleInstance(pub Arc<[ModuleStep]>);
 
@@ -75,7 +75,7 @@ impl ModuleInstance {
         let (_, rest) = self.0.split_last()?;
         Some(ModuleInstance(rest.into()))
     }
-    /// The same without instance keys.
+    /// Returns the address with all instance keys removed.
     pub fn path(&self) -> ModulePath {
         ModulePath(self.0.iter().map(|s| s.name.clone()).collect())
     }

@@ -7,13 +7,13 @@ use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
-/// A text is not an address.
+/// The text is not a valid address.
 #[derive(Debug, Clone, thiserror::Error, PartialEq)]
 #[error("invalid address {text:?}: {reason}")]
 pub struct AddressError {
-    /// The text.
+    /// The text that was parsed.
     pub text: String,
-    /// What is wrong with it.
+    /// Why it is invalid.
     pub reason: String,
 }
 
@@ -86,7 +86,7 @@ impl<'a> Scanner<'a> {
             false => Err(format!("expected a dot and {before} at {:?}", self.rest)),
         }
     }
-    /// `["…"]` after the bracket.
+    /// Reads the quoted string in `["…"]`. The opening bracket has already been consumed.
     fn quoted(&mut self) -> Scan<String> {
         let mut out = String::new();
         let mut chars = self.rest.char_indices();
@@ -149,7 +149,7 @@ impl<'a> Scanner<'a> {
         }
     }
 
-    /// `module.a["k"].` as often as it stands; what follows, if anything, is left.
+    /// Reads any number of `module.a["k"].` prefixes and leaves the rest of the input.
     fn modules(&mut self) -> Scan<ModuleInstance> {
         let mut steps = Vec::new();
         while self.peek_name() == Some("module") {
@@ -169,7 +169,7 @@ impl<'a> Scanner<'a> {
     fn resource(&mut self) -> Scan<Resource> {
         Ok(self.written_resource()?.0)
     }
-    /// A resource, and how the address says that it is one that is managed.
+    /// Reads a resource, and whether its address starts with a keyword such as `resource`.
     fn written_resource(&mut self) -> Scan<(Resource, Spelling)> {
         let first = self.name("a resource type")?;
         let mode = match first {
@@ -226,7 +226,7 @@ fn parse<T>(text: &str, read: impl FnOnce(&mut Scanner<'_>) -> Scan<T>) -> Resul
         .map_err(|reason| AddressError { text: text.into(), reason })
 }
 
-/// The module path of an instance path without keys.
+/// Converts to a module path. Fails if any step has an instance key.
 fn without_keys(module: &ModuleInstance) -> Scan<ModulePath> {
     match module.0.iter().all(|s| s.key == InstanceKey::None) {
         true => Ok(module.path()),
@@ -305,7 +305,8 @@ impl FromStr for ModulePath {
     }
 }
 
-/// `provider["registry.terraform.io/hashicorp/aws"].alias`, with `module.a.` before it.
+/// Parses `provider["registry.terraform.io/hashicorp/aws"].alias`, with an optional prefix such as
+/// `module.a.`.
 impl FromStr for ProviderConfigAddress {
     type Err = AddressError;
     fn from_str(text: &str) -> Result<Self, AddressError> {

@@ -7,9 +7,9 @@ use std::sync::Arc;
 pub struct ProviderAddress {
     /// Host of its registry.
     pub host: Arc<str>,
-    /// Namespace there.
+    /// The namespace in that registry, such as `hashicorp`.
     pub namespace: Arc<str>,
-    /// Its type, by default the local name.
+    /// The provider type, such as `aws`. It is also the default local name.
     pub ty: Arc<str>,
 }
 
@@ -26,7 +26,7 @@ pub struct ProviderConfigAddress {
 }
 
 impl ProviderAddress {
-    /// Host used where a source names none.
+    /// The host that is used if a source does not name one.
     pub const DEFAULT_HOST: &str = "registry.terraform.io";
     /// OpenTofu's default host.
     pub const OPENTOFU_HOST: &str = "registry.opentofu.org";
@@ -49,8 +49,8 @@ impl ProviderAddress {
             ty: "terraform".into(),
         }
     }
-    /// What a local name means where no `required_providers` entry says so:
-    /// `registry.terraform.io/hashicorp/NAME`, or the builtin one for `terraform`.
+    /// The provider that a local name refers to if it has no `required_providers` entry:
+    /// `registry.terraform.io/hashicorp/NAME`, or the builtin provider for `terraform`.
     pub fn implied(local_name: &str) -> ProviderAddress {
         if local_name == "terraform" {
             return ProviderAddress::builtin();
@@ -65,7 +65,7 @@ impl ProviderAddress {
     pub fn is_builtin(&self) -> bool {
         &*self.host == "terraform.io" && &*self.namespace == "builtin"
     }
-    /// As Terraform shows it to people: without the default host.
+    /// Formats the address as Terraform displays it, omitting the default host.
     pub fn for_display(&self) -> String {
         match &*self.host == Self::DEFAULT_HOST {
             true => format!("{}/{}", self.namespace, self.ty),
@@ -88,7 +88,7 @@ impl ProviderConfigAddress {
         self.alias.as_deref().is_some_and(|alias| alias.contains('['))
     }
 
-    /// The address of the block.
+    /// The address of the `provider` block, without the instance key.
     #[must_use]
     pub fn without_key(&self) -> ProviderConfigAddress {
         match self.alias.as_deref().and_then(|alias| alias.split_once('[')) {

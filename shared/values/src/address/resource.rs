@@ -2,7 +2,7 @@ use super::{InstanceKey, ModuleInstance, ModulePath};
 use std::fmt;
 use std::sync::Arc;
 
-/// What kind of block declares a resource.
+/// The kind of block that declares a resource.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Debug)]
 pub enum ResourceMode {
     /// `resource`
@@ -11,11 +11,11 @@ pub enum ResourceMode {
     Data,
     /// `ephemeral`
     Ephemeral,
-    /// `list`, in query files alone
+    /// `list`, allowed only in query files
     List,
 }
 
-/// A resource within its module: `aws_instance.web`, `data.aws_ami.ubuntu`.
+/// A resource's address relative to its module: `aws_instance.web`, `data.aws_ami.ubuntu`.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Resource {
     /// Kind of block.
@@ -26,49 +26,49 @@ pub struct Resource {
     pub name: Arc<str>,
 }
 
-/// A resource as the configuration declares it: module path without keys, and resource.
+/// The address of a resource block in the configuration, without instance keys.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ConfigResource {
     /// The module that declares it.
     pub module: ModulePath,
-    /// The resource there.
+    /// The resource within that module.
     pub resource: Resource,
 }
 
-/// A resource in one instance of its module (Terraform's "absolute resource"); expands to
-/// instances.
+/// A resource in one instance of its module, before its own `count` or `for_each` is expanded.
+/// Terraform calls this an "absolute resource".
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct AbsoluteResource {
     /// The module instance.
     pub module: ModuleInstance,
-    /// The resource there.
+    /// The resource within that module.
     pub resource: Resource,
 }
 
-/// One resource instance: what a record belongs to.
+/// The address of one resource instance. The state of each instance is stored in its own record.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ResourceInstance {
     /// The module instance.
     pub module: ModuleInstance,
-    /// The resource there.
+    /// The resource within that module.
     pub resource: Resource,
-    /// Which instance of it.
+    /// The `count` index or `for_each` key.
     pub key: InstanceKey,
 }
 
-/// An address as a person writes it.
+/// A resource instance's address, together with the form in which the user wrote it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WrittenInstance {
-    /// What it means.
+    /// The parsed address.
     pub address: ResourceInstance,
-    /// How it says which kind of block it means.
+    /// Whether it was written with a keyword.
     pub spelling: Spelling,
 }
 
-/// How an address says which kind of block it means.
+/// Whether an address names its kind of block with a keyword.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Spelling {
-    /// It begins with the type of what is managed: `aws_instance.web`.
+    /// No keyword, which means a managed resource: `aws_instance.web`.
     Short,
     /// A keyword comes first: `resource.aws_instance.web`, `data.aws_ami.ubuntu`.
     Keyword,
@@ -83,26 +83,26 @@ impl Resource {
     pub fn data(ty: impl Into<Arc<str>>, name: impl Into<Arc<str>>) -> Resource {
         Resource { mode: ResourceMode::Data, ty: ty.into(), name: name.into() }
     }
-    /// The local name of the provider that the type implies: what stands before the first `_`.
+    /// The provider's local name that the type implies: the part before the first `_`.
     pub fn implied_provider(&self) -> &str {
         self.ty.split('_').next().unwrap_or(&self.ty)
     }
-    /// This resource in a module instance.
+    /// Returns this resource's address in the given module instance.
     pub fn absolute(&self, module: &ModuleInstance) -> AbsoluteResource {
         AbsoluteResource { module: module.clone(), resource: self.clone() }
     }
-    /// This resource in a module.
+    /// Returns this resource's address in the given module.
     pub fn in_module(&self, module: &ModulePath) -> ConfigResource {
         ConfigResource { module: module.clone(), resource: self.clone() }
     }
 }
 
 impl AbsoluteResource {
-    /// One instance.
+    /// Returns the address of the instance with this key.
     pub fn instance(&self, key: InstanceKey) -> ResourceInstance {
         ResourceInstance { module: self.module.clone(), resource: self.resource.clone(), key }
     }
-    /// The same without module instance keys.
+    /// Returns the block's address, with the module instance keys removed.
     pub fn config(&self) -> ConfigResource {
         ConfigResource { module: self.module.path(), resource: self.resource.clone() }
     }
@@ -113,14 +113,14 @@ impl ResourceInstance {
     pub fn containing(&self) -> AbsoluteResource {
         AbsoluteResource { module: self.module.clone(), resource: self.resource.clone() }
     }
-    /// The same without any instance key.
+    /// Returns the block's address, with all instance keys removed.
     pub fn config(&self) -> ConfigResource {
         ConfigResource { module: self.module.path(), resource: self.resource.clone() }
     }
 }
 
 impl ResourceMode {
-    /// `managed`, `data`, `ephemeral` or `list`, as Terraform's JSON has it.
+    /// The mode's name in Terraform's JSON: `managed`, `data`, `ephemeral` or `list`.
     pub fn as_str(self) -> &'static str {
         match self {
             ResourceMode::Managed => "managed",

@@ -1,13 +1,13 @@
 use super::{AddressError, ProviderAddress};
 use std::str::FromStr;
 
-/// A text is not the source of a provider; in Terraform's words.
+/// A provider source string is invalid. The messages match Terraform's.
 #[derive(Debug, Clone, thiserror::Error, PartialEq)]
 #[error("{detail}")]
 pub struct ProviderSourceError {
     /// Title of the diagnostic.
     pub summary: &'static str,
-    /// Its text.
+    /// Detail of the diagnostic.
     pub detail: String,
 }
 
@@ -17,11 +17,11 @@ const NAMESPACE: &str = "Invalid provider namespace";
 const HOST: &str = "Invalid provider source hostname";
 
 impl ProviderAddress {
-    /// Reads a source as `required_providers` has it: `aws`, `hashicorp/aws` or
-    /// `registry.example.com/hashicorp/aws`. Upper case is folded.
+    /// Parses a `source` of `required_providers`: `aws`, `hashicorp/aws` or
+    /// `registry.example.com/hashicorp/aws`. The result is in lower case.
     ///
     /// # Errors
-    /// Where a part is missing, or not a valid name.
+    /// Fails if a part is missing or is not a valid name.
     pub fn parse_source(source: &str) -> Result<ProviderAddress, ProviderSourceError> {
         let fail = |summary, detail| Err(ProviderSourceError { summary, detail });
         let parts: Vec<&str> = source.split('/').collect();
@@ -46,7 +46,7 @@ impl ProviderAddress {
             }
         };
         let namespace = match namespace.unwrap_or("hashicorp") {
-            // Where Terraform puts providers that have no namespace yet.
+            // Terraform's namespace for legacy providers, which have none.
             "-" => "-".to_owned(),
             given => match part(given) {
                 Ok(namespace) => namespace,
@@ -92,7 +92,7 @@ impl ProviderAddress {
     }
 }
 
-/// A namespace or type in lower case.
+/// Validates a namespace or type and converts it to lower case.
 fn part(given: &str) -> Result<String, &'static str> {
     if given.contains('.') {
         return Err("dots are not allowed");
@@ -109,7 +109,7 @@ fn part(given: &str) -> Result<String, &'static str> {
     Ok(given.to_lowercase())
 }
 
-/// A host name in lower case, with its port unless that is the usual one.
+/// Validates a host name, converts it to lower case and drops the default port 443.
 fn hostname(given: &str) -> Result<String, String> {
     let (name, port) = match given.split_once(':') {
         None => (given, None),
@@ -137,7 +137,7 @@ fn hostname(given: &str) -> Result<String, String> {
     })
 }
 
-/// As [`ProviderAddress::parse_source`].
+/// Parses with [`ProviderAddress::parse_source`].
 impl FromStr for ProviderAddress {
     type Err = AddressError;
     fn from_str(text: &str) -> Result<Self, AddressError> {

@@ -10,7 +10,7 @@ use std::sync::Arc;
 type Result<T> = std::result::Result<T, ConversionError>;
 type Steps = Vec<PathStep>;
 
-/// Converts, having asked first whether a conversion exists.
+/// Checks that a conversion exists between the types, then converts.
 pub(super) fn convert_at(value: &Value, want: &Type, path: &mut Steps) -> Result<Value> {
     let ty = value.ty();
     if equal_without_optional(&ty, want) {
@@ -22,7 +22,7 @@ pub(super) fn convert_at(value: &Value, want: &Type, path: &mut Steps) -> Result
     apply(value, want, path)
 }
 
-/// Converts along a conversion that exists between the types.
+/// Converts a value. The caller has checked that a conversion exists between the types.
 fn apply(value: &Value, want: &Type, path: &mut Steps) -> Result<Value> {
     let marks = value.marks();
     if *want == Type::Dynamic {
@@ -38,14 +38,14 @@ fn apply(value: &Value, want: &Type, path: &mut Steps) -> Result<Value> {
     })
 }
 
-/// As [`apply`]; equal types are left alone.
+/// Converts one element with [`apply`], unless it already has the wanted type.
 fn element(value: &Value, want: &Type, step: PathStep, path: &mut Steps) -> Result<Value> {
     let ty = value.ty();
     if equal_without_optional(&ty, want) && (value.deep_marks().is_empty() || ty == *want) {
         return Ok(value.clone());
     }
     path.push(step);
-    // Below a dynamic element type, the value's own type has not been asked about yet.
+    // If the collection's element type is dynamic, this element's own type is still unchecked.
     let result = match exists(&ty, want, Safety::Unsafe) {
         true => apply(value, want, path),
         false => Err(ConversionError::new(path, mismatch_message(&ty, want))),
@@ -74,7 +74,7 @@ fn known(value: &Value, want: &Type, path: &mut Steps) -> Result<Value> {
         }
         (Kind::List(ty, items), Type::List(e)) => sequence(items, ty, e, path, Sequence::List),
         (Kind::Set(ty, items), Type::List(e)) => {
-            // How many elements there are is open while some may turn out to be the same.
+            // The length is unknown, because unknown elements may turn out to be duplicates.
             if items.len() > 1 && !value.is_wholly_known() {
                 let element = super::unknown::resolve_dynamic(ty, e);
                 return Ok(Value::unknown(Type::list(element)));
@@ -151,7 +151,8 @@ impl Sequence {
     }
 }
 
-/// As in Terraform, a null loses its marks as a member of what is converted: a secret that is not set hides no set around it.
+/// As in Terraform, a null element or attribute loses its marks in a conversion. An unset sensitive value therefore
+/// does not make the enclosing set sensitive.
 fn bare_null(value: Value) -> Value {
     if value.is_null() { value.unmark() } else { value }
 }
@@ -195,7 +196,7 @@ fn tuple(items: &[Value], want: &Type, path: &mut Steps, kind: Sequence) -> Resu
     collect(converted, path, kind)
 }
 
-/// Elements that differ in type still (where the constraint was open inside) are brought together.
+/// Converts the elements to one common type. Their types can still differ if the constraint contains a dynamic type.
 fn same_types(
     mut items: Vec<Value>,
     step: impl Fn(usize, &Value) -> PathStep,
@@ -213,7 +214,7 @@ fn same_types(
     Ok(items)
 }
 
-/// The type that all elements have, those of unknown type aside.
+/// The type that all elements share, ignoring those of dynamic type.
 fn common_type<'a>(items: impl Iterator<Item = &'a Value>) -> Option<Type> {
     let mut common = Type::Dynamic;
     for item in items {
@@ -320,8 +321,8 @@ fn map_to_object(
     Ok(Value::object(out))
 }
 
-/// Elements for a collection whose element type is open (in part): their common type,
-/// and the elements as that; `None` where they have none.
+/// Finds the element type of a collection whose `declared` type may contain a dynamic type, and gives that type to
+/// untyped nulls and unknowns. Returns `None` if the elements' types differ.
 pub fn settle_elements<'a>(
     declared: &Type,
     items: impl Iterator<Item = &'a mut Value>,

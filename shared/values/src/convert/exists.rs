@@ -3,7 +3,7 @@ use super::unify::unify_with;
 use crate::Type;
 use crate::stack::deep;
 
-/// Whether a type is what values of the constraint have: equal but for optional attributes.
+/// Whether `ty` equals `constraint` once all optional attributes are made required.
 pub(super) fn equal_without_optional(ty: &Type, constraint: &Type) -> bool {
     deep(|| match (ty, constraint) {
         (Type::List(a), Type::List(b))
@@ -36,7 +36,7 @@ pub(super) fn exists(from: &Type, to: &Type, safety: Safety) -> bool {
         (Dynamic, _) => is_unsafe,
         (Number | Bool, String) => true,
         (String, Number | Bool) => is_unsafe,
-        // A primitive to itself: what collections of equal elements ask.
+        // Equal types are not a conversion. Callers check for equality themselves.
         (Number, Number) | (Bool, Bool) | (String, String) => false,
         (Object(a), Object(b)) => {
             b.attributes.iter().all(|(name, want)| match a.attributes.get(name) {
@@ -84,7 +84,7 @@ fn structural_exists(items: &[&Type], element: &Type, safety: Safety, sequence: 
     })
 }
 
-/// The element type that a tuple or object gets as a collection of `element`.
+/// The element type that results from converting a tuple or object to a collection of `element`.
 pub(super) fn structural_element(
     items: &[&Type],
     element: &Type,

@@ -10,8 +10,8 @@ impl ConversionError {
     }
 }
 
-/// Why `value`'s type does not fit `want`, in Terraform's words ("string required", "element 1:
-/// attribute \"a\" is required").
+/// Explains why `got` does not convert to `want`, worded as in Terraform ("string required",
+/// "element 1: attribute \"a\" is required").
 pub fn mismatch_message(got: &Type, want: &Type) -> String {
     deep(|| match (got, want) {
         (Type::Object(_), Type::Object(_)) => objects(got, want),

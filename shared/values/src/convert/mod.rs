@@ -13,18 +13,18 @@ pub use unify::{Unified, unify, unify_safe, unify_with};
 
 use crate::{Path, Type, Value};
 
-/// A value cannot be brought into a type.
+/// A value cannot be converted to a type.
 #[derive(Debug, Clone, thiserror::Error, PartialEq)]
 #[error("{message}")]
 pub struct ConversionError {
-    /// Where in the value.
+    /// The part of the value that failed to convert.
     pub path: Path,
-    /// What is wrong there, in Terraform's words ("a number is required").
+    /// The reason, worded as in Terraform ("a number is required").
     pub message: String,
 }
 
 impl ConversionError {
-    /// The message with the path before it, as Terraform shows it beside the expression:
+    /// Returns the message prefixed with the path, as Terraform shows it:
     /// `.a["k"]: a number is required`.
     pub fn with_path(&self) -> String {
         match self.path.is_root() {
@@ -32,35 +32,35 @@ impl ConversionError {
             false => format!("{}: {}", self.path, self.message),
         }
     }
-    /// As [`ConversionError::with_path`], the path following on an expression for the value:
-    /// `var.x.a["k"]: a number is required`.
+    /// Like [`ConversionError::with_path`], but puts `prefix`, an expression for the value, before
+    /// the path: `var.x.a["k"]: a number is required`.
     pub fn with_path_after(&self, prefix: &str) -> String {
         format!("{prefix}{}: {}", self.path, self.message)
     }
 }
 
-/// Which conversions are taken.
+/// Which conversions are allowed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Safety {
-    /// Only those that never fail and lose nothing (no string to number).
+    /// Only conversions that never fail and lose nothing, so not string to number.
     Safe,
-    /// Those too that depend on the value.
+    /// Also conversions that can fail or lose information, depending on the value.
     Unsafe,
 }
 
-/// Brings a value into a type constraint, as assignment to a typed variable does.
+/// Converts a value to a type constraint, like assigning it to a typed variable.
 ///
-/// Marks and unknowns are kept. Optional attributes that are absent become null (defaults are the
-/// caller's business); [`Type::Dynamic`] inside a constraint takes what comes. A value that conforms
-/// already is returned as it is, sharing all that it holds.
+/// Marks and unknowns are kept. Absent optional attributes become null; the caller applies any
+/// defaults. [`Type::Dynamic`] inside a constraint accepts any type. A value that already conforms
+/// is returned without copying its contents.
 ///
 /// # Errors
-/// Where no conversion exists, with the path and Terraform's words.
+/// Fails if the value cannot be converted. The error has the path and Terraform's message.
 pub fn convert(value: &Value, ty: &Type) -> Result<Value, ConversionError> {
     apply::convert_at(value, ty, &mut Vec::new())
 }
 
-/// Whether values of type `from` can be brought into `to`, as far as the types alone can say.
+/// Whether the types allow a conversion from `from` to `to`. A particular value may still fail.
 pub fn conversion_exists(from: &Type, to: &Type, safety: Safety) -> bool {
     exists::equal_without_optional(from, to) || exists::exists(from, to, safety)
 }

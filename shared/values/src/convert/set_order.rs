@@ -3,9 +3,9 @@ use crate::stack::deep;
 use crate::{Kind, NumberFormat, Value};
 use std::cmp::Ordering;
 
-/// Brings the elements of a set into Terraform's order, without repetitions: primitives by value,
-/// others by a text of what they hold; then unknowns, then null. Elements that are not wholly known
-/// are never the same as another.
+/// Sorts a set's elements into Terraform's order and removes duplicates. Primitives sort by value
+/// and other values by a text form of their contents. Unknowns come next, and null last. An element
+/// that is not wholly known never counts as a duplicate.
 pub(crate) fn sort_and_dedup(mut items: Vec<Value>) -> Vec<Value> {
     if items.len() < 2 {
         return items;
@@ -105,7 +105,7 @@ fn append_sequence<'a>(
     out.push(brackets[1]);
 }
 
-/// Whether a set has a wholly known element.
+/// Whether the set contains `element`. Always false if `element` is not wholly known.
 pub(crate) fn contains(items: &[Value], element: &Value) -> bool {
     element.is_wholly_known() && items.iter().any(|v| same(v, element))
 }

@@ -6,12 +6,13 @@ use std::cmp::Ordering;
 use std::collections::HashSet;
 use std::sync::Arc;
 
-/// The one type that values of several types convert to.
+/// The common type that values of several types convert to.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Unified {
-    /// The type.
+    /// The common type.
     pub ty: Type,
-    /// Whether some types are not known enough to tell: every value is then unknown.
+    /// Whether a dynamic type left the common type undetermined. If so, every value converts to an
+    /// unknown.
     pub undecided: bool,
 }
 
@@ -19,10 +20,10 @@ impl Unified {
     fn decided(ty: Type) -> Unified {
         Unified { ty, undecided: false }
     }
-    /// Brings a value of one of the types into the common type.
+    /// Converts a value of one of the unified types to the common type.
     ///
     /// # Errors
-    /// Where the value does not convert (with unsafe conversions only).
+    /// Fails if the value does not convert, which only unsafe conversions can cause.
     pub fn convert(&self, value: &Value) -> Result<Value, ConversionError> {
         match self.undecided {
             true => Ok(Value::dynamic().with_marks(value.deep_marks())),
@@ -31,23 +32,23 @@ impl Unified {
     }
 }
 
-/// The one type that all of these convert to, or `None`: with unsafe conversions, as conditionals
-/// and collections do.
+/// Finds a type that all `types` convert to, if there is one. Unsafe conversions are allowed, as in
+/// conditionals and collections.
 pub fn unify(types: &[Type]) -> Option<Type> {
     unify_with(types, Safety::Unsafe).map(|u| u.ty)
 }
 
-/// As [`unify`], with conversions only that lose nothing (no string to number).
+/// Like [`unify`], but allows only conversions that lose nothing, so not string to number.
 pub fn unify_safe(types: &[Type]) -> Option<Type> {
     unify_with(types, Safety::Safe).map(|u| u.ty)
 }
 
-/// As [`unify`], saying also whether the answer is open.
+/// Like [`unify`], but also reports whether the result is undecided.
 pub fn unify_with<'a>(
     types: impl IntoIterator<Item = &'a Type>,
     safety: Safety,
 ) -> Option<Unified> {
-    // Repetitions change nothing but the time that it takes.
+    // Duplicates cost time and do not affect the result.
     let mut seen = HashSet::new();
     let mut last = None;
     let distinct: Vec<&Type> = types
@@ -146,7 +147,7 @@ fn collections(types: &[&Type], collection: fn(Type) -> Type, safety: Safety) ->
     all_convert(types, collection(element.ty), safety)
 }
 
-/// Takes the structural types as one collection, and unifies that with the others.
+/// Merges the tuple or object types into one collection type, and unifies that with the others.
 fn with_structural(
     types: &[&Type],
     structural: Shape,
@@ -205,7 +206,7 @@ fn tuples_to_list(types: &[&Type], safety: Safety) -> Option<Unified> {
     all_convert(types, Type::list(element.ty), safety)
 }
 
-/// The types, those that more others convert to first: a topological order of "is more general".
+/// Sorts the types topologically, most general first: those that more of the others convert to.
 fn by_preference<'a>(types: &[&'a Type]) -> Vec<&'a Type> {
     let mut after = vec![Vec::new(); types.len()];
     let mut before = vec![0usize; types.len()];
@@ -234,7 +235,7 @@ fn by_preference<'a>(types: &[&'a Type]) -> Vec<&'a Type> {
     order.into_iter().map(|i| types[i]).collect()
 }
 
-/// `Less` where `a` is to be tried before `b`.
+/// Returns `Less` if `a` should be tried before `b`.
 fn generality(a: &Type, b: &Type) -> Ordering {
     use Type::{Dynamic, List, Map, Object, Set, String, Tuple};
     let across = |orders: &mut dyn Iterator<Item = Ordering>| {

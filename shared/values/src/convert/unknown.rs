@@ -3,7 +3,7 @@ use super::unify::unify_with;
 use crate::stack::deep;
 use crate::{Type, Value};
 
-/// What an unknown value becomes in another type: unknown, keeping what is still known of it.
+/// Converts an unknown value to `target`, keeping the refinements that still hold.
 pub(super) fn convert_unknown(value: &Value, target: Type) -> Value {
     let mut refiner = Value::unknown(target.clone()).refine();
     if value.is_definitely_not_null() {
@@ -32,8 +32,8 @@ pub(super) fn convert_unknown(value: &Value, target: Type) -> Value {
     }
 }
 
-/// The type that a null or unknown value of type `from` gets in a constraint: what the constraint
-/// leaves open is taken from the value.
+/// The type of a null or unknown value after conversion to `constraint`. The dynamic parts of the
+/// constraint are filled in from the value's type, `from`.
 pub(super) fn resolve_dynamic(from: &Type, constraint: &Type) -> Type {
     let unified = |types: Vec<&Type>, open: &Type| match unify_with(types, Safety::Unsafe) {
         Some(u) => resolve_dynamic(&u.ty, open),

@@ -1,7 +1,7 @@
 //! The JSON of Terraform's state, plan and `jsonencode`.
 //!
-//! Numbers are kept digit for digit, strings are brought into normal form C, `<`, `>` and `&` are
-//! written as escapes. Nesting is taken up to [`MAX_DEPTH`] levels.
+//! Numbers keep all their digits, strings are normalized to Unicode NFC, and `<`, `>` and `&` are
+//! escaped. Input may be nested up to [`MAX_DEPTH`] levels.
 
 mod plain;
 mod plan;
@@ -15,7 +15,7 @@ pub use plan::{known_part, sensitive_as_bool, unknown_as_bool};
 pub use typed::{from_json, to_json};
 pub use types::{type_from_json, type_to_json};
 
-/// Deepest nesting that is read.
+/// The maximum nesting depth of input.
 pub const MAX_DEPTH: usize = 10_000;
 
 /// A value or type cannot be read from or written as JSON.

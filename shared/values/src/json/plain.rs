@@ -9,7 +9,7 @@ use std::sync::Arc;
 /// Writes a known value as `jsonencode` does: compactly and without types. Marks are dropped.
 ///
 /// # Errors
-/// Where something is unknown or infinite.
+/// Fails if the value contains an unknown or an infinite number.
 pub fn encode(value: &Value) -> Result<String> {
     let mut out = String::new();
     write_plain(&mut out, value)?;
@@ -52,7 +52,7 @@ pub(super) fn write_plain(out: &mut String, value: &Value) -> Result<()> {
 /// Reads JSON as `jsondecode` does: objects become objects, arrays tuples.
 ///
 /// # Errors
-/// Where the text is not JSON, in Terraform's words.
+/// Fails with Terraform's message if the text is not JSON.
 pub fn decode(text: &[u8]) -> Result<Value> {
     let mut reader = Reader::new(text);
     let value = read_plain(&mut reader)?;
@@ -60,10 +60,10 @@ pub fn decode(text: &[u8]) -> Result<Value> {
     Ok(value)
 }
 
-/// The type of what [`decode`] gives.
+/// Returns the type of the value that [`decode`] would return.
 ///
 /// # Errors
-/// As [`decode`].
+/// The same as for [`decode`].
 pub fn implied_type(text: &[u8]) -> Result<Type> {
     decode(text).map(|v| v.ty())
 }
@@ -75,7 +75,7 @@ pub(super) fn read_number(digits: &str) -> Result<Value> {
     }
 }
 
-/// An attribute name or map key, in normal form.
+/// Normalizes an attribute name or map key to Unicode NFC.
 pub(super) fn key(name: &str) -> Arc<str> {
     match Value::string(name).kind() {
         Kind::String(s) => s.clone(),

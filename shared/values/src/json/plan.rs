@@ -11,8 +11,9 @@ fn is_false(v: &Value) -> bool {
     matches!(v.kind(), Kind::Bool(false))
 }
 
-/// Replaces each element, leaving out attributes and map elements that become `None` of
-/// `keep`; sequences become tuples and maps objects, since elements differ in type then.
+/// Maps each element through `keep`. If that returns `None`, an attribute or map element is omitted
+/// and a sequence element becomes null. Sequences become tuples and maps become objects, because
+/// the new elements may differ in type.
 fn transform(value: &Value, keep: &dyn Fn(&Value) -> Option<Value>) -> Value {
     match value.kind() {
         Kind::List(_, e) | Kind::Set(_, e) | Kind::Tuple(e) => Value::tuple(
@@ -25,8 +26,8 @@ fn transform(value: &Value, keep: &dyn Fn(&Value) -> Option<Value>) -> Value {
     }
 }
 
-/// What `after_unknown` in a plan's JSON shows: `true` where the value is unknown. Known attributes
-/// and map elements are left out, known elements of sequences are `false`.
+/// Builds `after_unknown` for a plan's JSON, with `true` for each unknown value. Known attributes
+/// and map elements are omitted, and known elements of sequences are `false`.
 #[must_use]
 pub fn unknown_as_bool(value: &Value) -> Value {
     deep(|| match value.kind() {
@@ -39,9 +40,9 @@ pub fn unknown_as_bool(value: &Value) -> Value {
     })
 }
 
-/// What `before_sensitive`, `after_sensitive` and `sensitive_values` show: `true` where the value is
-/// sensitive. Other attributes and map elements are left out, other elements of sequences are
-/// `false`.
+/// Builds `before_sensitive`, `after_sensitive` or `sensitive_values`, with `true` for each
+/// sensitive value. Other attributes and map elements are omitted, and other elements of sequences
+/// are `false`.
 #[must_use]
 pub fn sensitive_as_bool(value: &Value) -> Value {
     if value.marks().is_sensitive() {
@@ -60,9 +61,9 @@ pub fn sensitive_as_bool(value: &Value) -> Value {
     })
 }
 
-/// The known part of a value, as `after` in a plan's JSON: unknown attributes and map elements are
-/// left out, unknown elements of sequences are null; `None` where the whole is unknown. Marks are
-/// dropped.
+/// Returns the known part of a value, without marks, for `after` in a plan's JSON. Unknown
+/// attributes and map elements are omitted, and unknown elements of sequences become null. Returns
+/// `None` if the value itself is unknown.
 pub fn known_part(value: &Value) -> Option<Value> {
     deep(|| match value.kind() {
         Kind::Unknown(..) => None,

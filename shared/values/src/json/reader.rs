@@ -3,7 +3,7 @@ use crate::quote::quoted_char;
 use crate::stack::deep;
 use std::borrow::Cow;
 
-/// What a JSON value begins with.
+/// The kind of a JSON value, judged by its first byte.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Start {
     Null,
@@ -14,7 +14,7 @@ pub(super) enum Start {
     Object,
 }
 
-/// Reads JSON from front to back.
+/// A single-pass JSON reader.
 pub(super) struct Reader<'a> {
     bytes: &'a [u8],
     at: usize,
@@ -32,7 +32,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The next character, for a message.
+    /// Returns an error that names the next character.
     fn unexpected<T>(&self, context: &str) -> Result<T> {
         let rest = &self.bytes[self.at.min(self.bytes.len())..];
         let Some(chunk) = rest.utf8_chunks().next() else {
@@ -42,7 +42,7 @@ impl<'a> Reader<'a> {
         error(format!("invalid character {}{context}", quoted_char(c)))
     }
 
-    /// The next byte that is no space; "EOF" where there is none.
+    /// Skips whitespace and peeks at the next byte. Fails with "EOF" at the end of the input.
     fn peek(&mut self) -> Result<u8> {
         self.space();
         self.bytes.get(self.at).copied().ok_or_else(|| JsonError("EOF".into()))
@@ -83,7 +83,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The digits of a number, as they stand.
+    /// Reads a number and returns its text unchanged.
     pub(super) fn number(&mut self) -> Result<&'a str> {
         let from = self.at;
         if self.bytes.get(self.at) == Some(&b'-') {
@@ -206,7 +206,7 @@ impl<'a> Reader<'a> {
         result
     }
 
-    /// Goes through an array; `item` reads each element.
+    /// Reads an array, calling `item` to read each element.
     pub(super) fn array(
         &mut self,
         mut item: impl FnMut(&mut Self, usize) -> Result<()>,
@@ -232,7 +232,7 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// Goes through an object; `item` reads the value of each property.
+    /// Reads an object, calling `item` to read the value of each property.
     pub(super) fn object(
         &mut self,
         mut item: impl FnMut(&mut Self, Cow<'a, str>) -> Result<()>,
@@ -265,7 +265,7 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// Passes over a value and gives its text.
+    /// Skips a value and returns its text.
     pub(super) fn skip(&mut self) -> Result<&'a [u8]> {
         let start = self.start()?;
         let from = self.at;
@@ -280,7 +280,7 @@ impl<'a> Reader<'a> {
         Ok(&self.bytes[from..self.at])
     }
 
-    /// Requires that nothing but space is left.
+    /// Fails with `message` unless only whitespace remains.
     pub(super) fn end(&mut self, message: &str) -> Result<()> {
         self.space();
         match self.at == self.bytes.len() {

@@ -9,14 +9,15 @@ use crate::{Kind, Path, PathStep, Type, Value};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Writes a known value compactly, numbers digit for digit. Marks are dropped: callers decide what
-/// may be shown.
+/// Writes a known value as compact JSON, keeping every digit of its numbers. Marks are dropped, so
+/// the caller must decide what may be shown.
 ///
-/// `ty` is the type that a reader will have: below [`Type::Dynamic`] a `{"value","type"}` pair is
-/// written, as Terraform does. A value of another type is converted.
+/// `ty` is the type that the JSON will be read with, and the value is first converted to it. As in
+/// Terraform, a value whose declared type is [`Type::Dynamic`] is written as a `{"value","type"}`
+/// pair.
 ///
 /// # Errors
-/// Where something is unknown or infinite, or does not convert.
+/// Fails if the value does not convert, or contains an unknown or an infinite number.
 pub fn to_json(value: &Value, ty: &Type) -> Result<String> {
     let converted = match crate::convert::convert(value, ty) {
         Ok(v) => v,
@@ -69,10 +70,11 @@ fn write(out: &mut String, value: &Value, ty: &Type) -> Result<()> {
     })
 }
 
-/// Reads what [`to_json`] wrote. Attributes that are absent are null.
+/// Reads the output of [`to_json`]. Absent attributes become null.
 ///
 /// # Errors
-/// Where the text is not JSON or not of the type; the message begins with the path.
+/// Fails if the text is not JSON or does not match the type. For a mismatch, the message starts
+/// with the path.
 pub fn from_json(text: &[u8], ty: &Type) -> Result<Value> {
     let mut reader = Reader::new(text);
     let value = read(&mut reader, &ty.without_optional(), &mut Vec::new())?;
@@ -87,7 +89,7 @@ fn fail<T>(path: &[PathStep], message: &str) -> Result<T> {
     }
 }
 
-/// A type that may be read (optional attributes have no meaning for values).
+/// Reads a value of type `ty`. Whether an attribute is optional makes no difference here.
 fn read(r: &mut Reader<'_>, ty: &Type, path: &mut Vec<PathStep>) -> Result<Value> {
     let start = r.start()?;
     if start == Start::Null {

@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::sync::Arc;
 
-/// A type as JSON: `"string"`, `["list","string"]`, `["object",{…},["optional"]]`, `"dynamic"`.
+/// Writes a type as JSON: `"string"`, `["list","string"]`, `["object",{…},["optional"]]`,
+/// `"dynamic"`.
 pub fn type_to_json(ty: &Type) -> String {
     let mut out = String::new();
     write_type(&mut out, ty);
@@ -66,10 +67,10 @@ fn infallible(result: std::result::Result<(), Infallible>) {
     }
 }
 
-/// Reads what [`type_to_json`] writes.
+/// Reads the output of [`type_to_json`].
 ///
 /// # Errors
-/// Where the text is not JSON or describes no type.
+/// Fails if the text is not JSON or does not describe a type.
 pub fn type_from_json(text: &[u8]) -> Result<Type> {
     let mut reader = Reader::new(text);
     let ty = read_type(&mut reader)?;

@@ -6,14 +6,15 @@ use rmp::Marker;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Longest description of what is known of an unknown value that is read.
+/// The maximum size of an unknown value's encoded refinements, in bytes.
 const LONGEST_REFINEMENT: usize = 1024;
 
-/// Reads a value of the type. Nesting is bounded by the type and lengths are believed only as far
-/// as there are bytes.
+/// Reads a value of type `ty`. The type bounds the nesting depth, and a length that exceeds the
+/// remaining input is rejected.
 ///
 /// # Errors
-/// Where the bytes are not MessagePack or not of the type; the message begins with the path.
+/// Fails if the bytes are not MessagePack or do not match the type. The message starts with the
+/// path.
 pub fn from_msgpack(bytes: &[u8], ty: &Type) -> Result<Value> {
     let mut reader = Reader { rest: bytes };
     let mut path = Vec::new();
@@ -23,7 +24,7 @@ pub fn from_msgpack(bytes: &[u8], ty: &Type) -> Result<Value> {
     })
 }
 
-/// Dynamic values in dynamic values are taken this deep.
+/// The maximum depth of dynamic values nested in each other.
 const DEEPEST_DYNAMIC: usize = 1000;
 
 struct Reader<'a> {
@@ -65,7 +66,7 @@ impl<'a> Reader<'a> {
         Ok(u32::from_be_bytes(self.array()?) as usize)
     }
 
-    /// Text or bytes; `None` (and nothing read) where something else stands.
+    /// Reads a string or binary value. Returns `None` and consumes nothing if another kind is next.
     fn text(&mut self) -> Result<Option<&'a [u8]>> {
         let before = self.rest;
         let length = match self.marker()? {
@@ -86,7 +87,8 @@ impl<'a> Reader<'a> {
             _ => error(message),
         }
     }
-    /// Length of an array; each element is a byte at least.
+    /// Reads an array's length. It cannot exceed the remaining input, as each element takes a byte
+    /// or more.
     fn array_len(&mut self, message: &str) -> Result<usize> {
         let length = match self.marker()? {
             Marker::FixArray(n) => usize::from(n),
@@ -165,7 +167,7 @@ impl<'a> Reader<'a> {
         Number::from_f64(float).map_or_else(|| error(MESSAGE), Ok)
     }
 
-    /// The body of an extension and its type, where one stands.
+    /// Reads an extension's type and body, if an extension is next.
     fn extension(&mut self) -> Result<Option<(i8, &'a [u8])>> {
         let before = self.rest;
         let length = match self.marker()? {
@@ -186,7 +188,7 @@ impl<'a> Reader<'a> {
         Ok(Some((ty, self.take(length)?)))
     }
 
-    /// Where it fails, `path` is left as it was at the failure.
+    /// On failure, `path` is left pointing at the value that failed.
     fn value(&mut self, ty: &Type, path: &mut Vec<PathStep>, dynamic: usize) -> Result<Value> {
         if let Some((kind, body)) = self.extension()? {
             return unknown(kind, body, ty);
@@ -349,7 +351,7 @@ fn unknown(kind: i8, body: &[u8], ty: &Type) -> Result<Value> {
                     _ => refiner.number_max(&number, inclusive),
                 }
             }
-            // Later versions may know more; what follows cannot be skipped without reading it.
+            // A later protocol version may add keys. Skip the value to reach the next entry.
             _ => {
                 r.skip()?;
                 refiner
@@ -367,7 +369,7 @@ impl Reader<'_> {
         }
     }
 
-    /// Passes over one value of any kind.
+    /// Skips one value of any kind.
     fn skip(&mut self) -> Result<()> {
         let mut left = 1usize;
         while left > 0 {

@@ -3,16 +3,17 @@ use crate::stack::deep;
 use crate::{Bound, Kind, Number, Refinement, Type, Value};
 use rmp::encode;
 
-/// Longest prefix of an unknown string that is sent.
+/// An unknown string's prefix is truncated to at most this many bytes.
 const LONGEST_PREFIX: usize = 256;
-/// Longest bound of an unknown number that is sent, in bytes: whoever reads takes only so much.
+/// An unknown number's bound is omitted if it takes more bytes than this, because decoders limit
+/// the size of refinements.
 const LONGEST_BOUND: usize = 256;
 
-/// Writes a value of the type; unknowns with their refinements. Marks are dropped. A value of
-/// another type is converted.
+/// Converts a value to `ty` and encodes it, including the refinements of unknowns. Marks are
+/// dropped.
 ///
 /// # Errors
-/// Where the value is not of the type.
+/// Fails if the value does not convert to the type.
 pub fn to_msgpack(value: &Value, ty: &Type) -> Result<Vec<u8>> {
     let converted = match crate::convert::convert(value, ty) {
         Ok(v) => v,
@@ -23,7 +24,7 @@ pub fn to_msgpack(value: &Value, ty: &Type) -> Result<Vec<u8>> {
     Ok(out)
 }
 
-// Writing into a vector cannot fail; the errors of `rmp` are passed on all the same.
+// Writing to a vector cannot fail, but `rmp` returns a `Result`, so its errors are passed on.
 fn io<T, E: std::fmt::Display>(result: std::result::Result<T, E>) -> Result<()> {
     match result {
         Ok(_) => Ok(()),
@@ -94,7 +95,7 @@ fn write_unknown(out: &mut Vec<u8>, refinement: Option<&Refinement>) -> Result<(
         out.extend([0xd4, 0, 0]);
         return Ok(());
     }
-    // The map's own head is one byte.
+    // The map's header takes one byte.
     io(encode::write_ext_meta(out, length(body.len() + 1)?, REFINED))?;
     io(encode::write_map_len(out, entries))?;
     out.extend(body);

@@ -17,10 +17,10 @@ fn error<T>(message: impl Into<String>) -> Result<T> {
     Err(MessagePackError(message.into()))
 }
 
-/// Extension type of an unknown value of which something is known.
+/// The MessagePack extension type of an unknown value with refinements.
 const REFINED: i8 = 12;
 
-/// Keys of what is known, in the extension's map.
+/// The key of each refinement in the extension's map.
 mod key {
     pub(super) const NULLNESS: i64 = 1;
     pub(super) const STRING_PREFIX: i64 = 2;

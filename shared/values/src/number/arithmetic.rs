@@ -2,7 +2,7 @@ use super::{Number, Parts, Repr};
 use dashu_int::ops::{BitTest, DivRem};
 use dashu_int::{IBig, Sign, UBig};
 
-/// Precision at which products are made, before they are cut down to what they need.
+/// Products are computed at this precision, which is then reduced to what the result needs.
 const PRODUCT_PRECISION: u32 = 512;
 
 impl Parts {
@@ -33,8 +33,9 @@ impl Parts {
     }
 }
 
-/// Arithmetic as the language has it: results are rounded to nearest even at the larger precision of
-/// the operands. `None` where there is no result (infinity less infinity, zero by zero and the like).
+/// The language's arithmetic. Results are rounded to nearest even at the larger precision of the
+/// operands. An undefined result, such as infinity minus infinity or zero divided by zero, is
+/// `None`.
 impl Number {
     fn negative_sign(&self) -> bool {
         match &self.repr {
@@ -111,7 +112,7 @@ impl Number {
             Repr::Zero { negative, precision } => {
                 Repr::Zero { negative: !negative, precision: *precision }
             }
-            // An odd mantissa is never the least integer.
+            // The mantissa is odd, so it is never `i64::MIN` and negating it cannot overflow.
             Repr::Small { mantissa, exponent, precision } => {
                 Repr::Small { mantissa: -mantissa, exponent: *exponent, precision: *precision }
             }
@@ -134,8 +135,8 @@ impl Number {
         if self.negative_sign() { self.neg() } else { self.clone() }
     }
 
-    /// `self * other`: exact up to 512 bits, at the precision that it then needs, and no less than
-    /// that of the operands. `None` for zero times infinity.
+    /// `self * other`, exact up to 512 bits. The result has the precision that it needs, and at
+    /// least that of the operands. Returns `None` for zero times infinity.
     pub fn mul(&self, other: &Number) -> Option<Number> {
         let precision = self.precision().max(other.precision());
         let negative = self.negative_sign() != other.negative_sign();
@@ -165,8 +166,8 @@ impl Number {
         Some(Number::rounded(product, precision, false))
     }
 
-    /// `self / other`; a number by zero is infinite. `None` for zero by zero and infinity by
-    /// infinity.
+    /// `self / other`. Dividing a nonzero number by zero gives infinity. Returns `None` for zero
+    /// divided by zero and infinity divided by infinity.
     pub fn div(&self, other: &Number) -> Option<Number> {
         let precision = self.precision().max(other.precision());
         let negative = self.negative_sign() != other.negative_sign();
@@ -182,7 +183,7 @@ impl Number {
         Some(Number::exact(a.divide(&b, precision), precision))
     }
 
-    /// `self % other`, with the sign of `self`; `self` where `other` is zero.
+    /// `self % other`, with the sign of `self`. Returns `self` if `other` is zero.
     pub fn rem(&self, other: &Number) -> Option<Number> {
         if self.is_infinite() || other.is_infinite() {
             return self.mul(other);
@@ -200,7 +201,7 @@ impl Number {
         self.add_at(&product.neg(), precision)
     }
 
-    /// The largest integer not above it; the infinities are kept.
+    /// Rounds down to an integer. Infinities are unchanged.
     #[must_use]
     pub fn floor(&self) -> Number {
         if self.is_integer() || self.is_infinite() {
@@ -210,7 +211,7 @@ impl Number {
         Number::from_integer(if self.is_negative() { whole - IBig::ONE } else { whole })
     }
 
-    /// The smallest integer not below it; the infinities are kept.
+    /// Rounds up to an integer. Infinities are unchanged.
     #[must_use]
     pub fn ceil(&self) -> Number {
         if self.is_integer() || self.is_infinite() {
@@ -220,7 +221,7 @@ impl Number {
         Number::from_integer(if self.is_negative() { whole } else { whole + IBig::ONE })
     }
 
-    /// The integer part: rounded toward zero; the infinities are kept.
+    /// Rounds toward zero to an integer. Infinities are unchanged.
     #[must_use]
     pub fn trunc(&self) -> Number {
         if self.is_integer() || self.is_infinite() {
@@ -230,7 +231,7 @@ impl Number {
     }
 }
 
-/// 5 to a power, at a precision, by squaring: rounded as Terraform's own reading of decimals rounds.
+/// Computes 5^n by repeated squaring, rounding as Terraform does when it parses a decimal.
 pub(super) fn power_of_five(n: u64, precision: u32) -> Parts {
     const EXACT: u64 = 27;
     let five = |n: u64| UBig::from(5u8).pow(n as usize);

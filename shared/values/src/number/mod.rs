@@ -12,17 +12,17 @@ use std::cmp::Ordering;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-/// A number: a binary floating point number whose precision travels with it.
+/// A binary floating-point number that carries its own precision.
 ///
-/// Literals have 512 bits, integers that functions make have 64, floats 53; an operation rounds to
-/// nearest even at the larger precision of its operands. Equality, order and hash are by value
-/// alone: `-0` equals `0`, and the precision plays no part.
+/// Literals have 512 bits, integers computed by functions 64, and floats 53. An operation rounds to nearest even at the
+/// larger precision of its operands. Equality, order and hash depend only on the value: `-0` equals `0`, and the
+/// precision is ignored.
 #[derive(Clone)]
 pub struct Number {
     repr: Repr,
 }
 
-/// `mantissa * 2^exponent`, the mantissa odd.
+/// `mantissa * 2^exponent`. The mantissa is always odd.
 #[derive(Clone)]
 enum Repr {
     Zero { negative: bool, precision: u32 },
@@ -38,8 +38,7 @@ struct Big {
     precision: u32,
 }
 
-/// Magnitude of a finite number that is not zero: `mantissa * 2^exponent`, mantissa not necessarily
-/// odd.
+/// A finite, nonzero number as its sign and `mantissa * 2^exponent`. The mantissa may be even.
 #[derive(Clone)]
 struct Parts {
     negative: bool,
@@ -47,20 +46,20 @@ struct Parts {
     exponent: i64,
 }
 
-/// Numbers at or above 2^LIMIT are infinite, those below 2^-LIMIT zero: a short text such as
-/// `1e1000000000` must not make megabytes of digits. It has room for [`Number::MOST_DIGITS`].
+/// Magnitudes from 2^LIMIT up become infinite, and those below 2^-LIMIT become zero, so that a short text such as
+/// `1e1000000000` cannot produce megabytes of digits. The range is wide enough for [`Number::MOST_DIGITS`].
 const LIMIT: i64 = 1 << 16;
 
 const INTEGER_PRECISION: u32 = 64;
 const FLOAT_PRECISION: u32 = 53;
 
 impl Parts {
-    /// Position after the highest bit: the number is below 2^top and not below 2^(top-1).
+    /// The position above the highest set bit: 2^(top-1) <= magnitude < 2^top.
     fn top(&self) -> i64 {
         self.exponent + self.mantissa.bit_len() as i64
     }
 
-    /// Rounds to nearest even. `sticky` says that the true mantissa is a little larger.
+    /// Rounds to nearest even. `sticky` means that nonzero low bits were already dropped from the mantissa.
     fn round(mut self, precision: u32, sticky: bool) -> Parts {
         let bits = self.mantissa.bit_len();
         let keep = precision as usize;
@@ -81,14 +80,14 @@ impl Parts {
 }
 
 impl Number {
-    /// The most decimal digits before or after the point: no text with more is a number.
+    /// The maximum number of decimal digits before or after the point. Longer numbers do not parse.
     pub const MOST_DIGITS: usize = 19_000;
 
     /// Zero, at the precision of integers.
     pub const ZERO: Number =
         Number { repr: Repr::Zero { negative: false, precision: INTEGER_PRECISION } };
 
-    /// Infinity of a sign.
+    /// Positive or negative infinity.
     pub const fn infinity(negative: bool) -> Number {
         Number { repr: Repr::Infinite { negative, precision: FLOAT_PRECISION } }
     }
@@ -97,7 +96,7 @@ impl Number {
         Number { repr: Repr::Zero { negative, precision } }
     }
 
-    /// A mantissa that fits the precision already.
+    /// Builds a number without rounding. The mantissa must already fit the precision.
     fn exact(parts: Parts, precision: u32) -> Number {
         let Parts { negative, mantissa, exponent } = parts;
         let Some(zeros) = mantissa.trailing_zeros() else {
@@ -124,7 +123,7 @@ impl Number {
         Number::exact(parts.round(precision, sticky), precision)
     }
 
-    /// From a mantissa of machine size; the caller knows that it fits the precision.
+    /// Builds a number from an `i64` mantissa, which must already fit the precision.
     fn small(mantissa: i64, exponent: i32, precision: u32) -> Number {
         if mantissa == 0 {
             return Number::zero(false, precision);
@@ -166,7 +165,7 @@ impl Number {
         }
     }
 
-    /// From a float, at 53 bits. `None` for NaN; infinities are kept.
+    /// Converts a float, with 53 bits of precision. Returns `None` for NaN; infinities are kept.
     pub fn from_f64(f: f64) -> Option<Number> {
         if f.is_nan() {
             return None;
@@ -188,7 +187,7 @@ impl Number {
         Some(Number::small(mantissa, exponent, FLOAT_PRECISION))
     }
 
-    /// The nearest float; infinite where it is out of range.
+    /// Returns the nearest float, or an infinity if the number is out of range.
     pub fn to_f64(&self) -> f64 {
         let signed = |negative: bool, f: f64| if negative { -f } else { f };
         match &self.repr {
@@ -209,13 +208,13 @@ impl Number {
             return signed(negative, 0.0);
         }
         if bits == 0 {
-            // Between a half and one of the smallest float; exactly a half rounds to even zero.
+            // The magnitude is between half the smallest float and that float. A tie rounds to zero, which is even.
             let half = parts.mantissa.trailing_zeros() == Some(parts.mantissa.bit_len() - 1);
             return signed(negative, if half { 0.0 } else { f64::from_bits(1) });
         }
         let rounded = parts.round(bits as u32, false);
         let (mut mantissa, mut exponent) = (rounded.mantissa, rounded.exponent);
-        // Bring the last bit to where the float has it.
+        // Align the mantissa with the float's lowest bit.
         let lowest = (mantissa.bit_len() as i64 + exponent - 53).max(-1074);
         if exponent > lowest {
             mantissa <<= (exponent - lowest) as usize;
@@ -234,13 +233,13 @@ impl Number {
         signed(negative, f64::from_bits((biased << 52) | (m & ((1 << 52) - 1))))
     }
 
-    /// The float, where it is exactly this number.
+    /// Converts to a float, if that loses nothing.
     pub fn to_f64_exact(&self) -> Option<f64> {
         let f = self.to_f64();
         Number::from_f64(f).filter(|back| back == self).map(|_| f)
     }
 
-    /// The integer, if it is one within range.
+    /// Converts to `i64`, if the number is an integer in range.
     pub fn to_i64(&self) -> Option<i64> {
         match &self.repr {
             Repr::Zero { .. } => Some(0),
@@ -252,7 +251,7 @@ impl Number {
         }
     }
 
-    /// The integer, if it is one within range.
+    /// Converts to `u64`, if the number is an integer in range.
     pub fn to_u64(&self) -> Option<u64> {
         match self.to_i64() {
             Some(i) => u64::try_from(i).ok(),
@@ -260,7 +259,7 @@ impl Number {
         }
     }
 
-    /// About how many decimal places lie between its first digit and the point.
+    /// Estimates the number of decimal places between the first digit and the point.
     pub(crate) fn places(&self) -> usize {
         let top = match &self.repr {
             Repr::Zero { .. } | Repr::Infinite { .. } => 0,
@@ -270,7 +269,7 @@ impl Number {
         top.unsigned_abs() as usize / 3
     }
 
-    /// The integer, if it is one, of any size.
+    /// Converts to a big integer, if the number is an integer.
     pub fn to_integer(&self) -> Option<IBig> {
         if !self.is_integer() {
             return None;
@@ -278,7 +277,7 @@ impl Number {
         Some(self.truncated_integer())
     }
 
-    /// An integer of any size; the precision is what it needs, at least 64 bits.
+    /// Converts a big integer exactly, with at least 64 bits of precision.
     pub fn from_integer(i: IBig) -> Number {
         let (sign, mantissa) = i.into_parts();
         let precision =
@@ -290,7 +289,7 @@ impl Number {
         Number::rounded(parts, precision as u32, false)
     }
 
-    /// What is left without the fraction; zero for the infinities.
+    /// The integer part, or zero for an infinity.
     fn truncated_integer(&self) -> IBig {
         let Some(parts) = self.parts() else { return IBig::ZERO };
         let magnitude = match parts.exponent {
@@ -300,7 +299,7 @@ impl Number {
         IBig::from_parts(if parts.negative { Sign::Negative } else { Sign::Positive }, magnitude)
     }
 
-    /// Whether it has no fractional part; the infinities have none of any kind and are not integers.
+    /// Whether the number is an integer. Infinities are not.
     pub fn is_integer(&self) -> bool {
         match &self.repr {
             Repr::Zero { .. } => true,
@@ -330,8 +329,9 @@ impl Number {
         }
     }
 
-    /// The order in which values have numbers: fractions that are written with the same digits are equal, as in Terraform.
-    /// So a result equals itself after a way through a provider or a record, which changes its precision.
+    /// The order used for numbers in a `Value`. As in Terraform, fractions that print with the same digits are equal. A
+    /// result therefore still equals itself after a round trip through a provider or the stored state, which changes
+    /// its precision.
     pub(crate) fn cmp_as_written(&self, other: &Number) -> Ordering {
         match self == other && self.precision() == other.precision() {
             true => Ordering::Equal,
@@ -339,7 +339,7 @@ impl Number {
         }
     }
 
-    /// What it is once it was sent to a provider, recorded and read.
+    /// The number as it reads back after being sent to a provider and stored.
     pub(crate) fn as_written(&self) -> Number {
         if self.is_integer() || self.is_infinite() {
             return self.clone();
@@ -386,7 +386,7 @@ impl From<IBig> for Number {
 
 impl PartialEq for Number {
     fn eq(&self, other: &Number) -> bool {
-        // The mantissa is odd, so that equal numbers have equal parts.
+        // Mantissas are always odd, so equal numbers have equal parts.
         match (&self.repr, &other.repr) {
             (Repr::Zero { .. }, Repr::Zero { .. }) => true,
             (

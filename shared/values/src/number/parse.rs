@@ -4,14 +4,15 @@ use dashu_int::UBig;
 
 /// Precision of literals.
 const LITERAL_PRECISION: u32 = 512;
-/// Bits more for the power of five that a decimal exponent means.
+/// Extra bits of precision for the power of five in a decimal exponent (10^n = 2^n * 5^n).
 const GUARD_BITS: u32 = 64;
 
 impl Number {
-    /// Reads a decimal (`1`, `-1.5e3`, `.5`, `5.`) at 512 bits; `None` where it is not a number, or
-    /// one beyond any use (more than [`Number::MOST_DIGITS`] digits before or after the point).
+    /// Parses a decimal (`1`, `-1.5e3`, `.5`, `5.`) with 512 bits of precision. Returns `None` if
+    /// the text is not a number, or has more than [`Number::MOST_DIGITS`] digits before or after
+    /// the point.
     ///
-    /// As in Terraform, `inf` and a binary exponent (`1p3` is 8) are taken too.
+    /// As in Terraform, `inf` and a binary exponent (`1p3` is 8) are also accepted.
     pub fn parse(text: &str) -> Option<Number> {
         let (negative, digits) = match text.as_bytes().first()? {
             b'-' => (true, &text[1..]),
@@ -21,7 +22,7 @@ impl Number {
         if digits == "inf" || digits == "Inf" {
             return Some(Number::infinity(negative));
         }
-        // The case that nearly every literal is.
+        // Fast path: nearly every literal is a small integer.
         if digits.len() <= 18 && !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_digit()) {
             let n: i64 = digits.parse().ok()?;
             return Some(match n {

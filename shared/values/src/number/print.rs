@@ -6,12 +6,12 @@ use std::fmt;
 /// How [`Number::format`] writes digits.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NumberFormat {
-    /// `-ddd.dddd`, the precision being digits after the point.
+    /// `-ddd.dddd`. The precision is the number of digits after the point.
     Fixed,
-    /// `-d.dddde±dd`, the precision being digits after the point.
+    /// `-d.dddde±dd`. The precision is the number of digits after the point.
     Exponent,
-    /// [`NumberFormat::Exponent`] for large exponents, else [`NumberFormat::Fixed`]; the precision
-    /// being significant digits.
+    /// [`NumberFormat::Exponent`] for large exponents, otherwise [`NumberFormat::Fixed`]. The
+    /// precision is the number of significant digits.
     General,
 }
 
@@ -89,15 +89,15 @@ impl Decimal {
         }
     }
 
-    /// The fewest digits that read back as the number at its precision.
+    /// The shortest decimal that parses back to the same number at this precision.
     fn shortest(parts: &Parts, precision: u32) -> Decimal {
         let mut decimal = Decimal::exact(&parts.mantissa, parts.exponent);
         let bits = parts.mantissa.bit_len() as i64;
-        // Any shorter integer would be further off than half of the last bit.
+        // An integer with fewer significant digits would be off by more than half of the last bit.
         if parts.exponent >= 0 && bits + parts.exponent <= i64::from(precision) {
             return decimal;
         }
-        // With one bit more than the precision, one is half of the last bit.
+        // Widen to one bit more than the precision, so that adding 1 adds half of the last bit.
         let shift = i64::from(precision) + 1 - bits;
         let mantissa = match shift {
             s if s >= 0 => &parts.mantissa << s as usize,
@@ -106,7 +106,7 @@ impl Decimal {
         let exponent = parts.exponent - shift;
         let lower = Decimal::exact(&(&mantissa - UBig::ONE), exponent);
         let upper = Decimal::exact(&(&mantissa + UBig::ONE), exponent);
-        // The ends read back as the number only where ties go to it.
+        // The bounds themselves parse back to this number only if ties round to it.
         let inclusive = !mantissa.bit(1);
         for i in 0..decimal.digits.len() {
             let (m, l, u) = (decimal.digits[i], lower.at(i), upper.at(i));
@@ -152,8 +152,8 @@ impl Decimal {
 }
 
 impl Number {
-    /// Writes it with so many digits (see [`NumberFormat`]), or with the fewest that read back at
-    /// its precision. Infinities are `+Inf` and `-Inf`.
+    /// Formats the number with `precision` digits (see [`NumberFormat`]) or, given `None`, with the
+    /// fewest that parse back to the same number. Infinities are `+Inf` and `-Inf`.
     pub fn format(&self, format: NumberFormat, precision: Option<usize>) -> String {
         if let Repr::Infinite { negative, .. } = self.repr {
             return if negative { "-Inf".into() } else { "+Inf".into() };
@@ -220,8 +220,8 @@ impl Decimal {
     }
 }
 
-/// The shortest decimal, never in exponent form, that reads back at its precision; `+Inf` and
-/// `-Inf` for the infinities.
+/// Writes the shortest decimal that parses back to the same number, never with an exponent.
+/// Infinities are `+Inf` and `-Inf`.
 impl fmt::Display for Number {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Repr::Small { mantissa, exponent: 0, precision: 64.. } = self.repr {

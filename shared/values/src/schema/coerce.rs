@@ -12,7 +12,8 @@ fn fail<T>(path: &[PathStep], message: impl Into<String>) -> Result<T> {
 }
 
 impl Attribute {
-    /// The type with attributes that may be left out marked optional: what given values convert to.
+    /// The constraint that given values are converted to: the attribute's type, in which nested
+    /// attributes that may be omitted are optional.
     fn constraint(&self) -> Type {
         match &self.ty {
             AttributeType::Plain(t) => t.clone(),
@@ -35,11 +36,12 @@ impl NestedAttributes {
 }
 
 impl Block {
-    /// Brings an object into this block's type: attributes that may be absent become null, absent
-    /// blocks empty collections, the others are converted. Marks are kept.
+    /// Converts an object to this block's type. Absent optional or computed attributes become null,
+    /// and absent blocks get their empty value. Marks are kept.
     ///
     /// # Errors
-    /// Where a required attribute is absent, one is not of the block, or does not convert.
+    /// Fails if a required attribute is absent, or an attribute is not in the schema or does not
+    /// convert.
     pub fn coerce_value(&self, value: &Value) -> Result<Value> {
         if value.ty() == self.implied_type() && value.is_known() && !value.is_null() {
             return Ok(value.clone());

@@ -10,7 +10,7 @@ use std::sync::Arc;
 /// Schema of a resource type, data source or provider configuration.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Schema {
-    /// Version of stored objects; an object of a lower version is upgraded by its provider.
+    /// The schema version. The provider upgrades objects that were stored with a lower one.
     pub version: u64,
     /// The configuration block.
     pub block: Block,
@@ -23,13 +23,13 @@ pub struct Block {
     pub attributes: BTreeMap<Arc<str>, Attribute>,
     /// Nested blocks by name.
     pub blocks: BTreeMap<Arc<str>, NestedBlock>,
-    /// Text for people.
+    /// The provider's documentation of the block.
     pub description: Option<Description>,
-    /// Whether use of it earns a warning.
+    /// Whether using the block causes a deprecation warning.
     pub deprecated: bool,
 }
 
-/// Text for people.
+/// A provider's documentation of a block or attribute.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Description {
     /// Plain text.
@@ -41,21 +41,21 @@ pub enum Description {
 /// An attribute of a block.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Attribute {
-    /// Its type.
+    /// The attribute's type or nested schema.
     pub ty: AttributeType,
-    /// Must be set.
+    /// The configuration must set it.
     pub required: bool,
-    /// May be set.
+    /// The configuration may set it.
     pub optional: bool,
-    /// May be filled in by the provider.
+    /// The provider may set it.
     pub computed: bool,
-    /// Its value is not shown.
+    /// Its value is hidden in output.
     pub sensitive: bool,
-    /// Is sent to the provider and never stored.
+    /// Its value is sent to the provider but never stored.
     pub write_only: bool,
-    /// Use of it earns a warning.
+    /// Using it causes a deprecation warning.
     pub deprecated: bool,
-    /// Text for people.
+    /// The provider's documentation of the attribute.
     pub description: Option<Description>,
 }
 
@@ -64,14 +64,14 @@ pub struct Attribute {
 pub enum AttributeType {
     /// A plain type.
     Plain(Type),
-    /// Attributes of their own.
+    /// Nested attributes, each with its own schema.
     Nested(NestedAttributes),
 }
 
 /// The attributes nested in an attribute.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NestedAttributes {
-    /// How the objects are collected.
+    /// Whether the attribute holds one object or a collection of them.
     pub nesting: Nesting,
     /// The attributes of one object.
     pub attributes: BTreeMap<Arc<str>, Attribute>,
@@ -80,33 +80,33 @@ pub struct NestedAttributes {
 /// A block nested in another.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NestedBlock {
-    /// How the blocks are collected.
+    /// Whether the blocks form one object or a collection.
     pub nesting: Nesting,
-    /// Fewest blocks.
+    /// The minimum number of blocks.
     pub min_items: u64,
-    /// Most blocks; 0 is no bound.
+    /// The maximum number of blocks, or 0 for no limit.
     pub max_items: u64,
-    /// The block itself.
+    /// The schema of each block.
     pub block: Block,
 }
 
-/// How nested blocks or objects are collected.
+/// The kind of value that nested blocks or objects form.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Nesting {
     /// One object, or null.
     Single,
     /// One object, never null (blocks only).
     Group,
-    /// A list (a tuple where the element type has a dynamic part).
+    /// A list, or a tuple if the element type contains a dynamic type.
     List,
     /// A set.
     Set,
-    /// A map (an object where the element type has a dynamic part).
+    /// A map, or an object if the element type contains a dynamic type.
     Map,
 }
 
 impl Attribute {
-    /// An attribute of a plain type with no property set.
+    /// Creates an attribute of a plain type with all flags off.
     pub fn plain(ty: Type) -> Attribute {
         Attribute {
             ty: AttributeType::Plain(ty),
@@ -119,19 +119,19 @@ impl Attribute {
             description: None,
         }
     }
-    /// Required.
+    /// Marks the attribute as required.
     #[must_use]
     pub fn required(mut self) -> Attribute {
         self.required = true;
         self
     }
-    /// Optional.
+    /// Marks the attribute as optional.
     #[must_use]
     pub fn optional(mut self) -> Attribute {
         self.optional = true;
         self
     }
-    /// Computed.
+    /// Marks the attribute as computed.
     #[must_use]
     pub fn computed(mut self) -> Attribute {
         self.computed = true;
@@ -177,7 +177,7 @@ impl Block {
         let blocks = self.blocks.iter().map(|(k, b)| (k.clone(), b.implied_type()));
         Type::object(attributes.chain(blocks))
     }
-    /// What decoding an empty body gives: null attributes, empty collections of blocks.
+    /// The value of an empty body: null attributes and empty collections of blocks.
     pub fn empty_value(&self) -> Value {
         let attributes =
             self.attributes.iter().map(|(k, a)| (k.clone(), Value::null(a.implied_type())));
@@ -191,7 +191,7 @@ impl NestedBlock {
     pub fn implied_type(&self) -> Type {
         self.nesting.collect_type(self.block.implied_type())
     }
-    /// What no block of this name gives.
+    /// The value if the configuration has no block of this name.
     pub fn empty_value(&self) -> Value {
         match self.nesting {
             Nesting::Single => Value::null(self.block.implied_type()),

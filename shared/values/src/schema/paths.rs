@@ -14,22 +14,22 @@ impl Block {
         self.attribute_paths(value, &|a| a.write_only)
     }
 
-    /// Paths of the attributes in a value that are `wanted`, the outermost only. Nothing is below a
-    /// null or unknown value; attributes that are null themselves are named.
+    /// Returns the outermost paths in `value` whose attributes satisfy `wanted`. An attribute is
+    /// listed even if it is null, but the search does not descend into null or unknown values.
     pub fn attribute_paths(&self, value: &Value, wanted: &dyn Fn(&Attribute) -> bool) -> Vec<Path> {
         let mut found = Vec::new();
         block(self, value, &Path::root(), wanted, &mut found);
         found
     }
 
-    /// The value with what the schema says is sensitive marked so.
+    /// Marks the attributes of `value` that the schema declares sensitive.
     #[must_use]
     pub fn mark_sensitive(&self, value: &Value) -> Value {
         let paths = self.sensitive_paths(value);
         value.mark_paths(paths.iter().map(|p| (p, crate::Marks::SENSITIVE)))
     }
 
-    /// Whether any attribute, however deep, is `wanted`.
+    /// Whether any attribute, at any depth, satisfies `wanted`.
     pub fn any_attribute(&self, wanted: &dyn Fn(&Attribute) -> bool) -> bool {
         any(&self.attributes, wanted) || self.blocks.values().any(|b| b.block.any_attribute(wanted))
     }
@@ -91,7 +91,7 @@ fn attributes(
     }
 }
 
-/// Goes through the objects that are nested so.
+/// Calls `f` for each object in a value with this nesting mode.
 fn each(nesting: Nesting, value: &Value, path: &Path, f: &mut dyn FnMut(&Value, &Path)) {
     match nesting {
         Nesting::Single | Nesting::Group => f(value, path),

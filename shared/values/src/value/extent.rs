@@ -1,30 +1,30 @@
-//! How large a value is for whoever looks at all of it. Parts are shared, so that `[a, a]` takes no more memory than `a` and twice
-//! the time to compare or write; forty such steps take all the time there is.
+//! Measures the size of a value as if none of its parts were shared. `[a, a]` takes hardly more memory than `a`, but
+//! twice as long to compare or write. Forty such doublings would take practically forever.
 
 use super::{Elements, Kind, Value};
 use crate::Type;
 use crate::stack::deep;
 
-/// What a value takes apart from its text, roughly, in bytes.
+/// The approximate size of one value in bytes, excluding its text.
 const VALUE: u32 = 64;
-/// What a line is indented by for each level, in bytes.
+/// Bytes of indentation for each level of nesting.
 const INDENTATION: u32 = 2;
 
-/// The size of a value as if nothing in it were shared. Numbers stop at `u32::MAX`.
+/// The size of a value as if nothing in it were shared. The counts saturate at `u32::MAX`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Extent {
-    /// Roughly what it takes in memory, or written out with indentation.
+    /// The approximate size in memory, or as indented text.
     pub bytes: u32,
-    /// How many levels it has, or its type where that has more; 1 where it holds nothing.
+    /// The nesting depth of the value or of its type, whichever is greater. A primitive has depth 1.
     pub depth: u32,
-    /// How many types its type is made of, itself included. A null may have a large one.
+    /// The number of nodes in the value's type. Even a null can have a large type.
     pub types: u32,
-    /// How many values it is made of, itself included.
+    /// The number of nested values, plus one for the value itself.
     pub values: u32,
 }
 
 impl Extent {
-    /// The most bytes that are written out: as a text, into a record, or to a provider.
+    /// The size limit, in bytes, for a value that is rendered as text, stored or sent to a provider.
     pub const MOST_WRITTEN: u32 = 512 << 20;
 
     const LEAF: Extent = Extent { bytes: VALUE, depth: 1, types: 1, values: 1 };
@@ -34,7 +34,7 @@ impl Extent {
         Extent { bytes: self.bytes.saturating_add(bytes), ..self }
     }
 
-    /// With one more element.
+    /// Adds one element to this extent.
     fn holding(self, element: Extent) -> Extent {
         let indented = element.bytes.saturating_add(element.values.saturating_mul(INDENTATION));
         Extent {
@@ -45,7 +45,7 @@ impl Extent {
         }
     }
 
-    /// Of a value that has nothing but a type.
+    /// The extent of a null, unknown or empty value, which depends only on its type.
     fn of_type(ty: &Type) -> Extent {
         let holding = |whole: Extent, part| whole.holding(deep(|| Extent::of_type(part)));
         let Extent { depth, types, .. } = match ty {
@@ -61,7 +61,8 @@ impl Extent {
 }
 
 impl Value {
-    /// How large it is. Constant time but for the first call on a collection, and for the type of what is null or unknown.
+    /// Returns the value's size. Takes constant time, except for the first call on a collection, and for a null or
+    /// unknown value, whose type is walked.
     pub fn extent(&self) -> Extent {
         let keyed =
             |(key, value): (&std::sync::Arc<str>, &Value)| value.extent().with_text(key.len());
@@ -92,7 +93,7 @@ impl Value {
             });
             match (&self.kind, largest_type) {
                 (Kind::Tuple(_) | Kind::Object(_), _) => whole,
-                // The elements of a collection have one type between them.
+                // A collection's elements share one type, so count it once.
                 (_, Some(types)) => Extent { types: types.saturating_add(1), ..whole },
                 (_, None) => Extent::of_type(&self.ty()),
             }

@@ -21,12 +21,12 @@ pub struct Value {
     marks: Marks,
 }
 
-/// What a value is, without its own marks.
+/// The content of a value, without its top-level marks.
 #[derive(Clone)]
 pub enum Kind {
-    /// Null of a type.
+    /// A typed null.
     Null(Type),
-    /// Not known yet, with what is known of it all the same.
+    /// A value that is not known yet, with its type and any refinements.
     Unknown(Type, Option<Arc<Refinement>>),
     /// A boolean.
     Bool(bool),
@@ -36,8 +36,8 @@ pub enum Kind {
     String(Arc<str>),
     /// A list and the type of its elements.
     List(Type, Arc<Elements<Vec<Value>>>),
-    /// A set and the type of its elements: distinct and in Terraform's order. Elements carry no
-    /// marks; the set carries theirs.
+    /// A set and the type of its elements, which are distinct and in Terraform's order. The elements carry no marks:
+    /// those move to the set.
     Set(Type, Arc<Elements<Vec<Value>>>),
     /// A map and the type of its elements.
     Map(Type, Arc<Elements<BTreeMap<Arc<str>, Value>>>),
@@ -47,7 +47,7 @@ pub enum Kind {
     Object(Arc<Elements<BTreeMap<Arc<str>, Value>>>),
 }
 
-/// The elements of a collection, with a summary of what they hold.
+/// The elements of a collection, with their marks, type, size and known status cached.
 pub struct Elements<C: Default> {
     items: C,
     wholly_known: bool,
@@ -56,11 +56,10 @@ pub struct Elements<C: Default> {
     extent: OnceLock<Extent>,
 }
 
-/// Gives up what it holds one level at a time, whatever the depth.
+/// Grows the stack as needed, so that dropping a deeply nested value cannot overflow it.
 impl<C: Default> Drop for Elements<C> {
     fn drop(&mut self) {
-        // The type first: while the elements still share the types inside it, giving it up goes one
-        // level down and no further.
+        // Drop the cached type first. The elements still share its inner types, so this frees only one level.
         self.ty.take();
         deep(|| drop(std::mem::take(&mut self.items)));
     }
@@ -96,34 +95,34 @@ impl Elements<BTreeMap<Arc<str>, Value>> {
     }
 }
 
-/// What is known of an unknown value.
+/// Facts that are already known about an unknown value.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Debug, Default)]
 pub struct Refinement {
-    /// It is not null.
+    /// The value is not null.
     pub not_null: bool,
-    /// A string that starts with this.
+    /// The prefix of a string.
     pub string_prefix: Option<Arc<str>>,
-    /// A number not below this.
+    /// The lower bound of a number.
     pub number_min: Option<Bound>,
-    /// A number not above this.
+    /// The upper bound of a number.
     pub number_max: Option<Bound>,
-    /// A collection of at least so many elements.
+    /// The minimum length of a collection.
     pub length_min: Option<u64>,
-    /// A collection of at most so many elements.
+    /// The maximum length of a collection.
     pub length_max: Option<u64>,
 }
 
 /// One end of the range of an unknown number.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Debug)]
 pub struct Bound {
-    /// The end.
+    /// The limit.
     pub value: Number,
-    /// Whether the end itself is in the range.
+    /// Whether the limit itself is in the range.
     pub inclusive: bool,
 }
 
 impl Refinement {
-    /// Known not to be null, and nothing else.
+    /// A refinement that says only that the value is not null.
     pub fn not_null() -> Refinement {
         Refinement { not_null: true, ..Refinement::default() }
     }
@@ -137,23 +136,23 @@ impl Value {
     const fn of(kind: Kind) -> Value {
         Value { kind, marks: Marks::NONE }
     }
-    /// Null of a type. Optional attributes in the type are dropped.
+    /// A null of type `ty`. The type is stored as given, so it should have no optional attributes.
     pub fn null(ty: Type) -> Value {
         Value::of(Kind::Null(ty))
     }
-    /// Unknown of a type.
+    /// An unknown value of type `ty`.
     pub fn unknown(ty: Type) -> Value {
         Value::of(Kind::Unknown(ty, None))
     }
-    /// Unknown of a type not known either.
+    /// An unknown value whose type is also unknown.
     pub const fn dynamic() -> Value {
         Value::of(Kind::Unknown(Type::Dynamic, None))
     }
-    /// Null of a type not known.
+    /// A null whose type is unknown.
     pub const fn dynamic_null() -> Value {
         Value::of(Kind::Null(Type::Dynamic))
     }
-    /// Unknown, with what is known of it. [`Type::Dynamic`] takes no refinement.
+    /// An unknown value with a refinement. The refinement is dropped for [`Type::Dynamic`].
     pub fn unknown_refined(ty: Type, refinement: Refinement) -> Value {
         let refinement = match ty {
             Type::Dynamic => None,
@@ -174,7 +173,7 @@ impl Value {
     pub fn number(n: impl Into<Number>) -> Value {
         Value::of(Kind::Number(n.into()))
     }
-    /// A string; brought into Unicode normal form C.
+    /// A string, normalized to Unicode NFC.
     pub fn string(s: impl AsRef<str>) -> Value {
         let s = s.as_ref();
         if s.is_ascii() || unicode_normalization::is_nfc(s) {
@@ -183,15 +182,15 @@ impl Value {
         use unicode_normalization::UnicodeNormalization;
         Value::of(Kind::String(Arc::from(s.nfc().collect::<String>())))
     }
-    /// A string known to be in normal form C already: shares the text.
+    /// A string that shares `s` instead of copying it. `s` must already be in Unicode NFC.
     pub fn shared_string(s: Arc<str>) -> Value {
         Value::of(Kind::String(s))
     }
-    /// A list. Every element must be of the element type (or the element type dynamic).
+    /// A list. Every element must have the element type, unless that is dynamic.
     pub fn list(element: Type, items: Vec<Value>) -> Value {
         Value::of(Kind::List(element, Elements::<Vec<Value>>::new(items)))
     }
-    /// A set: sorted, without repetitions; marks inside move to the set itself.
+    /// A set. The elements are sorted and deduplicated, and their marks move to the set itself.
     pub fn set(element: Type, items: Vec<Value>) -> Value {
         let marks = items.iter().fold(Marks::NONE, |m, v| m | v.deep_marks());
         let items = match marks.is_empty() {
@@ -220,20 +219,20 @@ impl Value {
             items.into_iter().map(|(k, v)| (k.into(), v)).collect();
         Value::of(Kind::Object(Elements::<BTreeMap<Arc<str>, Value>>::new(items)))
     }
-    /// The object without attributes.
+    /// The object with no attributes.
     pub fn empty_object() -> Value {
         Value::object(std::iter::empty::<(Arc<str>, Value)>())
     }
 
-    /// What it is, without its own marks (elements keep theirs).
+    /// The value's content, without its top-level marks. Elements keep theirs.
     pub fn kind(&self) -> &Kind {
         &self.kind
     }
-    /// Its own marks, not those of what it holds.
+    /// The value's top-level marks, excluding those of nested values.
     pub fn marks(&self) -> Marks {
         self.marks
     }
-    /// Its marks and those of all that it holds.
+    /// The marks of the value and of everything nested in it.
     pub fn deep_marks(&self) -> Marks {
         self.marks
             | match &self.kind {
@@ -242,23 +241,23 @@ impl Value {
                 _ => Marks::NONE,
             }
     }
-    /// With these marks in addition.
+    /// Adds `marks` to the value.
     #[must_use]
     pub fn with_marks(mut self, marks: Marks) -> Value {
         self.marks = self.marks | marks;
         self
     }
-    /// Marked sensitive.
+    /// Marks the value as sensitive.
     #[must_use]
     pub fn sensitive(self) -> Value {
         self.with_marks(Marks::SENSITIVE)
     }
-    /// Without its own marks.
+    /// Returns the value without its top-level marks.
     #[must_use]
     pub fn unmark(&self) -> Value {
         Value { kind: self.kind.clone(), marks: Marks::NONE }
     }
-    /// Without marks on itself or on anything that it holds.
+    /// Returns the value with all marks removed, at any depth.
     #[must_use]
     pub fn unmark_deep(&self) -> Value {
         if self.deep_marks().is_empty() {
@@ -266,7 +265,7 @@ impl Value {
         }
         deep(|| self.map_children(&mut |_, v| v.unmark_deep()).unmark())
     }
-    /// Every marked value in it, itself included, with the path to it and its own marks.
+    /// Lists the path and marks of every marked value, including this one.
     pub fn marked_paths(&self) -> Vec<(Path, Marks)> {
         fn walk(v: &Value, path: &Path, out: &mut Vec<(Path, Marks)>) {
             if v.deep_marks().is_empty() {
@@ -281,8 +280,8 @@ impl Value {
         walk(self, &Path::root(), &mut out);
         out
     }
-    /// With marks added at paths; paths that lead nowhere are ignored, as are those into an unknown or null value. Marks below a
-    /// set are put onto that.
+    /// Adds marks at the given paths. A path is ignored if it does not exist or leads into an unknown or null value.
+    /// Marks for a path inside a set are put on the set.
     #[must_use]
     pub fn mark_paths<'a>(&self, paths: impl IntoIterator<Item = (&'a Path, Marks)>) -> Value {
         self.mark_all(paths.into_iter().map(|(p, m)| (p.0.as_slice(), m)).collect())
@@ -310,7 +309,7 @@ impl Value {
         .with_marks(own)
     }
 
-    /// Its type. Constant time but for the first call on an object or tuple.
+    /// The value's type. Takes constant time, except for the first call on an object or tuple.
     pub fn ty(&self) -> Type {
         match &self.kind {
             Kind::Null(t) | Kind::Unknown(t, _) => t.clone(),
@@ -334,11 +333,11 @@ impl Value {
     pub fn is_null(&self) -> bool {
         matches!(self.kind, Kind::Null(_))
     }
-    /// Whether the value itself is known; what it holds may be unknown.
+    /// Whether the value itself is known. Nested values may still be unknown.
     pub fn is_known(&self) -> bool {
         !matches!(self.kind, Kind::Unknown(..))
     }
-    /// Whether it and all that it holds is known.
+    /// Whether the value and everything nested in it are known.
     pub fn is_wholly_known(&self) -> bool {
         match &self.kind {
             Kind::Unknown(..) => false,
@@ -347,14 +346,14 @@ impl Value {
             _ => true,
         }
     }
-    /// What is known of an unknown value.
+    /// The refinement of an unknown value, if it has one.
     pub fn refinement(&self) -> Option<&Refinement> {
         match &self.kind {
             Kind::Unknown(_, r) => r.as_deref(),
             _ => None,
         }
     }
-    /// Whether it can be said that it is not null.
+    /// Whether the value is known and not null, or unknown and refined as not null.
     pub fn is_definitely_not_null(&self) -> bool {
         match &self.kind {
             Kind::Null(_) => false,
@@ -397,8 +396,8 @@ impl Value {
             _ => None,
         }
     }
-    /// An attribute of a known object (or element of a known map), with the marks of the whole. For
-    /// null or unknown objects: unknown or null of the attribute's type.
+    /// Returns an object's attribute or a known map's element, which inherits this value's marks. The attribute of a
+    /// null or unknown object is a null or unknown of the attribute's type.
     pub fn attribute(&self, name: &str) -> Option<Value> {
         let found = match &self.kind {
             Kind::Map(_, e) | Kind::Object(e) => e.get(name)?.clone(),
@@ -408,7 +407,7 @@ impl Value {
         };
         Some(found.with_marks(self.marks))
     }
-    /// Whether an infinite number is in it, which has no form in JSON.
+    /// Whether the value contains an infinite number, which JSON cannot represent.
     pub fn holds_infinity(&self) -> bool {
         let mut pending = vec![self];
         while let Some(value) = pending.pop() {
@@ -421,7 +420,7 @@ impl Value {
         }
         false
     }
-    /// Every direct child with the step that leads to it, in order.
+    /// Calls `f` for each direct child in order, with the path step that leads to it.
     pub fn for_each_child(&self, mut f: impl FnMut(PathStep, &Value)) {
         match &self.kind {
             Kind::List(_, e) | Kind::Tuple(e) => {
@@ -433,8 +432,8 @@ impl Value {
             _ => {}
         }
     }
-    /// The same value with each direct child replaced; marks and element types are kept, so the
-    /// replacement must be of the same type (or the element type dynamic).
+    /// Returns the value with each direct child mapped through `f`. Marks and the element type are kept, so `f` must
+    /// preserve each child's type unless the element type is dynamic.
     #[must_use]
     pub fn map_children(&self, f: &mut dyn FnMut(PathStep, &Value) -> Value) -> Value {
         let new = match &self.kind {

@@ -1,4 +1,4 @@
-//! Structural equality, order and hash of values, and how they look in tests.
+//! Structural equality, order and hash of values, and their `Debug` output.
 
 use super::{Elements, Kind, Value, deep};
 use std::fmt;
