@@ -1,4 +1,4 @@
-//! The account of a store's calls, and its log.
+//! A log of the calls made to a store, and its text form.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -9,39 +9,39 @@ use thiserror::Error;
 
 use crate::Method;
 
-/// One call of a store.
+/// One call to a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Call {
-    /// What was asked.
+    /// The operation.
     pub method: Method,
-    /// The key, or the prefix where many were asked for.
+    /// The key, or the prefix for a call that covers many keys.
     pub target: Arc<str>,
-    /// The part of the program that asked; empty where it was not named.
+    /// The name of the part of the program that made the call, or empty if it has none.
     pub accessor: Arc<str>,
-    /// Where in the source that part got its store, as `file:line`; empty where it was not named.
+    /// Where the caller obtained its store, as `file:line`, or empty if the caller has no name.
     pub site: Arc<str>,
 }
 
-/// The calls of a store, in the order of their beginning.
+/// A log of the calls to a store, in the order in which they started.
 ///
-/// As text it is a log: one line per call, with method, target, accessor and site behind tabs. In them `%`, tabs
-/// and line ends are written as `%hh`. The text can be parsed again.
+/// The text form has one line per call, with the method, target, accessor and site separated by tabs. `%`, tabs and
+/// line breaks within a field are escaped as `%hh`. The text can be parsed back.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Account {
-    /// The calls.
+    /// The calls, oldest first.
     pub calls: Vec<Call>,
 }
 
-/// A text is no log of an account.
+/// The text is not a valid log of store calls.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("line {line} of the log is not a store request")]
 pub struct AccountError {
-    /// The line, from 1.
+    /// The number of the invalid line, starting at 1.
     pub line: usize,
 }
 
 impl Account {
-    /// How often the same was asked: what was asked more than once, by method and target.
+    /// Counts the calls for each method and target that occurs more than once.
     #[must_use]
     pub fn repeats(&self) -> BTreeMap<(Method, Arc<str>), u64> {
         let mut times = self.tally(|call| (call.method, Arc::clone(&call.target)));
@@ -49,13 +49,13 @@ impl Account {
         times
     }
 
-    /// How often each part of the program asked.
+    /// Counts the calls for each accessor and method.
     #[must_use]
     pub fn by_accessor(&self) -> BTreeMap<(Arc<str>, Method), u64> {
         self.tally(|call| (Arc::clone(&call.accessor), call.method))
     }
 
-    /// How often was asked from each place in the source.
+    /// Counts the calls for each call site and method.
     #[must_use]
     pub fn by_site(&self) -> BTreeMap<(Arc<str>, Method), u64> {
         self.tally(|call| (Arc::clone(&call.site), call.method))

@@ -1,4 +1,4 @@
-//! The store of artifacts: plans, bundles and snapshots.
+//! The artifact store, which holds saved plans, source archives and snapshots.
 
 use std::ops::Range;
 use std::path::Path;
@@ -9,37 +9,37 @@ use bytes::Bytes;
 
 use crate::{FileOperation, Key, StoreError};
 
-/// Whether a put may replace what is there.
+/// Whether a put may replace an existing artifact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PutMode {
-    /// For what never changes, such as plans and bundles. Putting the same content again succeeds, so that
-    /// a put whose answer was lost can be repeated; another content is refused.
+    /// For immutable artifacts, such as plans and source archives. Putting the same content again succeeds, so a put
+    /// whose response was lost can be retried. Different content is refused.
     Create,
-    /// For caches that may be lost, such as snapshots: the last writer stays.
+    /// For caches that may be lost, such as snapshots. The last write wins.
     Overwrite,
 }
 
-/// One line of a list of artifacts.
+/// One entry in a listing of artifacts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ArtifactEntry {
     /// The artifact's key.
     pub key: Key,
-    /// Bytes in its content.
+    /// The size of the content in bytes.
     pub size: u64,
 }
 
-/// Contents under keys, written whole, without versions.
+/// A key-value store whose contents are written whole and have no versions.
 ///
-/// A put that succeeds is durable, a content is read as one writer wrote it, absence is no error and a
-/// missing root is one, as in [`RecordStore`](crate::RecordStore).
+/// As in [`RecordStore`](crate::RecordStore), a successful put is durable, and a read never mixes two writes. A missing
+/// key is not an error, but a missing root is.
 #[async_trait]
 pub trait ArtifactStore: Send + Sync {
-    /// Writes a content under a key.
+    /// Writes `content` under `key`.
     ///
     /// # Errors
     ///
-    /// [`StoreError::AlreadyExists`], and nothing was changed, when the mode is [`PutMode::Create`] and
-    /// another content is there.
+    /// [`StoreError::AlreadyExists`] if the mode is [`PutMode::Create`] and the key has different content. Nothing is
+    /// changed.
     async fn put(&self, key: &Key, content: Bytes, mode: PutMode) -> Result<(), StoreError>;
 
     /// Writes the content of a file, which must not change until this returns.
@@ -55,21 +55,21 @@ pub trait ArtifactStore: Send + Sync {
         self.put(key, content.into(), mode).await
     }
 
-    /// Reads a content; `None` when there is none.
+    /// Reads an artifact, or returns `None` if it does not exist.
     async fn get(&self, key: &Key) -> Result<Option<Bytes>, StoreError>;
 
-    /// Reads the bytes of a content that lie in `range`; `None` if there is no content. Two calls may read different contents
-    /// if the artifact is overwritten between them.
+    /// Reads the bytes of an artifact that lie in `range`, or returns `None` if it does not exist. Two calls may read
+    /// different contents if the artifact is overwritten between them.
     ///
     /// The default reads the whole content, so a store that keeps large artifacts outside memory should override it.
     async fn get_range(&self, key: &Key, range: Range<u64>) -> Result<Option<Bytes>, StoreError> {
         Ok(self.get(key).await?.map(|content| slice(&content, range)))
     }
 
-    /// Every artifact whose key starts with the text `prefix`, in the order of the keys' bytes.
+    /// Lists the artifacts whose keys start with `prefix`, sorted bytewise by key.
     async fn list(&self, prefix: &str) -> Result<Vec<ArtifactEntry>, StoreError>;
 
-    /// Removes an artifact; succeeds where there is none.
+    /// Removes an artifact. Succeeds if it does not exist.
     async fn delete(&self, key: &Key) -> Result<(), StoreError>;
 
     /// Where the artifacts are, for messages.

@@ -1,4 +1,4 @@
-//! Keeping account of the trips to a store.
+//! A store wrapper that logs and counts calls.
 
 use std::fmt;
 use std::ops::Range;
@@ -14,7 +14,7 @@ use crate::{
     StoreError, Version,
 };
 
-/// What was asked of a store.
+/// A kind of store operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Method {
     /// Reading one body.
@@ -34,7 +34,7 @@ pub enum Method {
 }
 
 impl Method {
-    /// Every method, in the order of their declaration, which counts are kept in.
+    /// Every method in declaration order, which is also the index order of the counts.
     pub const ALL: [Self; 7] = [
         Self::Get,
         Self::GetAll,
@@ -79,7 +79,7 @@ pub struct Counts {
 }
 
 impl Counts {
-    /// Calls of one method.
+    /// The number of calls of one method.
     #[must_use]
     pub fn of(&self, method: Method) -> u64 {
         self.calls.get(method as usize).copied().unwrap_or_default()
@@ -95,25 +95,25 @@ impl Counts {
         counts
     }
 
-    /// Calls of all methods.
+    /// The total number of calls.
     #[must_use]
     pub fn total(&self) -> u64 {
         self.calls.iter().sum()
     }
 
-    /// Calls of the methods that change the store.
+    /// The number of calls that change the store.
     #[must_use]
     pub fn writes(&self) -> u64 {
         self.iter().filter(|(method, _)| method.is_write()).map(|(_, calls)| calls).sum()
     }
 
-    /// Every method with its calls, in the order of [`Method::ALL`].
+    /// Every method with its number of calls, in the order of [`Method::ALL`].
     pub fn iter(&self) -> impl Iterator<Item = (Method, u64)> + '_ {
         Method::ALL.into_iter().zip(self.calls)
     }
 }
 
-/// For people: the methods that were called, as in `get 3, list 1`.
+/// Lists the methods that were called, as in `get 3, list 1`.
 impl fmt::Display for Counts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let called: Vec<_> = self
@@ -126,17 +126,17 @@ impl fmt::Display for Counts {
     }
 }
 
-/// A store of records or artifacts that keeps account of its calls.
+/// Wraps a record or artifact store and logs every call.
 ///
-/// Every call is kept until [`reset`](Self::reset): this is for tests and measurements.
+/// The log grows until [`reset`](Self::reset), so use this only for tests and measurements.
 #[derive(Debug, Default)]
 pub struct CountingStore<S> {
     inner: S,
     calls: Mutex<Vec<Call>>,
 }
 
-/// A [`CountingStore`] as one part of a program sees it: its calls carry a name and the place in the source
-/// where this was made.
+/// A handle to a [`CountingStore`] that labels its calls with a name, and with the source location
+/// at which the handle was created.
 #[derive(Debug)]
 pub struct Accessor<S> {
     store: Arc<CountingStore<S>>,
@@ -155,12 +155,12 @@ impl<S> CountingStore<S> {
         Self { inner, calls: Mutex::default() }
     }
 
-    /// The store whose calls are counted; what is called on it directly is not.
+    /// The wrapped store. Calls made directly on it are not counted.
     pub fn inner(&self) -> &S {
         &self.inner
     }
 
-    /// This store for the part of a program that is called `name`; where this is called stands in the account.
+    /// Returns a handle whose calls are logged with `name` and the caller's source location.
     #[must_use]
     #[track_caller]
     pub fn accessor(self: &Arc<Self>, name: impl Into<Arc<str>>) -> Accessor<S> {
@@ -168,19 +168,20 @@ impl<S> CountingStore<S> {
         Accessor { store: Arc::clone(self), origin }
     }
 
-    /// The calls since the start, or the last [`reset`](Self::reset).
+    /// Counts the calls since creation or the last [`reset`](Self::reset).
     #[must_use]
     pub fn counts(&self) -> Counts {
         Counts::of_calls(&self.locked())
     }
 
-    /// Every call since the start or the last [`reset`](Self::reset), in the order of their beginning.
+    /// Returns the calls since creation or the last [`reset`](Self::reset), in the order in which
+    /// they started.
     #[must_use]
     pub fn account(&self) -> Account {
         Account { calls: self.locked().clone() }
     }
 
-    /// Starts at zero again, and answers what was counted before.
+    /// Clears the log and returns the counts that it held.
     pub fn reset(&self) -> Counts {
         Counts::of_calls(&std::mem::take(&mut *self.locked()))
     }
@@ -220,7 +221,7 @@ impl<S: RecordStore> RecordStore for CountingStore<S> {
         store.put_if_version(key, body, expected).await
     }
 
-    /// Counted as the conditional write that it is.
+    /// Counted as `put_if_version`.
     async fn put_in_parts(
         &self,
         key: &Key,
@@ -325,7 +326,7 @@ impl<S: RecordStore> RecordStore for Accessor<S> {
         store.put_if_version(key, body, expected).await
     }
 
-    /// Counted as the conditional write that it is.
+    /// Counted as `put_if_version`.
     async fn put_in_parts(
         &self,
         key: &Key,

@@ -1,4 +1,4 @@
-//! What stores refuse, and what befalls them.
+//! Store errors.
 
 use std::error::Error as StdError;
 use std::fmt;
@@ -9,13 +9,13 @@ use thiserror::Error;
 
 use crate::{Key, KeyFault, ServiceRefusal, Version};
 
-/// Why a store did not do what it was asked.
+/// Why a store operation failed.
 ///
-/// Absence is never among them: reading what is not there answers "nothing".
+/// A missing key is not an error: reading one returns `None`.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum StoreError {
-    /// A conditional write found another version than it expected, and changed nothing.
+    /// A conditional write found a different version than it expected, and changed nothing.
     #[error(
         "{key} has changed: expected version {expected}, found {actual}; nothing was written. Read it again and retry"
     )]
@@ -28,7 +28,7 @@ pub enum StoreError {
         actual: Version,
     },
 
-    /// An immutable artifact exists with another content, and was not replaced.
+    /// An immutable artifact already exists with different content, and was not replaced.
     #[error(
         "artifact {key} already exists with different content; artifacts cannot be overwritten"
     )]
@@ -37,7 +37,7 @@ pub enum StoreError {
         key: Key,
     },
 
-    /// A text is no key, or the store at hand cannot hold this one.
+    /// The key is invalid, or this store cannot hold it.
     #[error("invalid key {key:?}: {fault}")]
     InvalidKey {
         /// The text that was refused.
@@ -46,33 +46,33 @@ pub enum StoreError {
         fault: KeyFault,
     },
 
-    /// The place the store should be in does not exist: a directory, a bucket, a namespace.
+    /// The store's directory, bucket or namespace does not exist.
     #[error("there is no store at {root}; check the name, or create the store first")]
     RootMissing {
-        /// The place, in the store's own terms.
+        /// The missing directory, bucket or namespace.
         root: String,
     },
 
-    /// The store was laid out by a version of Plumbline that this one does not know.
+    /// The store has a layout that this version of Plumbline does not support.
     #[error(
         "the store at {root} has layout {found:?}, and this version supports {supported:?}; use the version of \
          Plumbline that wrote it, or a newer one"
     )]
     UnsupportedLayout {
-        /// The place of the store.
+        /// The store's location.
         root: String,
-        /// What the store says of itself.
+        /// The layout that the store declares.
         found: String,
-        /// What this version of the crate reads and writes.
+        /// The layout that this version reads and writes.
         supported: &'static str,
     },
 
-    /// What was named as a store cannot keep what a store promises, and is not used as one.
+    /// The configured location cannot provide a store's guarantees, so it is not used.
     #[error("cannot use {location}: {problem}")]
     Unsuitable {
-        /// The place, in the store's own terms.
+        /// The configured location.
         location: String,
-        /// What it cannot do, what would be lost, and what to use instead.
+        /// What it lacks, the risk, and what to use instead.
         problem: String,
     },
 
@@ -84,60 +84,63 @@ pub enum StoreError {
     TooLarge {
         /// The key that was to be written.
         key: Key,
-        /// Bytes in the refused body.
+        /// The body's size in bytes.
         size: u64,
-        /// Bytes that the store can hold.
+        /// The store's limit in bytes.
         limit: u64,
     },
 
-    /// What the store holds cannot be what was written.
+    /// The stored data cannot be what Plumbline wrote.
     #[error("{location} is corrupt: {problem}")]
     Corrupt {
-        /// Where it was found, in the store's own terms.
+        /// Where the corrupt data is.
         location: String,
-        /// What is wrong with it, and how to mend it.
+        /// What is wrong with it, and how to fix it.
         problem: String,
     },
 
     /// The operating system refused an operation on a file.
     ///
-    /// After a write it is unknown whether the body was kept; read it back and compare.
+    /// A write that fails this way may have succeeded. Read the key back and compare.
     #[error("cannot {operation} {}: {}", path.display(), explain(cause))]
     Io {
         /// The file or folder.
         path: PathBuf,
-        /// What was to be done with it.
+        /// The operation that failed.
         operation: FileOperation,
-        /// What the operating system said. Part of the message, and so not a source of the error.
+        /// The operating system's error. It is part of the message, so `source()` does not return
+        /// it.
         cause: io::Error,
     },
 
-    /// A write was sent and no answer came: it may have happened or not. Read it back and compare.
+    /// A write got no response, so it may or may not have succeeded. Read the key back and compare.
     #[error("the write of {key} got no response; it may or may not have succeeded")]
     Unanswered {
         /// The key that was written.
         key: Key,
-        /// What is known of the cause.
+        /// The cause, if it is known.
         #[source]
         source: Option<Box<dyn StdError + Send + Sync>>,
     },
 
-    /// A remote service refused for a reason that is known, with what mends it. Nothing was changed.
+    /// A remote service refused the request, for a known reason that has a remedy. Nothing was
+    /// changed.
     #[error(transparent)]
     Refused(Box<ServiceRefusal>),
 
-    /// A remote service refused or failed for a reason that none of the others says.
+    /// A remote service refused or failed for a reason that no other variant covers.
     #[error("{service} refused {operation}")]
     Service {
-        /// The service and place, such as `s3://bucket/prefix`.
+        /// The store's location, such as `s3://bucket/prefix`.
         service: String,
-        /// The request, in the service's own words.
+        /// The service's name for the operation.
         operation: String,
-        /// The service's answer.
+        /// The service's error.
         source: Box<dyn StdError + Send + Sync>,
     },
 
-    /// What a cluster holds or allows would make records ambiguous, or lose them; nothing was written.
+    /// The cluster's contents or permissions would make records ambiguous or lose them. Nothing was
+    /// written.
     #[cfg(feature = "kubernetes")]
     #[error(transparent)]
     Kubernetes(Box<crate::kubernetes::Refusal>),
@@ -157,15 +160,15 @@ impl StoreError {
         matches!(self, Self::Conflict { .. })
     }
 
-    /// Whether a write that failed like this may have been kept all the same, so that its writer has to
-    /// read back and compare.
+    /// Whether a write that failed with this error may still have succeeded. If so, the writer must
+    /// read the key back and compare.
     #[must_use]
     pub fn leaves_doubt(&self) -> bool {
         matches!(self, Self::Io { .. } | Self::Unanswered { .. } | Self::Service { .. })
     }
 
-    /// Whether the identity was denied what it asked for. One that is meant to read only may go on
-    /// without what it was not let write.
+    /// Whether the identity lacks permission. A caller that is meant to be read-only may continue
+    /// without the denied write.
     #[must_use]
     pub fn is_denial(&self) -> bool {
         match self {
@@ -176,7 +179,7 @@ impl StoreError {
         }
     }
 
-    /// The error and what it comes from, in one line.
+    /// Formats the error and its source on one line.
     pub(crate) fn with_source(&self) -> String {
         match self.source() {
             Some(source) => format!("{self}: {source}"),
@@ -189,11 +192,11 @@ impl StoreError {
     }
 }
 
-/// What was to be done with a file or folder when the operating system refused.
+/// The file system operation that failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum FileOperation {
-    /// Make a folder.
+    /// Create a folder.
     CreateFolder,
     /// Read the names in a folder.
     ListFolder,
@@ -201,7 +204,7 @@ pub enum FileOperation {
     Read,
     /// Write a new file.
     Write,
-    /// Put a written file in its place.
+    /// Rename a written file to its final name.
     Replace,
     /// Make a change durable.
     Sync,
@@ -226,7 +229,7 @@ impl fmt::Display for FileOperation {
     }
 }
 
-/// The operating system's words, and the remedy where there is one.
+/// The operating system's message, followed by a remedy if there is one.
 fn explain(cause: &io::Error) -> String {
     let remedy = match cause.kind() {
         io::ErrorKind::PermissionDenied => "; the current user must own the store",

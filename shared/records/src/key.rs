@@ -1,4 +1,4 @@
-//! Keys: the names under which stores keep bodies.
+//! Keys, the names under which stores keep bodies.
 
 use std::borrow::Borrow;
 use std::fmt;
@@ -10,35 +10,35 @@ use thiserror::Error;
 
 use crate::StoreError;
 
-/// The longest key, in bytes of UTF-8: what S3 accepts.
+/// The maximum length of a key in UTF-8 bytes. This is S3's limit.
 pub const MAX_KEY_LENGTH: usize = 1024;
 
 /// The validated name of a record or an artifact: segments of Unicode text, separated by `/`.
 ///
-/// Refused are the empty key, NUL, a leading `/`, empty segments (so also a trailing `/`), the
-/// segments `.` and `..`, and keys above [`MAX_KEY_LENGTH`] bytes. Empty segments are refused although
-/// S3 takes them, because a file system cannot tell `a//b` from `a/b`. Any other text is a key; two
-/// keys are the same only if their bytes are. A key may also be a prefix of others: `a` and `a/b` can
-/// both exist.
+/// A key must not be empty or longer than [`MAX_KEY_LENGTH`] bytes. It must not contain NUL, an
+/// empty segment (so no leading or trailing `/`), or the segment `.` or `..`. S3 accepts empty
+/// segments, but a file system cannot distinguish `a//b` from `a/b`. Any other text is a valid key,
+/// and two keys are equal only if their bytes are. A key may be a prefix of others: `a` and `a/b`
+/// can both exist.
 ///
-/// Keys order by their bytes, as lists do. Clones are cheap.
+/// Keys sort bytewise, as in listings. Clones are cheap.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Key(Arc<str>);
 
-/// Why a text is no key, or no key for the store at hand.
+/// Why a key is invalid, in general or for a particular store.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum KeyFault {
-    /// There is no text.
+    /// The text is empty.
     #[error("it is empty")]
     Empty,
-    /// The text is longer than a key may be.
+    /// The text is too long.
     #[error("it is {length} bytes long, but the limit is {limit}")]
     TooLong {
-        /// Bytes in the text.
+        /// The text's length in bytes.
         length: usize,
-        /// Bytes that are allowed.
+        /// The maximum length in bytes.
         limit: usize,
     },
     /// The text contains NUL.
@@ -58,11 +58,11 @@ pub enum KeyFault {
         "the segment {segment:?} needs a file name of {length} bytes, but the file system's limit is {limit}"
     )]
     SegmentTooLong {
-        /// The segment as it stands in the key.
+        /// The segment as written in the key.
         segment: String,
-        /// Bytes of the file name it becomes.
+        /// The length of the encoded file name in bytes.
         length: usize,
-        /// Bytes of the longest file name.
+        /// The maximum length of a file name in bytes.
         limit: usize,
     },
     /// The file system refused the whole path as too long.
@@ -71,7 +71,7 @@ pub enum KeyFault {
 }
 
 impl Key {
-    /// Checks a text and makes it a key.
+    /// Validates `text` as a key.
     ///
     /// # Errors
     ///
@@ -84,11 +84,11 @@ impl Key {
         }
     }
 
-    /// This key, a `/`, and `rest`, which may have several segments itself.
+    /// Appends `/` and `rest`, which may itself have several segments.
     ///
     /// # Errors
     ///
-    /// [`StoreError::InvalidKey`] when `rest` or the whole is no key.
+    /// [`StoreError::InvalidKey`] if the result is not a valid key.
     pub fn join(&self, rest: &str) -> Result<Self, StoreError> {
         Self::new(format!("{self}/{rest}"))
     }
@@ -99,7 +99,7 @@ impl Key {
         &self.0
     }
 
-    /// The segments between the slashes, in order; never none.
+    /// The segments between the slashes, in order. There is always at least one.
     pub fn segments(&self) -> impl DoubleEndedIterator<Item = &str> {
         self.0.split('/')
     }
@@ -121,7 +121,7 @@ fn fault_of(text: &str) -> Option<KeyFault> {
     text.split('/').find_map(segment_fault)
 }
 
-/// What keeps a text from being one segment of a key, lengths aside.
+/// Why `segment` is not a valid key segment, if it is not. The length is not checked.
 pub(crate) fn segment_fault(segment: &str) -> Option<KeyFault> {
     match segment {
         "" => Some(KeyFault::EmptySegment),

@@ -1,13 +1,13 @@
 //! Stores of records and artifacts: keys, bytes, versions and compare-and-swap.
 //!
-//! This crate knows nothing of what a body says; formats and the encoding of addresses into keys are
-//! the engine's. It keeps two kinds of things:
+//! This crate treats bodies as opaque bytes. The engine defines their formats, and how addresses
+//! are encoded as keys. There are two kinds of data:
 //!
-//! - **Records** ([`RecordStore`]) are small, change often, and change by compare-and-swap only. Each state
-//!   of a key has a [`Version`]; a write names the version it has seen and is refused when that is no
-//!   longer the present one. There is no lock to hold and none to break.
-//! - **Artifacts** ([`ArtifactStore`]) are written whole and read whole: saved plans and bundles, which
-//!   never change, and snapshots, which are a cache.
+//! - **Records** ([`RecordStore`]) are small, change often, and change only by compare-and-swap.
+//!   Each state of a key has a [`Version`]. A write names the version that it read, and is refused
+//!   if that is no longer current. There is no lock to hold or to break.
+//! - **Artifacts** ([`ArtifactStore`]) are written whole. They are saved plans and source archives,
+//!   which never change, and snapshots, which are a cache.
 //!
 //! # Stores
 //!
@@ -18,21 +18,23 @@
 //! | Secrets of a namespace (feature `kubernetes`) | `kubernetes::KubernetesStore` | none |
 //! | memory, for tests and simulations | [`MemoryStore`] | [`MemoryArtifacts`] |
 //!
-//! Every store passes the suite in [`conformance`]; what it checks is what the engine relies on.
+//! Every store passes the [`conformance`] suite, which checks the guarantees that the engine relies
+//! on.
 //!
 //! # Layers
 //!
-//! Stores stack, each over any other, an `Arc<dyn RecordStore>` included:
+//! These stores wrap any other store, including an `Arc<dyn RecordStore>`:
 //!
-//! - [`CountingStore`] keeps account of calls by method, key, accessor and call site.
-//! - [`testing::ObservedStore`] shows every write to a test, which may lose the answer or end the process.
+//! - [`CountingStore`] logs calls by method, key, caller and call site.
+//! - [`testing::ObservedStore`] passes every write to a test, which can drop the response or end
+//!   the process.
 //!
 //! # Failures
 //!
-//! Absence is an answer, not an error. [`StoreError::Conflict`] means that another writer was first and
-//! nothing was changed. After an error that [leaves doubt](StoreError::leaves_doubt) a write may have been
-//! kept: its writer reads back and compares the bytes with those it sent, which is why no two bodies
-//! should be alike.
+//! A missing key is not an error. [`StoreError::Conflict`] means that another writer came first and
+//! nothing was changed. After an error that [leaves doubt](StoreError::leaves_doubt), the write may
+//! have succeeded. The writer must then read the key back and compare it with the bytes that it
+//! sent, which is why every body should be unique.
 
 mod account;
 mod artifact_store;

@@ -13,7 +13,7 @@ use crate::{
     Version,
 };
 
-/// Records in memory. Every write gets a version of its own, whatever its body.
+/// Records in memory. Every write gets a new version, even if its body is the same.
 #[derive(Debug, Default)]
 pub struct MemoryStore {
     content: Mutex<Records>,
@@ -28,19 +28,19 @@ struct Records {
 }
 
 impl MemoryStore {
-    /// A store without records.
+    /// Creates an empty store.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// A store without records that refuses bodies above `limit` bytes, as a remote store may.
+    /// Creates an empty store that refuses bodies above `limit` bytes, as a remote store may.
     #[must_use]
     pub fn with_max_body_size(limit: u64) -> Self {
         Self { max_body_size: Some(limit), ..Self::default() }
     }
 
-    /// A store without records whose clock is so many seconds ahead of everybody's.
+    /// Creates an empty store that reports its clock as `seconds` ahead of the local one.
     #[must_use]
     pub fn with_clock_ahead(seconds: i64) -> Self {
         Self { clock_ahead: Some(seconds), ..Self::default() }
@@ -55,7 +55,7 @@ impl MemoryStore {
         records.expect(key, expected)?;
         records.writes += 1;
         let version = Version::new(records.writes.to_string());
-        // A view into a larger buffer would keep all of it alive.
+        // Copy, because a slice of a larger buffer would keep the whole buffer alive.
         let body = Bytes::copy_from_slice(&body);
         records.by_key.insert(key.clone(), Record { body, version: version.clone() });
         Ok(version)
@@ -139,7 +139,7 @@ pub struct MemoryArtifacts {
     content: Mutex<BTreeMap<Key, Bytes>>,
 }
 
-/// Without the contents, which may hold secrets.
+/// Omits the contents, which may hold secrets.
 impl fmt::Debug for MemoryArtifacts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_set().entries(locked(&self.content).keys()).finish()
@@ -147,7 +147,7 @@ impl fmt::Debug for MemoryArtifacts {
 }
 
 impl MemoryArtifacts {
-    /// A store without artifacts.
+    /// Creates an empty store.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
@@ -198,7 +198,7 @@ fn starting_with<'a, T>(
         .take_while(move |(key, _)| key.as_str().starts_with(prefix))
 }
 
-/// A map is whole between any two statements that hold its lock, also after a panic.
+/// Ignores poisoning. No update can leave the map inconsistent, even if its thread panics.
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,4 +1,4 @@
-//! The store of records: conditional writes of small bodies.
+//! The record store, which holds small bodies and writes them conditionally.
 
 use std::any::Any;
 use std::fmt;
@@ -14,11 +14,11 @@ use crate::{Key, StoreError, Version};
 pub struct Record {
     /// What was written, byte for byte.
     pub body: Bytes,
-    /// The token that a conditional write of this state names.
+    /// The version that a conditional write must expect in order to replace this body.
     pub version: Version,
 }
 
-/// Without the body, which may hold secrets.
+/// Omits the body, which may hold secrets.
 impl fmt::Debug for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Record")
@@ -28,18 +28,18 @@ impl fmt::Debug for Record {
     }
 }
 
-/// One line of a list.
+/// One entry in a listing of records.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
     /// The record's key.
     pub key: Key,
     /// Its version at the time of listing, the same token as [`Record::version`].
     pub version: Version,
-    /// Bytes in its body.
+    /// The size of the body in bytes.
     pub size: u64,
 }
 
-/// How a store reads many bodies, which decides whether a cache of bodies is worth keeping beside it.
+/// The cost of reading many bodies, which determines whether caching them is worthwhile.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BulkRead {
     /// [`RecordStore::get_all`] costs about as much as [`RecordStore::list`].
@@ -48,24 +48,24 @@ pub enum BulkRead {
     OneByOne,
 }
 
-/// What came of asking for a lock that ends with this process.
+/// The result of trying to take a lock that is released when this process ends.
 #[derive(Debug)]
 pub enum Hold {
-    /// Ours, until the guard is dropped or this process ends in any way. Nobody else alive has it.
+    /// This process has the lock exclusively, until the guard is dropped or the process ends in any way.
     Held(HoldGuard),
-    /// Somebody alive has it.
+    /// A live process already holds the lock.
     Taken,
-    /// This store cannot tell who is alive: its users agree on leases instead.
+    /// The store has no such locks, so callers must use leases instead.
     NotOffered,
 }
 
-/// Lets go of a [`Hold`] when it is dropped.
+/// Releases a [`Hold`] when it is dropped.
 pub struct HoldGuard {
     _guard: Box<dyn Any + Send + Sync>,
 }
 
 impl HoldGuard {
-    /// Holds for as long as `guard` lives.
+    /// Wraps `guard`, a value that releases the lock when it is dropped.
     pub fn new(guard: impl Any + Send + Sync) -> Self {
         Self { _guard: Box::new(guard) }
     }
@@ -77,33 +77,32 @@ impl fmt::Debug for HoldGuard {
     }
 }
 
-/// Bodies under keys, changed by compare-and-swap only.
+/// A key-value store that changes only by compare-and-swap.
 ///
-/// What every implementation promises, and [`conformance`](crate::conformance) checks:
+/// Every implementation makes these guarantees, which [`conformance`](crate::conformance) checks:
 ///
 /// - A write that succeeds is durable, and every read that starts after it sees it or a later one.
-/// - A conditional write compares and writes in one indivisible step. Of several writers that expect the
-///   same version at most one succeeds, whatever processes or machines they run on.
-/// - A body is read whole, as one writer wrote it, also after that or another writer was killed.
-/// - Absence is no error. A missing root (directory, bucket, namespace) is:
-///   [`StoreError::RootMissing`].
+/// - A conditional write compares and writes atomically. Of several writers that expect the same version, at most one
+///   succeeds, even across processes and machines.
+/// - A read returns one writer's complete body, even if a writer was killed.
+/// - A missing key is not an error. A missing root (directory, bucket, namespace) is [`StoreError::RootMissing`].
 ///
-/// Bodies are taken to be unique: a store that finds the very body it was asked to write, where it expected
-/// another version, may take it for an earlier attempt at the same write whose answer was lost, and succeed.
+/// Bodies are assumed to be unique. If a write finds an unexpected version whose body equals its own, the store may
+/// treat that as an earlier attempt whose response was lost, and succeed.
 ///
-/// After an error for which [`StoreError::leaves_doubt`] holds, a write may have been done: its writer
-/// reads back and compares. Dropping the future of a write leaves the same doubt.
+/// After an error for which [`StoreError::leaves_doubt`] is true, the write may have succeeded, so the writer must read
+/// the key back and compare. The same applies if a write's future is dropped.
 #[async_trait]
 pub trait RecordStore: Send + Sync {
-    /// Reads one record; `None` when there is nothing under the key.
+    /// Reads one record, or returns `None` if the key does not exist.
     async fn get(&self, key: &Key) -> Result<Option<Record>, StoreError>;
 
-    /// Writes a body if the key still has the version `expected`, and answers the new version. The absent
-    /// version expects that there is nothing, as [`put_if_absent`](Self::put_if_absent) does.
+    /// Writes a body if the key still has the version `expected`, and returns the new version. Expecting the absent
+    /// version is the same as [`put_if_absent`](Self::put_if_absent).
     ///
     /// # Errors
     ///
-    /// [`StoreError::Conflict`], and nothing was changed, when the version is another.
+    /// [`StoreError::Conflict`] if the version differs. Nothing is changed.
     async fn put_if_version(
         &self,
         key: &Key,
@@ -111,21 +110,22 @@ pub trait RecordStore: Send + Sync {
         expected: &Version,
     ) -> Result<Version, StoreError>;
 
-    /// Writes a body if there is nothing under the key, and answers its version.
+    /// Writes a body if the key does not exist, and returns its version.
     ///
     /// # Errors
     ///
-    /// [`StoreError::Conflict`], and nothing was changed, when there is something.
+    /// [`StoreError::Conflict`] if the key exists. Nothing is changed.
     async fn put_if_absent(&self, key: &Key, body: Bytes) -> Result<Version, StoreError>;
 
-    /// As [`put_if_version`](Self::put_if_version), for what must not be lost: the result of a change that was
-    /// made. A store that ends the size of bodies keeps a larger one in several pieces, where it can; whoever
-    /// reads sees one body. Nothing else is written like this: sizes are refused before a change begins, by
-    /// [`check_claim_size`](Self::check_claim_size).
+    /// Like [`put_if_version`](Self::put_if_version), but for the result of a change that was already made, which must
+    /// not be lost. A store with a size limit splits an oversized body into parts if it can, and readers still see one
+    /// body. Use this for nothing else: [`check_claim_size`](Self::check_claim_size) refuses oversized records before a
+    /// change begins.
     ///
     /// # Errors
     ///
-    /// As [`put_if_version`](Self::put_if_version), and [`StoreError::TooLarge`] where there is no way to keep it.
+    /// The same as for [`put_if_version`](Self::put_if_version), and [`StoreError::TooLarge`] if the body cannot be
+    /// stored even in parts.
     async fn put_in_parts(
         &self,
         key: &Key,
@@ -135,19 +135,19 @@ pub trait RecordStore: Send + Sync {
         self.put_if_version(key, body, expected).await
     }
 
-    /// Removes a record if it still has the version `expected`. Where there is nothing, the absent version
-    /// succeeds and any other conflicts.
+    /// Removes a record if it still has the version `expected`. If the key does not exist, expecting the absent version
+    /// succeeds and any other version conflicts.
     ///
     /// # Errors
     ///
-    /// [`StoreError::Conflict`], and nothing was changed, when the version is another.
+    /// [`StoreError::Conflict`] if the version differs. Nothing is changed.
     async fn delete(&self, key: &Key, expected: &Version) -> Result<(), StoreError>;
 
-    /// Every record whose key starts with the text `prefix`, in the order of the keys' bytes.
+    /// Lists the records whose keys start with `prefix`, sorted bytewise by key.
     ///
-    /// The prefix is plain text and may end within a segment: `r/i/ab` matches `r/i/abc`. A text that
-    /// no key can start with matches nothing. What exists throughout the call is listed; what is created
-    /// or deleted meanwhile may or may not be.
+    /// The prefix is plain text and may end within a segment: `r/i/ab` matches `r/i/abc`. A prefix that no valid key
+    /// can have matches nothing. Records that exist throughout the call are listed; those created or deleted during it
+    /// may or may not be.
     async fn list(&self, prefix: &str) -> Result<Vec<Entry>, StoreError>;
 
     /// The first `limit` entries that [`list`](Self::list) would return. The directory and S3 stores do not read the rest.
@@ -157,29 +157,29 @@ pub trait RecordStore: Send + Sync {
         Ok(entries)
     }
 
-    /// Every record, with its body, that [`list`](Self::list) would list, in the same order: all of them or an
-    /// error, never a part.
+    /// Reads every record that [`list`](Self::list) would return, in the same order. The result is complete or an
+    /// error, never partial.
     async fn get_all(&self, prefix: &str) -> Result<Vec<(Key, Record)>, StoreError>;
 
-    /// Takes a named lock that ends with this process, where the store has such locks.
+    /// Tries to take a named lock that is released when this process ends, if the store has such locks.
     async fn try_hold(&self, _name: &Key) -> Result<Hold, StoreError> {
         Ok(Hold::NotOffered)
     }
 
-    /// By how many seconds the store's clock was ahead of this machine's when the store answered last, as exactly as whole
-    /// seconds and the time that the answer took allow; `None` where the store has no clock of its own, or has not answered
-    /// yet. Leases hold where clocks agree.
+    /// How many seconds the store's clock was ahead of this machine's at its last response, accurate to a second plus
+    /// that response's latency. Returns `None` if the store has no clock of its own or has not responded yet. Leases
+    /// are safe only if the clocks agree.
     fn clock_ahead(&self) -> Option<i64> {
         None
     }
 
-    /// Removes what writes that were cut short have left behind, which no record names: what listings since the store
-    /// was opened have shown of it that was made before the second `before` since the epoch. A hundred of such things
-    /// at most; answers how many.
+    /// Removes data that interrupted writes left behind and that no record refers to. Considers only data that this
+    /// store's listings have seen, and that was created earlier than `before`, in seconds since the Unix epoch. Removes
+    /// at most 100 items, and returns how many it removed.
     ///
     /// # Errors
     ///
-    /// Those of removing. What is left is found again.
+    /// Fails if a removal does. A later listing finds the remaining items again.
     async fn sweep_leftovers(&self, _before: i64) -> Result<usize, StoreError> {
         Ok(0)
     }
@@ -187,19 +187,19 @@ pub trait RecordStore: Send + Sync {
     /// Where the records are, for messages: `.plumb`, `s3://bucket/prefix`.
     fn location(&self) -> String;
 
-    /// How [`get_all`](Self::get_all) compares to [`list`](Self::list).
+    /// The cost of [`get_all`](Self::get_all) compared with [`list`](Self::list).
     fn bulk_read(&self) -> BulkRead;
 
-    /// The largest body the store holds, in bytes; `None` where only the disk ends it. Larger ones are refused
-    /// as [`StoreError::TooLarge`].
+    /// The maximum size of a body in bytes, or `None` if only the disk limits it. Larger bodies are refused with
+    /// [`StoreError::TooLarge`].
     fn max_body_size(&self) -> Option<u64>;
 
-    /// Whether a change may begin of a record that has this body with its claim: a quarter of what the store
-    /// holds has to be left for what comes back from the change.
+    /// Checks that a record is small enough for a change to begin. `body` includes the transaction's claim, and must
+    /// leave a quarter of the store's limit free for the change's result.
     ///
     /// # Errors
     ///
-    /// [`StoreError::TooLarge`] where it is not left.
+    /// [`StoreError::TooLarge`] if it does not.
     fn check_claim_size(&self, key: &Key, body: &[u8]) -> Result<(), StoreError> {
         let size = body.len() as u64;
         match self.max_body_size().map(|limit| limit / 4 * 3) {

@@ -1,26 +1,26 @@
-//! Why a service refuses, told apart by what mends it.
+//! Reasons for a remote service's refusal, classified by their remedy.
 
 use std::error::Error as StdError;
 use std::fmt;
 
 use crate::contract::Remedy;
 
-/// A service's refusal with its cause and what mends it.
+/// A service's refusal, with its cause and remedy.
 ///
-/// Displayed, it is a headline, the cause and the remedy with its commands, each on a line of its own.
+/// `Display` writes a headline, the cause, the remedy and its commands, each on its own line.
 #[derive(Debug)]
 pub struct ServiceRefusal {
     /// The store, such as `s3://bucket/prefix`.
     pub location: String,
-    /// The request, in the service's own words, such as `PutObject`.
+    /// The service's name for the operation, such as `PutObject`.
     pub operation: String,
     /// Why it was refused.
     pub cause: RefusalCause,
-    /// What mends it.
+    /// How to fix it.
     pub remedy: Remedy,
-    /// The service's code and words, and its name for the request, which its support asks for.
+    /// The service's error code and message, and the request ID that its support asks for.
     pub said: Option<String>,
-    /// Where no answer came: why.
+    /// The client's error, if no response arrived.
     pub source: Option<Box<dyn StdError + Send + Sync>>,
 }
 
@@ -28,31 +28,31 @@ pub struct ServiceRefusal {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum RefusalCause {
-    /// The identity may not use the key that objects are encrypted with.
+    /// The identity is not allowed to use the KMS key that encrypts the objects.
     KeyDenied(Denial),
-    /// The key that objects are encrypted with cannot be used by anybody.
+    /// The KMS key that encrypts the objects is unusable, for any identity.
     KeyUnusable {
         /// The key, where the service named it.
         key: Option<String>,
         /// What is wrong with it.
         problem: KeyProblem,
     },
-    /// The request names an account as the bucket's owner, and the service refuses as it does where that is wrong.
+    /// The request specified an expected bucket owner, and the denial is the one that a wrong owner would cause.
     OwnerMismatch {
         /// The bucket.
         bucket: String,
-        /// The account that is pinned.
+        /// The expected owner's account ID.
         pinned: String,
     },
-    /// The identity may not do it.
+    /// The identity lacks permission.
     AccessDenied(Denial),
-    /// The service asks for fewer requests, and went on asking while they were repeated.
+    /// The service throttled the request and all its retries.
     Throttled,
     /// The clock of this machine is wrong by more than the service accepts.
     ClockSkew,
-    /// The credentials were good once.
+    /// The credentials have expired.
     ExpiredCredentials,
-    /// The service does not know the credentials, or their secret is another.
+    /// The service does not recognize the access key, or the secret key is wrong.
     UnknownCredentials,
     /// There are no credentials.
     NoCredentials,
@@ -60,12 +60,12 @@ pub enum RefusalCause {
     NoRegion,
     /// The bucket is in another region.
     OtherRegion {
-        /// The one that the request was sent to.
+        /// The region that the request was sent to.
         asked: Option<String>,
     },
 }
 
-/// Who was denied what, as far as the service says so.
+/// The details of an access denial, as far as they are known.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Denial {
     /// The action, such as `kms:GenerateDataKey`.
@@ -74,70 +74,70 @@ pub struct Denial {
     pub resource: Option<String>,
     /// The ARN of the identity.
     pub principal: Option<String>,
-    /// The policy that the service blames.
+    /// The policy that the service names as the cause.
     pub blame: Option<Blame>,
 }
 
-/// The policy that a service blames for a denial. Others may deny too: it names one.
+/// The policy that caused a denial. The service names only one, although others may also deny the request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Blame {
-    /// What sort of policy.
+    /// The kind of policy.
     pub policy: PolicyKind,
-    /// What it does.
+    /// How the policy causes the denial.
     pub how: BlameKind,
-    /// Its ARN, where the service names it.
+    /// The policy's ARN, if the service gives it.
     pub arn: Option<String>,
 }
 
-/// A sort of policy.
+/// A kind of AWS policy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum PolicyKind {
-    /// Attached to the identity.
+    /// A policy attached to the identity.
     Identity,
     /// The policy of the bucket or the key.
     Resource,
-    /// The most that the identity's policies may allow.
+    /// A permissions boundary, which limits what the identity's policies can allow.
     PermissionsBoundary,
-    /// Given when the role was assumed.
+    /// A session policy, passed when the role was assumed.
     Session,
-    /// Of the organization, about its accounts.
+    /// A service control policy (SCP), which restricts an organization's accounts.
     ServiceControl,
-    /// Of the organization, about its resources.
+    /// A resource control policy (RCP), which restricts an organization's resources.
     ResourceControl,
-    /// Of the VPC endpoint that the request went through.
+    /// The policy of the VPC endpoint that the request went through.
     VpcEndpoint,
 }
 
-/// What a blamed policy does.
+/// How a policy causes a denial.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BlameKind {
     /// It has a statement that denies the action: no other policy can allow it.
     ExplicitDeny,
     /// It has no statement that allows the action.
     NoAllow,
-    /// It does not allow the action, or denies it, or the resource does not exist: between accounts the service
-    /// does not say.
+    /// It denies the action, or does not allow it, or the resource does not exist. For cross-account requests, the
+    /// service does not say which.
     Undisclosed,
 }
 
-/// Why nobody can use a key.
+/// Why a KMS key is unusable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum KeyProblem {
-    /// It was disabled.
+    /// The key is disabled.
     Disabled,
-    /// It will be deleted.
+    /// The key is scheduled for deletion.
     PendingDeletion {
-        /// When, where that is known.
+        /// The deletion date, if it is known.
         date: Option<String>,
     },
-    /// It is in another state in which it does nothing.
+    /// The key is in some other unusable state.
     InvalidState {
-        /// KMS's name for the state, where that is known.
+        /// KMS's name for the state, if it is known.
         state: Option<String>,
     },
-    /// KMS knows no such key.
+    /// KMS has no such key.
     NotFound,
 }
 
@@ -212,7 +212,7 @@ impl ServiceRefusal {
         }
     }
 
-    /// Why, in a sentence or two.
+    /// Explains the cause in a sentence or two.
     #[must_use]
     pub fn explanation(&self) -> String {
         match &self.cause {
@@ -265,8 +265,8 @@ impl ServiceRefusal {
         }
     }
 
-    /// Whether the identity was denied what it asked for, so that an identity that is not meant to have it may
-    /// go on without.
+    /// Whether the identity lacks permission. A caller that is not meant to have the permission may continue without
+    /// it.
     #[must_use]
     pub fn is_denial(&self) -> bool {
         matches!(self.cause, RefusalCause::AccessDenied(_) | RefusalCause::KeyDenied(_))

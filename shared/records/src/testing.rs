@@ -1,4 +1,4 @@
-//! A store to which a test can do what happens to real ones.
+//! A store wrapper that lets tests inject lost responses and crashes.
 
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -11,13 +11,13 @@ use crate::{
     StoreError, Version,
 };
 
-/// A write that the store below has answered.
+/// A write that the wrapped store has finished.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Write {
-    /// Writes answered so far, this one included: from 1, without gaps, in the order of the answers.
+    /// The write's position in order of completion, starting at 1 and without gaps.
     pub number: u64,
-    /// What was asked.
+    /// The operation.
     pub method: Method,
     /// The key that was written.
     pub key: Key,
@@ -25,19 +25,19 @@ pub struct Write {
     pub succeeded: bool,
 }
 
-/// What becomes of a write's answer.
+/// What happens to a write's response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Answer {
-    /// The writer gets it.
+    /// The writer receives it.
     Deliver,
     /// The writer gets [`StoreError::Unanswered`].
     Lose,
-    /// The writer waits forever; the test drops it, as if its process had been killed.
+    /// The writer waits forever. The test can then drop it, as if its process had been killed.
     Withhold,
 }
 
-/// A store of records or artifacts that shows each write to a function after it was done and before it is
-/// answered. The function may end the process.
+/// Wraps a record or artifact store, and calls a function after each write but before the writer
+/// sees the result. The function may end the process.
 #[derive(Debug)]
 pub struct ObservedStore<S, F> {
     inner: S,
@@ -46,12 +46,12 @@ pub struct ObservedStore<S, F> {
 }
 
 impl<S, F: Fn(&Write) -> Answer + Send + Sync> ObservedStore<S, F> {
-    /// Shows the writes of `inner` to `after_write`.
+    /// Calls `after_write` for each write to `inner`.
     pub fn new(inner: S, after_write: F) -> Self {
         Self { inner, after_write, writes: AtomicU64::new(0) }
     }
 
-    /// The store below; what is written to it directly is not shown.
+    /// The wrapped store. Writes made directly to it are not observed.
     pub fn inner(&self) -> &S {
         &self.inner
     }

@@ -1,4 +1,4 @@
-//! Versions: what compare-and-swap compares.
+//! Versions, the tokens that compare-and-swap compares.
 
 use std::fmt;
 use std::sync::Arc;
@@ -8,28 +8,28 @@ use sha2::{Digest, Sha256};
 
 /// A store's opaque token for one state of one key: an `ETag`, a `resourceVersion`, a hash.
 ///
-/// Only equality means anything: versions have no order, and tokens of different stores or keys do not
-/// compare. The empty token stands for "there is nothing under this key".
+/// Only equality is meaningful. Versions have no order, and those of different stores or keys
+/// cannot be compared. The empty token means that the key does not exist.
 ///
-/// A token may be derived from the body alone. Bodies that must be told apart, such as one that was
-/// changed and changed back, have to differ in a byte; the engine gives every body a fresh write id.
+/// A token may be derived from the body alone, so a record that is changed and changed back could
+/// get its old version again. The engine prevents this by putting a fresh write id in every body.
 #[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Version(Arc<str>);
 
 impl Version {
-    /// A token as a store, or something that kept a store's token, gave it.
+    /// Wraps a token that came from a store, directly or through a saved copy.
     pub fn new(token: impl Into<Arc<str>>) -> Self {
         Self(token.into())
     }
 
-    /// The version of a key under which there is nothing.
+    /// The version of a key that does not exist.
     #[must_use]
     pub fn absent() -> Self {
         Self(Arc::from(""))
     }
 
-    /// Whether this is the version of nothing.
+    /// Whether this is the version of a key that does not exist.
     #[must_use]
     pub fn is_absent(&self) -> bool {
         self.0.is_empty()
@@ -41,7 +41,8 @@ impl Version {
         &self.0
     }
 
-    /// The version of a body where a store has no better token: 128 bits of its SHA-256, in hex.
+    /// Derives a version from the body, for stores without tokens of their own: 128 bits of its
+    /// SHA-256, in hex.
     pub(crate) fn of_body(body: &[u8]) -> Self {
         let digest = Sha256::digest(body);
         Self::new(hex::encode(digest.get(..16).unwrap_or(&digest)))
@@ -54,7 +55,7 @@ impl Default for Version {
     }
 }
 
-/// For people: the token, or the word `absent`. What is stored or compared is [`Version::as_str`].
+/// Writes the token, or the word `absent`. Use [`Version::as_str`] to store or compare a version.
 impl fmt::Display for Version {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(if self.is_absent() { "absent" } else { &self.0 })

@@ -1,4 +1,4 @@
-//! The properties of an [`ArtifactStore`].
+//! Conformance checks for an [`ArtifactStore`].
 
 use std::future::Future;
 use std::sync::Arc;
@@ -15,8 +15,8 @@ use crate::{ArtifactStore, PutMode, StoreError};
 type Store = Arc<dyn ArtifactStore>;
 type Outcome = Result<(), Violation>;
 
-/// Checks every property. `store` opens the store, once for each of them; keys below `conformance/` must
-/// be free.
+/// Checks every property, calling `store` to open the store for each one. No keys may exist below
+/// `conformance/`.
 pub async fn artifacts<F, O>(store: F) -> Report
 where
     F: Fn() -> O,
@@ -154,7 +154,7 @@ async fn overwrite(subject: Subject<Store>) -> Outcome {
     Ok(())
 }
 
-/// More keys than a page of any store's list.
+/// A listing that spans several pages is complete.
 async fn many_keys(subject: Subject<Store>) -> Outcome {
     let store = &subject.store;
     let name = |number: usize| subject.key(&format!("{}/{number}", number % 3));

@@ -1,9 +1,9 @@
 //! Conformance tests that any store implementation must pass.
 //!
-//! A store is sound when [`records`] or [`artifacts`] reports no violation for it. The checks know the
-//! traits alone and write only below the key `conformance`, so that they also run against a remote store.
-//! What takes a store's inside to check, such as killing its process or looking at its files, is tested
-//! beside that store.
+//! A store conforms if [`records`] or [`artifacts`] reports no violation for it. The checks use
+//! only the traits and write only below the key `conformance`, so they also run against a remote
+//! store. Checks that need a store's internals, such as killing its process or inspecting its
+//! files, are in that store's own tests.
 
 mod artifact_properties;
 mod record_properties;
@@ -17,28 +17,28 @@ use crate::{Key, MAX_KEY_LENGTH, StoreError};
 pub use artifact_properties::artifacts;
 pub use record_properties::records;
 
-/// How one property of a store came out.
+/// The result of checking one property of a store.
 #[derive(Debug)]
 pub struct Finding {
     /// The property's name, such as `create_twice`.
     pub property: &'static str,
-    /// What was violated, if anything was.
+    /// The violation, if there was one.
     pub outcome: Result<(), Violation>,
 }
 
-/// In what a store broke a property.
+/// How a store violated a property.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum Violation {
     /// An operation that had to succeed failed.
     #[error("a required operation failed")]
     Failed(#[from] StoreError),
-    /// An operation had another effect than it had to.
+    /// An operation had the wrong effect.
     #[error("{0}")]
     Wrong(String),
 }
 
-/// How all properties came out.
+/// The results of all checks.
 #[derive(Debug, Default)]
 pub struct Report {
     /// One finding for each property, in the order they were checked.
@@ -79,7 +79,7 @@ impl fmt::Display for Report {
     }
 }
 
-/// The store under one check, and the keys that are the check's own.
+/// The store under test, and the key prefix reserved for one check.
 struct Subject<S> {
     store: S,
     prefix: String,
@@ -108,8 +108,8 @@ macro_rules! require {
 }
 use require;
 
-/// Keys that exercise a store's naming, below any prefix: order, prefixes of each other, Unicode, names that
-/// file systems fold, normalise, reserve or hide.
+/// Keys that test a store's naming: sort order, keys that are prefixes of others, Unicode, and
+/// names that file systems case-fold, normalise, reserve or hide.
 const KEYS: [&str; 25] = [
     "a",
     "a/b",
@@ -138,22 +138,22 @@ const KEYS: [&str; 25] = [
     "plus+and&amp;=%2B",
 ];
 
-/// Keys with what some file systems take for a separator.
+/// Keys with backslashes, which some file systems treat as separators.
 const KEYS_WITH_BACKSLASHES: [&str; 3] = ["back/slash", "back\\slash", "back\\\\"];
 
-/// Texts that are no keys, whatever the store.
+/// Texts that are invalid keys in every store.
 fn refused_keys() -> [String; 9] {
     let too_long = "k".repeat(MAX_KEY_LENGTH + 1);
     ["", "a\0b", "/a", "../a", "a/../b", "a/..", "./a", "a//b", &too_long].map(str::to_owned)
 }
 
-/// Texts that no key starts with.
+/// Prefixes that match no key.
 const PREFIXES_OF_NOTHING: [&str; 6] = ["/", "//", "../", "./", "/../conformance", "zz\0"];
 
-/// More than two pages of any store's list.
+/// Enough keys to fill more than two pages of any store's listing.
 const MANY_KEYS: usize = 2_500;
 
-/// What became of a task of many, where it has ended.
+/// Unwraps the result of `JoinSet::join_next`. A task that panicked is a violation.
 fn finished<T>(
     task: Option<Result<Result<T, StoreError>, tokio::task::JoinError>>,
 ) -> Result<Option<T>, Violation> {

@@ -1,4 +1,4 @@
-//! The properties of a [`RecordStore`].
+//! Conformance checks for a [`RecordStore`].
 
 use std::collections::HashSet;
 use std::future::Future;
@@ -16,8 +16,8 @@ use crate::{Key, MAX_KEY_LENGTH, Record, RecordStore, StoreError, Version};
 type Store = Arc<dyn RecordStore>;
 type Outcome = Result<(), Violation>;
 
-/// Checks every property. `store` opens the store, once for each of them; keys below `conformance/` must
-/// be free. Runs on a Tokio runtime, and tells more about races on one with several threads.
+/// Checks every property, calling `store` to open the store for each one. No keys may exist below
+/// `conformance/`. Needs a Tokio runtime; a multi-threaded one is better at finding races.
 pub async fn records<F, O>(store: F) -> Report
 where
     F: Fn() -> O,
@@ -172,7 +172,8 @@ async fn backslashes_round_trip(subject: Subject<Store>) -> Outcome {
     Ok(())
 }
 
-/// A key of the greatest length is kept, or refused for what it is: never cut short, and no other failure.
+/// A key of the maximum length is either stored or refused as invalid. It is never truncated, and
+/// causes no other error.
 async fn long_keys(subject: Subject<Store>) -> Outcome {
     let store = &subject.store;
     let room = MAX_KEY_LENGTH - subject.prefix.len();
@@ -212,8 +213,8 @@ async fn create_twice(subject: Subject<Store>) -> Outcome {
     expect_record(store, &key, b"first", &version).await
 }
 
-/// A writer to whom the answer never came writes the same again. It is told that its body is there, or of
-/// a conflict with just that body; and it is there once.
+/// A writer that lost the response repeats its write. The retry either succeeds with the same
+/// version or conflicts with that version, and the body is stored only once.
 async fn answer_lost(subject: Subject<Store>) -> Outcome {
     let (store, key) = (&subject.store, subject.key("key")?);
     let mut seen = Version::absent();
@@ -231,7 +232,7 @@ async fn answer_lost(subject: Subject<Store>) -> Outcome {
             Err(other) => return Err(other.into()),
         }
         expect_record(store, &key, &body, &written).await?;
-        // Another body from the same start is another's write, and too late.
+        // A different body that expects the same version is another writer's, and must conflict.
         let late = store.put_if_version(&key, Bytes::from_static(b"too late"), &seen).await;
         expect_conflict(late, &key, &seen, &written)?;
         expect_record(store, &key, &body, &written).await?;
@@ -240,7 +241,7 @@ async fn answer_lost(subject: Subject<Store>) -> Outcome {
     Ok(())
 }
 
-/// Of bodies that differ no two have a version in common, also across a removal.
+/// Different bodies never share a version, even across a deletion.
 async fn versions_never_come_back(subject: Subject<Store>) -> Outcome {
     let (store, key) = (&subject.store, subject.key("key")?);
     let mut seen = HashSet::new();
@@ -250,7 +251,7 @@ async fn versions_never_come_back(subject: Subject<Store>) -> Outcome {
             store.delete(&key, &present).await?;
             present = Version::absent();
         }
-        // The content comes back, as a resource's does; what makes bodies unique is beside it.
+        // The content repeats, as a resource's can. A separate field makes each body unique.
         let body = Bytes::from(format!("{{\"content\": {}, \"write\": {round}}}", round % 2));
         present = store.put_if_version(&key, body, &present).await?;
         require!(seen.insert(present.clone()), "the version {present} came back in round {round}");
@@ -343,7 +344,7 @@ async fn list_by_plain_prefix(subject: Subject<Store>) -> Outcome {
     }
     let keys = in_order(keys);
     let prefixes = KEYS.into_iter().flat_map(|text| {
-        // Every prefix that ends between two characters, and the whole as a folder.
+        // Every prefix that ends at a character boundary, and the whole key followed by `/`.
         let cuts = text.char_indices().map(move |(index, _)| text.split_at(index).0.to_owned());
         cuts.chain([text.to_owned(), format!("{text}/")])
     });
@@ -372,7 +373,7 @@ async fn list_of_nothing(subject: Subject<Store>) -> Outcome {
     Ok(())
 }
 
-/// More keys than a page of any store's list.
+/// A listing that spans several pages is complete.
 async fn many_keys(subject: Subject<Store>) -> Outcome {
     let store = &subject.store;
     let mut tasks = JoinSet::new();
@@ -406,7 +407,8 @@ async fn many_keys(subject: Subject<Store>) -> Outcome {
     Ok(())
 }
 
-/// Runs 16 writers at once; the one that wins answers its version, all others conflict.
+/// Runs 16 writers at once and requires that all but one conflict. Returns the winner and its
+/// version.
 async fn race<F, O>(key: &Key, write: F) -> Result<(usize, Version), Violation>
 where
     F: Fn(usize) -> O,
@@ -479,7 +481,7 @@ async fn one_winner_deletes(subject: Subject<Store>) -> Outcome {
     Ok(())
 }
 
-/// Eight writers add up to a thousand in one record; every addition has to be in the sum.
+/// Eight writers increment one record 1,000 times in total, and no increment may be lost.
 async fn no_lost_update(subject: Subject<Store>) -> Outcome {
     let key = subject.key("counter")?;
     let mut tasks = JoinSet::new();
@@ -519,7 +521,7 @@ fn sum_in(record: &Record) -> u64 {
     text.split(' ').next().and_then(|sum| sum.parse().ok()).unwrap_or_default()
 }
 
-/// A reader beside a writer sees one body or the other, never parts of both.
+/// A read during a write sees the old body or the new one, never a mixture.
 async fn reads_are_whole(subject: Subject<Store>) -> Outcome {
     let key = subject.key("key")?;
     let body = |round: u8| Bytes::from(vec![round; 100_000 + usize::from(round)]);

@@ -1,4 +1,4 @@
-//! What is looked at, and what was found.
+//! The settings that a contract checks, and the result of checking each.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -9,9 +9,9 @@ use serde::{Serialize, Serializer};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum StoreKind {
-    /// A bucket, and the key it names.
+    /// An S3 bucket and its KMS key.
     S3,
-    /// A namespace of a cluster.
+    /// A Kubernetes namespace.
     Kubernetes,
 }
 
@@ -32,18 +32,19 @@ impl fmt::Display for StoreKind {
     }
 }
 
-/// One property that a store must have. Names are unique across stores, so that a waiver says what it means.
-/// Their order is the order of every report.
+/// One property that a store must have. Names are unique across all kinds of store, so a waiver is
+/// unambiguous. Reports list the settings in declaration order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub enum Setting {
-    /// The bucket keeps versions.
+    /// The bucket has versioning enabled.
     Versioning,
-    /// The bucket's lifecycle removes old versions of records, never records, and removes artifacts.
+    /// The bucket's lifecycle rules expire artifacts and old versions of records, but never current
+    /// records.
     Lifecycle,
     /// Nothing in the bucket can become public.
     PublicAccessBlock,
-    /// The KMS key that the bucket names can be used, and will be.
+    /// The bucket's KMS key is usable and is not scheduled for deletion.
     EncryptionKey,
     /// The bucket's policy refuses requests without TLS.
     TlsOnly,
@@ -51,13 +52,13 @@ pub enum Setting {
     ConditionalWrites,
     /// The API server's certificate is verified.
     TlsVerification,
-    /// The identity may do in the namespace what a run needs.
+    /// The identity has the permissions in the namespace that a run needs.
     NamespaceAccess,
-    /// Others cannot read the records.
+    /// Other identities cannot read the records.
     ReadIsolation,
     /// Secrets are encrypted in etcd.
     EncryptionAtRest,
-    /// An admission policy keeps each estate to its own records.
+    /// An admission policy restricts each estate to its own records.
     EstateBoundary,
 }
 
@@ -119,7 +120,7 @@ impl Setting {
         }
     }
 
-    /// What is lost without it, as a sentence.
+    /// A sentence that explains the risk of not having this setting.
     #[must_use]
     pub fn protects(self) -> &'static str {
         match self {
@@ -179,19 +180,20 @@ impl Serialize for Setting {
     }
 }
 
-/// What looking at a setting came to, from the best to the gravest.
+/// The result of checking a setting, ordered from best to worst.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
-    /// It is as it must be.
+    /// The setting is correct.
     Passed,
-    /// It is not as it should be; runs proceed and say so.
+    /// The setting is not as recommended. Runs proceed with a warning.
     Warned,
-    /// There was no way to find out, and nobody was denied anything; runs proceed and say so.
+    /// The setting could not be determined, for a reason other than denied access. Runs proceed
+    /// with a note.
     NotChecked,
-    /// The identity may not read it; runs refuse the store.
+    /// The identity could not read the setting. Runs refuse the store.
     Unreadable,
-    /// It is not as it must be, or nobody filled the finding in; runs refuse the store.
+    /// The setting is wrong, or the contract returned no finding for it. Runs refuse the store.
     #[default]
     Failed,
 }
@@ -208,7 +210,7 @@ impl fmt::Display for Outcome {
     }
 }
 
-/// How something is mended.
+/// How to fix a problem.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Remedy {
     /// What to do, as a sentence.
@@ -218,7 +220,7 @@ pub struct Remedy {
 }
 
 impl Remedy {
-    /// Advice that no command carries out.
+    /// Advice without a command.
     pub fn advice(advice: impl Into<String>) -> Self {
         Self { advice: advice.into(), commands: Vec::new() }
     }
@@ -228,7 +230,7 @@ impl Remedy {
         Self::advice(advice).and(command)
     }
 
-    /// Both, one after the other.
+    /// Appends the advice and commands of `other`. Identical advice is not repeated.
     fn and_also(mut self, other: Self) -> Self {
         if self.advice != other.advice {
             self.advice = format!("{} {}", self.advice, other.advice);
@@ -237,7 +239,7 @@ impl Remedy {
         self
     }
 
-    /// With one command more.
+    /// Appends a command.
     #[must_use]
     pub fn and(mut self, command: impl Into<String>) -> Self {
         self.commands.push(command.into());
@@ -245,25 +247,26 @@ impl Remedy {
     }
 }
 
-/// What was found out about one setting.
+/// The result of checking one setting.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Finding {
     /// The setting.
     pub setting: Setting,
-    /// What it came to.
+    /// Whether the check passed.
     pub outcome: Outcome,
-    /// Whether `allow_insecure` may name it. Where nothing could be kept at all, it may not.
+    /// Whether `allow_insecure` can waive this finding. It cannot if records could not be stored at
+    /// all, or would be lost.
     pub waivable: bool,
-    /// What was found, as a sentence that names the place: the headline.
+    /// The headline: a sentence that says what was found, and where.
     pub found: String,
     /// What the setting protects, as a sentence.
     pub protects: String,
-    /// How to mend it; with a passed setting, what is advised beyond it.
+    /// How to fix it or, if the setting passed, an optional recommendation.
     pub remedy: Option<Remedy>,
 }
 
 impl Finding {
-    /// A finding that nobody has filled in: failed, and not to be waived.
+    /// The finding for a setting that the contract did not check. It fails and cannot be waived.
     #[must_use]
     pub fn unfilled(setting: Setting) -> Self {
         Self {
@@ -276,46 +279,47 @@ impl Finding {
         }
     }
 
-    /// The setting is as it must be.
+    /// The setting is correct.
     pub fn passed(setting: Setting, found: impl Into<String>) -> Self {
         Self::of(setting, Outcome::Passed, found)
     }
 
-    /// The setting is not as it should be, and runs proceed.
+    /// The setting is not as recommended, but runs proceed.
     pub fn warned(setting: Setting, found: impl Into<String>, remedy: Remedy) -> Self {
         Self::of(setting, Outcome::Warned, found).with_remedy(remedy)
     }
 
-    /// There was no way to find out.
+    /// The setting could not be determined.
     pub fn not_checked(setting: Setting, found: impl Into<String>) -> Self {
         Self::of(setting, Outcome::NotChecked, found)
     }
 
-    /// The identity may not read the setting.
+    /// The identity could not read the setting.
     pub fn unreadable(setting: Setting, found: impl Into<String>, remedy: Remedy) -> Self {
         Self::of(setting, Outcome::Unreadable, found).with_remedy(remedy)
     }
 
-    /// The setting is not as it must be; it may be waived unless [`never_waived`](Self::never_waived).
+    /// The setting is wrong. The finding can be waived, unless [`never_waived`](Self::never_waived)
+    /// is called.
     pub fn failed(setting: Setting, found: impl Into<String>, remedy: Remedy) -> Self {
         Self::of(setting, Outcome::Failed, found).with_remedy(remedy)
     }
 
-    /// The same finding, which no waiver covers.
+    /// Makes the finding impossible to waive.
     #[must_use]
     pub fn never_waived(mut self) -> Self {
         self.waivable = false;
         self
     }
 
-    /// The same finding with this remedy.
+    /// Sets the remedy.
     #[must_use]
     pub fn with_remedy(mut self, remedy: Remedy) -> Self {
         self.remedy = Some(remedy);
         self
     }
 
-    /// The graver of two findings on one setting; where both are alike, one that says both.
+    /// Returns the more severe of two findings for one setting. Equally severe findings are merged.
     pub(super) fn or_graver(self, other: Self) -> Self {
         let gravity = |finding: &Self| (finding.outcome, !finding.waivable);
         match gravity(&self).cmp(&gravity(&other)) {

@@ -1,14 +1,15 @@
 //! Store contracts: checks that a store is configured safely enough to hold records.
 //!
-//! A store of records is trusted with what cannot be had again. Each property it must have is a
-//! [`Setting`]; looking at one gives a [`Finding`] with an [`Outcome`], what it protects and how to mend
-//! it. A [`StoreContract`] answers all findings of one store, always all and in one order, and a [`Report`]
-//! decides: a run refuses the store, or proceeds and says what it has to.
+//! Records cannot be recreated, so their store must be safe. Each required property is a
+//! [`Setting`]. Checking one gives a [`Finding`], with an [`Outcome`], what the setting protects
+//! and how to fix it. A [`StoreContract`] returns all findings of one store in a fixed order. A
+//! [`Report`] then decides whether a run refuses the store, or proceeds and shows notes.
 //!
-//! - [`assert`] is asked before every apply.
-//! - [`first_contact`] is asked when an estate is new to its store: it makes the sentinel, sees that it is
-//!   listed, asserts the contract, and takes the sentinel away again where the store is refused.
-//! - [`inspect`] gives the report for people and programs that ask at any time.
+//! - [`assert`] runs before every apply.
+//! - [`first_contact`] runs when an estate first uses a store. It creates the estate's first record
+//!   (the sentinel), checks that listings show it, and asserts the contract. If the store is
+//!   refused, it removes the sentinel again.
+//! - [`inspect`] returns the report on demand.
 
 mod finding;
 mod report;
@@ -25,26 +26,27 @@ pub use waiver::{WaiverError, Waivers};
 
 use crate::{Key, RecordStore, StoreError, Version};
 
-/// What the run that asks is about to do with the store.
+/// What the run is about to do with the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Access {
     /// Read records, as a plan does.
     Read,
-    /// Write them, as an apply and the first contact do.
+    /// Write records, as an apply and the first use of a store do.
     Write,
 }
 
-/// The findings of one store.
+/// Checks the settings of one store.
 #[async_trait]
 pub trait StoreContract: Send + Sync {
     /// Where the store is, for messages.
     fn location(&self) -> String;
 
-    /// The settings this contract looks at, in the order of its findings. The same on every call.
+    /// The settings that this contract checks, in the order of its findings. Every call returns the
+    /// same list.
     fn settings(&self) -> Vec<Setting>;
 
-    /// Looks at every setting. A setting that cannot be read is a finding too, never an error; one that is
-    /// missing from the answer counts as failed.
+    /// Checks every setting. A setting that cannot be read gives a finding, never an error. A
+    /// setting that is missing from the result counts as failed.
     async fn check(&self, access: Access) -> Vec<Finding>;
 }
 
@@ -63,7 +65,7 @@ impl<C: StoreContract + ?Sized> StoreContract for Arc<C> {
     }
 }
 
-/// The contracts of several stores as one: records in one kind of store and artifacts in another.
+/// Combines the contracts of several stores, such as one for records and another for artifacts.
 pub struct Contracts(pub Vec<Arc<dyn StoreContract>>);
 
 #[async_trait]
@@ -86,7 +88,7 @@ impl StoreContract for Contracts {
     }
 }
 
-/// Why a run does not use a store.
+/// Why a run refuses to use a store.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ContractError {
@@ -94,8 +96,8 @@ pub enum ContractError {
     #[error(transparent)]
     Refused(Box<Refusal>),
 
-    /// What was written under a key does not appear when the store is listed: planning reads records from
-    /// lists, and would not see what it has made.
+    /// A key that was just written is missing from the store's listing. Planning finds records by
+    /// listing them, so it would not see the resources that it has created.
     #[error(
         "cannot use {location}: {key} was written but is missing from the listing. A plan finds records by listing \
          them and would re-create any resource that is not listed. Use a store with consistent listings, and check \
@@ -108,14 +110,15 @@ pub enum ContractError {
         key: Key,
     },
 
-    /// The store was refused, and the sentinel that first contact had made could not be taken away.
+    /// The store was refused, and the sentinel record that tested it could not be removed.
     #[error("{refused}\n\nThe test object {key} could not be removed: {cause}")]
     SentinelKept {
         /// Why the store was refused.
         refused: Box<ContractError>,
         /// The key of the sentinel.
         key: Key,
-        /// Why it could not be removed. Part of the message, and so not a source of the error.
+        /// Why it could not be removed. This is part of the message, so `source()` does not return
+        /// it.
         cause: Box<StoreError>,
     },
 
@@ -124,13 +127,13 @@ pub enum ContractError {
     Store(#[from] StoreError),
 }
 
-/// Looks at every setting and says what the waivers make of it.
+/// Checks every setting and applies the waivers.
 pub async fn inspect(contract: &dyn StoreContract, access: Access, waivers: &Waivers) -> Report {
     let findings = contract.check(access).await;
     Report::new(contract.location(), &contract.settings(), findings, waivers)
 }
 
-/// Asserts the contract before records are written: the lines that the run has to show.
+/// Checks the contract before records are written, and returns the notes that the run must show.
 ///
 /// # Errors
 ///
@@ -146,22 +149,22 @@ pub async fn assert(
     }
 }
 
-/// What the first contact of an estate with its store came to.
+/// The result of an estate's first use of a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FirstContact {
-    /// The version of the sentinel that was made.
+    /// The version of the new sentinel record.
     pub version: Version,
-    /// The lines that the run has to show.
+    /// The notes that the run must show.
     pub notes: Vec<Note>,
 }
 
-/// Makes an estate's sentinel in a store that keeps its contract: creates it, sees that it is listed, asserts
-/// the contract, and removes it again where the store is refused.
+/// Creates an estate's first record, the sentinel, then checks that it is listed and asserts the
+/// contract. If the store is refused, the sentinel is removed again.
 ///
 /// # Errors
 ///
-/// A [`StoreError::Conflict`] where the sentinel is there already: this is no first contact. Otherwise what the
-/// store or its contract refuses.
+/// [`StoreError::Conflict`] if the sentinel already exists, so the estate is not new to the store.
+/// Otherwise the store's error, or the reason for refusing it.
 pub async fn first_contact(
     store: &dyn RecordStore,
     contract: &dyn StoreContract,
@@ -180,7 +183,7 @@ pub async fn first_contact(
     };
     match store.delete(sentinel, &version).await {
         Ok(()) => Err(refused),
-        // Somebody else has begun to use it: it is theirs.
+        // Another run has started to use the sentinel, so it must stay.
         Err(error) if error.is_conflict() => Err(refused),
         Err(cause) => Err(ContractError::SentinelKept {
             refused: Box::new(refused),
@@ -190,7 +193,8 @@ pub async fn first_contact(
     }
 }
 
-/// Creates a record whose body is unique; a lost answer is settled by reading it back.
+/// Creates a record with a unique body. If the response is lost, reads the record back to see
+/// whether the write succeeded.
 async fn create(store: &dyn RecordStore, key: &Key, body: Bytes) -> Result<Version, ContractError> {
     match store.put_if_absent(key, body.clone()).await {
         Err(error) if error.leaves_doubt() => match store.get(key).await {

@@ -1,4 +1,4 @@
-//! All findings of a store, and what a run makes of them.
+//! All findings of a store, and the decision whether a run may use it.
 
 use std::fmt;
 
@@ -12,30 +12,31 @@ pub struct ReportedFinding {
     /// What was found.
     #[serde(flatten)]
     pub finding: Finding,
-    /// Whether `allow_insecure` names the setting and the finding may be waived.
+    /// Whether `allow_insecure` lists the setting and the finding can be waived.
     pub waived: bool,
 }
 
 impl ReportedFinding {
-    /// Whether a run refuses the store for it.
+    /// Whether this finding makes a run refuse the store.
     #[must_use]
     pub fn refuses(&self) -> bool {
         self.finding.outcome >= Outcome::Unreadable && !self.waived
     }
 }
 
-/// All findings of a store, in one order.
+/// All findings of a store, in a fixed order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Report {
     location: String,
     findings: Vec<ReportedFinding>,
-    /// Settings that `allow_insecure` names, needed or not.
+    /// The settings that `allow_insecure` lists, whether or not they need a waiver.
     allow_insecure: Vec<Setting>,
 }
 
 impl Report {
-    /// Orders the findings; a setting without a finding has failed. Of two findings on one setting, as where
-    /// records and artifacts are in two buckets, the graver stays, and of two alike both.
+    /// Sorts the findings and applies the waivers. A setting without a finding fails. A setting can
+    /// have two findings, for example if records and artifacts are in two buckets: the more severe
+    /// one is kept, and equally severe ones are merged.
     #[must_use]
     pub fn new(
         location: String,
@@ -75,8 +76,8 @@ impl Report {
         &self.findings
     }
 
-    /// Whether the report is clean. Unlike a run, a report fails on everything that did not pass, waived
-    /// or not: it is asked what is, not what is accepted.
+    /// Whether every setting passed. Unlike a run, this ignores waivers and also fails on warnings,
+    /// because it describes the store's actual state.
     #[must_use]
     pub fn is_clean(&self) -> bool {
         self.findings.iter().all(|reported| reported.finding.outcome == Outcome::Passed)
@@ -88,8 +89,9 @@ impl Report {
         self.findings.iter().any(ReportedFinding::refuses)
     }
 
-    /// What a run does: it refuses what failed or could not be read and is not waived, and else proceeds
-    /// with a line for everything that did not pass and for every waiver.
+    /// Decides what a run does. It refuses the store if a setting failed or was unreadable, and is
+    /// not waived. Otherwise it proceeds, with a note for every waiver and every setting that did
+    /// not pass.
     pub fn decide(&self) -> Decision {
         let notes = self.notes();
         let refusing: Vec<_> = self.findings.iter().filter(|reported| reported.refuses()).collect();
@@ -137,24 +139,24 @@ impl Report {
     }
 }
 
-/// What a run does with a store.
+/// Whether a run may use a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[must_use]
 pub enum Decision {
-    /// It goes on, and shows these lines.
+    /// The run proceeds and shows these notes.
     Proceed(Vec<Note>),
-    /// It does not use the store.
+    /// The run refuses the store.
     Refuse(Box<Refusal>),
 }
 
-/// One line that a run shows about the store it proceeds with.
+/// A line that a run shows about a setting that does not stop it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Note {
-    /// Why there is a line.
+    /// The reason for the note.
     pub kind: NoteKind,
     /// The setting.
     pub setting: Setting,
-    /// The line.
+    /// The text to show.
     pub text: String,
 }
 
@@ -164,36 +166,36 @@ impl fmt::Display for Note {
     }
 }
 
-/// Why a run shows a line about a setting.
+/// Why a run shows a note about a setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum NoteKind {
-    /// It is not as it should be.
+    /// The setting is not as recommended.
     Warned,
-    /// There was no way to find out.
+    /// The setting could not be determined.
     NotChecked,
-    /// It would refuse the store, and is waived.
+    /// The store would be refused, but the setting is waived.
     Waived,
-    /// It is waived, and passes.
+    /// The setting is waived although it passes.
     WaivedNeedlessly,
 }
 
-/// Why a store is refused: every setting that refuses it, with what it protects and the remedy.
+/// Why a store is refused: every blocking finding, with its risk and remedy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {
     /// Where the store is.
     pub location: String,
-    /// The findings that refuse it, in the order of the settings; never empty.
+    /// The blocking findings, in the order of the settings. Never empty.
     pub findings: Vec<Finding>,
-    /// Settings among them that `allow_insecure` names although they cannot be waived.
+    /// The blocking settings that `allow_insecure` lists although they cannot be waived.
     pub waived_in_vain: Vec<Setting>,
-    /// The lines for what does not refuse the store.
+    /// Notes about the settings that do not block the run.
     pub notes: Vec<Note>,
 }
 
 impl Refusal {
-    /// The one line above everything.
+    /// The first line of the message.
     #[must_use]
     pub fn headline(&self) -> String {
         match self.findings.as_slice() {
@@ -204,7 +206,7 @@ impl Refusal {
         }
     }
 
-    /// The one line below everything, after two findings or more.
+    /// The last line of the message, if there are two or more findings.
     #[must_use]
     pub fn closing(&self) -> Option<String> {
         let count = self.findings.len();
@@ -229,7 +231,7 @@ impl Refusal {
         })
     }
 
-    /// What a finding says of waivers, where there is something to say.
+    /// A remark for a finding that `allow_insecure` lists although it cannot be waived.
     #[must_use]
     pub fn about_waiver(&self, finding: &Finding) -> Option<&'static str> {
         self.waived_in_vain

@@ -1,10 +1,10 @@
-//! Waivers: what a team accepts, setting by setting.
+//! Waivers: the failed settings whose risk a team has accepted.
 
 use std::collections::BTreeSet;
 
 use super::{Setting, StoreKind};
 
-/// The settings that `allow_insecure` names. Each costs a line in every run.
+/// The settings that `allow_insecure` lists. Each one adds a note to every run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Waivers(BTreeSet<Setting>);
 
@@ -15,11 +15,12 @@ impl Waivers {
         Self::default()
     }
 
-    /// Reads the names of `allow_insecure` for stores that have these settings.
+    /// Parses the names in `allow_insecure`, for stores that have the given settings.
     ///
     /// # Errors
     ///
-    /// Where a name is that of no setting, or of another store's; the error says the right names.
+    /// Fails if a name is unknown or belongs to another kind of store. The error lists the valid
+    /// names.
     pub fn parse<N: AsRef<str>>(
         names: impl IntoIterator<Item = N>,
         settings: &[Setting],
@@ -64,23 +65,23 @@ pub enum WaiverError {
     Unknown {
         /// The name.
         name: String,
-        /// What it may name.
+        /// The valid names.
         right: RightNames,
     },
 
-    /// A store of another kind has it.
+    /// The setting belongs to another kind of store.
     #[error("allow_insecure lists {setting}, which applies only to {store} stores; {right}")]
     OtherStore {
         /// The setting.
         setting: Setting,
         /// The kind of store that has it.
         store: StoreKind,
-        /// What it may name.
+        /// The valid names.
         right: RightNames,
     },
 }
 
-/// The names that `allow_insecure` may hold for the store at hand.
+/// The names that `allow_insecure` accepts for the configured store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RightNames(Vec<Setting>);
 

@@ -15,7 +15,7 @@ use super::{Opening, blocking};
 use crate::error::FileOperation;
 use crate::{ArtifactEntry, ArtifactStore, Key, PutMode, StoreError};
 
-/// Artifacts in a directory, which may be the same as that of a [`DirectoryStore`](super::DirectoryStore).
+/// Artifacts in a directory, which they may share with a [`DirectoryStore`](super::DirectoryStore).
 #[derive(Clone, Debug)]
 pub struct DirectoryArtifacts {
     tree: Tree,

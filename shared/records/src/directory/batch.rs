@@ -55,7 +55,7 @@ struct Prepared {
     staged: Option<Staged>,
 }
 
-/// Writes one batch of the requests that `next` gives. Returns those that have to be tried again.
+/// Writes one batch of the requests that `next` returns. Returns those that must be retried.
 pub(super) fn write(
     root: &Root,
     top: &Path,
@@ -109,7 +109,8 @@ fn prepare(root: &Root, next: impl FnMut() -> Option<Request>) -> Vec<Prepared> 
     }
 }
 
-/// Writes a request's body, or responds to it. Most refusals are found here, before anything is written or locked.
+/// Writes a request's body to a staged file, or responds at once if it fails or needs no change. Most conflicts are
+/// found here, before anything is written or locked.
 fn stage(root: &Root, request: Request) -> Option<Prepared> {
     let result = match (request.change.check(), &request.change.edit) {
         (Ok(Need::Change), Edit::Remove) => return Some(Prepared { request, staged: None }),

@@ -17,12 +17,12 @@ pub(super) enum Edit {
 #[derive(Debug)]
 pub(super) enum Condition {
     Any,
-    /// No body, or the one that is being written.
+    /// The file must not exist, or must already have the body that is being written.
     AbsentOrEqual,
     Version(Version),
 }
 
-/// The result of a condition that holds.
+/// What remains to be done once the condition holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Need {
     Change,
@@ -39,7 +39,7 @@ pub(super) struct Change {
 }
 
 impl Change {
-    /// Compares the file with the condition. The error is the refusal.
+    /// Checks the condition against the file. Fails if it does not hold.
     pub(super) fn check(&self) -> Result<Need, StoreError> {
         let read = || read_file(&self.path).map_err(|error| blame_key(&self.key, error));
         match &self.condition {

@@ -1,4 +1,4 @@
-//! Refuses file systems on which the store's promises do not hold.
+//! Refuses file systems on which the store's guarantees do not hold.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -7,7 +7,7 @@ use rustix::fs::{major, minor, stat, statfs};
 
 use crate::StoreError;
 
-/// File systems whose files are on another machine, by the number that the kernel gives them.
+/// Network file systems, by the type number that `statfs` reports.
 const REMOTE: [(i64, &str); 12] = [
     (0x6969, "NFS"),
     (0x517b, "SMB"),
@@ -23,10 +23,10 @@ const REMOTE: [(i64, &str); 12] = [
     (0x564c, "NCP"),
 ];
 
-/// The number of all that run as a process, on this machine or another.
+/// The type number of all FUSE file systems, local or remote.
 const FUSE: i64 = 0x6573_5546;
 
-/// Those of them whose files are elsewhere, as the list of mounts calls them.
+/// Remote FUSE file systems, by their names in the mount table.
 const REMOTE_FUSE: [&str; 17] = [
     "sshfs",
     "s3fs",
@@ -49,7 +49,8 @@ const REMOTE_FUSE: [&str; 17] = [
 
 /// Refuses a folder, which may not exist yet, that is on a network file system.
 pub(super) fn require_local(root: &Path) -> Result<(), StoreError> {
-    // What cannot be asked is not refused: the first lock or write says what is wrong.
+    // If the type cannot be determined, accept the folder. The first lock or write will report any
+    // problem.
     let Some(folder) = nearest(root) else { return Ok(()) };
     let Ok(file_system) = statfs(&folder) else { return Ok(()) };
     let mounted = || mounted_as(&folder);
@@ -66,18 +67,18 @@ pub(super) fn require_local(root: &Path) -> Result<(), StoreError> {
     }
 }
 
-/// The folder itself, or the first above it that exists.
+/// The folder itself, or its nearest ancestor that exists.
 fn nearest(root: &Path) -> Option<PathBuf> {
     let root = std::path::absolute(root).ok()?;
     root.ancestors().find_map(|folder| folder.canonicalize().ok())
 }
 
-/// What a file system is called when its files are on another machine.
+/// The file system's name if it is a network file system.
 fn remote_kind(
     number: impl Into<i64>,
     mounted_as: impl FnOnce() -> Option<String>,
 ) -> Option<String> {
-    // The number is of 32 bits, and some platforms widen it with its sign.
+    // The number has 32 bits, and some platforms sign-extend it.
     let number = number.into() & 0xffff_ffff;
     if number == FUSE {
         let name = mounted_as()?;
@@ -88,14 +89,15 @@ fn remote_kind(
     known.map(|(_, name)| (*name).to_owned())
 }
 
-/// What the list of mounts calls the file system of a folder.
+/// The type of the folder's file system, according to the mount table.
 fn mounted_as(folder: &Path) -> Option<String> {
     let device = stat(folder).ok()?.st_dev;
     let mounts = fs::read_to_string("/proc/self/mountinfo").ok()?;
     kind_of_device(&mounts, &format!("{}:{}", major(device), minor(device)))
 }
 
-/// The type in the line of a device: `36 35 98:0 /root /mount options … - type source options`.
+/// Finds the type in a device's `mountinfo` line:
+/// `36 35 98:0 /root /mount options … - type source options`.
 fn kind_of_device(mounts: &str, device: &str) -> Option<String> {
     mounts.lines().find_map(|line| {
         let (mount, file_system) = line.split_once(" - ")?;

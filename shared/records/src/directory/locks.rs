@@ -1,7 +1,7 @@
-//! Advisory locks that end with the process that holds them.
+//! Advisory locks that are released when their process ends.
 //!
-//! The locks belong to open files (`flock`), so two holders in one process exclude each other as two
-//! processes do, and the operating system lets go of them however a process ends.
+//! The locks belong to open files (`flock`), so two holders in one process exclude each other just
+//! as two processes do. The operating system releases them however the process ends.
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io;
@@ -12,28 +12,30 @@ use super::FILE_MODE;
 use crate::StoreError;
 use crate::error::FileOperation;
 
-/// The lock on a store's names, held while they are compared and changed, or listed.
+/// The store-wide lock, held while files are checked and then renamed or removed, and while they
+/// are listed.
 ///
-/// Its file is made with the store and never removed: a lock on a removed file would exclude nobody.
+/// Its file is created with the store and never removed, because a lock on a removed file would not
+/// exclude later processes.
 #[derive(Debug)]
 pub(super) struct NamesLock {
     _file: File,
 }
 
 impl NamesLock {
-    /// For changing names. `None` when the lock's file, and so the store, is missing.
+    /// Locks for a change. Returns `None` if the lock file, and therefore the store, is missing.
     pub(super) fn exclusive(path: &Path) -> Result<Option<Self>, StoreError> {
         Self::take(path, File::lock)
     }
 
-    /// For listing names, together with others who list.
+    /// Locks for a listing. Several listings can hold the lock at once.
     pub(super) fn shared(path: &Path) -> Result<Option<Self>, StoreError> {
         Self::take(path, File::lock_shared)
     }
 
     fn take(path: &Path, lock: fn(&File) -> io::Result<()>) -> Result<Option<Self>, StoreError> {
         let refused = |source| StoreError::io(FileOperation::Lock, path, source);
-        // Opened for reading alone, so that who may only read the store can list it.
+        // Open read-only, so that a user without write access can still list the store.
         let file = match File::open(path) {
             Ok(file) => file,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -49,7 +51,7 @@ impl NamesLock {
     }
 }
 
-/// A named lock of one process, free again when it is dropped or the process ends in any way.
+/// A named lock that is released when it is dropped or its process ends in any way.
 ///
 /// Taken with [`DirectoryStore::try_process_lock`](super::DirectoryStore::try_process_lock).
 #[derive(Debug)]
@@ -59,7 +61,7 @@ pub struct ProcessLock {
 }
 
 impl ProcessLock {
-    /// Takes the lock, or answers `None` while another holds it.
+    /// Takes the lock, or returns `None` if it is already held.
     pub(super) fn try_take(path: PathBuf) -> Result<Option<Self>, StoreError> {
         let refused = |source| StoreError::io(FileOperation::Lock, &path, source);
         loop {
@@ -79,8 +81,8 @@ impl ProcessLock {
                 }
                 Err(TryLockError::Error(error)) => return Err(refused(error)),
             }
-            // Whoever held it may have removed the file between our opening and locking it: then the
-            // next one to come would lock another file than ours.
+            // The previous holder may have removed the file after we opened it. The next process
+            // would then lock a different file than ours, so start again.
             if is_at(&file, &path).map_err(refused)? {
                 return Ok(Some(Self { file, path }));
             }
@@ -90,8 +92,8 @@ impl ProcessLock {
 
 impl Drop for ProcessLock {
     fn drop(&mut self) {
-        // Removed while still held, so that nobody's lock is removed but ours. What cannot be removed
-        // is only an empty file that the next holder takes over.
+        // Remove the file while still holding the lock, so that it cannot be another holder's. If
+        // that fails, the next holder just reuses the empty file.
         if is_at(&self.file, &self.path).unwrap_or(false) {
             let _ = std::fs::remove_file(&self.path);
         }

@@ -1,4 +1,4 @@
-//! The stores in a directory, the default: `.plumb` beside the configuration.
+//! The default stores, in a local directory: `.plumb` next to the configuration.
 
 mod artifacts;
 mod batch;
@@ -35,12 +35,12 @@ use tree::Tree;
 const FILE_MODE: u32 = 0o600;
 const FOLDER_MODE: u32 = 0o700;
 
-/// Whether opening a store may make it.
+/// Whether opening a store may create it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Opening {
-    /// The store has to exist; nothing on disk is touched.
+    /// The store must exist. Opening it changes nothing on disk.
     Existing,
-    /// The store is made where it does not exist.
+    /// The store is created if it does not exist.
     Create,
 }
 
@@ -55,11 +55,11 @@ pub enum Opening {
 /// locks/         one file per process lock that is held
 /// ```
 ///
-/// A body's version is the start of its SHA-256. A body is written to `staging/` and synced, renamed into
-/// its place, and the folder synced: whatever is killed, the old body or the new one is there. Any tool can
-/// read and copy the files; a copy made beside a writer has every body whole, though not all of one
-/// moment. Files are for their owner alone (0600, folders 0700). Bytes of key segments other than `a-z`,
-/// `0-9`, `.`, `-`, `_` and `~` are written as `%hh`; a segment that needs a file name above 255 bytes is refused.
+/// A body's version is the start of its SHA-256. A write goes to `staging/` and is synced, then renamed into place, and
+/// then its folder is synced. A crash therefore leaves either the old body or the new one. Any tool can read and copy
+/// the files. In a copy made during a write every body is complete, but the bodies may be from different moments. Only
+/// the owner has access (files 0600, folders 0700). In key segments, bytes other than `a-z`, `0-9`, `.`, `-`, `_` and
+/// `~` are written as `%hh`. A segment whose file name would exceed 255 bytes is refused.
 ///
 /// Clones are the same store, and their concurrent writes share syncs. Operations run on the blocking threads of the caller's
 /// Tokio runtime. The directory must be on one file system with advisory locks and atomic renames; network file systems are
@@ -74,9 +74,9 @@ impl DirectoryStore {
     ///
     /// # Errors
     ///
-    /// [`StoreError::RootMissing`] when there is none and `opening` does not make it,
-    /// [`StoreError::UnsupportedLayout`] when another version of the crate made it, and
-    /// [`StoreError::Unsuitable`] when it is on a network file system.
+    /// [`StoreError::RootMissing`] if the store does not exist and `opening` does not create it,
+    /// [`StoreError::UnsupportedLayout`] if it has another version's layout, and [`StoreError::Unsuitable`] if it is on
+    /// a network file system.
     pub async fn open(root: impl Into<PathBuf>, opening: Opening) -> Result<Self, StoreError> {
         let root = root.into();
         let at = root.clone();
@@ -84,14 +84,14 @@ impl DirectoryStore {
         Ok(Self { tree: Tree::new(Arc::new(root), Kind::Record) })
     }
 
-    /// Takes the lock `name`, or answers `None` while another holder, in this process or any, has it.
+    /// Takes the lock `name`, or returns `None` if it is already held, in this process or another.
     ///
-    /// It is free when the guard is dropped or the process ends, by `kill -9` too: whoever can take a
-    /// transaction's lock knows that no living process works on it.
+    /// The lock is released when the guard is dropped or the process ends, even by `kill -9`. Taking a transaction's
+    /// lock therefore proves that no live process is working on that transaction.
     ///
     /// # Errors
     ///
-    /// [`StoreError::InvalidKey`] when the name is longer than a file's name can be, and [`StoreError::Io`].
+    /// [`StoreError::InvalidKey`] if the name is too long for a file name, and [`StoreError::Io`].
     pub async fn try_process_lock(&self, name: &Key) -> Result<Option<ProcessLock>, StoreError> {
         let path = self.tree.root().process_locks().join(names::flat_name(name)?);
         let tree = self.tree.clone();
@@ -156,7 +156,7 @@ impl RecordStore for DirectoryStore {
                 if entries.len() == limit {
                     break;
                 }
-                // What was deleted since its name was read is left out.
+                // Skip files that were deleted after they were listed.
                 if let Some(body) = read_file(&path)? {
                     let (version, size) = (Version::of_body(&body), body.len() as u64);
                     entries.push(Entry { key, version, size });
@@ -205,7 +205,7 @@ fn record(body: Vec<u8>) -> Record {
     Record { version: Version::of_body(&body), body: body.into() }
 }
 
-/// Runs file work off the runtime's threads.
+/// Runs blocking file I/O on Tokio's blocking threads.
 async fn blocking<T: Send + 'static>(
     root: &Path,
     work: impl FnOnce() -> Result<T, StoreError> + Send + 'static,

@@ -1,19 +1,19 @@
-//! How keys become file names, and back.
+//! The mapping between keys and file names.
 //!
-//! Every segment but the last is a folder, the last a file with a suffix that no folder's name has, so
-//! that `a` and `a/b` can both exist. The bytes `a-z 0-9 . - _ ~` stand for themselves, all others are
-//! `%hh`: names stay distinct where a file system folds case or normalises, and a name that starts with
-//! a dot or holds a path separator is never made.
+//! Every segment but the last is a folder. The last is a file, with a suffix that no folder name has, so that `a` and
+//! `a/b` can both exist. The bytes `a-z 0-9 . - _ ~` are written as they are, and all others as `%hh`. This keeps names
+//! distinct on file systems that fold case or normalise Unicode. No name starts with a dot or contains a path
+//! separator.
 
 use std::path::{Path, PathBuf};
 
 use crate::key::segment_fault;
 use crate::{Key, KeyFault, StoreError};
 
-/// The longest file name that the file systems in use hold, in bytes.
+/// The maximum length of a file name on common file systems, in bytes.
 const MAX_FILE_NAME: usize = 255;
 
-/// The kind of body in a tree, which its files' suffix tells.
+/// The kind of body that a tree holds, which determines its files' suffix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Record,
@@ -21,7 +21,7 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    /// The folder below the root that holds all of this kind.
+    /// The folder below the root that holds all bodies of this kind.
     pub(super) fn folder(self) -> &'static str {
         match self {
             Self::Record => "records",
@@ -37,10 +37,10 @@ impl Kind {
     }
 }
 
-/// What an entry of a folder stands for.
+/// A directory entry, decoded as a key segment.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Name {
-    /// A segment with others below it.
+    /// A segment that has further segments below it.
     Folder(String),
     /// A key's last segment.
     File(String),
@@ -68,7 +68,7 @@ pub(super) fn path_of(key: &Key, kind: Kind) -> Result<PathBuf, StoreError> {
     Ok(path)
 }
 
-/// The one name for a whole key, slashes and all, within a single folder.
+/// Encodes a whole key, including its slashes, as a single file name.
 pub(super) fn flat_name(key: &Key) -> Result<String, StoreError> {
     let name = encode(key.as_str());
     if name.len() > MAX_FILE_NAME {
@@ -82,8 +82,9 @@ pub(super) fn flat_name(key: &Key) -> Result<String, StoreError> {
     Ok(name)
 }
 
-/// Where the keys with a prefix are: the folder of its whole segments, that folder as the start of a key,
-/// and the text that names in it start with. `None` when no key starts with the prefix.
+/// Locates the keys that start with `prefix`. Returns the folder for the prefix's complete segments, those segments as
+/// text, and the rest of the prefix, which entries of that folder must start with. Returns `None` if no valid key has
+/// the prefix.
 pub(super) fn folder_of(prefix: &str, kind: Kind) -> Option<(PathBuf, &str, &str)> {
     let (whole, rest) = match prefix.rfind('/') {
         Some(slash) => prefix.split_at(slash + 1),
@@ -99,7 +100,7 @@ pub(super) fn folder_of(prefix: &str, kind: Kind) -> Option<(PathBuf, &str, &str
     Some((path, whole, rest))
 }
 
-/// What an entry stands for; `None` for names that this store never makes, which other programs leave.
+/// Decodes a directory entry. Returns `None` for names that this store never creates, such as other programs' files.
 pub(super) fn parse(name: &Path, is_folder: bool, kind: Kind) -> Option<Name> {
     let name = name.to_str()?;
     let stem = if is_folder { name } else { name.strip_suffix(kind.suffix())? };
@@ -107,7 +108,7 @@ pub(super) fn parse(name: &Path, is_folder: bool, kind: Kind) -> Option<Name> {
     if segment_fault(&segment).is_some() || segment.contains('/') {
         return None;
     }
-    // Another spelling of a name is not the file that a read of its key would open.
+    // Reject other encodings of the same segment, because reading the key would not open this file.
     let canonical = if is_folder { folder_name(&segment, kind) } else { file_name(&segment, kind) };
     if canonical != name {
         return None;

@@ -1,4 +1,4 @@
-//! The changes that wait to be written. One blocking thread at a time writes them, in [batches](super::batch).
+//! The queue of pending changes. One blocking thread at a time writes them, in [batches](super::batch).
 
 use std::collections::VecDeque;
 use std::io;
@@ -16,7 +16,7 @@ use crate::error::FileOperation;
 #[derive(Debug)]
 pub(super) struct WriteQueue {
     root: Arc<Root>,
-    /// The folder below which all changes are. Empty folders are removed up to it.
+    /// The folder that contains all changed files. Empty folders below it are removed.
     top: Arc<Path>,
     /// `None` while there is no writer.
     waiting: Mutex<Option<VecDeque<Request>>>,

@@ -7,7 +7,8 @@ use std::path::Path;
 use crate::error::FileOperation;
 use crate::{Key, KeyFault, StoreError};
 
-/// A file's content; `None` when there is no file. Replacing is one step, so a read needs no lock.
+/// Reads a file, or returns `None` if it does not exist. Files are replaced atomically, so this
+/// needs no lock.
 pub(super) fn read_file(path: &Path) -> Result<Option<Vec<u8>>, StoreError> {
     if_present(path, fs::read(path))
 }

@@ -1,4 +1,4 @@
-//! The folder that everything of a directory store is in.
+//! The root folder of a directory store.
 
 use std::fs::{self, DirBuilder, File};
 use std::io;
@@ -11,10 +11,11 @@ use super::{FOLDER_MODE, Kind, Opening, file_system};
 use crate::StoreError;
 use crate::error::FileOperation;
 
-/// What this version writes into `layout`. Another text there means that the files mean something else.
+/// The content of the `layout` file. Any other content means a format that this version cannot
+/// read.
 const LAYOUT: &str = "plumbline directory store 1\n";
 
-/// A root whose layout this version knows.
+/// A root folder whose layout this version supports.
 #[derive(Debug)]
 pub(super) struct Root {
     path: PathBuf,
@@ -28,7 +29,7 @@ impl Root {
         let known = root.has_layout()?;
         match opening {
             Opening::Existing if !known => return Err(root.missing()),
-            // A copy made without the empty folders is mended too.
+            // This also repairs a copy that was made without the empty folders.
             Opening::Create if !known || root.parts().iter().any(|part| !part.exists()) => {
                 root.create()?;
             }
@@ -63,7 +64,7 @@ impl Root {
         self.path.join(kind.folder())
     }
 
-    /// The file whose lock guards all names of the store.
+    /// The path of the store-wide lock file.
     pub(super) fn names_lock(&self) -> PathBuf {
         self.path.join("lock")
     }
@@ -79,12 +80,13 @@ impl Root {
     /// Writes a body to a file that does not have its final name yet.
     pub(super) fn stage(&self, body: &[u8]) -> Result<Staged, StoreError> {
         let folder = self.staging();
-        // At the first write and not when opening: a store that is only read is not touched.
+        // Clean up on the first write instead of on opening, so that reading a store never changes
+        // it.
         self.swept.call_once(|| staging::sweep(&folder));
         Staged::write(&folder, body).map_err(|error| self.or_missing(error))
     }
 
-    /// The error, unless its cause is that the whole store is gone.
+    /// Turns a "not found" error into `RootMissing` if the whole store is gone.
     pub(super) fn or_missing(&self, error: StoreError) -> StoreError {
         match &error {
             StoreError::Io { cause, .. }
@@ -97,7 +99,7 @@ impl Root {
         }
     }
 
-    /// An error when the store is gone: what is missing then is not merely absent.
+    /// Fails if the store is gone, so that this is not mistaken for a missing key.
     pub(super) fn require(&self) -> Result<(), StoreError> {
         let layout = self.path.join("layout");
         match fs::metadata(&layout) {
@@ -121,8 +123,8 @@ impl Root {
         }
     }
 
-    /// Makes what is missing. Two processes may do this at once; the layout comes last, so that a
-    /// store that has one is whole.
+    /// Creates the missing parts of the store. Two processes may do this at once. `layout` is
+    /// written last, so a store that has it is complete.
     fn create(&self) -> Result<(), StoreError> {
         create_folder(&self.path)?;
         let [folders @ .., lock] = self.parts();

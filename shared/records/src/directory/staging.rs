@@ -1,8 +1,8 @@
-//! Files that are written in full before they get their name.
+//! Staged files, which are written completely before they get their final name.
 //!
-//! They live in a folder of their own on the store's file system, so that no listing meets them and
-//! what killed processes left is found without a walk. Each is locked while it is in use: a file that
-//! can be locked has lost its writer.
+//! They have their own folder on the store's file system. Listings therefore never see them, and the leftovers of
+//! killed processes can be found without walking the store. Each file is locked while in use, so one that can be locked
+//! has been abandoned.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
@@ -14,10 +14,10 @@ use super::FILE_MODE;
 use crate::StoreError;
 use crate::error::FileOperation;
 
-/// A file without its final name; removed unless it gets one.
+/// A file that does not have its final name yet. It is removed on drop unless it has been placed.
 #[derive(Debug)]
 pub(super) struct Staged {
-    // Holds the lock that keeps other processes from sweeping the file.
+    // Holds the lock that stops other processes from cleaning up the file.
     file: File,
     path: PathBuf,
     placed: bool,
@@ -47,8 +47,8 @@ impl Staged {
     fn create(folder: &Path) -> Result<Self, StoreError> {
         static NUMBER: AtomicU64 = AtomicU64::new(0);
         loop {
-            // Processes that share the store may have the same id (containers): whoever comes second
-            // takes its next number.
+            // Processes in different containers can share the store and have the same id. On a collision, try the next
+            // number.
             let number = NUMBER.fetch_add(1, Ordering::Relaxed);
             let path = folder.join(format!("{}-{number}", std::process::id()));
             let opened =
@@ -58,7 +58,7 @@ impl Staged {
                 Err(error) if error.kind() == io::ErrorKind::AlreadyExists => continue,
                 Err(error) => return Err(StoreError::io(FileOperation::Write, &path, error)),
             };
-            // Between creating and locking it, a sweep may have taken the file for abandoned.
+            // Another process may have cleaned up the file as abandoned before it was locked.
             let kept = file.try_lock().is_ok()
                 && file.metadata().is_ok_and(|metadata| metadata.nlink() > 0);
             let staged = Self { file, path, placed: !kept };
@@ -68,7 +68,7 @@ impl Staged {
         }
     }
 
-    /// Gives the file its name, in place of what had it.
+    /// Renames the file to `target`, replacing any file there.
     pub(super) fn place(&mut self, target: &Path) -> io::Result<()> {
         fs::rename(&self.path, target)?;
         self.placed = true;
@@ -79,13 +79,13 @@ impl Staged {
 impl Drop for Staged {
     fn drop(&mut self) {
         if !self.placed {
-            // If it cannot be removed now, a later sweep will.
+            // If this fails, a later cleanup removes the file.
             let _ = fs::remove_file(&self.path);
         }
     }
 }
 
-/// Removes what dead processes left. Best effort: leftovers harm nobody but the disk.
+/// Removes the staged files of dead processes. Errors are ignored, because leftovers only waste disk space.
 pub(super) fn sweep(folder: &Path) {
     let Ok(entries) = fs::read_dir(folder) else { return };
     for entry in entries.flatten() {
@@ -93,7 +93,7 @@ pub(super) fn sweep(folder: &Path) {
         if let Ok(file) = File::open(&path)
             && file.try_lock().is_ok()
         {
-            // If its writer has placed it since, this path is gone and nothing is removed.
+            // If its writer has since renamed the file, this path is gone and nothing is removed.
             let _ = fs::remove_file(&path);
         }
     }

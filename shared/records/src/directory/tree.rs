@@ -1,4 +1,4 @@
-//! The bodies of one kind below a root: reading, changing and listing files.
+//! Reads, changes and lists the files of one kind: records or artifacts.
 
 use std::fs;
 use std::io;
@@ -15,7 +15,7 @@ use super::root::Root;
 use crate::error::FileOperation;
 use crate::{Key, StoreError};
 
-/// All bodies of one kind.
+/// The files of either all records or all artifacts of a store.
 #[derive(Debug, Clone)]
 pub(super) struct Tree {
     root: Arc<Root>,
@@ -71,7 +71,7 @@ impl Tree {
         self.queue.submit(Change { key: key.clone(), path, edit, condition }).await
     }
 
-    /// The keys that start with a prefix and the paths of their files, in the order of the keys.
+    /// Returns the keys that start with `prefix` and the paths of their files, sorted by key.
     pub(super) fn list(&self, prefix: &str) -> Result<Vec<(Key, PathBuf)>, StoreError> {
         let mut found = Vec::new();
         if let Some((folder, above, start)) = names::folder_of(prefix, self.kind) {

@@ -1,4 +1,4 @@
-//! Asking the authorizer what this identity may do.
+//! Queries the Kubernetes authorizer about this identity's permissions.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use kube::api::PostParams;
 use super::Cluster;
 use super::requests::{Failure, answer};
 
-/// What is asked of the authorizer. An empty namespace asks for the whole cluster.
+/// A permission to check. An empty namespace means the whole cluster.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct AccessRequest<'a> {
     pub(super) verb: &'a str,
@@ -21,14 +21,15 @@ pub(super) struct AccessRequest<'a> {
     pub(super) namespace: &'a str,
 }
 
-/// What the authorizer answers.
+/// The authorizer's decision.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Review {
     pub(super) allowed: bool,
     pub(super) reason: String,
 }
 
-/// Asks with a SelfSubjectAccessReview, which every authenticated identity may make.
+/// Checks a permission with a SelfSubjectAccessReview, which every authenticated identity may
+/// create.
 pub(super) async fn review(
     cluster: &Cluster,
     asked: AccessRequest<'_>,

@@ -1,5 +1,6 @@
-//! Whose record a Secret is. Nothing is taken on trust: a listing has no selector, and everything in the
-//! namespace that could be a record of this estate is either one without fault or refused.
+//! Decides which estate a Secret belongs to. Labels are not trusted, so listings use no selector.
+//! Every Secret in the namespace that could be a record of this estate must be a valid one, or it
+//! is refused.
 
 use std::sync::Arc;
 
@@ -12,25 +13,25 @@ use super::names::{
 use super::{Place, Refusal};
 use crate::Key;
 
-/// The estate that a store is for.
+/// The estate that a store belongs to.
 #[derive(Clone, Debug)]
 pub(super) struct Estate {
     pub(super) label: EstateLabel,
-    /// What its keys are below.
+    /// The prefix of all its keys.
     pub(super) root: Key,
     pub(super) place: Arc<Place>,
 }
 
-/// What a Secret of the namespace is to an estate.
+/// How a Secret in the namespace relates to an estate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Attribution {
-    /// A record of it.
+    /// A record of this estate.
     Record(Key),
-    /// A further part of some record.
+    /// An extra part of a record that is split over several Secrets.
     Part,
     /// A record of another estate.
     Foreign(String),
-    /// Nothing of Plumbline's.
+    /// A Secret that does not belong to Plumbline.
     Unrelated,
 }
 
@@ -42,7 +43,7 @@ impl Estate {
     }
 
     /// # Errors
-    /// [`Refusal::KeyOutsideEstate`] where the key is not.
+    /// [`Refusal::KeyOutsideEstate`] if the key is not this estate's.
     pub(super) fn check_key(&self, key: &Key) -> Result<(), Refusal> {
         if self.owns(key) { Ok(()) } else { Err(self.outside(key, None)) }
     }
@@ -56,11 +57,11 @@ impl Estate {
         }
     }
 
-    /// Whose a listed Secret is. Its key is told even where the name is not the key's, since what is wrong is
-    /// better said once all copies of the key are known.
+    /// Classifies a listed Secret. Its key is returned even if the Secret's name does not match
+    /// that key, because the caller can give a better error once it has seen all copies of the key.
     ///
     /// # Errors
-    /// Where it is a record that is, or may be, this estate's, and not without fault.
+    /// Fails if the Secret is or may be a record of this estate, and is invalid.
     pub(super) fn attribute(&self, secret: &Secret) -> Result<Attribution, Refusal> {
         let facts = Facts::of(secret);
         let claims_a_key = facts.key.is_some();
@@ -80,7 +81,7 @@ impl Estate {
         let key = facts.key.map(|text| Key::new(text).map_err(|_| text)).transpose();
         let key = match key {
             Ok(key) => key,
-            // Of another estate it is that estate's to refuse.
+            // If it belongs to another estate, that estate's store reports the invalid key.
             Err(_) if facts.is_foreign(&self.label) => None,
             Err(text) => return Err(self.unannotated(facts.name, Some(text))),
         };
@@ -104,10 +105,10 @@ impl Estate {
         }
     }
 
-    /// Whether a Secret that was read by a key's name is that key's record.
+    /// Checks that a Secret that was read under a key's name is that key's record.
     ///
     /// # Errors
-    /// Where it is anything else: under that name nothing else can be tolerated.
+    /// Fails if it is anything else, because the name is reserved for that record.
     pub(super) fn check_read(&self, key: &Key, secret: &Secret) -> Result<(), Refusal> {
         let facts = Facts::of(secret);
         match facts.estate {
@@ -133,7 +134,7 @@ impl Estate {
         self.check_staying(&facts, key)
     }
 
-    /// The refusal of two Secrets with one key.
+    /// The error for two Secrets that hold the same key.
     pub(super) fn duplicate(&self, key: &Key, one: &str, other: &str) -> Refusal {
         let (right, other) = if other == secret_name(key) { (other, one) } else { (one, other) };
         Refusal::DuplicateKey {
@@ -145,7 +146,7 @@ impl Estate {
     }
 
     /// # Errors
-    /// [`Refusal::Misnamed`] where the name is not the key's.
+    /// [`Refusal::Misnamed`] if the Secret's name does not match the key.
     pub(super) fn check_name(&self, key: &Key, secret: &str) -> Result<(), Refusal> {
         let expected = secret_name(key);
         if expected == secret {
@@ -200,7 +201,7 @@ impl Estate {
     }
 }
 
-/// What a Secret says of itself.
+/// The metadata of a Secret that identifies a record.
 struct Facts<'s> {
     name: &'s str,
     kind: Option<&'s str>,

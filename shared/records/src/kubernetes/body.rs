@@ -1,4 +1,5 @@
-//! How a body is stored: compressed where that helps, and in parts only where it must not be lost.
+//! How a body is stored: compressed if that makes it smaller, and split into parts only if it would
+//! otherwise be lost.
 
 use std::io::{Read, Write};
 
@@ -8,36 +9,36 @@ use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use sha2::{Digest, Sha256};
 
-/// Bytes that one Secret holds, its values together: the API server's own limit. With names, labels and
-/// annotations it stays below the 1.5 MiB that etcd takes in one request.
+/// The API server's limit on the total size of a Secret's values, in bytes. With names, labels and
+/// annotations, such a Secret still stays below etcd's request limit of 1.5 MiB.
 pub const MAX_STORED_SIZE: usize = 1024 * 1024;
 
-/// Bytes that a body may take when a change of it begins: a quarter is left for what comes back from it.
+/// The maximum stored size of a body when a change to it begins. A quarter of the limit is reserved
+/// for the change's result.
 pub const MAX_CLAIMED_SIZE: usize = MAX_STORED_SIZE / 4 * 3;
 
-/// The most Secrets one body is ever spread over.
+/// The maximum number of Secrets that one body is split over.
 pub(super) const MAX_PARTS: usize = 32;
 
-/// The largest body that is unpacked. Packed by this store a body is a fraction of it; what unpacks to more
-/// was put there to exhaust a reader's memory.
+/// The limit on a decompressed body. This store's own bodies are far smaller, so a larger one is a
+/// decompression bomb.
 const MAX_UNPACKED_SIZE: u64 = 256 * 1024 * 1024;
 
-/// The value of a Secret that holds a compressed body.
+/// The name of the Secret value that holds a compressed body.
 const COMPRESSED: &str = "body.gz";
-/// The value of a Secret that holds a body as it is.
+/// The name of the Secret value that holds an uncompressed body.
 const PLAIN: &str = "body";
 
-/// A body as it is stored.
+/// A body in its stored form.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Packed {
-    /// The name of the value.
+    /// The name of the Secret value: `COMPRESSED` or `PLAIN`.
     pub(super) name: &'static str,
-    /// Its bytes.
     pub(super) content: Vec<u8>,
 }
 
 impl Packed {
-    /// Compresses a body, unless it grows by that: the same bytes for the same body always.
+    /// Compresses a body if that makes it smaller. The same body always gives the same bytes.
     pub(super) fn new(body: &[u8]) -> Self {
         let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
         match encoder.write_all(body).and_then(|()| encoder.finish()) {
@@ -51,7 +52,8 @@ impl Packed {
     }
 }
 
-/// The value of a record's Secret, by name and bytes; none where it has neither or both.
+/// Finds the name and bytes of the value that holds a record's body. Returns `None` unless there is
+/// exactly one.
 pub(super) fn stored_value<'v>(
     values: impl IntoIterator<Item = (&'v str, &'v [u8])>,
 ) -> Option<(&'static str, &'v [u8])> {
@@ -60,7 +62,7 @@ pub(super) fn stored_value<'v>(
         let name = match name {
             COMPRESSED => COMPRESSED,
             PLAIN => PLAIN,
-            // What others add to a Secret is theirs.
+            // Ignore values that other tools have added.
             _ => continue,
         };
         if found.replace((name, content)).is_some() {
@@ -70,10 +72,10 @@ pub(super) fn stored_value<'v>(
     found
 }
 
-/// Unpacks what [`Packed::new`] packed.
+/// Reverses [`Packed::new`].
 ///
 /// # Errors
-/// What is wrong with it, as the end of a sentence.
+/// Returns the problem as a clause for an error message.
 pub(super) fn unpack(name: &str, content: Vec<u8>) -> Result<Bytes, &'static str> {
     if name == PLAIN {
         return Ok(Bytes::from(content));

@@ -1,4 +1,4 @@
-//! The connection to a cluster. Everything it is made of is handed in; nothing is read from the environment.
+//! The connection to a cluster. The caller supplies all settings; none are read from the environment.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -23,12 +23,12 @@ pub enum ClusterAccess {
     Kubeconfig {
         /// The file.
         path: PathBuf,
-        /// The context in it; without one its current context.
+        /// The context to use. The default is the file's current context.
         context: Option<String>,
     },
-    /// From a pod, with the service account's token and the cluster's authority that are mounted in it.
+    /// From inside a pod, with its mounted service account token and CA certificate.
     InCluster {
-        /// The API server's address, such as `https://10.0.0.1:443`; without one `https://kubernetes.default.svc`.
+        /// The API server's address, such as `https://10.0.0.1:443`. The default is `https://kubernetes.default.svc`.
         server: Option<String>,
     },
 }
@@ -47,7 +47,7 @@ impl ClusterAccess {
     }
 }
 
-/// A cluster that can be asked. Clones share their connections.
+/// A client for one cluster. Clones share their connections.
 #[derive(Clone)]
 pub struct Cluster {
     pub(super) client: Client,
@@ -65,18 +65,18 @@ pub trait TokenSource: Send + Sync {
     async fn token(&self) -> String;
 }
 
-/// The command of a kubeconfig that gets credentials, which tells whose cluster it is.
+/// A kubeconfig's credential command, which can reveal the cluster's cloud provider.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ExecPlugin {
     /// The command.
     pub command: String,
     /// Its arguments.
     pub arguments: Vec<String>,
-    /// The variables that are set for it.
+    /// The environment variables that are set for it.
     pub variables: Vec<(String, String)>,
 }
 
-/// Why a cluster cannot be reached at all.
+/// Why a connection to a cluster cannot be set up.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum ClusterError {
@@ -90,30 +90,30 @@ pub enum ClusterError {
     Kubeconfig {
         /// The file.
         path: PathBuf,
-        /// The context that was asked for.
+        /// The requested context.
         context: Option<String>,
-        /// What is wrong. Part of the message, and so not a source of the error.
+        /// The underlying error. It is part of the message, so `source()` does not return it.
         cause: Box<kube::config::KubeconfigError>,
     },
 
-    /// This is no pod, or its service account's token is not mounted.
+    /// The process is not in a pod, or the service account token is not mounted.
     #[error(
         "no service account is available: {cause}. In a pod, set automountServiceAccountToken; otherwise, specify a \
          kubeconfig"
     )]
     InCluster {
-        /// What is missing. Part of the message, and so not a source of the error.
+        /// The underlying error. It is part of the message, so `source()` does not return it.
         cause: Box<kube::config::InClusterError>,
     },
 
-    /// An address is none.
+    /// The API server's address is invalid.
     #[error("{server:?} is not a valid API server address, such as https://10.0.0.1:443")]
     Address {
-        /// The text.
+        /// The invalid address.
         server: String,
     },
 
-    /// What a cluster's provider says of it cannot be used.
+    /// The connection details from the cluster's cloud provider are unusable.
     #[error(
         "cannot connect to {server:?} with the details from its cloud provider: {problem}. Check that the cluster is \
          active"
@@ -121,18 +121,18 @@ pub enum ClusterError {
     Description {
         /// The API server.
         server: String,
-        /// What is wrong.
+        /// What is wrong with the details.
         problem: String,
     },
 
-    /// The command that gets the credentials does not.
+    /// The kubeconfig's credential command failed.
     #[error(
         "cannot authenticate to {server}: {problem}. Run the kubeconfig's credential command manually to see why"
     )]
     Credentials {
         /// The API server.
         server: String,
-        /// What became of the command.
+        /// How the command failed.
         problem: String,
     },
 
@@ -145,22 +145,22 @@ pub enum ClusterError {
         problem: String,
     },
 
-    /// The client cannot be made from it: certificates, keys or a proxy of an unknown kind.
+    /// The client cannot be created, because of its certificates, its keys or an unsupported kind of proxy.
     #[error("cannot connect to {server}")]
     Client {
         /// The API server.
         server: String,
-        /// Why.
+        /// The client library's error.
         source: Box<kube::Error>,
     },
 }
 
 impl Cluster {
-    /// Reads what the access names, and makes a client. Nothing is sent yet; a kubeconfig's credential
-    /// command may run.
+    /// Reads the kubeconfig or service account, and creates a client. No request is sent yet, but a kubeconfig's
+    /// credential command may run.
     ///
     /// # Errors
-    /// Where the files do not say how the cluster is reached.
+    /// If the files do not say how to reach the cluster.
     pub async fn connect(access: &ClusterAccess) -> Result<Self, ClusterError> {
         Self::connect_through(access, |_| Ok(None)).await
     }
@@ -205,17 +205,18 @@ impl Cluster {
             }
         };
         let server = config.cluster_url.to_string();
-        // A credential command is waited for.
+        // Creating the client blocks while a credential command runs.
         match tokio::task::spawn_blocking(move || Self::with_config(config, context)).await {
             Ok(made) => made,
             Err(ended) => Err(ClusterError::Credentials { server, problem: ended.to_string() }),
         }
     }
 
-    /// Makes a client from a server's address, its authority as a kubeconfig has it (PEM in base64), and a bearer token.
+    /// Creates a client from a server's address, its CA certificate in kubeconfig form (base64-encoded PEM), and a
+    /// bearer token.
     ///
     /// # Errors
-    /// Where the address or the authority is none.
+    /// If the address or the authority is invalid.
     #[expect(clippy::unused_async, reason = "the signature is released")]
     pub async fn with_token(
         server: &str,
@@ -269,7 +270,7 @@ impl Cluster {
     }
 
     fn with_config(mut config: Config, context: Option<String>) -> Result<Self, ClusterError> {
-        // Each request has a time-out of its own, and is sent again by rules that know what it does.
+        // This crate sets a timeout on each request, and retries it by rules that depend on the operation.
         config.default_retry = false;
         config.read_timeout = None;
         config.connect_timeout = Some(Duration::from_secs(10));
@@ -294,13 +295,13 @@ impl Cluster {
         &self.server
     }
 
-    /// The namespace that the kubeconfig's context or the pod names; `default` where none does.
+    /// The namespace of the kubeconfig's context or of the pod, or `default` if there is none.
     #[must_use]
     pub fn default_namespace(&self) -> &str {
         &self.default_namespace
     }
 
-    /// The command by which credentials are got, where there is one.
+    /// The kubeconfig's credential command, if it has one.
     #[must_use]
     pub fn exec_plugin(&self) -> Option<&ExecPlugin> {
         self.exec.as_ref()
@@ -316,7 +317,7 @@ impl Cluster {
     }
 }
 
-/// Without the client, which holds credentials.
+/// Omits the client, which holds credentials.
 impl std::fmt::Debug for Cluster {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Cluster")

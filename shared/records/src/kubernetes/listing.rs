@@ -1,8 +1,8 @@
-//! One whole listing of a namespace, page by page, at one point in time.
+//! Lists all Secrets of a namespace, page by page, as of one point in time.
 //!
-//! A record that a listing leaves out would be taken for absent and built again. So a listing is whole, or an
-//! error: its pages are of one time, their remaining count falls to nothing, and what is cut off as too old
-//! begins again.
+//! If a listing omitted a record, its resource would be created again. A listing is therefore
+//! either complete or an error. All pages must have the same resource version, and their remaining
+//! count must fall to zero. A listing that expires midway is restarted.
 
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::ListMeta;
@@ -12,20 +12,20 @@ use super::refusal::ListingProblem;
 use super::requests::{PageFailure, Requests};
 use crate::StoreError;
 
-/// How often a listing that is cut off as too old begins.
+/// The maximum number of attempts at a listing that keeps expiring (410 Gone).
 const STARTS: u32 = 5;
 
-/// What a whole listing found.
+/// The result of a complete listing.
 #[derive(Debug, Default)]
 pub(super) struct Listing {
     /// How many Secrets the namespace has.
     pub(super) count: usize,
-    /// Those that were kept.
+    /// The Secrets that the caller's filter kept.
     pub(super) kept: Vec<Secret>,
 }
 
-/// Lists every Secret of the namespace, and keeps of each what `keep` leaves of it: a namespace may hold much
-/// that is nobody's concern here.
+/// Lists every Secret in the namespace and passes it through `keep`, which can drop or trim it. A
+/// namespace may hold a lot of unrelated data.
 pub(super) async fn all_secrets(
     requests: &Requests,
     page_size: u32,
@@ -64,7 +64,7 @@ fn untrusted(requests: &Requests, problem: ListingProblem) -> StoreError {
     Refusal::ListingWithoutEnd { problem, place: requests.place.clone() }.into()
 }
 
-/// How far a listing has come.
+/// The pagination state of a listing.
 #[derive(Debug, Default)]
 struct Progress {
     token: Option<String>,
@@ -77,7 +77,7 @@ impl Progress {
         self.token.as_deref()
     }
 
-    /// Takes in what a page says of itself and answers whether another follows.
+    /// Validates a page's metadata, and returns whether another page follows.
     fn take(&mut self, page: &ListMeta, items: usize) -> Result<bool, ListingProblem> {
         if self.token.is_some() && page.resource_version != self.version {
             return Err(ListingProblem::VersionMoves);
@@ -97,7 +97,7 @@ impl Progress {
         if self.token.as_ref() == Some(&token) {
             return Err(ListingProblem::SameToken);
         }
-        // A server may leave the count out; one that gives it has to count down.
+        // A server may omit the count, but a count that it gives must decrease.
         if let (Some(before), Some(remaining)) = (self.remaining, remaining)
             && remaining >= before
         {

@@ -1,10 +1,11 @@
-//! Records in Kubernetes: one Secret for each, changed by compare-and-swap on its `resourceVersion`.
+//! Records in Kubernetes. Each is a Secret, changed by compare-and-swap on its `resourceVersion`.
 //!
-//! - [`Cluster`] is the connection, made from a kubeconfig or a pod's service account that is handed in.
+//! - [`Cluster`] is the connection, made from a kubeconfig or a pod's service account.
 //! - [`KubernetesStore`] is the [`RecordStore`](crate::RecordStore) of one estate in one namespace.
-//! - [`ClusterContract`] is what a cluster must guarantee before records are kept in it.
+//! - [`ClusterContract`] checks that a cluster is safe enough to hold records.
 //!
-//! Plans, bundles and journals never go into Secrets: they have an artifact store beside this one.
+//! Plans, source archives and journals are never stored in Secrets. They need a separate artifact
+//! store.
 
 mod access;
 mod attribution;

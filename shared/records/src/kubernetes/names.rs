@@ -1,11 +1,11 @@
-//! The names of Secrets, and the labels and annotations by which a record is known.
+//! The names of Secrets, and the labels and annotations that identify a record.
 
 use sha2::{Digest, Sha256};
 
 use super::Refusal;
 use crate::Key;
 
-/// The label that says whose object a Secret is, as `kubectl` users know it.
+/// The standard Kubernetes label for the tool that manages an object.
 pub const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
 /// The value of [`MANAGED_BY`] on records.
 pub const PLUMBLINE: &str = "plumbline";
@@ -13,35 +13,37 @@ pub const PLUMBLINE: &str = "plumbline";
 pub const ESTATE: &str = "plumbline.dev/estate";
 /// The annotation that holds a record's key.
 pub const KEY: &str = "plumbline.dev/key";
-/// The annotation that says how many Secrets a body is spread over, where it is more than one.
+/// The annotation with the number of Secrets that a body is split over. It is absent if there is
+/// only one.
 pub const PARTS: &str = "plumbline.dev/parts";
 /// The annotation with the SHA-256 of all parts together, in hex.
 pub const DIGEST: &str = "plumbline.dev/digest";
 /// The type of a record's Secret.
 pub const RECORD_TYPE: &str = "plumbline.dev/record";
-/// The type of a further part's Secret.
+/// The type of a Secret that holds an extra part of a split body.
 pub const PART_TYPE: &str = "plumbline.dev/part";
 
-/// What the name of every Secret of a record starts with.
+/// The name prefix of every record's and part's Secret.
 const NAME_PREFIX: &str = "plumbline-";
 /// Hex digits of a SHA-256.
 const DIGEST_LENGTH: usize = 64;
-/// Hex digits of a body's digest in the names of its parts.
+/// How many hex digits of a body's digest appear in the names of its parts.
 const PART_DIGEST_LENGTH: usize = 16;
 
-/// The name of the Secret that holds a key: keys are longer, and of more characters, than names may be.
+/// The name of the Secret that holds a key. It is a hash, because keys can be longer than names and
+/// can contain characters that names cannot.
 pub(super) fn secret_name(key: &Key) -> String {
     format!("{NAME_PREFIX}{}", hex::encode(Sha256::digest(key.as_str())))
 }
 
-/// The name of a body's further part. Parts of different bodies have different names, so that writing a body
-/// never touches the parts of the one that is still current.
+/// The name of an extra part of a body. It includes the body's digest, so writing a new body never
+/// touches the parts of the current one.
 pub(super) fn part_name(record: &str, digest: &str, number: usize) -> String {
     let digest = digest.get(..PART_DIGEST_LENGTH).unwrap_or(digest);
     format!("{record}-{digest}-part-{number}")
 }
 
-/// What a Secret's name says of it.
+/// The kind of Secret that a name implies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum NameKind {
     Record,
@@ -49,7 +51,7 @@ pub(super) enum NameKind {
     Other,
 }
 
-/// Whether a name is one that records or their parts have.
+/// Classifies a name as a record's, a part's or neither.
 pub(super) fn kind_of(name: &str) -> NameKind {
     let Some(rest) = name.strip_prefix(NAME_PREFIX) else { return NameKind::Other };
     let Some((digest, rest)) = rest.split_at_checked(DIGEST_LENGTH) else { return NameKind::Other };
@@ -83,7 +85,7 @@ pub(super) struct EstateLabel(String);
 
 impl EstateLabel {
     /// # Errors
-    /// [`Refusal::EstateNotALabel`] where the API server would refuse the value.
+    /// [`Refusal::EstateNotALabel`] if the API server would reject the value.
     pub(super) fn new(estate: &str) -> Result<Self, Refusal> {
         let ends = [estate.bytes().next(), estate.bytes().next_back()];
         let well_ended =
@@ -100,10 +102,10 @@ impl EstateLabel {
     }
 }
 
-/// The name of a namespace, which becomes a part of addresses.
+/// Validates a namespace's name, which becomes part of request URLs.
 ///
 /// # Errors
-/// [`Refusal::NamespaceName`] where no namespace can have it.
+/// [`Refusal::NamespaceName`] if the name is invalid.
 pub(super) fn check_namespace(name: &str) -> Result<(), Refusal> {
     let inside = |byte: u8| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-');
     let sound = (1..=63).contains(&name.len())

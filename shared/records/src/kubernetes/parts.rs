@@ -1,8 +1,9 @@
-//! Bodies in several Secrets.
+//! Bodies that are split over several Secrets.
 //!
-//! No record is kept like this by intent: sizes are refused before a change begins. But what a provider has
-//! made must not be lost because its answer is large. The first part is the record's own Secret, so that one
-//! conditional write still decides; the others are written before it, under names that are the body's own.
+//! This is a last resort, as oversized records are refused before a change begins. But an object
+//! that a provider has created must not be lost because its state is large. The first part is the
+//! record's own Secret, so a single conditional write still commits the body. The other parts are
+//! written before it, under names that are unique to the body.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -19,13 +20,14 @@ use super::version::{PartsOf, SecretVersion};
 use super::{KubernetesStore, Place};
 use crate::{Key, StoreError};
 
-/// The value of a part's Secret.
+/// The name of the Secret value that holds a part.
 const PART: &str = "part";
 
-/// What a record's Secret says of its parts.
+/// Reads the part count and digest from a record's annotations. Returns `None` if the body is not
+/// split.
 ///
 /// # Errors
-/// What is wrong with it, as the end of a sentence.
+/// Returns the problem as a clause for an error message.
 pub(super) fn of(secret: &Secret) -> Result<Option<PartsOf>, &'static str> {
     let annotations = secret.metadata.annotations.as_ref();
     let annotation = |name| annotations.and_then(|it| it.get(name));
@@ -41,7 +43,7 @@ pub(super) fn of(secret: &Secret) -> Result<Option<PartsOf>, &'static str> {
     }
 }
 
-/// What a Secret comes to that cannot be what was written.
+/// Builds the error for a corrupt Secret.
 pub(super) fn corrupt(place: &Place, secret: &Secret, problem: &str) -> StoreError {
     let name = secret.metadata.name.as_deref().unwrap_or_default();
     StoreError::Corrupt {
@@ -54,7 +56,7 @@ pub(super) fn corrupt(place: &Place, secret: &Secret, problem: &str) -> StoreErr
     }
 }
 
-/// Reads the further parts of a record, one by one.
+/// Reads a record's extra parts, one request at a time.
 pub(super) async fn read(
     requests: &Requests,
     record: &Secret,
@@ -70,10 +72,10 @@ pub(super) async fn read(
     Ok(values)
 }
 
-/// The further parts of a record out of a listing.
+/// Takes a record's extra parts from a listing.
 ///
 /// # Errors
-/// What is wrong, as the end of a sentence.
+/// Returns the problem as a clause for an error message.
 pub(super) fn take(
     record: &Secret,
     spread: &PartsOf,
@@ -85,14 +87,15 @@ pub(super) fn take(
     parts.ok_or("one of its parts is missing")
 }
 
-/// The parts that no record of a listing names, and when each was made, in seconds since the epoch.
+/// The listed parts that no listed record refers to, with their creation times in seconds since the
+/// Unix epoch.
 pub(super) fn leftovers(survey: &Survey) -> BTreeMap<String, i64> {
     let mut named = HashSet::new();
     for (_, record) in &survey.records {
         let name = record.metadata.name.as_deref().unwrap_or_default();
         match of(record) {
             Ok(spread) => named.extend(spread.iter().flat_map(|spread| names(name, spread))),
-            // Which parts are its own nobody knows: none of them is left over.
+            // Any part could belong to this unreadable record, so none counts as left over.
             Err(_) => return BTreeMap::new(),
         }
     }
@@ -101,7 +104,8 @@ pub(super) fn leftovers(survey: &Survey) -> BTreeMap<String, i64> {
     unnamed.filter_map(|(name, part)| Some((name.clone(), made(part)?))).collect()
 }
 
-/// Writes all parts but the first, and answers the first and what it has to say of the others.
+/// Writes all parts but the first. Returns the first part, and the digest and count for the
+/// record's annotations.
 pub(super) async fn write(
     store: &KubernetesStore,
     key: &Key,
@@ -115,7 +119,8 @@ pub(super) async fn write(
     let spread = PartsOf { digest, count: chunks.len() + 1 };
     let record = secret_name(key);
     for (name, chunk) in names(&record, &spread).zip(chunks) {
-        // With its record a part goes too, also where its removal was cut short.
+        // The owner reference makes Kubernetes delete the part with its record, even if our own
+        // cleanup is interrupted.
         let owner = owner.map(|owner| OwnerReference {
             api_version: "v1".to_owned(),
             kind: "Secret".to_owned(),
@@ -140,7 +145,8 @@ pub(super) async fn write(
     Ok((first, spread))
 }
 
-/// Creates one part. Where it is there already an attempt before has made it: its name is its content's.
+/// Creates one part. Its name is derived from its content, so a part that already exists is from an
+/// earlier attempt.
 async fn create(requests: &Requests, key: &Key, part: &Secret) -> Result<(), StoreError> {
     let mut doubt = None;
     for attempt in 1..=ATTEMPTS {
@@ -160,8 +166,8 @@ async fn create(requests: &Requests, key: &Key, part: &Secret) -> Result<(), Sto
     })
 }
 
-/// Removes a body's further parts as far as that goes. The record does not depend on it, and what stays
-/// belongs to an owner that takes it along.
+/// Removes a body's extra parts, and only logs failures. The record does not depend on this, and a
+/// remaining part is deleted with its owner.
 pub(super) async fn remove(requests: &Requests, key: &Key, spread: &PartsOf) {
     for name in names(&secret_name(key), spread) {
         if let Err(error) = requests.delete_part(&name).await {

@@ -1,4 +1,4 @@
-//! Where a store's Secrets are, as a person would name the place.
+//! The location of a store's Secrets, for messages and suggested commands.
 
 use std::fmt;
 
@@ -7,20 +7,20 @@ use std::fmt;
 pub struct Place {
     /// The address of the API server.
     pub server: String,
-    /// The context of the kubeconfig by which the server is reached; none within the cluster.
+    /// The kubeconfig context that reaches the server, or `None` inside the cluster.
     pub context: Option<String>,
     /// The namespace.
     pub namespace: String,
 }
 
 impl Place {
-    /// The start of a command line that works on this namespace.
+    /// The start of a `kubectl` command for this namespace.
     #[must_use]
     pub fn kubectl(&self) -> String {
         format!("{} -n {}", self.kubectl_of_cluster(), self.namespace)
     }
 
-    /// The start of a command line that works on this cluster.
+    /// The start of a `kubectl` command for this cluster.
     #[must_use]
     pub fn kubectl_of_cluster(&self) -> String {
         match &self.context {
@@ -29,7 +29,7 @@ impl Place {
         }
     }
 
-    /// A word of a POSIX shell.
+    /// Quotes `text` for a POSIX shell if necessary.
     pub(super) fn word(text: &str) -> String {
         match is_plain(text) {
             true => text.to_owned(),

@@ -1,4 +1,4 @@
-//! What the Kubernetes store refuses: what was found, why it is refused, and the line that mends it.
+//! Errors of the Kubernetes store. Each says what was found, why it is refused, and how to fix it.
 
 use std::fmt;
 use std::sync::Arc;
@@ -11,11 +11,11 @@ use crate::Key;
 
 /// Something in a cluster that would make records ambiguous, or lose them.
 ///
-/// None of these leaves doubt: what is refused was not written.
+/// Unlike after a timeout, it is certain that nothing was written.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum Refusal {
-    /// Two Secrets say that they hold the same key.
+    /// Two Secrets hold the same key.
     #[error(
         "the Secrets {right} and {other} in {place} both hold the record {key}, so a write to one would leave the \
          other out of date. The correct name is {right}; compare the two and delete the copy: {} delete secret \
@@ -70,7 +70,7 @@ pub enum Refusal {
         place: Arc<Place>,
     },
 
-    /// A record lacks a label by which it is known, or has another value there.
+    /// A label that identifies a record is missing or has the wrong value.
     #[error(
         "the Secret {secret} in {place} is a record, but {}. Admission policies identify records by their labels, so \
          Plumbline does not repair them automatically. If the record belongs to this estate, run: {} label \
@@ -90,7 +90,7 @@ pub enum Refusal {
         place: Arc<Place>,
     },
 
-    /// A record does not say which key it holds.
+    /// A record's key annotation is missing or invalid.
     #[error(
         "the Secret {secret} in {place} is a record, but its annotation {KEY} is {}. The record cannot be identified \
          without it. Restore it if you know the key ({} annotate --overwrite secret {secret} {KEY}=KEY); \
@@ -101,13 +101,13 @@ pub enum Refusal {
     Unannotated {
         /// The Secret.
         secret: String,
-        /// The annotation's text, where it has one that is no key.
+        /// The annotation's text, if it is present but not a valid key.
         found: Option<String>,
         /// Where it is.
         place: Arc<Place>,
     },
 
-    /// The Secret of one key says that it holds another.
+    /// A Secret has the name of one key, but is annotated with another.
     #[error(
         "the Secret {secret} in {place} belongs to the record {key}, but is annotated as {found}. It was edited or \
          copied. If the annotation is wrong, run: {} annotate --overwrite secret {secret} {KEY}={key}",
@@ -116,15 +116,15 @@ pub enum Refusal {
     KeyCollision {
         /// The Secret.
         secret: String,
-        /// The key whose name it has.
+        /// The key that the Secret's name belongs to.
         key: Key,
-        /// The key that it says it holds.
+        /// The key in its annotation.
         found: Key,
         /// Where it is.
         place: Arc<Place>,
     },
 
-    /// A key is not one of the store's estate.
+    /// A key does not belong to the store's estate.
     #[error(
         "the key {key} is outside {root}, the prefix of estate {estate}, so it was not read or written. Open the \
          store for the estate that the key belongs to{}",
@@ -133,15 +133,15 @@ pub enum Refusal {
     KeyOutsideEstate {
         /// The key.
         key: Key,
-        /// What the estate's keys start with.
+        /// The prefix of the estate's keys.
         root: String,
         /// The store's estate.
         estate: String,
-        /// The Secret that holds the key with this estate's label, where one does.
+        /// The Secret that holds the key under this estate's label, if there is one.
         secret: Option<String>,
     },
 
-    /// A record is waiting for its finalizers, and will be gone after them.
+    /// A record is being deleted, and will be gone once its finalizers finish.
     #[error(
         "the Secret {secret} in {place}, which holds the record {key}, is being deleted and is blocked by the \
          finalizers {finalizers:?}; anything written to it would be lost. To finish the deletion, run: {} patch \
@@ -153,7 +153,7 @@ pub enum Refusal {
         secret: String,
         /// The key that it holds.
         key: Key,
-        /// What it waits for.
+        /// The finalizers that block the deletion.
         finalizers: Vec<String>,
         /// Where it is.
         place: Arc<Place>,
@@ -170,7 +170,7 @@ pub enum Refusal {
         place: Arc<Place>,
     },
 
-    /// The authorizer does not let this identity do it.
+    /// The authorizer denied the request.
     #[error(
         "this identity is not allowed to {verb} {resource} in {place}{}. Create a role: {} create role \
          plumbline-{verb} --verb={verb} --resource={resource}, and bind it to the identity",
@@ -181,13 +181,13 @@ pub enum Refusal {
         verb: &'static str,
         /// The resource, as in a Role.
         resource: &'static str,
-        /// What the authorizer said, if anything.
+        /// The authorizer's reason, which may be empty.
         reason: String,
-        /// Where.
+        /// The namespace of the request.
         place: Arc<Place>,
     },
 
-    /// The authorizer allows it, and something after it refuses.
+    /// The authorizer allows the request, but admission control denied it.
     #[error(
         "the identity is allowed to {verb} secrets in {place}, but admission control denied the request: {answer}. \
          Records cannot be stored there until the quota, webhook or policy responsible is changed. To find it, \
@@ -198,9 +198,9 @@ pub enum Refusal {
     AdmissionDenied {
         /// The verb, as in a Role.
         verb: &'static str,
-        /// The API server's words.
+        /// The API server's message.
         answer: String,
-        /// Where.
+        /// The namespace of the request.
         place: Arc<Place>,
     },
 
@@ -211,9 +211,9 @@ pub enum Refusal {
     Unauthenticated {
         /// The API server.
         server: String,
-        /// Its words.
+        /// The API server's message.
         answer: String,
-        /// The command to look with.
+        /// The start of a `kubectl` command for this cluster.
         kubectl: String,
     },
 
@@ -227,7 +227,7 @@ pub enum Refusal {
         estate: String,
     },
 
-    /// No namespace can have this name.
+    /// The namespace's name is invalid.
     #[error(
         "invalid namespace {namespace:?}: the name must have 1 to 63 characters from a-z, 0-9 and \"-\", and must \
          not start or end with \"-\". To list namespaces, run: kubectl get namespaces"
@@ -237,7 +237,7 @@ pub enum Refusal {
         namespace: String,
     },
 
-    /// A listing does not come to an end, or not to a whole.
+    /// A listing is incomplete or does not end.
     #[error(
         "the list of Secrets in {place} is unreliable: {problem}. Resources whose records are not listed would be \
          created again. A proxy may be altering the API server's responses; compare with: {} get secrets \
@@ -247,43 +247,44 @@ pub enum Refusal {
     ListingWithoutEnd {
         /// What is wrong with it.
         problem: ListingProblem,
-        /// Where.
+        /// The namespace that was listed.
         place: Arc<Place>,
     },
 }
 
 impl Refusal {
-    /// Whether the authorizer said no, as it does to an identity that is meant to read only. Whoever plans
-    /// may go on without what it was not let do; where admission says no, nobody may.
+    /// Whether the authorizer denied the request, as it does for a read-only identity. A plan may
+    /// continue without the denied operation. A denial by admission control is different, and stops
+    /// every run.
     #[must_use]
     pub fn is_authorizers_denial(&self) -> bool {
         matches!(self, Self::NotAuthorized { .. })
     }
 }
 
-/// In what a listing broke the protocol of pages.
+/// How a listing violated the pagination protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ListingProblem {
-    /// A page says that as many or more remain as the page before it said.
+    /// The remaining count did not decrease from one page to the next.
     RemainderStays {
-        /// What the page says.
+        /// The page's remaining count.
         remaining: i64,
     },
     /// The last page says that more remain.
     EndsEarly {
-        /// What the page says.
+        /// The page's remaining count.
         remaining: i64,
     },
-    /// A page holds nothing and points to another.
+    /// A page is empty but points to another.
     EmptyPage,
     /// A page points to itself.
     SameToken,
-    /// The pages of one listing are of different times.
+    /// The pages have different resource versions.
     VersionMoves,
-    /// Every start was cut off by 410 Gone.
+    /// Every attempt expired with 410 Gone.
     AlwaysGone {
-        /// How often it was started.
+        /// The number of attempts.
         starts: u32,
     },
 }

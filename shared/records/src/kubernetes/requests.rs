@@ -1,4 +1,4 @@
-//! Single requests about Secrets, and what their answers mean.
+//! Individual requests for Secrets, and the interpretation of their responses.
 
 use std::error::Error as StdError;
 use std::future::Future;
@@ -19,41 +19,40 @@ use crate::StoreError;
 
 pub(super) type Cause = Box<dyn StdError + Send + Sync>;
 
-/// How often a request is sent before its failure is told.
+/// How many times a request is sent before its failure is reported.
 pub(super) const ATTEMPTS: u32 = 4;
-/// The longest pause that a server may ask for between two attempts.
+/// The cap on the retry delay that a server can request.
 const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 
-/// Why there is no result.
+/// Why a request failed.
 #[derive(Debug)]
 pub(super) enum Failure {
-    /// The API server answered with a status.
+    /// The API server returned an error status.
     Status(Box<Status>),
-    /// The request was never sent, for want of credentials.
+    /// The request was not sent, because no credentials could be obtained.
     Credentials(String),
-    /// Nothing that could be understood came back: what was asked may have been done.
+    /// No usable response arrived, so the request may have taken effect.
     NoAnswer(Cause),
 }
 
-/// What became of a write.
+/// Why a write failed.
 #[derive(Debug)]
 pub(super) enum WriteFailure {
-    /// The condition of the write did not hold, now or when an earlier attempt had been carried out.
+    /// The write's condition did not hold, possibly because an earlier attempt succeeded.
     Lost,
-    /// It was not done, and may succeed after this pause.
+    /// The write did not happen, and may succeed after this delay.
     Throttled(Duration),
-    /// It may have been done or not.
+    /// The write may or may not have happened.
     Doubt(Cause),
-    /// It was refused, and not done.
+    /// The write was refused and did not happen.
     Refused(StoreError),
 }
 
-/// What became of a page.
+/// Why a page could not be read.
 #[derive(Debug)]
 pub(super) enum PageFailure {
-    /// The listing is too old to go on with.
+    /// The listing has expired and must be restarted.
     Gone,
-    /// It failed.
     Store(StoreError),
 }
 
@@ -61,7 +60,7 @@ pub(super) enum PageFailure {
 #[error("no response within {} seconds", .0.as_secs_f32())]
 struct TimedOut(Duration);
 
-/// Awaits one answer within a time.
+/// Awaits one response with a timeout, and classifies any error.
 pub(super) async fn answer<T>(
     time_out: Duration,
     request: impl Future<Output = Result<T, Error>>,
@@ -79,7 +78,8 @@ pub(super) async fn answer<T>(
     }
 }
 
-/// A credential command's output, and its arguments, may hold credentials; how it ended is enough.
+/// Describes an authentication error without the credential command's output or arguments, which may contain
+/// credentials.
 pub(super) fn without_output(error: &AuthError) -> String {
     match error {
         AuthError::AuthExecRun { out, .. } => {
@@ -93,7 +93,7 @@ pub(super) fn without_output(error: &AuthError) -> String {
     }
 }
 
-/// The requests of one store.
+/// Sends the requests of one store.
 #[derive(Clone, Debug)]
 pub(super) struct Requests {
     pub(super) cluster: Cluster,
@@ -116,7 +116,8 @@ impl Requests {
         }
     }
 
-    /// Reads one page of the namespace's Secrets: the newest state where no token goes on with an older one.
+    /// Reads one page of the namespace's Secrets. Without a continuation token, starts a new listing of the latest
+    /// state.
     pub(super) async fn page(
         &self,
         limit: u32,
@@ -138,7 +139,7 @@ impl Requests {
         self.read(|| namespaces.get(&self.place.namespace)).await
     }
 
-    /// Sends a read again while nobody has answered it.
+    /// Sends an idempotent request, and retries it if there is no response or a temporary error.
     async fn read<T, F>(&self, request: impl Fn() -> F) -> Result<T, Failure>
     where
         F: Future<Output = Result<T, Error>>,
@@ -159,7 +160,7 @@ impl Requests {
         }
     }
 
-    /// Creates a Secret; it is lost where the name is taken.
+    /// Creates a Secret. Fails with `Lost` if the name is taken.
     pub(super) async fn create(&self, secret: &Secret) -> Result<Secret, WriteFailure> {
         let secrets = self.secrets();
         let created = answer(self.time_out, secrets.create(&PostParams::default(), secret)).await;
@@ -169,7 +170,7 @@ impl Requests {
         }
     }
 
-    /// Replaces a Secret at the version that it names.
+    /// Replaces a Secret, if it still has the version in `secret`'s metadata.
     pub(super) async fn replace(
         &self,
         name: &str,
@@ -184,7 +185,7 @@ impl Requests {
         }
     }
 
-    /// Deletes a Secret at a version; answers what is left of it where it has finalizers.
+    /// Deletes a Secret if it still has this version. Returns the Secret if finalizers keep it alive.
     pub(super) async fn delete(
         &self,
         name: &str,
@@ -203,7 +204,8 @@ impl Requests {
         }
     }
 
-    /// Deletes a part, which has no versions: its name says what is in it. What is not there is deleted.
+    /// Deletes a part. No version is needed, because its name determines its content. Succeeds if the part does not
+    /// exist.
     pub(super) async fn delete_part(&self, name: &str) -> Result<(), StoreError> {
         let secrets = self.secrets();
         let params = DeleteParams::default();
@@ -237,8 +239,8 @@ impl Requests {
         }
     }
 
-    /// What a failure means, which for a denial takes a question to the authorizer: the API server answers
-    /// 403 for a Role that is missing and for an admission that says no.
+    /// Converts a failure to a store error. The API server returns 403 both for a missing Role and for a denial by
+    /// admission control, so this queries the authorizer to distinguish them.
     pub(super) async fn explain(&self, verb: &'static str, failure: Failure) -> StoreError {
         let place = self.place.clone();
         let status = match failure {
@@ -270,12 +272,12 @@ impl Requests {
                         let (resource, reason) = ("secrets", review.reason);
                         Refusal::NotAuthorized { verb, resource, reason, place }.into()
                     }
-                    // Without an answer nobody can say which of the two it was.
+                    // Without the review, the cause could be either.
                     Err(_) => self.service(verb, status),
                 }
             }
             404 if is_of_kind(&status, "namespaces") => self.missing(),
-            // A field that is wrong is our mistake; without one an admission policy has spoken.
+            // An error that names a field is a bug in our request. One without a field comes from an admission policy.
             422 if causes.iter().all(|cause| cause.field.is_empty()) => {
                 Refusal::AdmissionDenied { verb, answer: status.message.clone(), place }.into()
             }
@@ -294,7 +296,7 @@ impl Requests {
         Refusal::Unauthenticated { server, answer, kubectl: self.place.kubectl_of_cluster() }
     }
 
-    /// What a server comes to that is too busy for as long as anybody waits.
+    /// The error for a server that was too busy on every attempt.
     pub(super) fn turned_away(&self, verb: &str) -> StoreError {
         self.service(verb, format!("all {ATTEMPTS} attempts were rejected"))
     }
@@ -308,7 +310,7 @@ impl Requests {
     }
 }
 
-/// Whether a status says that this Secret is not there, and not that the address is wrong.
+/// Whether a 404 means that this Secret does not exist, and not that the URL is wrong.
 fn is_absent(status: &Status, name: &str) -> bool {
     is_of_kind(status, "secrets") && status.details.as_ref().is_some_and(|it| it.name == name)
 }
@@ -326,7 +328,7 @@ fn is_admission_conflict(verb: &str, status: &Status) -> bool {
     status.code == 409 && (of_quota || (verb == "create" && status.reason != "AlreadyExists"))
 }
 
-/// Whether the same request may be answered a little later.
+/// Whether the error is temporary, so that a retry may succeed.
 fn is_passing(status: &Status) -> bool {
     status.code == 429 || status.code >= 500
 }

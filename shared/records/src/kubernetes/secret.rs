@@ -1,4 +1,4 @@
-//! Secrets that are no records: read, and never written.
+//! Read-only access to Secrets that are not records.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,10 +13,10 @@ use crate::StoreError;
 const TIME_OUT: Duration = Duration::from_secs(30);
 
 impl Cluster {
-    /// The values of a Secret by their names; `None` where there is no such Secret.
+    /// Reads a Secret's values by name. Returns `None` if the Secret does not exist.
     ///
     /// # Errors
-    /// Where it may not be read, or nobody answers.
+    /// If access is denied or the server does not respond.
     pub async fn secret(
         &self,
         namespace: &str,

@@ -23,23 +23,23 @@ use super::version::{PartsOf, SecretVersion};
 use super::{Cluster, Refusal};
 use crate::{BulkRead, Entry, Key, Record, RecordStore, StoreError, Version};
 
-/// What a Kubernetes store is opened with.
+/// The settings of a Kubernetes store.
 #[derive(Clone, Debug)]
 pub struct KubernetesOptions {
     /// The namespace of the records; it must exist.
     pub namespace: String,
-    /// The estate whose records these are: the value of a label on each of them.
+    /// The estate's name, which is set as a label on each record.
     pub estate: String,
-    /// What the estate's keys are below.
+    /// The prefix of the estate's keys.
     pub root: Key,
-    /// How many Secrets one page of a listing has at most.
+    /// The maximum number of Secrets in one page of a listing.
     pub page_size: u32,
     /// How long one request may take.
     pub request_time_out: Duration,
 }
 
 impl KubernetesOptions {
-    /// The records of one estate in a namespace, with the sizes and times that suit most clusters.
+    /// Options for one estate in a namespace, with a page size and timeout that suit most clusters.
     pub fn new(namespace: impl Into<String>, estate: impl Into<String>, root: Key) -> Self {
         Self {
             namespace: namespace.into(),
@@ -51,22 +51,24 @@ impl KubernetesOptions {
     }
 }
 
-/// The most parts that one sweep removes.
+/// The maximum number of leftover parts that one cleanup removes.
 const MOST_SWEPT: usize = 100;
 
-/// The records of one estate, each in a Secret of its own.
+/// The records of one estate, each in its own Secret.
 ///
-/// A Secret's name is derived from the record's key, which an annotation holds; labels name the manager and
-/// the estate. A version is a Secret's `resourceVersion` and `uid`: every write carries them, and the API
-/// server compares. Anything in the namespace that is ambiguous is a [`Refusal`], never mended silently.
+/// A Secret's name is derived from the record's key, and an annotation holds the key itself. Labels
+/// name the manager and the estate. A version is the Secret's `resourceVersion` and `uid`, which
+/// every write sends for the API server to compare. Anything ambiguous in the namespace causes a
+/// [`Refusal`] and is never repaired silently.
 #[derive(Debug)]
 pub struct KubernetesStore {
     pub(super) requests: Requests,
     pub(super) estate: Estate,
     pub(super) page_size: u32,
-    /// Whether the namespace was seen to be there, by itself or by something in it.
+    /// Whether the namespace no longer needs checking, usually because it or a Secret in it has
+    /// been seen.
     used: AtomicBool,
-    /// Parts that the last listing showed and no record of it named, and when each was made.
+    /// The parts in the last listing that no record referred to, with their creation times.
     leftovers: Mutex<BTreeMap<String, i64>>,
 }
 
@@ -75,7 +77,7 @@ impl KubernetesStore {
     ///
     /// # Errors
     ///
-    /// Where the estate cannot be a label, or the namespace is no name of one.
+    /// If the estate's name is not a valid label value, or the namespace's name is invalid.
     pub fn new(cluster: &Cluster, options: KubernetesOptions) -> Result<Self, Refusal> {
         check_namespace(&options.namespace)?;
         let place = cluster.place(&options.namespace);
@@ -93,7 +95,8 @@ impl KubernetesStore {
         })
     }
 
-    /// Sees that the namespace is there, once: absence in a namespace that is missing would be no answer.
+    /// Checks once that the namespace exists. Otherwise a missing namespace would look like an
+    /// estate without records.
     pub(super) async fn check_namespace(&self) -> Result<(), StoreError> {
         if self.used.load(Ordering::Acquire) {
             return Ok(());
@@ -109,8 +112,8 @@ impl KubernetesStore {
             Err(Failure::Status(status)) if is_of_kind(&status, "namespaces") => {
                 return Err(self.requests.missing());
             }
-            // A Role for Secrets alone does not show the namespace; whoever may not see it is told of its
-            // absence by the first write.
+            // A Role that covers only Secrets cannot read the namespace. In that case, the first
+            // write reports a missing one.
             Err(Failure::Status(status)) if status.code == 403 => {}
             Err(failure) => return Err(self.requests.explain("get", failure).await),
         }
@@ -126,7 +129,7 @@ impl KubernetesStore {
         self.used.store(true, Ordering::Release);
     }
 
-    /// The record in a Secret that was read under a key's name.
+    /// Validates and decodes a Secret that was read under a key's name.
     async fn record(&self, key: &Key, secret: Secret) -> Result<Record, StoreError> {
         self.estate.check_read(key, &secret)?;
         let spread = parts::of(&secret).map_err(|problem| self.corrupt(&secret, problem))?;
@@ -139,7 +142,7 @@ impl KubernetesStore {
         }
     }
 
-    /// A record from its Secret and the values of its further parts.
+    /// Builds a record from its Secret and the contents of its extra parts.
     fn assemble(
         &self,
         mut secret: Secret,
@@ -181,7 +184,8 @@ impl KubernetesStore {
         parts::corrupt(&self.estate.place, secret, problem)
     }
 
-    /// Every record of the estate below a prefix; what is refused anywhere in the estate refuses the whole.
+    /// Reads the estate's records that start with `prefix`. Invalid metadata on any record of the
+    /// estate fails the whole read.
     async fn read_all(&self, prefix: &str) -> Result<BTreeMap<Key, Record>, StoreError> {
         let survey = self.survey().await?;
         *self.leftovers() = parts::leftovers(&survey);
@@ -201,7 +205,7 @@ impl KubernetesStore {
         Ok(records)
     }
 
-    /// The Secret of a record, ready to be written.
+    /// Builds the Secret for a record.
     fn secret(
         &self,
         key: &Key,
@@ -273,15 +277,16 @@ impl KubernetesStore {
         match &written {
             Ok(_) => self.remove_parts(key, seen.as_ref(), Some(&spread)).await,
             Err(error) if error.leaves_doubt() => {}
-            // The same body may be there already, from a write whose answer was lost.
+            // The same body may already be stored, by a write whose response was lost. Keep its
+            // parts.
             Err(StoreError::Conflict { actual, .. }) if has_parts(actual, &spread) => {}
             Err(_) => parts::remove(&self.requests, key, &spread).await,
         }
         written
     }
 
-    /// Sends one conditional write until it is answered, and settles what an answer leaves open by reading
-    /// back and comparing with what was sent. The condition is in the request; no attempt is without it.
+    /// Sends a conditional write, with retries. If the outcome is unclear, reads the record back
+    /// and compares it with `body`. Every attempt carries the condition.
     async fn send(
         &self,
         key: &Key,
@@ -309,7 +314,8 @@ impl KubernetesStore {
                         Ok(found) => found,
                         Err(error) => return Err(in_doubt(key, doubt, error)),
                     };
-                    // What was in the way is gone again.
+                    // If the key is back at the expected version, the conflict is gone and the
+                    // write is retried.
                     if version_of(found.as_ref()) != *expected {
                         return self.settle(key, body, expected, found, doubt);
                     }
@@ -329,7 +335,7 @@ impl KubernetesStore {
         Err(in_doubt(key, doubt, self.requests.turned_away("write")))
     }
 
-    /// What a write came to whose condition does not hold any more.
+    /// Determines the result of a write whose condition no longer holds.
     fn settle(
         &self,
         key: &Key,
@@ -340,9 +346,9 @@ impl KubernetesStore {
     ) -> Result<Version, StoreError> {
         let actual = version_of(found.as_ref());
         match (found, doubt) {
-            // Bodies are never alike: the one that an earlier attempt was sent with is ours.
+            // Bodies are unique, so a matching one means that an earlier attempt succeeded.
             (Some(record), Some(_)) if record.body == *body => Ok(record.version),
-            // It may have been there, and was replaced since.
+            // An earlier attempt may have succeeded and then been overwritten.
             (_, Some(cause)) => {
                 Err(StoreError::Unanswered { key: key.clone(), source: Some(cause) })
             }
@@ -352,13 +358,14 @@ impl KubernetesStore {
         }
     }
 
-    /// The conflict with what is there now.
+    /// Reads the current version and builds the conflict error.
     async fn conflict(&self, key: &Key, expected: &Version) -> Result<StoreError, StoreError> {
         let actual = version_of(self.get(key).await?.as_ref());
         Ok(StoreError::Conflict { key: key.clone(), expected: expected.clone(), actual })
     }
 
-    /// Takes away the parts of a body that is current no more. What stays is found by the owner it names.
+    /// Removes the parts of a body that is no longer current. Any that remain are deleted with
+    /// their owner.
     async fn remove_parts(
         &self,
         key: &Key,
@@ -372,7 +379,7 @@ impl KubernetesStore {
     }
 }
 
-/// What an error means where an earlier attempt may have been carried out.
+/// Returns `error`, or `Unanswered` if an earlier attempt may have succeeded.
 fn in_doubt(key: &Key, doubt: Option<Cause>, error: StoreError) -> StoreError {
     match doubt {
         None => error,
@@ -389,7 +396,8 @@ impl RecordStore for KubernetesStore {
     async fn get(&self, key: &Key) -> Result<Option<Record>, StoreError> {
         self.estate.check_key(key)?;
         let name = secret_name(key);
-        // The parts of a body that was replaced meanwhile are gone: then the new body is the answer.
+        // If the body is replaced during the read, its old parts disappear. Retry to read the new
+        // body.
         let mut attempt = 1;
         loop {
             let Some(secret) = self.requests.get(&name).await? else {
@@ -444,7 +452,8 @@ impl RecordStore for KubernetesStore {
             match self.requests.delete(&name, &seen).await {
                 Ok(left) => {
                     self.used();
-                    // What has finalizers is only marked.
+                    // A Secret with finalizers is only marked for deletion, which `check_read`
+                    // reports.
                     if let Some(left) = left.filter(|it| it.metadata.deletion_timestamp.is_some()) {
                         self.estate.check_read(key, &left)?;
                     }
@@ -464,7 +473,8 @@ impl RecordStore for KubernetesStore {
                     }
                     let actual = version_of(found.as_ref());
                     return Err(match doubt {
-                        // Another Secret under the name: ours may have gone first.
+                        // The Secret that we expected is no longer there, so an earlier attempt may
+                        // have deleted it.
                         Some(cause) if !is_same_secret(&actual, &seen) => {
                             StoreError::Unanswered { key: key.clone(), source: Some(cause) }
                         }
@@ -498,7 +508,8 @@ impl RecordStore for KubernetesStore {
         Ok(self.read_all(prefix).await?.into_iter().collect())
     }
 
-    /// Whoever wrote a part names it in its record a moment later, or never.
+    /// A writer refers to a part in its record right after creating it, or never. An old
+    /// unreferenced part is therefore safe to delete.
     async fn sweep_leftovers(&self, before: i64) -> Result<usize, StoreError> {
         let old: Vec<String> = {
             let leftovers = self.leftovers();
@@ -516,7 +527,8 @@ impl RecordStore for KubernetesStore {
         self.estate.place.to_string()
     }
 
-    /// The API server has no listing without bodies that tells how large they are.
+    /// Listings always include the bodies, because a metadata-only listing would not give their
+    /// sizes.
     fn bulk_read(&self) -> BulkRead {
         BulkRead::WithList
     }

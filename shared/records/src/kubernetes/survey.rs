@@ -1,4 +1,4 @@
-//! What is in a namespace: our records and their parts, and other estates' records.
+//! Sorts a namespace's Secrets into this estate's records, extra parts, and other estates' records.
 
 use std::collections::HashMap;
 
@@ -9,17 +9,17 @@ use super::attribution::Attribution;
 use super::listing::all_secrets;
 use crate::{Key, StoreError};
 
-/// What a listing of the namespace shows.
+/// The classified Secrets of one listing.
 #[derive(Debug, Default)]
 pub(super) struct Survey {
     pub(super) records: Vec<(Key, Secret)>,
     pub(super) parts: HashMap<String, Secret>,
-    /// The estates of records that are another's, once for each record.
+    /// The estate name of each record that belongs to another estate.
     pub(super) foreign: Vec<String>,
 }
 
 impl KubernetesStore {
-    /// Lists the namespace and attributes everything in it.
+    /// Lists the namespace and classifies every Secret in it.
     pub(super) async fn survey(&self) -> Result<Survey, StoreError> {
         let keep = |mut secret: Secret| match self.estate.attribute(&secret) {
             Ok(Attribution::Unrelated) => None,
@@ -58,7 +58,8 @@ impl KubernetesStore {
                 Attribution::Unrelated => {}
             }
         }
-        // A copy is told as one: only without the original is the name what is wrong.
+        // Report a wrong name last. If the original Secret also exists, the duplicate is the better
+        // error.
         match misnamed {
             Some(refusal) => Err(refusal.into()),
             None => Ok(survey),

@@ -1,11 +1,13 @@
-//! Versions of Secrets: what a conditional write names, without reading anything again.
+//! Versions of Secrets. A version holds everything that a conditional write needs, so no extra read
+//! is required.
 
 use crate::Version;
 
-/// What a version says of the Secret that it was read from.
+/// The decoded content of a version token.
 ///
-/// The `resourceVersion` alone would do while etcd counts on. The `uid` beside it keeps a version from coming
-/// back where etcd was restored from a backup and counts again; the parts are there to be removed later.
+/// The `resourceVersion` alone is enough while etcd's counter only rises. The `uid` stops a version
+/// from recurring after etcd is restored from a backup. The parts are included so that they can be
+/// removed when the body is replaced.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct SecretVersion {
     pub(super) resource_version: String,
@@ -21,7 +23,7 @@ pub(super) struct PartsOf {
 }
 
 impl SecretVersion {
-    /// `RESOURCE_VERSION@UID`, and `+COUNT.DIGEST` after it where there are parts.
+    /// Encodes as `RESOURCE_VERSION@UID`, followed by `+COUNT.DIGEST` if there are parts.
     pub(super) fn to_version(&self) -> Version {
         let Self { resource_version, uid, parts } = self;
         Version::new(match parts {
@@ -30,7 +32,7 @@ impl SecretVersion {
         })
     }
 
-    /// `None` where the version is not one of this store.
+    /// Returns `None` if the version did not come from a Kubernetes store.
     pub(super) fn parse(version: &Version) -> Option<Self> {
         let (resource_version, rest) = version.as_str().split_once('@')?;
         let (uid, parts) = match rest.split_once('+') {

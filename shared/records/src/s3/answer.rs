@@ -1,58 +1,58 @@
-//! What came instead of success, whatever the operation.
+//! Classifies failed requests, independently of the operation.
 
 use std::error::Error as StdError;
 
 use aws_sdk_s3::error::{ProvideErrorMetadata, SdkError};
 use aws_sdk_s3::operation::RequestId;
 
-/// What came instead of success: the service's refusal, or why there is none.
+/// A failed request: the service's error response, or the reason why there was none.
 ///
-/// Bodies are in none of its parts.
+/// It never contains an object's body.
 #[derive(Debug)]
 pub(crate) struct Failure {
-    /// What it means for whoever sent the request.
+    /// What the failure means for the caller.
     pub(crate) meaning: Meaning,
     /// The status of the HTTP response, if one came.
     pub(crate) status: Option<u16>,
     /// The service's code, such as `NoSuchBucket`.
     pub(crate) code: Option<String>,
-    /// The service's words.
+    /// The service's error message.
     pub(crate) message: Option<String>,
-    /// The service's name for the request, which its support asks for.
+    /// The request ID, which AWS support asks for.
     pub(crate) request_id: Option<String>,
-    /// The error that the client made of it.
+    /// The SDK's error.
     pub(crate) source: Box<dyn StdError + Send + Sync>,
 }
 
 impl Failure {
-    /// Whether the service's code is this one.
+    /// Whether the service returned this error code.
     pub(crate) fn says(&self, code: &str) -> bool {
         self.code.as_deref() == Some(code)
     }
 }
 
-/// What a failure means for whoever sent the request.
+/// What a failure means for the caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Meaning {
     /// The request's condition does not hold: 412.
     Precondition,
     /// There is no such object: 404, but not because of the bucket.
     NoSuchKey,
-    /// Another conditional request for the key was under way: 409. The same request may be sent again.
+    /// Another conditional request for the key was in progress: 409. The request can be retried.
     ConcurrentRequest,
-    /// The service asks for fewer requests. It says so before it does anything, but a 503 may come from
-    /// elsewhere too, so a write that gets it is in doubt.
+    /// The service is throttling requests. S3 does that before acting, but a 503 can also come from
+    /// elsewhere, so a write may still have happened.
     Throttled,
-    /// No answer came, or one that says that the service failed: a write may have been done.
+    /// No response arrived, or the service reported an internal error. A write may have happened.
     Unanswered,
-    /// The request never left.
+    /// The request was never sent.
     NotSent,
-    /// The service has decided, and would decide the same again.
+    /// The service refused the request, and would refuse a retry too.
     Refused,
 }
 
 impl Meaning {
-    /// Whether a write that failed like this may have been done.
+    /// Whether a write that failed this way may still have happened.
     pub(crate) fn leaves_doubt(self) -> bool {
         matches!(self, Self::Throttled | Self::Unanswered)
     }
@@ -64,7 +64,7 @@ impl Meaning {
 }
 
 impl Failure {
-    /// An answer that came but could not be read.
+    /// The failure for a response that arrived but could not be read.
     pub(crate) fn unreadable(error: impl StdError + Send + Sync + 'static) -> Self {
         Self {
             meaning: Meaning::Unanswered,
@@ -103,7 +103,7 @@ fn meaning_of<E>(error: &SdkError<E>, status: Option<u16>, code: Option<&str>) -
         _ => {}
     }
     match (status, code) {
-        // Where the bucket itself is missing, nothing can be said of its keys.
+        // A missing bucket must not be mistaken for a missing key.
         (_, Some("NoSuchBucket")) => Meaning::Refused,
         (_, Some("SlowDown" | "ThrottlingException" | "Throttling" | "RequestLimitExceeded"))
         | (Some(429), _) => Meaning::Throttled,

@@ -23,20 +23,21 @@ pub struct S3Artifacts {
 }
 
 impl S3Artifacts {
-    /// The store below the connection's prefix. Sends nothing.
+    /// Creates a store under the connection's prefix. No request is sent.
     ///
     /// # Errors
     ///
-    /// [`StoreError::Unsuitable`] when S3 would not take the tags of the connection's settings.
+    /// [`StoreError::Unsuitable`] if S3 would reject the tags in the connection's settings.
     pub fn new(connection: S3Connection) -> Result<Self, StoreError> {
         Self::with_tags(connection, BTreeMap::new())
     }
 
-    /// The store whose writes carry `tags`. Tags of the connection's settings win over them.
+    /// Creates a store that sets `tags` on every object. Tags in the connection's settings take
+    /// precedence.
     ///
     /// # Errors
     ///
-    /// [`StoreError::Unsuitable`] when S3 would not take the tags.
+    /// [`StoreError::Unsuitable`] if S3 would reject the tags.
     pub fn with_tags(
         connection: S3Connection,
         tags: BTreeMap<String, String>,
@@ -44,7 +45,7 @@ impl S3Artifacts {
         Ok(Self { objects: Objects::new(connection, tags)? })
     }
 
-    /// The connection it was made with.
+    /// The store's connection.
     #[must_use]
     pub fn connection(&self) -> &S3Connection {
         &self.objects.connection
@@ -69,7 +70,7 @@ impl S3Artifacts {
         }
     }
 
-    /// Writes whatever is there. To repeat it is safe, since the last writer stays in any case.
+    /// Writes unconditionally. Retrying is safe, because the last write wins anyway.
     async fn overwrite(&self, key: &Key, content: Payload<'_>) -> Result<(), StoreError> {
         let name = self.objects.name(key)?;
         let mut retries = self.objects.retries();
@@ -91,7 +92,7 @@ impl ArtifactStore for S3Artifacts {
         self.write(key, Payload::Memory(&content), mode).await
     }
 
-    /// Sends the file in one request, so it may have up to 5 GB.
+    /// Sends the file in one request, which limits it to 5 GB.
     async fn put_file(&self, key: &Key, file: &Path, mode: PutMode) -> Result<(), StoreError> {
         let metadata = tokio::fs::metadata(file).await;
         let size =

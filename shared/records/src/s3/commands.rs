@@ -1,4 +1,4 @@
-//! Commands of the AWS CLI that mend a bucket, complete and quoted for a POSIX shell.
+//! Builds the AWS CLI commands for remedies, complete and quoted for a POSIX shell.
 
 use super::connection::S3Connection;
 use super::settings::S3Settings;
@@ -8,11 +8,12 @@ use super::settings::S3Settings;
 pub struct Commands {
     /// The bucket's name.
     pub bucket: String,
-    /// The account pinned as its owner: commands pin it too, so that they mend no other's bucket.
+    /// The expected owner's account ID. Commands pass it too, so that they cannot change another
+    /// account's bucket.
     pub owner: Option<String>,
-    /// The URL of another server than AWS.
+    /// The URL of an S3-compatible server, if AWS is not used.
     pub endpoint: Option<String>,
-    /// The URL of another KMS than that of AWS.
+    /// A custom KMS endpoint.
     pub kms_endpoint: Option<String>,
 }
 
@@ -23,7 +24,7 @@ impl Commands {
         Self::for_settings(connection.settings())
     }
 
-    /// The same, where there is no connection yet.
+    /// The commands for a bucket that has no connection yet.
     pub(super) fn for_settings(settings: &S3Settings) -> Self {
         Self {
             bucket: settings.bucket.clone(),
@@ -33,7 +34,7 @@ impl Commands {
         }
     }
 
-    /// A command of `aws s3api` on the bucket.
+    /// Builds an `aws s3api` command for the bucket.
     #[must_use]
     pub fn s3api(&self, operation: &str, arguments: &str) -> String {
         let mut command = format!("aws s3api {operation} --bucket {}", quote(&self.bucket));
@@ -51,16 +52,16 @@ impl Commands {
         command
     }
 
-    /// A command of `aws kms` on a key.
+    /// Builds an `aws kms` command for a key.
     #[must_use]
     pub fn kms(&self, operation: &str, key: &str) -> String {
         self.kms_quoted(operation, &quote(key), "")
     }
 
-    /// The same for a key that is a word of the shell already, and with arguments.
+    /// Like `kms`, but with extra arguments, and for a key that is already quoted for the shell.
     pub(super) fn kms_quoted(&self, operation: &str, key: &str, arguments: &str) -> String {
         let mut command = format!("aws kms {operation} --key-id {key}");
-        // A key's ARN says its region, and the command has to be sent there.
+        // The command must go to the key's own region, which its ARN names.
         if let Some(region) = region_of(key) {
             command.push_str(&format!(" --region {}", quote(region)));
         }
@@ -74,9 +75,9 @@ impl Commands {
         command
     }
 
-    /// The command that makes the bucket.
+    /// The command that creates the bucket.
     pub(super) fn create_bucket(&self, region: &str) -> String {
-        // The first region is the one that may not be named.
+        // S3 rejects us-east-1 as a location constraint.
         let place = match region {
             "us-east-1" => String::new(),
             region => format!("--create-bucket-configuration LocationConstraint={region}"),
@@ -85,7 +86,7 @@ impl Commands {
         unowned.s3api("create-bucket", &place)
     }
 
-    /// The command that makes a key and prints its ARN.
+    /// The command that creates a KMS key and prints its ARN.
     pub(super) fn create_key(&self) -> String {
         let mut command = "aws kms create-key --query KeyMetadata.Arn --output text".to_owned();
         if let Some(endpoint) = &self.kms_endpoint {
@@ -94,7 +95,7 @@ impl Commands {
         command
     }
 
-    /// The ARN of the bucket, in the partition of AWS that most accounts are in.
+    /// The bucket's ARN. A bucket that is given by name is assumed to be in the `aws` partition.
     #[must_use]
     pub fn bucket_arn(&self) -> String {
         match self.bucket.starts_with("arn:") {
@@ -113,8 +114,8 @@ pub(super) fn region_of(arn: &str) -> Option<&str> {
     parts.nth(2).filter(|region| !region.is_empty())
 }
 
-/// The command that gives an identity one permission. Where the principal is not known, the one that says who
-/// it is.
+/// The command that grants an identity one permission. If the principal is unknown, returns the
+/// command that shows the current identity instead.
 pub(super) fn allow(principal: Option<&str>, action: &str, resource: &str) -> String {
     let policy = serde_json::json!({
         "Version": "2012-10-17",
@@ -134,7 +135,7 @@ pub(super) fn allow(principal: Option<&str>, action: &str, resource: &str) -> St
     }
 }
 
-/// The principal that a grant can be given to: of a session, its role.
+/// The principal to name in a KMS grant. For an assumed-role session, that is the role.
 pub(super) fn grantee(principal: &str) -> Option<String> {
     let account = principal.split(':').nth(4)?;
     let partition = principal.split(':').nth(1)?;
@@ -167,7 +168,7 @@ pub(super) fn boundary_of(principal: &str) -> Option<String> {
     })
 }
 
-/// What a principal's ARN names that policies can be attached to.
+/// The IAM role or user behind a principal's ARN, to which policies can be attached.
 enum Identity<'a> {
     Role(&'a str),
     User(&'a str),
@@ -186,7 +187,7 @@ impl<'a> Identity<'a> {
         resource.strip_prefix("user/").and_then(last).map(Self::User)
     }
 
-    /// The words of the command line for it.
+    /// The identity's kind, its CLI option and its name, for `aws iam` commands.
     fn words(&self) -> (&'static str, &'static str, &'a str) {
         match self {
             Self::Role(name) => ("role", "--role-name", name),
@@ -195,7 +196,7 @@ impl<'a> Identity<'a> {
     }
 }
 
-/// A word of a POSIX shell.
+/// Quotes a word for a POSIX shell if necessary.
 pub(super) fn quote(word: &str) -> String {
     let is_plain = |c: char| {
         c.is_ascii_alphanumeric()

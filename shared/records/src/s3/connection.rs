@@ -1,4 +1,4 @@
-//! The clients of the services that a store in a bucket talks to.
+//! The S3, KMS and STS clients of a store in a bucket.
 
 use std::fmt;
 use std::sync::Arc;
@@ -19,8 +19,8 @@ use crate::StoreError;
 
 /// A bucket with the clients to reach it. Clones share connections and everything else.
 ///
-/// Region, credentials, HTTP client and time come from the SDK configuration that is handed in; this crate
-/// reads no environment.
+/// The region, credentials, HTTP client and time come from the caller's SDK configuration. This crate does not read the
+/// environment.
 #[derive(Clone)]
 pub struct S3Connection {
     settings: Arc<S3Settings>,
@@ -28,7 +28,7 @@ pub struct S3Connection {
     inner: Arc<Inner>,
 }
 
-/// What connections to other prefixes of the bucket share.
+/// The state that is shared with connections to other prefixes of the bucket.
 struct Inner {
     other_server: Option<String>,
     has_kms: bool,
@@ -40,15 +40,16 @@ struct Inner {
     clock: ServerClock,
 }
 
-/// Without credentials.
+/// Omits the credentials.
 impl fmt::Debug for S3Connection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("S3Connection").field("settings", &self.settings).finish()
     }
 }
 
-/// The server that the SDK's client of a service talks to, where that is another than AWS: set for the service alone
-/// (such as `AWS_ENDPOINT_URL_S3`, `services` in a profile), or for every one. What code has set comes first, as there.
+/// The custom endpoint that the SDK would use for a service, if any. It can be set for that service
+/// (`AWS_ENDPOINT_URL_S3`, or `services` in a profile) or for all services. As in the SDK, an endpoint that was set in
+/// code takes precedence.
 fn endpoint_of(sdk: &SdkConfig, service: &str) -> Option<String> {
     let every_service = || sdk.endpoint_url().map(ToOwned::to_owned);
     if sdk.get_origin("endpoint_url").is_client_config() {
@@ -65,28 +66,28 @@ fn endpoint_of(sdk: &SdkConfig, service: &str) -> Option<String> {
 }
 
 impl S3Connection {
-    /// Makes the clients. Sends nothing.
+    /// Creates the clients. No request is sent.
     ///
     /// # Errors
     ///
-    /// [`StoreError::Unsuitable`] when the settings name something that records cannot be kept in, such as a
-    /// multi-region access point, and [`StoreError::Refused`] when no region is known where one is needed.
+    /// [`StoreError::Unsuitable`] if the settings name something that cannot hold records, such as a multi-region
+    /// access point, and [`StoreError::Refused`] if a region is needed but none is configured.
     pub fn new(settings: S3Settings, sdk: &SdkConfig) -> Result<Self, StoreError> {
         let settings = settings.checked()?;
         let endpoint = settings.endpoint.clone().or_else(|| endpoint_of(sdk, "S3"));
-        // A key that another server names is none that AWS knows.
+        // The keys of an S3-compatible server do not exist in AWS KMS.
         let has_kms = endpoint.is_none()
             || settings.kms_endpoint.is_some()
             || endpoint_of(sdk, "KMS").is_some();
         let region = settings.region.clone().or_else(|| sdk.region().map(ToString::to_string));
         let region = match (region, &endpoint) {
             (Some(region), _) => region,
-            // Other servers have one region, whatever it is called.
+            // S3-compatible servers have a single region, so its name does not matter.
             (None, Some(_)) => "us-east-1".to_owned(),
             (None, None) => return Err(failure::no_region(&settings)),
         };
-        // Retries are this crate's own: between two attempts at a conditional write it has to look whether
-        // the first was done, and a throttled answer has to slow down the other requests too.
+        // This crate does its own retries. Before it repeats a conditional write it must check whether the first
+        // attempt succeeded, and a throttled response must slow down the other requests too.
         let retries = RetryConfig::disabled();
         let timeouts = TimeoutConfig::builder()
             .connect_timeout(settings.timeouts.connect)
@@ -102,12 +103,12 @@ impl S3Connection {
         let mut kms = aws_sdk_kms::config::Builder::from(&sdk);
         let mut sts = aws_sdk_sts::config::Builder::from(&sdk);
         if endpoint.is_some() {
-            // Many other servers refuse the checksums that S3 has come to take with every request.
+            // Many S3-compatible servers reject the checksums that the SDK now sends with every request.
             s3 = s3
                 .request_checksum_calculation(RequestChecksumCalculation::WhenRequired)
                 .response_checksum_validation(ResponseChecksumValidation::WhenRequired);
         }
-        // Where nothing is set, the SDK configuration's own stays.
+        // Override an endpoint only if the settings have one. Otherwise keep the SDK configuration's.
         if settings.endpoint.is_some() {
             s3.set_endpoint_url(settings.endpoint.clone());
         }
@@ -130,11 +131,11 @@ impl S3Connection {
         Ok(Self { settings: Arc::new(settings), honesty: Arc::default(), inner: Arc::new(inner) })
     }
 
-    /// The same clients, and the same bound on requests at once, with `prefix` in the place of this one's.
+    /// Returns a connection for another prefix, which shares this one's clients and concurrency limit.
     ///
     /// # Errors
     ///
-    /// [`StoreError::Unsuitable`] when no key can begin with the prefix.
+    /// [`StoreError::Unsuitable`] if no valid key can start with the prefix.
     pub fn at_prefix(&self, prefix: impl Into<String>) -> Result<Self, StoreError> {
         let settings = S3Settings { prefix: prefix.into(), ..S3Settings::clone(&self.settings) };
         Ok(Self {
@@ -144,25 +145,25 @@ impl S3Connection {
         })
     }
 
-    /// What it was made with, the prefix in its one form: empty, or ending in `/`.
+    /// The connection's settings. The prefix is normalized: it is empty or ends in `/`.
     #[must_use]
     pub fn settings(&self) -> &S3Settings {
         &self.settings
     }
 
-    /// Where this is, for messages: `s3://bucket/prefix`.
+    /// The location for messages: `s3://bucket/prefix`.
     #[must_use]
     pub fn location(&self) -> String {
         self.settings.location()
     }
 
-    /// The URL of the server, where it is another than AWS.
+    /// The server's custom endpoint, or `None` for AWS.
     #[must_use]
     pub fn other_server(&self) -> Option<&str> {
         self.inner.other_server.as_deref()
     }
 
-    /// Whether the server's keys are in a KMS that can be asked.
+    /// Whether there is a KMS in which the server's keys can be looked up.
     pub(super) fn has_kms(&self) -> bool {
         self.inner.has_kms
     }
@@ -179,13 +180,13 @@ impl S3Connection {
         &self.inner.pace
     }
 
-    /// The bucket's name, as requests want it.
+    /// The bucket's name, as used in requests.
     #[must_use]
     pub fn bucket(&self) -> &str {
         &self.settings.bucket
     }
 
-    /// The account that every request has to name as the bucket's owner, where one is pinned.
+    /// The account that every request requires to own the bucket, if one is configured.
     #[must_use]
     pub fn expected_bucket_owner(&self) -> Option<String> {
         self.settings.expected_bucket_owner.clone()
@@ -197,29 +198,29 @@ impl S3Connection {
         self.inner.s3.config().region().map(ToString::to_string)
     }
 
-    /// Whether the service has accepted a request that named the pinned owner, so that the owner is right.
+    /// Whether the service has accepted a request with the expected owner, which proves that the owner is correct.
     pub(crate) fn owner_has_passed(&self) -> bool {
         self.inner.owner_passed.load(Ordering::Relaxed)
     }
 
-    /// The service has accepted a request that named the pinned owner.
+    /// Notes that the service has accepted a request with the expected owner.
     pub(crate) fn owner_passes(&self) {
         self.inner.owner_passed.store(true, Ordering::Relaxed);
     }
 
-    /// The client of S3. It does not retry by itself.
+    /// The S3 client. Its automatic retries are disabled.
     #[must_use]
     pub fn s3(&self) -> &aws_sdk_s3::Client {
         &self.inner.s3
     }
 
-    /// The client of KMS.
+    /// The KMS client.
     #[must_use]
     pub fn kms(&self) -> &aws_sdk_kms::Client {
         &self.inner.kms
     }
 
-    /// The client of STS.
+    /// The STS client.
     #[must_use]
     pub fn sts(&self) -> &aws_sdk_sts::Client {
         &self.inner.sts

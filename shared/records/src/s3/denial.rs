@@ -1,15 +1,15 @@
-//! Who was denied what, from the words of a denial.
+//! Parses the principal, action, resource and policy from an AWS access-denied message.
 //!
-//! AWS has one code for every denial, and says the rest in its message alone. The message's documented forms are
-//! read here, and nothing else: what does not match is a denial of which nothing is known.
+//! AWS uses one error code for all denials, and gives the details only in the message. Only the documented message
+//! formats are parsed. Any other message counts as a denial without details.
 
 use crate::service_refusal::{Blame, BlameKind, Denial, PolicyKind};
 
-/// The form that KMS's answer takes when it discloses nothing, not even the action.
+/// The KMS message that discloses no details, not even the action.
 const UNDISCLOSED_KEY: &str = "The ciphertext refers to a customer master key that does not exist, \
                                does not exist in this region, or you are not allowed to access.";
 
-/// Reads the message of a denial; `None` where it has none of the documented forms.
+/// Parses a denial's message. Returns `None` if it has none of the documented formats.
 pub(super) fn parse(message: &str) -> Option<Denial> {
     if message.trim() == UNDISCLOSED_KEY {
         return Some(Denial {
@@ -42,7 +42,7 @@ pub(super) fn parse(message: &str) -> Option<Denial> {
     })
 }
 
-/// A service and one of its actions, without spaces.
+/// Whether the text has the form `service:Action`.
 fn is_action(text: &str) -> bool {
     let letters = |text: &str| {
         !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
@@ -50,7 +50,8 @@ fn is_action(text: &str) -> bool {
     text.split_once(':').is_some_and(|(service, name)| letters(service) && letters(name))
 }
 
-/// An ARN, in quotes or not, and what follows it. Keys of objects may have spaces, but then they are in quotes.
+/// Splits off a leading ARN, which may be quoted, from the rest of the text. An ARN is quoted if its object key
+/// contains spaces.
 fn resource(text: &str) -> (Option<&str>, &str) {
     if let Some(quoted) = text.strip_prefix('"') {
         return match quoted.split_once("\" ") {

@@ -1,10 +1,10 @@
-//! How a denial is mended: at the policy that is to blame, by whoever may change it.
+//! Remedies for denials. Each names the policy that caused the denial, and who can change it.
 
 use super::commands::{self, Commands, quote};
 use crate::contract::Remedy;
 use crate::service_refusal::{BlameKind, Denial, PolicyKind};
 
-/// What to do about a denial on a bucket or its objects.
+/// The remedy for a denial on a bucket or its objects.
 pub(super) fn bucket_remedy(denial: &Denial, commands: &Commands) -> Remedy {
     let Some(blame) = &denial.blame else {
         return unblamed(denial, commands);
@@ -24,7 +24,7 @@ pub(super) fn bucket_remedy(denial: &Denial, commands: &Commands) -> Remedy {
     }
 }
 
-/// What to do about a denial of the use of a key.
+/// The remedy for a denial on a KMS key.
 pub(super) fn key_remedy(denial: &Denial, commands: &Commands) -> Remedy {
     let of_bucket = key_of_bucket(commands);
     let key = denial.resource.as_deref().map_or(of_bucket, quote);
@@ -72,7 +72,7 @@ pub(super) fn key_remedy(denial: &Denial, commands: &Commands) -> Remedy {
     }
 }
 
-/// The key that the bucket names, for commands where the service did not say which one it is.
+/// A shell substitution that looks up the bucket's KMS key, for errors that do not name the key.
 pub(super) fn key_of_bucket(commands: &Commands) -> String {
     let read = commands.s3api(
         "get-bucket-encryption",
@@ -82,7 +82,7 @@ pub(super) fn key_of_bucket(commands: &Commands) -> String {
     format!("\"$({read})\"")
 }
 
-/// Denied, and nobody says by what.
+/// The remedy for a denial that names no policy.
 fn unblamed(denial: &Denial, commands: &Commands) -> Remedy {
     let Some(action) = &denial.action else {
         return Remedy::command(
@@ -98,7 +98,8 @@ fn unblamed(denial: &Denial, commands: &Commands) -> Remedy {
     Remedy::command(advice, commands::allow(denial.principal.as_deref(), action, &resource))
 }
 
-/// The policies that are about identities, organizations and networks, whatever the service.
+/// The remedy for identity, organization and VPC endpoint policies, which work the same way for
+/// every service.
 fn other_remedy(denial: &Denial, service: &str) -> Remedy {
     let action = denial.action.as_deref().unwrap_or("it");
     let principal = denial.principal.as_deref();

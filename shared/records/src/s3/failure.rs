@@ -1,10 +1,10 @@
-//! Names the cause of what a service refused.
+//! Converts a failed request to a store error that names its cause.
 //!
-//! Codes decide where there are codes. What AWS says in words alone, such as the policy that denies, is read in
-//! `denial`, and whatever does not match is a cause with less detail, never another cause.
+//! The error code decides if there is one. Details that AWS gives only in the message, such as the denying policy, are
+//! parsed in `denial`. An unrecognized message gives the same cause with less detail, never a different cause.
 //!
-//! Keys come first: S3 answers for KMS too, and a denial of the key is no denial of the bucket, nor a sign that the
-//! bucket is somebody else's.
+//! KMS causes are checked first, because S3 also relays the errors of KMS. A denial on the key must not be reported as
+//! a denial on the bucket, or as a wrong bucket owner.
 
 use std::error::Error as StdError;
 use std::fmt;
@@ -22,21 +22,21 @@ use crate::contract::Remedy;
 use crate::service_refusal::{Denial, KeyProblem, RefusalCause, ServiceRefusal};
 use crate::{Key, StoreError};
 
-/// What was asked of the service.
+/// The request that failed.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Request<'a> {
-    /// The operation, in the service's own words: `GetObject`.
+    /// The service's name for the operation, such as `GetObject`.
     pub(crate) operation: &'static str,
-    /// The key it was for, where it was for one.
+    /// The key that the request was for, if any.
     pub(crate) key: Option<&'a Key>,
     /// Whether it would have changed something.
     pub(crate) is_write: bool,
 }
 
-/// The error that a caller gets for a failure that is final.
+/// Builds the store error for a failure that will not be retried.
 ///
-/// Absence and conflicts are told apart before: what comes here is neither, unless its meaning is
-/// unexpected for the operation.
+/// Callers handle missing keys and conflicts first. Those reach this function only if they are unexpected for the
+/// operation.
 pub(crate) fn named(
     connection: &S3Connection,
     request: Request<'_>,
@@ -48,7 +48,7 @@ pub(crate) fn named(
         let root = format!("s3://{} ({remedy})", connection.bucket());
         return StoreError::RootMissing { root };
     }
-    // A write that may have been done is told as such, whatever the cause.
+    // A write that may have happened is reported as `Unanswered`, whatever the cause.
     let in_doubt = request.key.filter(|_| request.is_write && failure.meaning.leaves_doubt());
     match (cause(connection, request, &failure), in_doubt) {
         (Some(cause), None) => {
@@ -117,7 +117,7 @@ fn cause(
             | "AuthorizationHeaderMalformed"
             | "IllegalLocationConstraintException",
         ) => RefusalCause::OtherRegion { asked: connection.region() },
-        // A HEAD has no body to say a code in.
+        // A HEAD response has no body, and therefore no error code.
         None if failure.status == Some(301) => {
             RefusalCause::OtherRegion { asked: connection.region() }
         }
@@ -130,14 +130,14 @@ fn cause(
     })
 }
 
-/// What is said of the key: by S3, which answers for KMS with codes of its own, or by KMS itself.
+/// Recognizes KMS errors, whether they come from KMS itself or are relayed by S3 under its own codes.
 fn key_cause(request: Request<'_>, code: Option<&str>, words: &str) -> Option<RefusalCause> {
     let of_kms = action(request.operation).starts_with("kms:");
     let code = code?;
     let kms_code = match code.strip_prefix("KMS.") {
         Some(code) => code,
         None if of_kms => code,
-        // S3 has one code for a denial of its own and one of the key; the action in its words tells them apart.
+        // S3 uses one code for denials on the bucket and on the key. The action in the message distinguishes them.
         None if code == "AccessDenied" => {
             let denial = denial::parse(words)?;
             let is_key = denial.action.as_deref().is_some_and(|action| action.starts_with("kms:"));
@@ -162,7 +162,7 @@ fn key_cause(request: Request<'_>, code: Option<&str>, words: &str) -> Option<Re
     })
 }
 
-/// KMS has one code for every state in which a key does nothing, and names the state in its words.
+/// KMS uses one error code for all unusable key states, and names the state in the message.
 fn state(words: &str) -> KeyProblem {
     let words = words.trim_end().trim_end_matches('.');
     if words.ends_with(" is pending deletion") {
@@ -172,7 +172,7 @@ fn state(words: &str) -> KeyProblem {
     KeyProblem::InvalidState { state }
 }
 
-/// The ARN of a key among words.
+/// Finds a KMS key's ARN in a message.
 fn key_arn(words: &str) -> Option<String> {
     let word = |c: char| c.is_ascii_whitespace() || matches!(c, '\'' | '"' | ',');
     let is_key = |word: &&str| {
@@ -182,8 +182,9 @@ fn key_arn(words: &str) -> Option<String> {
     words.split(word).find(is_key).map(|arn| arn.trim_end_matches('.').to_owned())
 }
 
-/// A denial. Where it names neither action nor policy, no request has passed with this owner yet, and an owner is
-/// pinned, the owner may be the reason: S3 answers a wrong owner and an unknown guest alike.
+/// Classifies a denial. S3 gives the same bare response for a wrong expected owner as for an identity that has no
+/// access. So the owner is suspected if the message has no details, an expected owner is set, and no request has
+/// succeeded with it yet.
 fn denied(connection: &S3Connection, request: Request<'_>, words: &str) -> RefusalCause {
     if let Some(denial) = denial::parse(words) {
         return RefusalCause::AccessDenied(denial);
@@ -207,7 +208,7 @@ fn denied(connection: &S3Connection, request: Request<'_>, words: &str) -> Refus
     }
 }
 
-/// The client has no credentials, or none that are good: it says so by types of its own.
+/// Detects missing credentials, which the SDK reports as its own error type in the source chain.
 fn credentials_problem(error: &(dyn StdError + 'static)) -> Option<RefusalCause> {
     let mut next = Some(error);
     while let Some(error) = next {
@@ -222,7 +223,7 @@ fn credentials_problem(error: &(dyn StdError + 'static)) -> Option<RefusalCause>
     None
 }
 
-/// The action that IAM knows an operation by.
+/// The IAM action that authorizes an operation.
 fn action(operation: &str) -> String {
     let action = match operation {
         "HeadObject" => "GetObject",
@@ -258,12 +259,12 @@ fn refusal(
         remedy: remedy(&cause, &commands),
         cause,
         said: said(&failure),
-        // Where there was an answer, the client's error says less than its words.
+        // If a response arrived, its message says more than the SDK's error.
         source: failure.status.is_none().then_some(failure.source),
     }
 }
 
-/// The service's code and words, and its name for the request, which its support asks for.
+/// Formats the service's error code, message and request ID. AWS support asks for the ID.
 fn said(failure: &Failure) -> Option<String> {
     let status = failure.status.map(|status| format!("status {status}"));
     let code = failure.code.clone().or(status)?;
@@ -272,7 +273,7 @@ fn said(failure: &Failure) -> Option<String> {
     Some(parts.into_iter().flatten().collect::<Vec<_>>().join(", "))
 }
 
-/// What the service said, in its own words, where nothing more is known.
+/// The service's own error text, for a failure whose cause is not recognized.
 #[derive(Debug)]
 struct Answer {
     said: String,

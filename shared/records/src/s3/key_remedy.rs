@@ -1,12 +1,12 @@
-//! How a key that cannot be used is mended. Never by a policy: nobody was denied anything.
+//! Remedies for an unusable KMS key. None involves a policy, because this is not a permissions
+//! problem.
 
 use super::commands::{Commands, quote};
 use super::denied_remedy::key_of_bucket;
 use crate::contract::Remedy;
 use crate::service_refusal::KeyProblem;
 
-/// What to do about a key that cannot be used, with the commands. Without a key, it is the one that the bucket
-/// names.
+/// The remedy for an unusable key. If `key` is `None`, the commands look up the bucket's key.
 pub(super) fn remedy(key: Option<&str>, problem: &KeyProblem, commands: &Commands) -> Remedy {
     let key = &key.map_or_else(|| key_of_bucket(commands), quote);
     let kms = |operation: &str, arguments: &str| commands.kms_quoted(operation, key, arguments);
@@ -49,7 +49,7 @@ pub(super) fn remedy(key: Option<&str>, problem: &KeyProblem, commands: &Command
             ),
         },
         KeyProblem::NotFound => {
-            // The key's ARN is put in by the shell, so the JSON stands in double quotes.
+            // The shell must expand `$KEY`, so the JSON goes in double quotes.
             let encryption = serde_json::json!({
                 "Rules": [{
                     "ApplyServerSideEncryptionByDefault":

@@ -1,4 +1,4 @@
-//! Pages of a list, and the keys in them.
+//! Collects and validates the pages of a listing.
 
 use aws_sdk_s3::operation::list_objects_v2::ListObjectsV2Output;
 use aws_sdk_s3::types::EncodingType;
@@ -12,7 +12,7 @@ use crate::{Key, MAX_KEY_LENGTH, StoreError, Version};
 /// The most keys that S3 returns in one page.
 pub(super) const PAGE_SIZE: i32 = 1000;
 
-/// One line of a list.
+/// One entry in a listing.
 #[derive(Debug)]
 pub(super) struct Listed {
     pub(super) key: Key,
@@ -32,7 +32,7 @@ impl<'a> Pages<'a> {
         Self { connection, token: None, listed: Vec::new() }
     }
 
-    /// Adds a page; answers the token of the next.
+    /// Adds a page, and returns the continuation token if another follows.
     pub(super) fn add(&mut self, page: &ListObjectsV2Output) -> Result<Option<String>, StoreError> {
         let decodes = page.encoding_type() == Some(&EncodingType::Url);
         for object in page.contents() {
@@ -47,7 +47,7 @@ impl<'a> Pages<'a> {
             let Some(text) = name.strip_prefix(self.connection.settings().prefix.as_str()) else {
                 return Err(self.corrupt("its listing contains a key outside the requested prefix"));
             };
-            // What no store writes, such as the empty objects that stand for folders elsewhere.
+            // Skip objects that no store writes, such as the empty folder markers of other tools.
             let Ok(key) = Key::new(text) else { continue };
             if probing::is_probe(&key) {
                 continue;
@@ -77,7 +77,7 @@ impl<'a> Pages<'a> {
         self.listed.len()
     }
 
-    /// All that was listed, in order and once.
+    /// Returns the entries, sorted by key and without duplicates.
     pub(super) fn finish(self) -> Vec<Listed> {
         let mut listed = self.listed;
         // S3 lists in this order; other servers may not.
@@ -97,17 +97,18 @@ impl<'a> Pages<'a> {
     }
 }
 
-/// Whether any key starts with this text.
+/// Whether a valid key can start with this text.
 pub(super) fn may_begin_a_key(prefix: &str) -> bool {
     let mut segments = prefix.split('/');
-    // The last segment may go on.
+    // The last segment may be incomplete.
     let last = segments.next_back().unwrap_or_default();
     prefix.len() <= MAX_KEY_LENGTH
         && !last.contains('\0')
         && segments.all(|segment| segment_fault(segment).is_none())
 }
 
-/// The text that was encoded as the part of a URL, with `+` for spaces; `None` when it is not UTF-8.
+/// Decodes URL-encoded text in which `+` is a space. Returns `None` for an invalid escape or
+/// invalid UTF-8.
 fn decoded(text: &str) -> Option<String> {
     crate::percent::decode(&text.replace('+', " "))
 }

@@ -1,18 +1,18 @@
-//! The stores in a bucket of S3, or of a server that speaks its protocol.
+//! Stores in a bucket of S3 or of an S3-compatible server.
 //!
-//! | room | what it does |
+//! | module | responsibility |
 //! |---|---|
-//! | `settings` | what is configured, and which of it is refused |
-//! | `connection` | the clients, made from settings and an SDK configuration that is handed in |
+//! | `settings` | the settings and their validation |
+//! | `connection` | the clients, built from the settings and the caller's SDK configuration |
 //! | `records`, `artifacts` | the stores |
-//! | `settling` | conditional writes whose answer may be lost |
-//! | `objects`, `listing` | the requests, each one call, and the pages of lists |
-//! | `pacing` | how many requests are under way, and when one is sent again |
-//! | `probing` | whether another server keeps its conditions |
-//! | `answer`, `failure` | what came instead of success, and the name of its cause |
-//! | `denial` | who was denied what, from the words of a denial |
-//! | `denied_remedy`, `key_remedy`, `commands` | what mends it |
-//! | `contract` | what the bucket and its key must guarantee |
+//! | `settling` | conditional writes whose response may be lost |
+//! | `objects`, `listing` | individual requests, and the pages of listings |
+//! | `pacing` | the concurrency limit and the retry schedule |
+//! | `probing` | tests whether an S3-compatible server enforces conditions |
+//! | `answer`, `failure` | classify failed requests and name their causes |
+//! | `denial` | parses access-denied messages |
+//! | `denied_remedy`, `key_remedy`, `commands` | remedies and their commands |
+//! | `contract` | checks the settings of the bucket and its KMS key |
 
 mod answer;
 mod artifacts;

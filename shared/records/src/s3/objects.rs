@@ -1,4 +1,4 @@
-//! The requests: each is one call of the service, with everything that is configured for all of them.
+//! The individual S3 requests, with the settings that apply to all of them.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -23,14 +23,14 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use crate::artifact_store::slice;
 use crate::{Key, KeyFault, MAX_KEY_LENGTH, StoreError, Version};
 
-/// What a body above 1 MiB gets to be sent in, at the least: a slow line's bytes per second.
+/// The slowest upload speed to allow for, in bytes per second. A write's timeout grows with its size at this rate.
 const SLOW_LINE: u64 = 128 * 1024;
 
 /// The objects below a connection's prefix.
 #[derive(Clone, Debug)]
 pub(super) struct Objects {
     pub(super) connection: S3Connection,
-    /// As a request has them: `a=b&c=d`.
+    /// The tags in the form of the request header: `a=b&c=d`.
     tagging: Option<String>,
 }
 
@@ -40,12 +40,12 @@ pub(super) struct Object {
     pub(super) version: Version,
 }
 
-/// What a write expects to find.
+/// The precondition of a write.
 #[derive(Clone, Debug)]
 pub(super) enum Condition {
-    /// Nothing.
+    /// The object must not exist.
     Absent,
-    /// An object of this version.
+    /// The object must have this version.
     Is(Version),
 }
 
@@ -63,7 +63,7 @@ impl Condition {
 }
 
 impl Objects {
-    /// Objects whose writes carry `tags`; the connection's win over them.
+    /// Every write sets `tags`. Tags in the connection's settings take precedence.
     pub(super) fn new(
         connection: S3Connection,
         mut tags: BTreeMap<String, String>,
@@ -80,7 +80,7 @@ impl Objects {
         Ok(Self { connection, tagging })
     }
 
-    /// The object's whole name in the bucket.
+    /// The object's full key in the bucket, including the prefix.
     pub(super) fn name(&self, key: &Key) -> Result<String, StoreError> {
         let prefix = &self.connection.settings().prefix;
         let limit = MAX_KEY_LENGTH.saturating_sub(prefix.len());
@@ -145,7 +145,7 @@ impl Objects {
         Ok(Object { body, version })
     }
 
-    /// Sends one write. `None` writes whatever is there.
+    /// Sends one PUT, without retries. It is unconditional if `condition` is `None`.
     pub(super) async fn put_once<'a>(
         &self,
         name: &str,
@@ -175,7 +175,7 @@ impl Objects {
         result
     }
 
-    /// Sends one removal. `None` removes whatever is there.
+    /// Sends one DELETE, without retries. It is unconditional if `expected` is `None`.
     pub(super) async fn delete_once(
         &self,
         name: &str,
@@ -197,7 +197,7 @@ impl Objects {
         result
     }
 
-    /// Every object whose key starts with `prefix`, in the order of the keys' bytes.
+    /// Lists the objects whose keys start with `prefix`, sorted bytewise by key.
     pub(super) async fn list(&self, prefix: &str) -> Result<Vec<Listed>, StoreError> {
         self.list_first(prefix, usize::MAX).await
     }
@@ -248,13 +248,13 @@ impl Objects {
         Ok(sent?)
     }
 
-    /// Attempts at one request: none begins when three answers could have come.
+    /// The retry budget for one request. Retrying stops after three times the response timeout.
     pub(super) fn retries(&self) -> Retries {
         Retries::within(self.connection.settings().timeouts.answer * 3)
     }
 
-    /// One attempt to see what is under a key, for a write that has attempts of its own. It returns the object's version, and
-    /// whether the object has the content `written`.
+    /// Reads an object once, without retries, for a write that does its own retrying. Returns the object's version, and
+    /// whether its content equals `written`.
     pub(super) async fn look(
         &self,
         name: &str,
@@ -280,7 +280,7 @@ impl Objects {
         Ok((version, written.equals(output.body).await?))
     }
 
-    /// Sends a request that changes nothing until it is answered, or has failed often enough.
+    /// Sends a read-only request, and retries temporary failures until the budget is used up.
     async fn retried<T, O>(&self, attempt: impl Fn() -> O) -> Result<T, Failure>
     where
         O: Future<Output = Result<T, Failure>>,
@@ -301,13 +301,13 @@ impl Objects {
         }
     }
 
-    /// What an answer says of the pace, and of the pinned owner.
+    /// Updates the concurrency limit from a response, and notes whether it confirms the expected owner.
     fn tell<T>(&self, turn: super::pacing::Turn<'_>, result: &Result<T, Failure>) {
         match result.as_ref().map_err(|failure| failure.meaning) {
             Err(Meaning::Throttled) => turn.throttled(),
             Err(meaning) if meaning.leaves_doubt() => drop(turn),
             Err(Meaning::Refused | Meaning::NotSent) => turn.answered(),
-            // The bucket was looked into, so its owner is the one that is pinned.
+            // S3 accessed the bucket, so the expected owner is correct.
             _ => {
                 self.connection.owner_passes();
                 turn.answered();
@@ -325,7 +325,7 @@ impl Objects {
         failure::named(&self.connection, Request { operation, key, is_write }, failure)
     }
 
-    /// More time for what takes more to send.
+    /// Extends the timeout in proportion to the size of the upload.
     fn time_for(&self, size: u64) -> aws_sdk_s3::config::Builder {
         let timeouts = &self.connection.settings().timeouts;
         let answer = timeouts.answer + Duration::from_secs(size / SLOW_LINE);
@@ -335,7 +335,7 @@ impl Objects {
     }
 }
 
-/// An `ETag` without the quotes around it, which some servers leave out of lists.
+/// Converts an `ETag` to a version. The quotes are removed, because some servers omit them in listings.
 pub(super) fn version_of(etag: Option<&str>) -> Result<Version, Failure> {
     match etag.map(unquoted) {
         Some(etag) if !etag.is_empty() => Ok(Version::new(etag)),
@@ -355,7 +355,7 @@ pub(super) fn quoted(version: &Version) -> String {
 #[error("the response has no ETag, which conditional writes require")]
 struct NoVersion;
 
-/// As the part of a query: every byte but letters, digits and `-._~` as `%HH`.
+/// Encodes text for a URL query: every byte except letters, digits and `-._~` becomes `%HH`.
 fn encoded(text: &str) -> String {
     const ESCAPED: &AsciiSet =
         &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');

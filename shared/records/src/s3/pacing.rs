@@ -1,4 +1,4 @@
-//! How many requests are under way at once, and when a failed one is sent again.
+//! The adaptive limit on concurrent requests, and the retry schedule.
 
 use std::hash::{BuildHasher, RandomState};
 use std::num::NonZeroUsize;
@@ -10,11 +10,11 @@ use tokio::time::Instant;
 
 use super::answer::Meaning;
 
-/// Requests at once, per core, where nothing else is set.
+/// The default number of concurrent requests per core.
 const PER_CORE: usize = 8;
 
-/// Bounds the requests that are under way: half as many after a throttled answer, one more after as many
-/// good answers as may be under way.
+/// Limits concurrent requests. The limit halves after a throttled response, and rises by one after
+/// as many good responses as the current limit.
 #[derive(Debug)]
 pub(super) struct Pace {
     most: usize,
@@ -24,16 +24,18 @@ pub(super) struct Pace {
 
 #[derive(Debug)]
 struct State {
-    /// How many may be under way.
+    /// The current limit.
     allowed: usize,
-    /// How many permits there are; more than are allowed until those that are under way come back.
+    /// The number of permits that exist. After a halving, it exceeds `allowed` until running
+    /// requests return theirs.
     issued: usize,
     good_answers: usize,
-    /// Raised by every halving, so that answers to requests sent before it do not halve again.
+    /// Incremented by every halving, so that responses to earlier requests do not halve the limit
+    /// again.
     epoch: u64,
 }
 
-/// Leave to send one request.
+/// Permission to send one request.
 #[derive(Debug)]
 pub(super) struct Turn<'a> {
     pace: &'a Pace,
@@ -51,14 +53,14 @@ impl Pace {
         Self { most, permits: Semaphore::new(most), state: Mutex::new(state) }
     }
 
-    /// The most requests that are ever under way at once.
+    /// The upper bound of the limit.
     pub(super) fn most(&self) -> usize {
         self.most
     }
 
     /// Waits until a request may be sent.
     pub(super) async fn turn(&self) -> Turn<'_> {
-        // The semaphore is never closed; without a permit a turn is merely not counted.
+        // The semaphore is never closed. If it were, the request would just not be counted.
         let permit = self.permits.acquire().await.ok();
         Turn { pace: self, permit, epoch: self.locked().epoch }
     }
@@ -74,7 +76,7 @@ impl Pace {
 }
 
 impl Turn<'_> {
-    /// Says that the service answered as it should.
+    /// Reports a response that was not throttled.
     pub(super) fn answered(self) {
         let mut state = self.pace.locked();
         state.good_answers += 1;
@@ -88,14 +90,14 @@ impl Turn<'_> {
         }
     }
 
-    /// Says that the service asked for fewer requests.
+    /// Reports a throttled response.
     pub(super) fn throttled(self) {
         let mut state = self.pace.locked();
         if state.epoch == self.epoch {
             state.epoch += 1;
             state.good_answers = 0;
             state.allowed = (state.allowed / 2).max(1);
-            // What nobody uses goes at once; the rest as requests end.
+            // Remove idle permits now, and the rest as their requests finish.
             let surplus = state.issued.saturating_sub(state.allowed);
             state.issued -= self.pace.permits.forget_permits(surplus);
         }
@@ -114,7 +116,7 @@ impl Drop for Turn<'_> {
     }
 }
 
-/// How often one request is sent again, and until when.
+/// The retry budget of one request: a count for each kind of failure, and a time limit.
 #[derive(Debug)]
 pub(super) struct Retries {
     began: Instant,
@@ -125,12 +127,12 @@ pub(super) struct Retries {
 }
 
 impl Retries {
-    /// No attempt begins later than `patience` from now.
+    /// Allows no further retries once `patience` has passed.
     pub(super) fn within(patience: Duration) -> Self {
         Self { began: Instant::now(), patience, unanswered: 0, throttled: 0, concurrent: 0 }
     }
 
-    /// How long to wait before the request is sent again; `None` when it is not.
+    /// Returns the delay before the next attempt, or `None` to give up.
     pub(super) fn after(&mut self, meaning: Meaning) -> Option<Duration> {
         let (count, most, first) = match meaning {
             Meaning::Unanswered => (&mut self.unanswered, 3, Duration::from_millis(50)),
@@ -147,8 +149,8 @@ impl Retries {
     }
 }
 
-/// From 0 to 1, so that those who were refused together do not come back together. It decides nothing but
-/// moments, and so is not handed in.
+/// A random number from 0 to 1, so that requests that failed together do not retry together. It
+/// affects only timing, so the randomness is not injected.
 fn jitter() -> f64 {
     let random = RandomState::new().hash_one(0_u8);
     f64::from(u32::try_from(random >> 32).unwrap_or_default()) / f64::from(u32::MAX)

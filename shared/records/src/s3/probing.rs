@@ -1,7 +1,8 @@
-//! Whether another server than AWS keeps what its conditional requests promise.
+//! Tests whether an S3-compatible server really enforces conditional requests.
 //!
-//! Some servers take a condition and ignore it, and some look first and write later. With either, two
-//! applies would each believe to be the only one. What a server does is seen only by trying.
+//! Some servers accept a condition and ignore it, and some do not check and write atomically.
+//! Either fault would let two applies each believe that it is the only one. The only way to find
+//! out is to try.
 
 use std::hash::{BuildHasher, RandomState};
 
@@ -12,19 +13,20 @@ use super::answer::{Failure, Meaning};
 use super::objects::{Condition, Objects};
 use crate::{Key, StoreError, Version};
 
-/// Where the probes are written, and the mark of a server that has passed.
+/// The prefix of probe objects, and the key of the marker that says that the server passed.
 const FOLDER: &str = "~probe/";
 const PASSED: &str = "~probe/passed";
-/// Those who create one object at once, and how often.
+/// How many writers race to create one object, and how many races are run.
 const RACERS: usize = 12;
 const RACES: usize = 4;
 
-/// Whether a key is of a probe, and so of nobody's records.
+/// Whether a key belongs to a probe, and is therefore not a record.
 pub(super) fn is_probe(key: &Key) -> bool {
     key.as_str().starts_with(FOLDER)
 }
 
-/// Refuses a server that only pretends. It is tried once, and a mark beside the records says that it passed.
+/// Refuses a server that does not enforce conditions. The probe runs once, and a marker next to the
+/// records remembers that it passed.
 pub(super) async fn require_honesty(objects: &Objects) -> Result<(), StoreError> {
     let connection = &objects.connection;
     let Some(endpoint) = connection.other_server() else { return Ok(()) };
@@ -84,7 +86,7 @@ impl Probe<'_> {
         self.race().await
     }
 
-    /// Of those who create one object at once, one may succeed.
+    /// If several writers create the same object at once, at most one may succeed.
     async fn race(&self) -> Result<(), StoreError> {
         for round in 0..RACES {
             let mut racers = JoinSet::new();
@@ -97,7 +99,8 @@ impl Probe<'_> {
                 });
             }
             let outcomes = racers.join_all().await;
-            // The answers count, not what is there: what is there is always of one of them.
+            // Count the responses. The stored object proves nothing, because it is always one
+            // writer's.
             let winners = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
             let _ = self.objects.delete_once(&name, None).await;
             if winners > 1 {
@@ -159,7 +162,7 @@ impl Probe<'_> {
         }
     }
 
-    /// What is left behind is in nobody's way.
+    /// Errors are ignored, because a leftover probe object is harmless.
     async fn remove(&self) {
         let _ = self.objects.delete_once(&self.name, None).await;
     }

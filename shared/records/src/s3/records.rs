@@ -11,37 +11,39 @@ use super::objects::{Condition, Object, Objects};
 use super::{probing, settling};
 use crate::{BulkRead, Entry, Key, Record, RecordStore, StoreError, Version};
 
-/// What one request can carry.
+/// S3's size limit for a single PUT.
 const MAX_BODY_SIZE: u64 = 5 * 1024 * 1024 * 1024;
 
 /// Records in a bucket, one object each. Clones are the same store.
 ///
-/// A version is the object's `ETag`: what S3 compares in `If-Match`. It is the MD5 of a body only where S3
-/// holds the key of its encryption; with a KMS key it is not, and nothing here takes it for more than a token.
-/// Encryption is the bucket's own: no write asks for another.
+/// A version is the object's `ETag`, which S3 compares in `If-Match`. It is treated as an opaque
+/// token, because it is the body's MD5 only with S3 managed keys and not with a KMS key. Writes use
+/// the bucket's default encryption.
 ///
-/// A write is one request that carries its condition. Where it is refused, or not answered, the object is
-/// read back and compared with what was sent, so that a conflict is never with oneself.
+/// A write is a single request that carries its condition. If it is refused or gets no response,
+/// the object is read back and compared with what was sent, so a retry never conflicts with its own
+/// first attempt.
 #[derive(Clone, Debug)]
 pub struct S3Store {
     objects: Objects,
 }
 
 impl S3Store {
-    /// The store below the connection's prefix. Sends nothing.
+    /// Creates a store under the connection's prefix. No request is sent.
     ///
     /// # Errors
     ///
-    /// [`StoreError::Unsuitable`] when the tags are more than S3 takes.
+    /// [`StoreError::Unsuitable`] if S3 would reject the tags in the connection's settings.
     pub fn new(connection: S3Connection) -> Result<Self, StoreError> {
         Self::with_tags(connection, BTreeMap::new())
     }
 
-    /// The store whose writes carry `tags`. Tags of the connection's settings win over them.
+    /// Creates a store that sets `tags` on every object. Tags in the connection's settings take
+    /// precedence.
     ///
     /// # Errors
     ///
-    /// [`StoreError::Unsuitable`] when S3 would not take the tags.
+    /// [`StoreError::Unsuitable`] if S3 would reject the tags.
     pub fn with_tags(
         connection: S3Connection,
         tags: BTreeMap<String, String>,
@@ -49,7 +51,7 @@ impl S3Store {
         Ok(Self { objects: Objects::new(connection, tags)? })
     }
 
-    /// The connection it was made with.
+    /// The store's connection.
     #[must_use]
     pub fn connection(&self) -> &S3Connection {
         &self.objects.connection
@@ -97,7 +99,7 @@ impl RecordStore for S3Store {
     async fn get_all(&self, prefix: &str) -> Result<Vec<(Key, Record)>, StoreError> {
         let mut keys = self.objects.list(prefix).await?.into_iter().map(|listed| listed.key);
         let mut records = Vec::with_capacity(keys.len());
-        // Dropped at the first error, and the rest of the reads with it.
+        // Returning on the first error drops this set, which cancels the remaining reads.
         let mut reads = JoinSet::new();
         loop {
             while reads.len() < self.connection().pace().most()
@@ -108,7 +110,7 @@ impl RecordStore for S3Store {
             }
             match reads.join_next().await {
                 None => break,
-                // What was deleted since it was listed is left out.
+                // Skip objects that were deleted after they were listed.
                 Some(Ok((object, key))) => records.extend(object?.map(|it| (key, record(it)))),
                 Some(Err(failure)) => match failure.try_into_panic() {
                     Ok(panic) => std::panic::resume_unwind(panic),

@@ -1,4 +1,4 @@
-//! The server's clock, as its answers tell it.
+//! Tracks the server's clock through the `Date` header of its responses.
 
 use aws_sdk_s3::config::interceptors::BeforeDeserializationInterceptorContextRef;
 use aws_sdk_s3::config::{ConfigBag, Intercept, RuntimeComponents};
@@ -8,10 +8,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::UNIX_EPOCH;
 
-/// What an answer without a usable date leaves.
+/// The stored value until a response with a usable date arrives.
 const UNKNOWN: i64 = i64::MIN;
 
-/// How far the server's clock is ahead of this machine's, as of the last answer. Clones share it.
+/// How far the server's clock was ahead of this machine's at the last response. Clones share the
+/// value.
 #[derive(Clone, Debug)]
 pub(super) struct ServerClock(Arc<AtomicI64>);
 
@@ -20,7 +21,7 @@ impl ServerClock {
         Self(Arc::new(AtomicI64::new(UNKNOWN)))
     }
 
-    /// In seconds; `None` before the first answer.
+    /// The difference in seconds, or `None` before the first response.
     pub(super) fn ahead(&self) -> Option<i64> {
         Some(self.0.load(Ordering::Relaxed)).filter(|ahead| *ahead != UNKNOWN)
     }

@@ -1,4 +1,4 @@
-//! What is configured of a bucket, and which of it is refused.
+//! The settings of a bucket, and their validation.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
@@ -6,47 +6,50 @@ use std::time::Duration;
 
 use crate::StoreError;
 
-/// Tags that S3 takes per object.
+/// S3's limit on tags per object.
 const MAX_TAGS: usize = 10;
-/// Characters of a tag's key and value.
+/// S3's limits on a tag's key and value, in characters.
 const MAX_TAG_KEY: usize = 128;
 const MAX_TAG_VALUE: usize = 256;
 
 /// A bucket, and how to reach it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct S3Settings {
-    /// The bucket's name, or the ARN of an access point of one region.
+    /// The bucket's name, or the ARN of a regional access point.
     pub bucket: String,
-    /// Text in front of every key, such as `team-a/`; may be empty. A `/` is added where it ends in none.
+    /// The prefix of every key, such as `team-a/`. It may be empty; otherwise a trailing `/` is
+    /// added if missing.
     pub prefix: String,
-    /// The bucket's region; without one, that of the SDK configuration.
+    /// The bucket's region. The default is that of the SDK configuration.
     pub region: Option<String>,
-    /// The URL of another server than AWS. Such a server is asked once whether its conditional writes and
-    /// deletes are honest.
+    /// The URL of an S3-compatible server. Such a server is tested once for whether it enforces
+    /// conditional writes and deletes.
     pub endpoint: Option<String>,
-    /// Whether the bucket stands in the URL's path, as most other servers want it, and not in its host.
+    /// Whether the bucket's name goes in the URL's path instead of its host, as most S3-compatible
+    /// servers require.
     pub path_style: bool,
     /// The AWS account that must own the bucket; sent with every request.
     pub expected_bucket_owner: Option<String>,
-    /// The URL of another KMS than that of AWS.
+    /// A custom KMS endpoint.
     pub kms_endpoint: Option<String>,
-    /// The URL of another STS than that of AWS.
+    /// A custom STS endpoint.
     pub sts_endpoint: Option<String>,
-    /// Tags of every object; where a write has a tag of the same key, these win.
+    /// Tags to set on every object. They override a store's own tags that have the same key.
     pub tags: BTreeMap<String, String>,
-    /// The most requests at once; without it, 8 per core. What is throttled goes on with fewer.
+    /// The maximum number of concurrent requests. The default is 8 per core. Throttling lowers it
+    /// temporarily.
     pub parallelism: Option<NonZeroUsize>,
-    /// How long an answer may take.
+    /// The connection and response timeouts.
     pub timeouts: S3Timeouts,
 }
 
-/// How long an answer may take.
+/// The timeouts of S3 requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct S3Timeouts {
-    /// Until a connection stands.
+    /// The time allowed to establish a connection.
     pub connect: Duration,
-    /// From a request to the start of its answer, and between two parts of it. A body above 1 MiB gets
-    /// more time to be sent.
+    /// The time allowed from a request to the start of its response, and between two parts of the
+    /// response. An upload gets an extra second for every 128 KiB.
     pub answer: Duration,
 }
 
@@ -74,7 +77,7 @@ impl S3Settings {
         }
     }
 
-    /// Where this is, for messages: `s3://bucket/prefix`.
+    /// The location for messages: `s3://bucket/prefix`.
     #[must_use]
     pub fn location(&self) -> String {
         format!("s3://{}/{}", self.bucket, self.prefix.trim_end_matches('/'))
@@ -82,7 +85,7 @@ impl S3Settings {
             .to_owned()
     }
 
-    /// Refuses what no store can be kept in, and puts the prefix into its one form.
+    /// Refuses settings that cannot work for a store, and normalizes the prefix.
     pub(super) fn checked(mut self) -> Result<Self, StoreError> {
         if let Some(problem) = self.problem() {
             return Err(StoreError::Unsuitable { location: self.location(), problem });
@@ -133,7 +136,7 @@ impl S3Settings {
     }
 }
 
-/// What S3 would refuse of these tags.
+/// Why S3 would reject these tags, if it would.
 pub(super) fn tags_problem(tags: &BTreeMap<String, String>) -> Option<String> {
     if tags.len() > MAX_TAGS {
         return Some(format!("{} tags are set, but S3 allows at most {MAX_TAGS}", tags.len()));

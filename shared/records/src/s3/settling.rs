@@ -1,8 +1,9 @@
-//! Conditional writes whose answer may be lost.
+//! Conditional writes whose response may be lost.
 //!
-//! A condition makes a request safe to repeat, but not its answer: whoever repeats a write that was done
-//! is told that the condition no longer holds. So every refusal and every lost answer is settled by reading
-//! back and comparing with what was sent. Bodies are unique, and so is what is found.
+//! A condition makes a request safe to repeat, but the second response can mislead: retrying a
+//! write that succeeded reports a failed condition. So after every failed condition or lost
+//! response, the object is read back and compared with what was sent. Bodies are unique, so a match
+//! proves that the write succeeded.
 
 use super::answer::{Failure, Meaning};
 use super::objects::{Condition, Objects};
@@ -13,15 +14,15 @@ use crate::{Key, StoreError, Version};
 const PUT: &str = "PutObject";
 const DELETE: &str = "DeleteObject";
 
-/// What a key holds after a write that was refused or not answered.
+/// The state of a key after a write that was refused or got no response.
 enum Found {
-    /// What the writer had expected: the write was not done, so far.
+    /// The key still has the expected version, so the write has not happened yet.
     Expected,
-    /// Something else.
+    /// The key has another version.
     Other(Version),
 }
 
-/// Writes a body if the condition holds, and answers its version.
+/// Writes a body if the condition holds, and returns its version.
 pub(super) async fn put<'a>(
     objects: &Objects,
     key: &Key,
@@ -51,7 +52,7 @@ pub(super) async fn put<'a>(
     }
 }
 
-/// Removes what is under the key if it has this version.
+/// Removes the object if it has the version `expected`.
 pub(super) async fn delete(
     objects: &Objects,
     key: &Key,
@@ -86,7 +87,7 @@ pub(super) async fn delete(
 }
 
 fn needs_settling(meaning: Meaning) -> bool {
-    // A delete marker may answer either of the first two, and so may a key that is not there.
+    // A delete marker or a missing key can cause either of the first two.
     matches!(meaning, Meaning::Precondition | Meaning::NoSuchKey) || meaning.is_passing()
 }
 
@@ -98,17 +99,18 @@ fn conflict(key: &Key, condition: &Condition, actual: Version) -> StoreError {
     StoreError::Conflict { key: key.clone(), expected: condition.version(), actual }
 }
 
-/// What is known of the attempts at one write.
+/// The state of one write across its attempts.
 #[derive(Debug)]
 struct Attempts {
-    /// Whether one of them may have been done without our knowing.
+    /// Whether an attempt may have succeeded without confirming it.
     doubt: bool,
     retries: Retries,
-    /// Refusals of a condition that held when it was looked at: another write came and went.
+    /// How often the condition was refused but held on reading back, as happens if another write is
+    /// made and undone in between.
     surprises: u32,
 }
 
-/// Refusals of a condition that seems to hold, before the service is not believed any more.
+/// How many such refusals are retried before the service is considered faulty.
 const MOST_SURPRISES: u32 = 10;
 
 impl Attempts {
@@ -120,7 +122,7 @@ impl Attempts {
         self.doubt |= failure.meaning.leaves_doubt();
     }
 
-    /// Decides by what was found under the key whether the same request is sent again.
+    /// Decides from the key's current state whether to retry. `Ok` means that the caller should.
     async fn go_on(
         &mut self,
         objects: &Objects,
@@ -131,14 +133,14 @@ impl Attempts {
         failure: Failure,
     ) -> Result<(), StoreError> {
         match found {
-            // Ours may have been there before what is there now.
+            // Our write may have succeeded and then been overwritten.
             Found::Other(_) if self.doubt => Err(self.unanswered(objects, operation, key, failure)),
             Found::Other(actual) => Err(conflict(key, condition, actual)),
             Found::Expected => self.wait(objects, operation, key, failure).await,
         }
     }
 
-    /// Sends the request again although nobody knows what is under the key.
+    /// Decides whether to retry after the read-back has also failed.
     async fn go_on_blindly(
         &mut self,
         objects: &Objects,
@@ -147,7 +149,8 @@ impl Attempts {
         looking: Failure,
         failure: Failure,
     ) -> Result<(), StoreError> {
-        // With what a refusal was a conflict is not known as long as nothing can be read.
+        // A failed condition cannot be confirmed as a conflict without the read, so use the read's
+        // failure instead.
         let passing = if failure.meaning.is_passing() { failure } else { looking };
         self.wait(objects, operation, key, passing).await
     }
@@ -175,7 +178,7 @@ impl Attempts {
         }
     }
 
-    /// The error of a write that is given up.
+    /// Builds the error for a write that will not be retried.
     fn ended(
         &self,
         objects: &Objects,
@@ -183,7 +186,7 @@ impl Attempts {
         key: &Key,
         failure: Failure,
     ) -> StoreError {
-        // An attempt before the last may have been done, whatever the last one came to.
+        // An earlier attempt may have succeeded, whatever happened to the last one.
         if self.doubt {
             self.unanswered(objects, operation, key, failure)
         } else {

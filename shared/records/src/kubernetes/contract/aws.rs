@@ -1,4 +1,4 @@
-//! AWS's signature, for asking EKS about a cluster.
+//! AWS request signing, for querying EKS about a cluster.
 
 use async_trait::async_trait;
 use aws_config::SdkConfig;
@@ -10,11 +10,11 @@ use http::Uri;
 use super::managed::{ManagedClusterAddress, ProviderFailure};
 use super::provider_https::ProviderCredentials;
 
-/// The credentials of an SDK configuration that is handed in, and its time.
+/// Signs requests with the credentials and time source of an SDK configuration.
 pub struct AwsCredentials(SdkConfig);
 
 impl AwsCredentials {
-    /// Signs with what the configuration has.
+    /// Uses the given SDK configuration.
     #[must_use]
     pub fn new(sdk: SdkConfig) -> Self {
         Self(sdk)

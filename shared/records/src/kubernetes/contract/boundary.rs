@@ -1,4 +1,4 @@
-//! The admission policy that keeps each estate to its own records.
+//! Checks the admission policy that restricts each estate to its own records.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use crate::kubernetes::KubernetesStore;
 use crate::kubernetes::access::{AccessRequest, review};
 use crate::kubernetes::requests::{Failure, answer};
 
-/// The name of the policy that is shipped.
+/// The name of the admission policy that Plumbline ships.
 pub const POLICY_NAME: &str = "plumbline-estate-boundary";
 /// The name of its binding.
 pub const BINDING_NAME: &str = "plumbline-estate-boundary";
@@ -26,7 +26,7 @@ const GROUP: &str = "plumbline.dev";
 const RESOURCE: &str = "estates";
 const VERB: &str = "use";
 
-/// Which Secrets are records: by type, by label or by name, before or after the write.
+/// Matches Secrets that are records by type, label or name, before or after the write.
 const CONDITION: &str = "[object, oldObject].exists(secret, secret != null && ((has(secret.type) && secret.type in ['plumbline.dev/record', 'plumbline.dev/part']) || (has(secret.metadata.labels) && 'plumbline.dev/estate' in secret.metadata.labels) || (has(secret.metadata.name) && secret.metadata.name.matches('^plumbline-[0-9a-f]{64}'))))";
 const BEFORE: &str = "oldObject != null && has(oldObject.metadata.labels) && 'plumbline.dev/estate' in oldObject.metadata.labels ? oldObject.metadata.labels['plumbline.dev/estate'] : ''";
 const AFTER: &str = "object != null && has(object.metadata.labels) && 'plumbline.dev/estate' in object.metadata.labels ? object.metadata.labels['plumbline.dev/estate'] : ''";
@@ -124,7 +124,8 @@ pub(super) async fn finding(store: &KubernetesStore, access: Access) -> Finding 
     Finding::passed(setting, found)
 }
 
-/// In what a policy differs from the one that is shipped. What only adds to a message is the team's own.
+/// Describes how a policy differs from the shipped one. Messages are not compared, so a team may
+/// customize them.
 fn fault_of(policy: &ValidatingAdmissionPolicy) -> Option<String> {
     let Some(spec) = &policy.spec else { return Some("it has no spec".to_owned()) };
     if spec.failure_policy.as_deref().unwrap_or("Fail") != "Fail" {
@@ -149,7 +150,7 @@ fn fault_of(policy: &ValidatingAdmissionPolicy) -> Option<String> {
     }
     let validations = spec.validations.iter().flatten();
     let validations: Vec<_> = validations.map(|it| it.expression.as_str()).collect();
-    // More of them only refuse more.
+    // Extra validations are fine, because they can only deny more.
     let missing = VALIDATIONS.iter().any(|expression| !validations.contains(expression));
     missing.then(|| "its validations differ".to_owned())
 }
@@ -174,7 +175,7 @@ fn covers_secrets(spec: &ValidatingAdmissionPolicySpec) -> bool {
     })
 }
 
-/// Whether nothing narrows it to some namespaces or objects.
+/// Whether no selector limits the match to some namespaces or objects.
 fn is_everywhere(resources: &MatchResources) -> bool {
     let empty = |selector: &Option<LabelSelector>| {
         selector.as_ref().is_none_or(|it| {
@@ -185,7 +186,7 @@ fn is_everywhere(resources: &MatchResources) -> bool {
     empty(&resources.namespace_selector) && empty(&resources.object_selector)
 }
 
-/// Whether a binding refuses, in this namespace, what the policy finds wrong.
+/// Whether a binding enforces the policy, with `Deny`, in a namespace that has these labels.
 fn denies(
     binding: &ValidatingAdmissionPolicyBinding,
     namespace: Option<&BTreeMap<String, String>>,
@@ -238,7 +239,8 @@ fn type_warning(policy: &ValidatingAdmissionPolicy) -> Option<String> {
     Some(format!("{}: {}", warning.field_ref, warning.warning.trim()))
 }
 
-/// The finding where the policy would refuse this identity's own writes.
+/// Returns a finding if the policy would deny this identity's own writes, or if that cannot be
+/// checked.
 async fn may_use(store: &KubernetesStore) -> Option<Finding> {
     let setting = Setting::EstateBoundary;
     let (place, estate) = (&store.requests.place, store.estate.label.as_str());

@@ -1,4 +1,4 @@
-//! Whether Secrets are encrypted where the cluster keeps them.
+//! Checks whether Secrets are encrypted at rest.
 
 use std::sync::LazyLock;
 
@@ -11,10 +11,10 @@ use crate::contract::{Finding, Remedy, Setting};
 use crate::kubernetes::KubernetesStore;
 use crate::kubernetes::requests::{Failure, answer};
 
-/// The option by which an API server is told how to encrypt.
+/// The API server flag that configures encryption.
 const OPTION: &str = "--encryption-provider-config";
 
-/// The Pods of API servers, as kubeadm and what is built on it label them.
+/// Selects API server Pods, by the label that kubeadm and tools built on it set.
 static API_SERVERS: LazyLock<ListParams> =
     LazyLock::new(|| ListParams::default().labels("component=kube-apiserver"));
 
@@ -25,7 +25,7 @@ pub(super) async fn finding(
 ) -> Finding {
     let setting = Setting::EncryptionAtRest;
     let pods: Api<Pod> = Api::namespaced(store.requests.cluster.client.clone(), "kube-system");
-    // What the configuration names is asked first: it is what the team says.
+    // An explicitly configured cluster takes precedence over detection.
     if let Some(named) = named {
         return managed::finding(store, named, true, provider).await;
     }
@@ -80,7 +80,7 @@ fn of_pods(store: &KubernetesStore, pods: &[Pod]) -> Finding {
 fn encrypts(pod: &Pod) -> bool {
     let containers = pod.spec.iter().flat_map(|spec| &spec.containers);
     let mut words = containers.flat_map(|it| it.command.iter().chain(&it.args)).flatten();
-    // A shell's one word may hold the whole command line.
+    // With `sh -c`, a single argument can hold the whole command line.
     words.any(|word| {
         word.split_whitespace().any(|word| {
             word.strip_prefix(OPTION).is_some_and(|rest| rest.is_empty() || rest.starts_with('='))

@@ -1,4 +1,4 @@
-//! What a managed cluster's provider says of its encryption.
+//! Queries a managed cluster's cloud provider about its encryption.
 
 use std::fmt;
 use std::str::FromStr;
@@ -10,7 +10,7 @@ use thiserror::Error;
 use crate::contract::{Finding, Remedy, Setting};
 use crate::kubernetes::{ExecPlugin, KubernetesStore, Place};
 
-/// A cluster of a provider that runs the control plane itself.
+/// A cluster whose control plane is run by a cloud provider.
 ///
 /// As text: `eks:REGION/CLUSTER`, `gke:PROJECT/LOCATION/CLUSTER`, `aks:SUBSCRIPTION/RESOURCE_GROUP/CLUSTER`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -18,39 +18,39 @@ use crate::kubernetes::{ExecPlugin, KubernetesStore, Place};
 pub enum ManagedCluster {
     /// Amazon Elastic Kubernetes Service.
     Eks {
-        /// Its region.
+        /// The AWS region.
         region: String,
-        /// Its name.
+        /// The cluster's name.
         cluster: String,
     },
     /// Google Kubernetes Engine.
     Gke {
-        /// Its project.
+        /// The Google Cloud project.
         project: String,
-        /// Its region or zone.
+        /// The region or zone.
         location: String,
-        /// Its name.
+        /// The cluster's name.
         cluster: String,
     },
     /// Azure Kubernetes Service.
     Aks {
-        /// Its subscription.
+        /// The Azure subscription.
         subscription: String,
-        /// Its resource group.
+        /// The resource group.
         resource_group: String,
-        /// Its name.
+        /// The cluster's name.
         cluster: String,
     },
 }
 
-/// A text that names no managed cluster.
+/// The text is not a valid name for a managed cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error(
     "invalid managed cluster {text:?}; use eks:REGION/CLUSTER, gke:PROJECT/LOCATION/CLUSTER or \
      aks:SUBSCRIPTION/RESOURCE_GROUP/CLUSTER"
 )]
 pub struct UnknownManagedCluster {
-    /// The text.
+    /// The invalid text.
     pub text: String,
 }
 
@@ -84,7 +84,8 @@ impl FromStr for ManagedCluster {
     }
 }
 
-/// Whether a text may stand in an address as it is: no name of these providers has other characters.
+/// Whether a name can go into a URL without escaping. These providers allow no other characters in
+/// names.
 fn is_name(word: &str) -> bool {
     let inside = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.()".contains(&byte);
     !word.is_empty() && !word.starts_with('.') && word.bytes().all(inside)
@@ -104,30 +105,30 @@ impl fmt::Display for ManagedCluster {
     }
 }
 
-/// What a provider is asked with GET, and how the request proves who asks.
+/// The GET request that describes a cluster, and how to authenticate it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ManagedClusterAddress {
-    /// The whole address.
+    /// The request's URL.
     pub url: String,
-    /// The region for which AWS's signature is made, for the service `eks`; none where a bearer token is sent.
+    /// The region of the AWS signature, for the service `eks`, or `None` if a bearer token is used.
     pub signing_region: Option<String>,
 }
 
-/// A provider's answer, as it came.
+/// A cloud provider's raw response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProviderAnswer {
-    /// The status of the answer.
+    /// The HTTP status code.
     pub status: u16,
-    /// Its body.
+    /// The response body.
     pub body: Vec<u8>,
 }
 
-/// Why a provider was not asked, or did not answer.
+/// Why a request to a cloud provider was not sent or got no response.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("{0}")]
 pub struct ProviderFailure(pub String);
 
-/// The way to a provider's own API, with credentials for it.
+/// An authenticated client for a cloud provider's API.
 #[async_trait]
 pub trait ProviderApi: Send + Sync {
     /// Sends one GET request.
@@ -136,7 +137,7 @@ pub trait ProviderApi: Send + Sync {
 }
 
 impl ManagedCluster {
-    /// The cluster that a kubeconfig's credential command gets credentials for, where it tells.
+    /// Infers the cluster from a kubeconfig's credential command. Only EKS is recognized.
     #[must_use]
     pub fn infer(exec: &ExecPlugin) -> Option<Self> {
         let command = exec.command.rsplit(['/', '\\']).next().unwrap_or_default();
@@ -159,7 +160,7 @@ impl ManagedCluster {
             .then(|| Self::Eks { region: region.to_owned(), cluster: cluster.to_owned() })
     }
 
-    /// What the provider is asked.
+    /// The request that describes this cluster.
     #[must_use]
     pub fn address(&self) -> ManagedClusterAddress {
         match self {
@@ -189,7 +190,7 @@ impl ManagedCluster {
         }
     }
 
-    /// The command that shows what the provider says.
+    /// The command that shows the cluster's encryption settings.
     fn look(&self) -> String {
         match self {
             Self::Eks { region, cluster } => format!(
@@ -206,7 +207,7 @@ impl ManagedCluster {
         }
     }
 
-    /// The command that encrypts Secrets with a key of the team's own.
+    /// The command that turns on encryption of Secrets with a customer-managed key.
     fn encrypt(&self) -> String {
         match self {
             Self::Eks { region, cluster } => format!(
@@ -225,7 +226,7 @@ impl ManagedCluster {
     }
 }
 
-/// The value of an option, as one word with `=` or as the word after it.
+/// Finds an option's value, given as `--name=value` or `--name value`.
 fn option_of<'a>(arguments: &'a [String], names: &[&str]) -> Option<&'a str> {
     let mut words = arguments.iter();
     while let Some(word) = words.next() {
@@ -240,23 +241,23 @@ fn option_of<'a>(arguments: &'a [String], names: &[&str]) -> Option<&'a str> {
     None
 }
 
-/// What a provider says of the encryption of Secrets.
+/// How a cloud provider encrypts a cluster's Secrets.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Encryption {
-    /// With a key, in the words of a sentence.
+    /// Secrets are encrypted. The text says how, as in "with the key …".
     Encrypted(String),
-    /// Only as the provider's disks are.
+    /// Only the underlying disks are encrypted.
     DisksOnly,
 }
 
-/// What an answer says.
+/// The interpreted response of a cloud provider.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Description {
-    /// The cluster has these endpoints.
+    /// The cluster exists.
     Known { endpoints: Vec<String>, encryption: Encryption },
     /// There is no such cluster.
     NotFound,
-    /// Nobody can tell: denied, unreachable, not understood.
+    /// Access was denied, the provider was unreachable, or its response could not be parsed.
     Undetermined(String),
 }
 
@@ -291,7 +292,7 @@ fn judge(
 ) -> Finding {
     let setting = Setting::EncryptionAtRest;
     let server = &place.server;
-    // What the configuration says wrongly is a mistake in it; a guess that is wrong is only a guess.
+    // A wrong cluster is an error if it was configured, but not if it was only inferred.
     let mistaken = |found: String| match is_named {
         true => {
             let remedy = Remedy::command(
@@ -388,7 +389,7 @@ fn of_eks(body: &[u8]) -> Result<Description, serde_json::Error> {
     });
     let encryption = match (configured, version) {
         (Some(key), _) => Encryption::Encrypted(format!("with the key {key}")),
-        // From 1.28 on EKS encrypts everything that the API server keeps.
+        // Since version 1.28, EKS encrypts all API server data.
         (None, Some(version)) if minor_of(&version).is_some_and(|minor| minor >= 28) => {
             Encryption::Encrypted("with an AWS-owned key, the default since EKS 1.28".to_owned())
         }

@@ -30,7 +30,7 @@ pub use managed::{
 pub use namespace_access::VerbAccess;
 pub use provider_https::{BearerToken, ProviderCredentials, ProviderHttps};
 
-/// The contract of one store's cluster and namespace.
+/// Checks the cluster and namespace of one store.
 pub struct ClusterContract {
     store: Arc<KubernetesStore>,
     managed: Option<ManagedCluster>,
@@ -38,20 +38,20 @@ pub struct ClusterContract {
 }
 
 impl ClusterContract {
-    /// The contract of the namespace that a store is in.
+    /// Creates the contract for the store's namespace.
     #[must_use]
     pub fn new(store: Arc<KubernetesStore>) -> Self {
         Self { store, managed: None, provider: None }
     }
 
-    /// Says which managed cluster it is; without it the kubeconfig's credential command may tell.
+    /// Names the managed cluster. Otherwise it is inferred from the kubeconfig's credential command, if possible.
     #[must_use]
     pub fn managed_as(mut self, cluster: ManagedCluster) -> Self {
         self.managed = Some(cluster);
         self
     }
 
-    /// Lets the provider of a managed cluster be asked; without it a managed cluster's encryption is not checked.
+    /// Sets the client for the cloud provider's API. Without one, a managed cluster's encryption is not checked.
     #[must_use]
     pub fn asking(mut self, provider: Arc<dyn ProviderApi>) -> Self {
         self.provider = Some(provider);
@@ -108,7 +108,7 @@ impl StoreContract for ClusterContract {
     }
 }
 
-/// A question that the API server did not answer, as a finding.
+/// Converts a failed request to a finding. `question` says what was being checked.
 fn unanswered(setting: Setting, question: &str, failure: Failure, remedy: Remedy) -> Finding {
     match failure {
         Failure::Status(status) if is_denial(&status) => {

@@ -1,4 +1,4 @@
-//! What the identity may do in the namespace.
+//! Checks the identity's permissions in the namespace.
 
 use super::permission::{self, APPLIER, PLANNER, Permission};
 use super::unanswered;
@@ -7,7 +7,7 @@ use crate::kubernetes::KubernetesStore;
 use crate::kubernetes::access::{AccessRequest, review};
 use crate::kubernetes::requests::Failure;
 
-/// What the store does with Secrets, and from when on a run needs it.
+/// The verbs that the store uses on Secrets, each with the lowest access level that needs it.
 const VERBS: [(&str, Access); 5] = [
     ("get", Access::Read),
     ("list", Access::Read),
@@ -16,21 +16,21 @@ const VERBS: [(&str, Access); 5] = [
     ("delete", Access::Write),
 ];
 
-/// What the authorizer says of one verb on the namespace's Secrets.
+/// The authorizer's decision for one verb on the namespace's Secrets.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VerbAccess {
     /// The verb, as in a Role.
     pub verb: &'static str,
-    /// Whether the identity may.
+    /// Whether the identity is allowed to use the verb.
     pub allowed: bool,
     /// Whether the run needs it.
     pub required: bool,
-    /// The authorizer's reason, where it gives one.
+    /// The authorizer's reason, which may be empty.
     pub reason: String,
 }
 
 impl KubernetesStore {
-    /// Asks the authorizer for every verb that the store uses.
+    /// Checks every verb that the store uses.
     pub(super) async fn verb_access(&self, access: Access) -> Result<Vec<VerbAccess>, Failure> {
         let mut verbs = Vec::with_capacity(VERBS.len());
         for (verb, needed_from) in VERBS {
@@ -77,7 +77,7 @@ pub(super) async fn finding(store: &KubernetesStore, access: Access) -> Finding 
         verbs: &missing.join(","),
         resources: "secrets",
     };
-    // Nothing can be kept where nothing may be written: there is nothing to accept.
+    // The store cannot work without these verbs, so a waiver would not help.
     Finding::failed(setting, found, remedy.in_namespace(store).await).never_waived()
 }
 

@@ -1,5 +1,5 @@
-//! The commands that let an identity do what its contract needs. They add to roles and bindings that are there
-//! already, so that they may be run twice, and beside the shipped manifests.
+//! Builds the commands that grant an identity the permissions that the contract requires. They add to existing roles
+//! and bindings, so they are safe to run twice, or together with the shipped manifests.
 
 use k8s_openapi::api::authentication::v1::SelfSubjectReview;
 use kube::Api;
@@ -16,16 +16,16 @@ pub(super) const APPLIER: &str = "plumbline-applier";
 /// The ClusterRole of the shipped manifests.
 pub(super) const CONTRACT: &str = "plumbline-contract";
 
-/// What stands in commands where the cluster does not say who asks.
+/// The placeholder in commands if the cluster does not report the user's name.
 const SOMEBODY: &str = "IDENTITY";
 
-/// What an identity is to be allowed.
+/// A permission to grant.
 pub(super) struct Permission<'a> {
     /// What it is for, as a sentence.
     pub(super) purpose: &'a str,
-    /// The role that gets it.
+    /// The role to add it to.
     pub(super) role: &'a str,
-    /// Verbs and resources as `kubectl create role` has them.
+    /// Verbs and resources in the syntax of `kubectl create role`.
     pub(super) verbs: &'a str,
     pub(super) resources: &'a str,
 }
@@ -50,8 +50,8 @@ impl Permission<'_> {
     }
 }
 
-/// The commands that let the identity use the store's estate. `kubectl create role` knows only resources that the API
-/// server serves, which this one need not.
+/// The commands that let the identity use the store's estate. They pass a manifest, because `kubectl create role`
+/// accepts only resources that the API server serves, and this one need not be served.
 pub(super) async fn of_estate(
     store: &KubernetesStore,
     (group, resource, verb): (&str, &str, &str),
@@ -75,7 +75,7 @@ pub(super) async fn of_estate(
     .and(bound(store, APPLIER).await)
 }
 
-/// How the right to ask for one's own rights comes back, which every cluster gives to everybody at first.
+/// The remedy for an identity that cannot review its own permissions, which clusters allow everyone by default.
 pub(super) fn reviews(place: &Place) -> Remedy {
     Remedy::command(
         "Allow the identity to create SelfSubjectAccessReviews, as the ClusterRole system:basic-user does.",
@@ -89,12 +89,12 @@ async fn bound(store: &KubernetesStore, role: &str) -> String {
     added(&store.requests.place.kubectl(), &bind)
 }
 
-/// A command that adds to what it would make.
+/// Wraps a `kubectl create` command so that it adds to an existing object instead of failing.
 fn added(kubectl: &str, create: &str) -> String {
     format!("{kubectl} {create} --dry-run=client -o yaml | {kubectl} auth reconcile -f -")
 }
 
-/// Who asks, as RBAC knows them, and as a word of a shell.
+/// The current user's name in RBAC, quoted for a shell.
 async fn identity(store: &KubernetesStore) -> String {
     let api: Api<SelfSubjectReview> = Api::all(store.requests.cluster.client.clone());
     let review = SelfSubjectReview::default();

@@ -1,4 +1,4 @@
-//! The provider's API over HTTPS, with the client that also reaches clusters.
+//! Calls a cloud provider's API over HTTPS, with the same client library that is used for clusters.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,21 +10,22 @@ use kube::{Client, Config};
 use super::managed::{ManagedClusterAddress, ProviderAnswer, ProviderApi, ProviderFailure};
 use crate::kubernetes::requests::{Failure, answer};
 
-/// Proves to a provider who asks.
+/// Authenticates requests to a cloud provider.
 #[async_trait]
 pub trait ProviderCredentials: Send + Sync {
-    /// The headers that a GET request of this address, without a body, has to carry.
+    /// Returns the authentication headers for a GET request to this address, without a body.
     async fn headers(
         &self,
         address: &ManagedClusterAddress,
     ) -> Result<Vec<(String, String)>, ProviderFailure>;
 }
 
-/// A bearer token, as Google and Azure take it.
+/// A bearer token, for Google Cloud or Azure.
 pub struct BearerToken(String);
 
 impl BearerToken {
-    /// A token with the scope or audience of the provider's API, which a cluster's own token often lacks.
+    /// Wraps a token. It needs the scope or audience of the provider's API, which a cluster's own
+    /// token often lacks.
     #[must_use]
     pub fn new(token: String) -> Self {
         Self(token)
@@ -51,7 +52,7 @@ pub struct ProviderHttps {
 }
 
 impl ProviderHttps {
-    /// Asks with these credentials, and waits for an answer as long as that.
+    /// Creates a client with these credentials and this request timeout.
     #[must_use]
     pub fn new(credentials: Arc<dyn ProviderCredentials>, time_out: Duration) -> Self {
         Self { credentials, time_out }
@@ -76,7 +77,7 @@ impl ProviderApi for ProviderHttps {
         let client = Client::try_from(without_path(config)).map_err(|error| failed(&error))?;
         match answer(self.time_out, client.request_text(request)).await {
             Ok(body) => Ok(ProviderAnswer { status: 200, body: body.into_bytes() }),
-            // What a refusal says is the provider's own; its number is enough.
+            // Error bodies differ between providers, so callers use only the status code.
             Err(Failure::Status(status)) => {
                 Ok(ProviderAnswer { status: status.code, body: status.message.into_bytes() })
             }
@@ -86,7 +87,7 @@ impl ProviderApi for ProviderHttps {
     }
 }
 
-/// The client puts a request's path behind the server's own.
+/// Removes the path from the base URL, because the client appends each request's path to it.
 fn without_path(mut config: Config) -> Config {
     let mut parts = config.cluster_url.into_parts();
     parts.path_and_query = Some(http::uri::PathAndQuery::from_static("/"));

@@ -1,4 +1,4 @@
-//! Who reads these records, and what else their reader reads.
+//! Checks who can read the records, and which other Secrets this identity can read.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ use crate::kubernetes::KubernetesStore;
 use crate::kubernetes::access::{AccessRequest, review};
 use crate::kubernetes::requests::{Failure, answer};
 
-/// Groups that nobody is meant to give Secrets to: everybody, with and without a login, and every pod.
+/// Groups that should never have access to Secrets: all users, authenticated or not, and all pods.
 const EVERYBODY: [&str; 3] =
     ["system:authenticated", "system:unauthenticated", "system:serviceaccounts"];
 
@@ -113,7 +113,8 @@ pub(super) async fn finding(store: &KubernetesStore) -> Finding {
     }
 }
 
-/// Whether a whole group may list the namespace's Secrets. Not everybody may ask that.
+/// Whether a group may list the namespace's Secrets. This check itself needs a permission that not
+/// every identity has.
 async fn group_may_read(store: &KubernetesStore, group: &str) -> Result<bool, Failure> {
     let namespace = &store.requests.place.namespace;
     let review = LocalSubjectAccessReview {

@@ -1,4 +1,4 @@
-//! What a bucket's policy refuses.
+//! Checks that a bucket's policy denies plain HTTP and unconditional writes.
 
 use serde_json::{Value, json};
 
@@ -6,7 +6,7 @@ use super::Prefixes;
 use crate::contract::{Finding, Remedy, Setting};
 use crate::s3::commands::{Commands, quote};
 
-/// A bucket's policy. Only its shape is read: what it does to identities is AWS's to decide.
+/// A bucket's policy. Only its structure is inspected; its effect on particular identities is not evaluated.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BucketPolicy {
     document: Value,
@@ -19,7 +19,7 @@ impl BucketPolicy {
         Self::default()
     }
 
-    /// Reads a policy document; `None` where it is none.
+    /// Parses a policy document. Returns `None` if the text is not a JSON object.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let document: Value = serde_json::from_str(text).ok()?;
@@ -30,7 +30,7 @@ impl BucketPolicy {
         list(&self.document["Statement"])
     }
 
-    /// Whether it refuses, to everybody, requests on the bucket and its objects that come without TLS.
+    /// Whether it denies all principals any request without TLS, on the bucket and its objects.
     fn refuses_plain_http(&self, commands: &Commands, prefixes: &Prefixes) -> bool {
         let arn = commands.bucket_arn();
         self.statements().iter().any(|statement| {
@@ -44,11 +44,12 @@ impl BucketPolicy {
         })
     }
 
-    /// Whether it refuses, to everybody, writes of records that carry neither of the two conditions.
+    /// Whether it denies all principals any write of a record that has neither `If-Match` nor `If-None-Match`.
     fn refuses_unconditional_writes(&self, commands: &Commands, prefixes: &Prefixes) -> bool {
         let arn = commands.bucket_arn();
         let has_both = |statement: &Value| {
-            // A multipart upload carries its condition at its end alone, so a policy may leave its beginning out.
+            // Only the last request of a multipart upload carries the condition, so a policy may exempt the earlier
+            // ones.
             let conditions: Vec<_> = conditions(statement)
                 .into_iter()
                 .filter(|condition| {
@@ -71,8 +72,8 @@ impl BucketPolicy {
         })
     }
 
-    /// The statements that are missing here. Both remedies add all of them: the service only knows to replace a
-    /// policy, so that of two commands that are pasted the second would undo the first.
+    /// The statements that the policy lacks. Both remedies add all of them: S3 can only replace a whole policy, so if a
+    /// user pasted two different commands, the second would undo the first.
     fn missing(&self, commands: &Commands, prefixes: &Prefixes) -> Vec<Value> {
         let arn = commands.bucket_arn();
         let mut missing = Vec::new();
@@ -86,7 +87,7 @@ impl BucketPolicy {
                 "Condition": { "Bool": { "aws:SecureTransport": "false" } },
             }));
         }
-        // Snapshots are written without a condition, so a statement for the whole bucket would stop them.
+        // Snapshots are written unconditionally, so a statement that also covered artifacts would block them.
         if !prefixes.artifacts_among_records()
             && !self.refuses_unconditional_writes(commands, prefixes)
         {
@@ -106,7 +107,7 @@ impl BucketPolicy {
         missing
     }
 
-    /// The command that adds what is missing and keeps what is there.
+    /// The command that adds the missing statements and keeps the existing ones.
     fn completed(&self, commands: &Commands, prefixes: &Prefixes) -> String {
         let mut document = match self.document.as_object() {
             Some(document) => document.clone(),
@@ -129,7 +130,7 @@ impl BucketPolicy {
     }
 }
 
-/// The finding for requests without TLS.
+/// Checks whether the policy denies requests without TLS.
 #[must_use]
 pub fn judge_tls_only(policy: &BucketPolicy, prefixes: &Prefixes, commands: &Commands) -> Finding {
     let bucket = &commands.bucket;
@@ -149,7 +150,7 @@ pub fn judge_tls_only(policy: &BucketPolicy, prefixes: &Prefixes, commands: &Com
     )
 }
 
-/// The finding for writes without a condition.
+/// Checks whether the policy denies unconditional writes of records.
 #[must_use]
 pub fn judge_conditional_writes(
     policy: &BucketPolicy,
@@ -188,7 +189,7 @@ pub fn judge_conditional_writes(
     )
 }
 
-/// One or several: policies write a list of one without brackets.
+/// Reads a value as a list. Policies may write a single item without brackets.
 fn list(value: &Value) -> &[Value] {
     match value {
         Value::Array(several) => several,
@@ -203,7 +204,7 @@ fn denies_everybody(statement: &Value) -> bool {
     statement["Effect"] == "Deny" && (everybody(principal) || everybody(&principal["AWS"]))
 }
 
-/// Whether actions include this one, which may itself stand for many.
+/// Whether the action patterns cover `action`, which may itself end in a wildcard.
 fn names(actions: &Value, action: &str) -> bool {
     let action = action.to_ascii_lowercase();
     list(actions)
@@ -219,7 +220,7 @@ fn resources_cover(statement: &Value, resource: &str) -> bool {
         .any(|pattern| covers(&any_partition(pattern), &any_partition(resource)))
 }
 
-/// The same bucket has the same name in every partition.
+/// Normalizes an ARN's partition to `aws`, so that ARNs can be compared by bucket name.
 fn any_partition(arn: &str) -> String {
     let mut parts: Vec<&str> = arn.splitn(3, ':').collect();
     if let [first, partition, _] = parts.as_mut_slice()
@@ -230,7 +231,8 @@ fn any_partition(arn: &str) -> String {
     parts.join(":")
 }
 
-/// Every condition as (operator, key, value), sorted, in lower case: neither operators nor keys tell cases apart.
+/// Lists a statement's conditions as (operator, key, value), sorted and in lower case, because operators and keys are
+/// case-insensitive.
 fn conditions(statement: &Value) -> Vec<(&'static str, &'static str, String)> {
     const OPERATORS: [&str; 2] = ["bool", "null"];
     const KEYS: [&str; 4] =
@@ -257,12 +259,12 @@ fn conditions(statement: &Value) -> Vec<(&'static str, &'static str, String)> {
     found
 }
 
-/// Whether everything that matches the second pattern matches the first. `*` stands for any text and `?` for one
-/// character; in the second, only a `*` at its end is understood as a pattern.
+/// Whether `pattern` matches everything that `covered` matches. In `pattern`, `*` matches any text and `?` one
+/// character. In `covered`, only a trailing `*` is a wildcard.
 fn covers(pattern: &str, covered: &str) -> bool {
     let pattern: Vec<char> = pattern.chars().collect();
     let covered: Vec<char> = covered.chars().collect();
-    // The longest common greedy match: one position to come back to is enough.
+    // The usual greedy wildcard match, which only needs to backtrack to the last `*`.
     let (mut p, mut c) = (0, 0);
     let mut back: Option<(usize, usize)> = None;
     while c < covered.len() {
@@ -272,7 +274,7 @@ fn covers(pattern: &str, covered: &str) -> bool {
                 back = Some((p, c));
                 p += 1;
             }
-            // Any text is more than one character.
+            // `?` matches one character, so it cannot cover a trailing `*`.
             Some('?') if !ends_open => (p, c) = (p + 1, c + 1),
             Some(letter) if *letter == covered[c] && !ends_open => (p, c) = (p + 1, c + 1),
             _ => match back {

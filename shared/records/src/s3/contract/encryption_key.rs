@@ -1,4 +1,4 @@
-//! Whether the key that a bucket names can be used, and will be.
+//! Checks that a bucket's KMS key is usable, is not scheduled for deletion, and is rotated.
 
 use aws_sdk_kms::types::{KeyMetadata, OriginType};
 
@@ -7,20 +7,20 @@ use crate::s3::commands::Commands;
 use crate::s3::key_remedy::remedy;
 use crate::service_refusal::KeyProblem;
 
-/// The rotation of a key, as far as it can be known.
+/// The rotation status of a KMS key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Rotation {
-    /// KMS makes new material by itself.
+    /// KMS rotates the key automatically.
     On,
-    /// It does not.
+    /// Automatic rotation is off.
     Off,
-    /// The key is of a sort that KMS does not rotate.
+    /// KMS does not rotate this type of key.
     Unsupported,
-    /// It could not be read, for this reason.
+    /// The status could not be read, for this reason.
     Unknown(String),
 }
 
-/// The finding for a bucket that names a key which KMS knows.
+/// The finding for a bucket whose key exists in KMS.
 #[must_use]
 pub fn judge(
     key: &str,
@@ -61,7 +61,7 @@ pub(super) fn unusable(key: &str, problem: &KeyProblem, commands: &Commands) -> 
         .never_waived()
 }
 
-/// The finding for a bucket that names no key of its own.
+/// The finding for a bucket that specifies no KMS key.
 pub(super) fn none_named(bucket: &str, algorithm: Option<&str>) -> Finding {
     let with = match algorithm {
         Some("aws:kms" | "aws:kms:dsse") => "the AWS managed key for S3",
@@ -73,7 +73,7 @@ pub(super) fn none_named(bucket: &str, algorithm: Option<&str>) -> Finding {
     )
 }
 
-/// Whether KMS rotates keys of this sort by itself.
+/// Whether KMS can rotate this type of key automatically.
 pub(super) fn is_rotated_by_kms(metadata: &KeyMetadata) -> bool {
     let symmetric = metadata.key_spec().is_none_or(|spec| spec.as_str() == "SYMMETRIC_DEFAULT");
     let of_kms = metadata.origin().is_none_or(|origin| *origin == OriginType::AwsKms);

@@ -1,4 +1,4 @@
-//! What a bucket's lifecycle does to records and artifacts.
+//! Checks the effect of a bucket's lifecycle rules on records and artifacts.
 
 use aws_sdk_s3::types::{
     ExpirationStatus, LifecycleExpiration, LifecycleRule, LifecycleRuleFilter,
@@ -9,41 +9,41 @@ use super::Prefixes;
 use crate::contract::{Finding, Remedy, Setting};
 use crate::s3::commands::{Commands, quote};
 
-/// Days that old versions and artifacts are kept where a remedy has to name some.
+/// The retention periods that remedies suggest for old versions and for artifacts.
 const DAYS_OF_OLD_VERSIONS: u32 = 30;
 const DAYS_OF_ARTIFACTS: u32 = 7;
 
-/// One rule, as far as it matters to records and artifacts.
+/// The parts of a lifecycle rule that affect records and artifacts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rule {
-    /// Its name.
+    /// The rule's ID.
     pub id: String,
-    /// Whether it is carried out.
+    /// Whether the rule is enabled.
     pub enabled: bool,
-    /// The prefix of the keys that it is for; empty for all.
+    /// The key prefix that the rule applies to. Empty means all keys.
     pub prefix: String,
-    /// Whether tags or sizes narrow it further.
+    /// Whether the rule also filters by tag or size.
     pub narrowed: bool,
     /// How long a version is kept after it was replaced, in days.
     pub noncurrent_days: Option<i32>,
     /// When it removes current objects.
     pub expires: Option<Expiry>,
-    /// Whether it removes delete markers that hide nothing any more.
+    /// Whether it removes expired delete markers, which have no older versions left.
     pub cleans_delete_markers: bool,
 }
 
 /// When a rule removes current objects.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Expiry {
-    /// That many days after they were written.
+    /// This many days after they were written.
     Days(i32),
-    /// All of them from a date on.
+    /// All of them, starting on this date.
     Date(String),
 }
 
 impl Rule {
-    /// Reads a rule in any of the forms that S3 knows: a filter with a prefix, a filter that combines, a prefix
-    /// without a filter, or none.
+    /// Converts a rule in any of S3's forms: a prefix filter, an `And` filter, a legacy prefix
+    /// without a filter, or no filter at all.
     #[must_use]
     pub fn read(rule: &LifecycleRule) -> Self {
         let (prefix, narrowed) = match &rule.filter {
@@ -73,16 +73,16 @@ impl Rule {
             && prefix.starts_with(&self.prefix)
     }
 
-    /// Whether it may remove a current object under the prefix. Tags and sizes say nothing: both can change
-    /// without anyone thinking of records.
+    /// Whether it may remove a current object under the prefix. Tag and size filters are ignored,
+    /// because a record's tags or size could change to match them.
     fn may_expire_under(&self, prefix: &str) -> bool {
         self.enabled
             && self.expires.is_some()
             && (prefix.starts_with(&self.prefix) || self.prefix.starts_with(prefix))
     }
 
-    /// Whether it removes every artifact under the prefix some days after it was written. A date does not:
-    /// once it has come, a plan would be removed the day it is made.
+    /// Whether it removes every artifact under the prefix some days after it was written. Expiry by
+    /// date does not count: after that date, a plan would be removed on the day it is made.
     fn expires_artifacts_under(&self, prefix: &str) -> bool {
         self.enabled
             && !self.narrowed
@@ -120,7 +120,7 @@ pub fn judge(rules: &[Rule], prefixes: &Prefixes, commands: &Commands) -> Findin
     let expiring: Vec<&Rule> =
         rules.iter().filter(|rule| expires_records(rule, prefixes)).collect();
     let uncovered = without_cover(prefixes, rules.iter());
-    // An expiry that would take records with it does not count: it has to go.
+    // A rule that also expires records does not count, because it must be removed.
     let kept: Vec<&str> = prefixes
         .artifacts()
         .iter()
@@ -185,7 +185,7 @@ pub fn judge(rules: &[Rule], prefixes: &Prefixes, commands: &Commands) -> Findin
     if !kept.is_empty() {
         advice.push("Add a rule that expires artifacts after a number of days.");
     }
-    // A rule that is taken away may have removed old versions too.
+    // A rule that the remedy removes may also have been the one that expired old versions.
     let left_bare = without_cover(prefixes, rules.iter().filter(|rule| !expiring.contains(rule)));
     let additions = additions(&left_bare, &kept);
     let finding = Finding::failed(
@@ -207,8 +207,8 @@ fn without_cover<'a, 'r>(
         .collect()
 }
 
-/// Whether a rule may remove a current record. What is confined to the artifacts' own prefix may not, although
-/// that prefix may lie in a bucket that is otherwise full of records.
+/// Whether a rule may remove a current record. A rule that is confined to an artifact prefix
+/// cannot, even if that prefix lies inside a prefix of records.
 fn expires_records(rule: &Rule, prefixes: &Prefixes) -> bool {
     let confined = prefixes.artifacts().iter().any(|artifacts| {
         !artifacts.is_empty()
@@ -269,17 +269,17 @@ fn delete_marker_rule(prefixes: &Prefixes) -> Value {
     })
 }
 
-/// Names are unique in a bucket.
+/// Builds a rule ID. It includes the prefix, because IDs must be unique within a bucket.
 fn rule_id(purpose: &str, prefix: &str) -> String {
     match prefix.trim_end_matches('/') {
         "" => purpose.to_owned(),
-        // The service takes 255 characters.
+        // S3 allows up to 255 characters.
         name => format!("{purpose}-{name}").chars().take(200).collect(),
     }
 }
 
-/// One command that takes rules away and adds others. Since the service only knows to replace all of them, the
-/// command keeps the rest as it is at that moment.
+/// Builds one command that removes some rules and adds others. S3 can only replace the whole
+/// configuration, so the command reads the rules when it runs and keeps the rest.
 fn change(rules: &[Rule], remove: &[&Rule], add: &[Value], commands: &Commands) -> String {
     let added_ids: Vec<&str> = add.iter().filter_map(|rule| rule["ID"].as_str()).collect();
     let stays = |rule: &&Rule| !remove.contains(rule) && !added_ids.contains(&rule.id.as_str());

@@ -1,8 +1,8 @@
-//! The contract of a bucket and of the key it names.
+//! The contract checks for a bucket and its KMS key.
 //!
-//! | room | what it judges |
+//! | module | responsibility |
 //! |---|---|
-//! | `reading` | reads the bucket's configuration, and tells what is not set from what may not be read |
+//! | `reading` | reads the bucket's configuration, and distinguishes unset from unreadable settings |
 //! | `lifecycle` | rules that remove old versions, artifacts, or records |
 //! | `encryption_key` | the key's state and rotation |
 //! | `bucket_policy` | statements that refuse requests without TLS, and writes without a condition |
@@ -26,7 +26,7 @@ use super::commands::Commands;
 use super::connection::S3Connection;
 use crate::contract::{Access, Finding, Remedy, Setting, StoreContract, StoreKind};
 
-/// The contract of one bucket, for what is kept in it: records, artifacts or both.
+/// Checks one bucket for what it holds: records, artifacts or both.
 #[derive(Clone, Debug)]
 pub struct BucketContract {
     connection: S3Connection,
@@ -35,7 +35,7 @@ pub struct BucketContract {
 }
 
 impl BucketContract {
-    /// The contract of the connection's bucket for what is under the prefixes. Sends nothing.
+    /// Creates the contract for these prefixes of the connection's bucket. No request is sent.
     #[must_use]
     pub fn new(connection: S3Connection, prefixes: Prefixes) -> Self {
         let commands = Commands::for_connection(&connection);

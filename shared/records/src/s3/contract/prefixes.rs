@@ -1,6 +1,6 @@
 //! Where in a bucket records and artifacts are.
 
-/// The prefixes of what is kept in one bucket, as they stand in the bucket's keys.
+/// The full key prefixes of the records and artifacts in one bucket.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Prefixes {
     records: Vec<String>,
@@ -8,8 +8,8 @@ pub struct Prefixes {
 }
 
 impl Prefixes {
-    /// Each in full, from the start of the bucket's keys, such as `team-a/network/`. An empty text stands for the
-    /// whole bucket, and an empty list for nothing.
+    /// Takes full prefixes, from the start of the object key, such as `team-a/network/`. An empty prefix means the
+    /// whole bucket. An empty list means that the bucket holds nothing of that kind.
     #[must_use]
     pub fn new(
         records: impl IntoIterator<Item = impl Into<String>>,
@@ -30,12 +30,13 @@ impl Prefixes {
         &self.artifacts
     }
 
-    /// All of them.
+    /// The prefixes of records, then those of artifacts.
     pub(super) fn all(&self) -> impl Iterator<Item = &str> {
         self.records.iter().chain(&self.artifacts).map(String::as_str)
     }
 
-    /// Whether artifacts lie among records, so that a statement for records is one for them too.
+    /// Whether an artifact prefix lies inside a record prefix, so that a policy statement for records would also cover
+    /// artifacts.
     pub(super) fn artifacts_among_records(&self) -> bool {
         self.artifacts.iter().any(|artifacts| {
             self.records.iter().any(|records| artifacts.starts_with(records.as_str()))
@@ -43,11 +44,11 @@ impl Prefixes {
     }
 }
 
-/// Sorted, without those that lie within another.
+/// Sorts the prefixes, and drops those that lie within another.
 fn outermost(prefixes: impl IntoIterator<Item = impl Into<String>>) -> Vec<String> {
     let mut prefixes: Vec<String> = prefixes.into_iter().map(Into::into).collect();
     prefixes.sort_unstable();
-    // What starts with a text follows it in order, with nothing else between.
+    // After sorting, the prefixes that extend another come directly after it.
     prefixes.dedup_by(|later, outer| later.starts_with(outer.as_str()));
     prefixes
 }

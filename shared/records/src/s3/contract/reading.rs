@@ -1,4 +1,4 @@
-//! Reads a bucket's configuration, and tells what is not set from what may not be read.
+//! Reads a bucket's configuration, and distinguishes unset settings from unreadable ones.
 
 use aws_sdk_kms::types::KeyMetadata;
 use aws_sdk_s3::config::Region;
@@ -19,22 +19,22 @@ use crate::service_refusal::{KeyProblem, RefusalCause, ServiceRefusal};
 /// Attempts at a read before it counts as unreadable.
 const ATTEMPTS: u32 = 4;
 
-/// Reads with a client that repeats what was throttled: reads change nothing.
+/// Reads with the SDK's own retries, which are safe because reads change nothing.
 pub(super) struct Reader<'a> {
     connection: &'a S3Connection,
     commands: &'a Commands,
     s3: aws_sdk_s3::Client,
 }
 
-/// The key that a bucket names, and what KMS says of it.
+/// A bucket's KMS key and its state.
 pub(super) enum KeyReading {
-    /// The bucket names none.
+    /// The bucket specifies no key.
     NoneNamed { algorithm: Option<String> },
-    /// KMS cannot be asked.
+    /// The key belongs to an S3-compatible server, and there is no KMS endpoint to query.
     Elsewhere { key: String },
-    /// KMS does not know it, or not any more.
+    /// The key does not exist in KMS.
     Unusable { key: String, problem: KeyProblem },
-    /// KMS knows it.
+    /// The key exists in KMS.
     Read { key: String, metadata: Box<KeyMetadata>, rotation: Rotation },
 }
 
@@ -44,7 +44,7 @@ pub(super) enum Unread {
     Unsupported { operation: &'static str, location: String },
     /// There is no such bucket.
     NoBucket { bucket: String, command: String },
-    /// The service refused, most often because the identity may not read it.
+    /// The service refused, usually because the identity lacks permission.
     Refused { refusal: Box<ServiceRefusal>, action: &'static str, resource: String },
     /// Something else went wrong.
     Failed { problem: String, remedy: Remedy },
@@ -68,7 +68,7 @@ impl Unread {
             .never_waived(),
             Self::Refused { refusal, action, resource } => {
                 let found = format!("{}. {}", refusal.headline(), refusal.explanation());
-                // Without a word from AWS about it, the action that reads the setting is the one to allow.
+                // If AWS did not name the denied action, suggest the one that reads this setting.
                 let remedy = match &refusal.cause {
                     RefusalCause::AccessDenied(denial) if denial.action.is_none() => {
                         Remedy::command(
@@ -247,7 +247,7 @@ impl<'a> Reader<'a> {
         key: &str,
         metadata: &KeyMetadata,
     ) -> Rotation {
-        // An alias is no name for this request.
+        // This request does not accept an alias.
         let id = metadata.arn().unwrap_or(key);
         match kms.get_key_rotation_status().key_id(id).send().await {
             Ok(answer) if answer.key_rotation_enabled() => Rotation::On,
@@ -266,8 +266,8 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Fails unless the service has said, with this code, that the setting is not set. The operation is named with the
-    /// action that allows it.
+    /// Succeeds only if the failure has `code`, which means that the setting is not set. The tuple gives the operation
+    /// and the IAM action that authorizes it.
     fn not_set(
         &self,
         code: &str,
@@ -309,7 +309,7 @@ impl<'a> Reader<'a> {
                 command: self.commands.create_bucket(region),
             };
         }
-        // Not what AWS answers to any of these: the server is another one.
+        // AWS never returns these here, so this is an S3-compatible server without the feature.
         if matches!(failure.status, Some(405 | 501)) || failure.says("NotImplemented") {
             return Unread::Unsupported { operation, location };
         }
