@@ -1,29 +1,29 @@
-//! Commands that provisioners run: what runs them is handed in, as providers are.
+//! The interface for running provisioners' commands. The caller supplies the implementation.
 
 use async_trait::async_trait;
 use std::future::Future;
 use std::path::PathBuf;
 use std::pin::Pin;
 
-/// A program with all that it is started with.
+/// A program to run, with its arguments, directory and environment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CommandRequest {
-    /// A path, or a name that is looked for in the folders of `PATH`.
+    /// A path, or a name to search for in `PATH`.
     pub program: String,
     /// Its arguments.
     pub args: Vec<String>,
-    /// Where it starts.
+    /// The working directory.
     pub directory: PathBuf,
-    /// Variables beside those that it inherits, over which they win.
+    /// Extra environment variables, which override inherited ones.
     pub environment: Vec<(String, String)>,
 }
 
 /// How a command ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CommandEnd {
-    /// By itself, with this status.
+    /// It exited with this status.
     Exited(i32),
-    /// By this signal.
+    /// It was killed by this signal.
     Signalled(i32),
 }
 
@@ -31,48 +31,48 @@ pub enum CommandEnd {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum CommandError {
-    /// There is no such program.
+    /// The program was not found in `PATH`.
     #[error("exec: {}: executable file not found in $PATH", values::quote::quoted(.program))]
     NotFound {
-        /// As it was named.
+        /// The program's name as given.
         program: String,
     },
     /// There is no such file.
     #[error("{program}: no such file or directory")]
     NoFile {
-        /// As it was named.
+        /// The program's path as given.
         program: String,
     },
-    /// It would start nowhere.
+    /// The working directory does not exist.
     #[error("chdir {}: no such file or directory", .directory.display())]
     NoDirectory {
-        /// Where it was to start.
+        /// The missing directory.
         directory: PathBuf,
     },
-    /// The machine could not start it.
+    /// The operating system could not start the process.
     #[error("it could not be started: {detail}")]
     Spawn {
-        /// What the machine says.
+        /// The operating system's error.
         detail: String,
     },
 }
 
-/// What a command is told by: completes when it is to be ended.
+/// A future that completes when the command should be killed.
 pub type StopSignal<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
 
-/// What a line of output is handed to.
+/// A callback that receives each line of output.
 pub type ShowLine<'a> = &'a (dyn Fn(&str) + Send + Sync + 'a);
 
 /// Runs commands.
 #[async_trait]
 pub trait Commands: Send + Sync {
-    /// Runs a command to its end, without anything to read. Each line that it writes to its standard output or error goes to
-    /// `output` as it comes; what does not end a line does so after a moment. What it has left running when it ends by
-    /// itself stays, as with a shell. Once `stop` completes, or this future is dropped, or this process dies, it is
-    /// killed with all that it has started in its process group.
+    /// Runs a command to completion, with no input. Each line of its standard output and error goes to `output` as it
+    /// arrives, and an unfinished line follows after a short delay. As in a shell, background processes survive a
+    /// normal exit. The whole process group is killed if `stop` completes, this future is dropped, or this process
+    /// dies.
     ///
     /// # Errors
-    /// Where it was not started: nothing has been done then.
+    /// If the command could not be started, in which case it had no effect.
     async fn run(
         &self,
         command: &CommandRequest,

@@ -1,6 +1,6 @@
 use values::Path;
 
-/// How bad a diagnostic is.
+/// The severity of a diagnostic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Severity {
     /// The call failed.
@@ -9,25 +9,25 @@ pub enum Severity {
     Warning,
 }
 
-/// What a provider has to say to the user about a call.
+/// An error or warning that a provider reports about a call.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ProviderDiagnostic {
-    /// How bad it is.
+    /// Whether it is an error or a warning.
     pub severity: Severity,
-    /// One line.
+    /// A one-line summary.
     pub summary: String,
-    /// The rest; may be empty.
+    /// The details, which may be empty.
     pub detail: String,
-    /// What it is about, within the configuration or object of the call.
+    /// The attribute that it concerns, within the call's configuration or object.
     pub attribute: Option<Path>,
 }
 
-/// A provider's answer to one call: a value, diagnostics, or both.
+/// A provider's response to one call: a value, diagnostics, or both.
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct Response<T> {
-    /// The answer; absent only where a diagnostic is an error. An error does not make a value that
-    /// came with it worthless: a failed apply tells what there is.
+    /// The result, absent only if a diagnostic is an error. A value can matter even with an error:
+    /// a failed apply returns the object's current state.
     pub value: Option<T>,
     /// Diagnostics in the provider's order.
     pub diagnostics: Vec<ProviderDiagnostic>,
@@ -50,7 +50,7 @@ impl ProviderDiagnostic {
             ..ProviderDiagnostic::error(summary, detail)
         }
     }
-    /// The same, about one attribute.
+    /// Attaches the diagnostic to an attribute.
     #[must_use]
     pub fn at(self, attribute: Path) -> ProviderDiagnostic {
         ProviderDiagnostic { attribute: Some(attribute), ..self }
@@ -62,15 +62,15 @@ impl ProviderDiagnostic {
 }
 
 impl<T> Response<T> {
-    /// An answer without diagnostics.
+    /// A response without diagnostics.
     pub fn ok(value: T) -> Response<T> {
         Response { value: Some(value), diagnostics: Vec::new() }
     }
-    /// An answer with diagnostics beside it.
+    /// A response with a value and diagnostics.
     pub fn with(value: T, diagnostics: Vec<ProviderDiagnostic>) -> Response<T> {
         Response { value: Some(value), diagnostics }
     }
-    /// No answer but one error.
+    /// A response with one error and no value.
     pub fn failed(error: ProviderDiagnostic) -> Response<T> {
         debug_assert!(error.is_error());
         Response { value: None, diagnostics: vec![error] }
@@ -79,12 +79,12 @@ impl<T> Response<T> {
     pub fn has_errors(&self) -> bool {
         self.diagnostics.iter().any(ProviderDiagnostic::is_error)
     }
-    /// The value and its warnings, or all diagnostics where one is an error.
+    /// Returns the value and its warnings, or all diagnostics if one is an error.
     ///
-    /// Not for applies, where the value counts beside errors too.
+    /// Do not use this for applies, whose value matters even if there are errors.
     ///
     /// # Errors
-    /// Where a diagnostic is an error.
+    /// If a diagnostic is an error.
     pub fn into_result(self) -> Result<(T, Vec<ProviderDiagnostic>), Vec<ProviderDiagnostic>> {
         match self.value {
             Some(value) if !self.diagnostics.iter().any(ProviderDiagnostic::is_error) => {
@@ -93,7 +93,7 @@ impl<T> Response<T> {
             _ => Err(self.diagnostics),
         }
     }
-    /// The same diagnostics with another value.
+    /// Maps the value and keeps the diagnostics.
     pub fn map<U>(self, f: impl FnOnce(T) -> U) -> Response<U> {
         Response { value: self.value.map(f), diagnostics: self.diagnostics }
     }

@@ -1,11 +1,11 @@
 use values::address::ProviderAddress;
 
-/// A provider could not be asked, or did not answer as its protocol demands. What a provider
-/// itself reports are diagnostics of a [`Response`](crate::Response), not this.
+/// A provider could not be called, or violated its protocol. Errors that the provider itself reports are diagnostics in
+/// a [`Response`](crate::Response).
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum ProviderError {
-    /// No such provider can be started: it is not installed.
+    /// The provider is not installed.
     #[error(
         "provider {provider} is not installed: run `plumb init` to install the providers that the configuration requires"
     )]
@@ -24,7 +24,7 @@ pub enum ProviderError {
         /// Its version.
         version: String,
     },
-    /// The process could not be started, or did not get through its handshake.
+    /// The process could not be started, or did not complete its handshake.
     #[error("provider {provider} could not be started: {reason}")]
     Start {
         /// The provider.
@@ -32,19 +32,19 @@ pub enum ProviderError {
         /// What went wrong.
         reason: Box<StartFailure>,
     },
-    /// The process ended, or its connection broke, while a call was under way or before it.
+    /// The process ended, or its connection broke, before or during a call.
     #[error("the plugin of provider {provider} stopped responding during {call}: {detail}{}", tail(.stderr))]
     Died {
         /// The provider.
         provider: ProviderAddress,
-        /// The call that got no answer.
+        /// The call that got no response.
         call: &'static str,
-        /// What is known of the end.
+        /// How the process ended.
         detail: String,
-        /// The last of what it wrote to its standard error.
+        /// The last lines of its standard error.
         stderr: String,
     },
-    /// The answer breaks the plugin protocol. A bug of the provider.
+    /// The response violates the plugin protocol, which is a bug in the provider.
     #[error(
         "provider {provider} returned an invalid response to {call}, which is a bug in the provider: {detail}"
     )]
@@ -53,10 +53,10 @@ pub enum ProviderError {
         provider: ProviderAddress,
         /// The call.
         call: &'static str,
-        /// What is wrong with the answer.
+        /// What is wrong with the response.
         detail: String,
     },
-    /// The call failed in transport though the process lives.
+    /// The call failed at the transport level, but the process is not known to have ended.
     #[error("{call} of provider {provider} failed: {detail}")]
     Transport {
         /// The provider.
@@ -66,7 +66,7 @@ pub enum ProviderError {
         /// The gRPC status.
         detail: String,
     },
-    /// A value could not be sent: it is not of the schema's type.
+    /// A value could not be sent, because it does not match the schema's type.
     #[error("{call} of provider {provider} could not be sent: {detail}")]
     Encode {
         /// The provider.
@@ -76,7 +76,7 @@ pub enum ProviderError {
         /// What is wrong with the value.
         detail: String,
     },
-    /// The provider knows no such resource type, data source, function or action.
+    /// The provider has no such resource type, data source, function or action.
     #[error("provider {provider} has no {kind} {name:?}")]
     UnknownName {
         /// The provider.
@@ -105,7 +105,7 @@ pub enum ProviderError {
 }
 
 impl ProviderError {
-    /// Whether the provider may have done what it was asked to: it was sent, and no answer came that can be believed.
+    /// Whether the call may have taken effect: it was sent, but no trustworthy response arrived.
     pub fn leaves_doubt(&self) -> bool {
         matches!(
             self,
@@ -116,16 +116,16 @@ impl ProviderError {
     }
 }
 
-/// Why a plugin process did not come up.
+/// Why a plugin process failed to start.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum StartFailure {
-    /// The operating system refused.
+    /// The operating system could not run the program.
     #[error("{path} could not be run: {detail}")]
     Spawn {
         /// The executable.
         path: String,
-        /// The system's words.
+        /// The operating system's error.
         detail: String,
     },
     /// It ended before its handshake.
@@ -133,17 +133,17 @@ pub enum StartFailure {
     ExitedEarly {
         /// Exit status or signal.
         status: String,
-        /// The last of what it wrote to its standard error.
+        /// The last lines of its standard error.
         stderr: String,
     },
-    /// Its first line is no handshake.
+    /// Its first line of output is not a valid handshake.
     #[error("its handshake line cannot be read ({detail}): {line:?}{}", tail(.stderr))]
     BadHandshake {
         /// What it wrote.
         line: String,
         /// What is wrong with it.
         detail: String,
-        /// The last of what it wrote to its standard error.
+        /// The last lines of its standard error.
         stderr: String,
     },
     /// It speaks another version of the plugin protocol.
@@ -160,25 +160,25 @@ pub enum StartFailure {
         /// What is wrong with it.
         detail: String,
     },
-    /// Its address could not be connected to.
+    /// Connecting to its address failed.
     #[error("cannot connect to {address}: {detail}{}", tail(.stderr))]
     Connect {
-        /// The address of its handshake.
+        /// The address from its handshake.
         address: String,
         /// What went wrong.
         detail: String,
-        /// The last of what it wrote to its standard error.
+        /// The last lines of its standard error.
         stderr: String,
     },
-    /// It did not show a handshake in time.
+    /// It did not complete the handshake in time.
     #[error("it did not complete the plugin handshake within {seconds} s{}", tail(.stderr))]
     TimedOut {
-        /// How long it had.
+        /// The time limit.
         seconds: u64,
-        /// The last of what it wrote to its standard error.
+        /// The last lines of its standard error.
         stderr: String,
     },
-    /// Our own means failed: a certificate could not be made, the watchdog could not be started.
+    /// A failure on Plumbline's side, such as generating a certificate or starting the watchdog.
     #[error("{detail}")]
     Own {
         /// What went wrong.
@@ -187,14 +187,14 @@ pub enum StartFailure {
 }
 
 impl ProviderError {
-    /// The error of a call that a provider does not offer.
+    /// The error for a call that a provider does not support.
     pub fn unsupported(provider: &ProviderAddress, call: &'static str) -> ProviderError {
         ProviderError::Unsupported { provider: provider.clone(), call }
     }
 }
 
 impl StartFailure {
-    /// The same with the tail of the plugin's standard error, where it has room for it.
+    /// Attaches the last lines of the plugin's standard error, if this variant has a field for them.
     pub(crate) fn with_stderr(mut self, text: &str) -> StartFailure {
         match &mut self {
             StartFailure::ExitedEarly { stderr, .. }

@@ -28,7 +28,7 @@ pub struct InstalledProviders {
 
 type Started = Result<Arc<dyn Provider>, ProviderError>;
 
-/// An instance that waits to be used. It is locked while it starts.
+/// An instance that was started ahead of its first use. The mutex is held while it starts.
 type EarlyStart = tokio::sync::Mutex<Option<Started>>;
 
 impl InstalledProviders {
@@ -100,8 +100,8 @@ impl InstalledProviders {
         verified.await.map_err(std::io::Error::from)?
     }
 
-    /// Names everything that a package's schema depends on. `None` for a provider under development, which may change at
-    /// any time.
+    /// A cache key that covers everything a package's schema depends on. `None` for a provider under development, which
+    /// may change at any time.
     fn schema_key(&self, address: &ProviderAddress, package: &Package) -> Option<String> {
         let (version, hash) = package.verified.as_ref()?;
         Some(format!("{address} {version} {hash} {}", self.host.feature_switches()))

@@ -1,8 +1,8 @@
 //! The `Provider` trait, its implementations, and the installation of provider packages.
 //!
-//! [`Provider`] is the one trait, shaped like Terraform's plugin protocol. [`Providers`] hands out
-//! providers by address. What a provider answers is decoded here and nothing more: whether a plan
-//! or a new state is admissible is the engine's judgement.
+//! [`Provider`] mirrors Terraform's plugin protocol, and [`Providers`] starts providers by address.
+//! This crate only decodes a provider's responses. The engine decides whether a plan or a new state
+//! is valid.
 
 pub mod builtin;
 pub mod cache;

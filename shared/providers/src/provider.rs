@@ -15,34 +15,34 @@ use values::address::ProviderAddress;
 
 /// One instance of a provider: unconfigured at first, then configured once.
 ///
-/// A call that an implementation leaves out goes to the provider [beneath](Provider::beneath) it, and is not supported
-/// where there is none.
+/// A call that an implementation does not override is forwarded to the provider [beneath](Provider::beneath) it, or is
+/// unsupported if there is none.
 ///
-/// Calls may run concurrently. Values that are sent carry no marks or have them dropped; values
-/// that come back carry none. Every value of an answer is of its schema's type.
+/// Calls may run concurrently. Marks on request values are dropped. Every value in a response has its schema's type.
 ///
-/// Every call fails with a [`ProviderError`] where the provider could not be asked or broke its
-/// protocol; what it reports itself is in the [`Response`].
+/// A call fails with a [`ProviderError`] if the provider could not be reached or violated its protocol. Errors that the
+/// provider reports are in the [`Response`].
 #[async_trait]
 pub trait Provider: Send + Sync {
-    /// Which provider it is.
+    /// The provider's address.
     fn address(&self) -> &ProviderAddress;
 
-    /// The provider that this one stands before: it answers what this one leaves out. Nothing for most.
+    /// The provider that this one wraps, which handles the calls that this one does not override. Most providers have
+    /// none.
     fn beneath(&self) -> Option<&dyn Provider> {
         None
     }
 
-    /// Whether applying may change anything outside the record. Where it may not, a call that nobody knows the end of
-    /// is simply made again.
+    /// Whether an apply may change anything besides the stored state. If not, a call whose outcome is unknown can
+    /// simply be repeated.
     fn reaches_outside(&self) -> bool {
         self.beneath().is_none_or(Provider::reaches_outside)
     }
 
-    /// All that it says of itself. Asked of the provider at most once.
+    /// The provider's full schema. It is requested at most once.
     async fn schema(&self) -> Result<Response<Arc<ProviderSchema>>, ProviderError>;
 
-    /// Checks the provider's configuration; the answer is the configuration to configure with.
+    /// Validates the provider's configuration, and returns the value to pass to `configure`.
     async fn validate_provider_config(
         &self,
         config: &Value,
@@ -87,7 +87,7 @@ pub trait Provider: Send + Sync {
         answering(self, "ConfigureProvider")?.configure(request).await
     }
 
-    /// Brings a stored object into the current schema.
+    /// Upgrades a stored object to the current schema.
     async fn upgrade_resource_state(
         &self,
         request: UpgradeResourceStateRequest,
@@ -95,7 +95,7 @@ pub trait Provider: Send + Sync {
         answering(self, "UpgradeResourceState")?.upgrade_resource_state(request).await
     }
 
-    /// Brings a stored identity into the current identity schema.
+    /// Upgrades a stored identity to the current identity schema.
     async fn upgrade_resource_identity(
         &self,
         request: UpgradeIdentityRequest,
@@ -103,7 +103,7 @@ pub trait Provider: Send + Sync {
         answering(self, "UpgradeResourceIdentity")?.upgrade_resource_identity(request).await
     }
 
-    /// Reads an object from the real world.
+    /// Reads the current state of a remote object.
     async fn read_resource(
         &self,
         request: ReadResourceRequest,
@@ -111,7 +111,7 @@ pub trait Provider: Send + Sync {
         answering(self, "ReadResource")?.read_resource(request).await
     }
 
-    /// Asks what applying a configuration would come to. Changes nothing.
+    /// Plans a change to one resource instance, without changing anything.
     async fn plan_resource(
         &self,
         request: PlanResourceRequest,
@@ -119,7 +119,7 @@ pub trait Provider: Send + Sync {
         answering(self, "PlanResourceChange")?.plan_resource(request).await
     }
 
-    /// Does what was planned. The answer has a value also where it has errors.
+    /// Applies a planned change. The response has a value even if it has errors.
     async fn apply_resource(
         &self,
         request: ApplyResourceRequest,
@@ -127,7 +127,7 @@ pub trait Provider: Send + Sync {
         answering(self, "ApplyResourceChange")?.apply_resource(request).await
     }
 
-    /// Finds an object that exists.
+    /// Imports an existing remote object.
     async fn import_resource(
         &self,
         request: ImportResourceRequest,
@@ -135,7 +135,7 @@ pub trait Provider: Send + Sync {
         answering(self, "ImportResourceState")?.import_resource(request).await
     }
 
-    /// Takes over an object of another resource type.
+    /// Converts an object from another resource type, for a `moved` block.
     async fn move_resource(
         &self,
         request: MoveResourceRequest,
@@ -151,7 +151,7 @@ pub trait Provider: Send + Sync {
         answering(self, "ReadDataSource")?.read_data_source(request).await
     }
 
-    /// Opens an ephemeral resource; whoever opens it closes it.
+    /// Opens an ephemeral resource. The caller must close it.
     async fn open_ephemeral(
         &self,
         request: OpenEphemeralRequest,
@@ -175,7 +175,7 @@ pub trait Provider: Send + Sync {
         answering(self, "CloseEphemeralResource")?.close_ephemeral(handle).await
     }
 
-    /// Checks what is to be listed, unknowns included.
+    /// Validates a list query's configuration, which may contain unknowns.
     async fn validate_list_config(
         &self,
         request: ValidateListRequest,
@@ -183,7 +183,7 @@ pub trait Provider: Send + Sync {
         answering(self, "ValidateListResourceConfig")?.validate_list_config(request).await
     }
 
-    /// Lists what exists of a resource type: `take` has each object as it is found, until it breaks.
+    /// Lists the remote objects of a resource type, passing each to `take` until that returns `Break`.
     async fn list(
         &self,
         request: ListRequest,
@@ -192,7 +192,7 @@ pub trait Provider: Send + Sync {
         answering(self, "ListResource")?.list(request, take).await
     }
 
-    /// Says what of an object can be configured.
+    /// Generates a configuration from an object's state.
     async fn generate_config(
         &self,
         ty: &str,
@@ -218,7 +218,7 @@ pub trait Provider: Send + Sync {
         answering(self, "ValidateActionConfig")?.validate_action_config(ty, config).await
     }
 
-    /// Asks whether an action could be invoked. Does nothing.
+    /// Checks whether an action could be invoked, without invoking it.
     async fn plan_action(
         &self,
         request: PlanActionRequest,
@@ -226,7 +226,7 @@ pub trait Provider: Send + Sync {
         answering(self, "PlanAction")?.plan_action(request).await
     }
 
-    /// Invokes an action, and waits for its end. `progress` is told what it says meanwhile.
+    /// Invokes an action and waits for it to finish, passing its messages to `progress`.
     async fn invoke_action(
         &self,
         request: InvokeActionRequest,
@@ -235,15 +235,15 @@ pub trait Provider: Send + Sync {
         answering(self, "InvokeAction")?.invoke_action(request, progress).await
     }
 
-    /// Asks the provider to end calls under way as soon as it safely can. Those calls still answer.
+    /// Asks the provider to end running calls as soon as it safely can. Those calls still return a response.
     async fn stop(&self) -> Result<(), ProviderError>;
 
-    /// Ends this instance, and its process where it has one: when this returns, nothing of it runs
-    /// any more. Calls under way fail. Closing twice is no error.
+    /// Shuts down this instance and waits for its process, if it has one, to end. Running calls fail. Closing twice is
+    /// harmless.
     async fn close(&self);
 }
 
-/// Who answers a call that `provider` leaves out.
+/// The provider that handles a call that `provider` does not override.
 fn answering<'p, P: Provider + ?Sized>(
     provider: &'p P,
     call: &'static str,

@@ -3,7 +3,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::Value;
 
-/// Names another state: what `data "terraform_remote_state"` is configured with.
+/// The arguments of `data "terraform_remote_state"`, which identify another state.
 #[derive(Clone, Debug)]
 pub struct RemoteStateRequest {
     /// Kind of backend: `local`, `s3`, ...
@@ -38,18 +38,18 @@ pub enum RemoteStateError {
         /// The backend.
         backend: String,
     },
-    /// What is there is no JSON.
+    /// The state is not valid JSON.
     #[error("{place} could not be parsed as JSON: {detail}")]
     Syntax {
-        /// Where it is.
+        /// The state's location.
         place: String,
         /// What is wrong with it.
         detail: String,
     },
-    /// What is there is no state of version 4.
+    /// The state does not have format version 4.
     #[error("{place} is not a state file of Terraform 0.12 or later: {detail}")]
     Format {
-        /// Where it is.
+        /// The state's location.
         place: String,
         /// What is wrong with it.
         detail: String,
@@ -64,13 +64,14 @@ pub enum RemoteStateError {
     },
 }
 
-/// Reads the outputs of other states and estates. Read-committed: each call reads anew.
+/// Reads the outputs of other states and estates. Nothing is cached: each call reads the latest
+/// committed values.
 #[async_trait]
 pub trait RemoteStateReader: Send + Sync {
     /// The root outputs, sensitive ones marked.
     ///
     /// # Errors
-    /// Where there is no such state or it cannot be read.
+    /// If the state does not exist or cannot be read.
     async fn outputs(
         &self,
         request: RemoteStateRequest,

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use values::address::ProviderAddress;
 use values::{Path, Value};
 
-/// Why a provider puts a change off to a later plan.
+/// Why a provider defers a change to a later plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Deferred {
-    /// The provider gave no reason that is known here.
+    /// The provider gave no recognized reason.
     Unknown,
     /// The resource's configuration is not known yet.
     ResourceConfigUnknown,
@@ -18,20 +18,20 @@ pub enum Deferred {
     AbsentPrerequisite,
 }
 
-/// Configures a provider, once, before anything that needs the real world.
+/// Configures a provider. It is sent once, before any call that reaches real infrastructure.
 #[derive(Clone, Debug)]
 pub struct ConfigureRequest {
-    /// The version of Terraform that providers should think they talk to.
+    /// The Terraform version to report to the provider.
     pub terraform_version: Arc<str>,
     /// The prepared configuration.
     pub config: Value,
-    /// Whether answers may be deferred.
+    /// Whether the provider may defer changes.
     pub deferral_allowed: bool,
     /// Whether write-only attributes are understood by the caller.
     pub write_only_allowed: bool,
 }
 
-/// Brings a stored object into the current schema.
+/// Upgrades a stored object to the current schema.
 #[derive(Clone, Debug)]
 pub struct UpgradeResourceStateRequest {
     /// Resource type.
@@ -42,7 +42,7 @@ pub struct UpgradeResourceStateRequest {
     pub json: Arc<[u8]>,
 }
 
-/// Brings a stored identity into the current identity schema.
+/// Upgrades a stored identity to the current identity schema.
 #[derive(Clone, Debug)]
 pub struct UpgradeIdentityRequest {
     /// Resource type.
@@ -53,75 +53,75 @@ pub struct UpgradeIdentityRequest {
     pub json: Arc<[u8]>,
 }
 
-/// Reads an object from the real world.
+/// Reads the current state of a remote object.
 #[derive(Clone, Debug)]
 pub struct ReadResourceRequest {
     /// Resource type.
     pub ty: Arc<str>,
     /// The object as last known.
     pub current: Value,
-    /// The provider's own bytes about it.
+    /// The provider's private data for the object.
     pub private: Arc<[u8]>,
-    /// The module's `provider_meta`, where the provider takes one.
+    /// The module's `provider_meta`, if the provider accepts one.
     pub provider_meta: Option<Value>,
-    /// Its identity, where known.
+    /// The object's identity, if known.
     pub identity: Option<Value>,
-    /// Whether the answer may be deferred.
+    /// Whether the provider may defer the read.
     pub deferral_allowed: bool,
 }
 
-/// What is in the real world.
+/// The current state of a remote object.
 #[derive(Clone, Debug)]
 pub struct ReadResourceResponse {
-    /// The object; null where it is gone.
+    /// The object, or null if it no longer exists.
     pub state: Value,
-    /// The provider's own bytes about it.
+    /// The provider's private data for the object.
     pub private: Arc<[u8]>,
-    /// Set where the read was put off.
+    /// The reason, if the read was deferred.
     pub deferred: Option<Deferred>,
     /// Its identity.
     pub identity: Option<Value>,
 }
 
-/// Asks what applying a configuration would come to.
+/// Plans a change to one resource instance.
 #[derive(Clone, Debug)]
 pub struct PlanResourceRequest {
     /// Resource type.
     pub ty: Arc<str>,
     /// The object now; null for a create.
     pub prior_state: Value,
-    /// The object after, as far as configuration and prior state say; null for a destroy.
+    /// The configuration merged with the prior state; null for a destroy.
     pub proposed_new_state: Value,
     /// The configuration; null for a destroy.
     pub config: Value,
-    /// The provider's own bytes about the object.
+    /// The provider's private data for the object.
     pub prior_private: Arc<[u8]>,
-    /// The module's `provider_meta`, where the provider takes one.
+    /// The module's `provider_meta`, if the provider accepts one.
     pub provider_meta: Option<Value>,
-    /// Its identity, where known.
+    /// The object's identity, if known.
     pub prior_identity: Option<Value>,
-    /// Whether the answer may be deferred.
+    /// Whether the provider may defer the change.
     pub deferral_allowed: bool,
 }
 
-/// What applying would come to.
+/// The provider's plan for one resource instance.
 #[derive(Clone, Debug)]
 pub struct PlanResourceResponse {
-    /// The object after, unknown where only applying tells.
+    /// The planned object. Values that are known only after the apply are unknown.
     pub planned_state: Value,
-    /// Attributes whose change demands a new object.
+    /// The attributes whose change forces replacement.
     pub requires_replace: Vec<Path>,
-    /// The provider's own bytes, to be handed to apply.
+    /// The provider's private data, to be passed to the apply.
     pub planned_private: Arc<[u8]>,
-    /// The provider's SDK cannot keep the rules for plans; the engine is lenient.
+    /// The provider uses the legacy SDK, so the engine tolerates inconsistent plans.
     pub legacy_type_system: bool,
-    /// Set where the change was put off.
+    /// The reason, if the change was deferred.
     pub deferred: Option<Deferred>,
-    /// Its identity after.
+    /// The object's planned identity.
     pub planned_identity: Option<Value>,
 }
 
-/// Does what was planned.
+/// Applies a planned change.
 #[derive(Clone, Debug)]
 pub struct ApplyResourceRequest {
     /// Resource type.
@@ -132,58 +132,58 @@ pub struct ApplyResourceRequest {
     pub planned_state: Value,
     /// The configuration; null for a destroy.
     pub config: Value,
-    /// The provider's own bytes from the plan.
+    /// The provider's private data from the plan.
     pub planned_private: Arc<[u8]>,
-    /// The module's `provider_meta`, where the provider takes one.
+    /// The module's `provider_meta`, if the provider accepts one.
     pub provider_meta: Option<Value>,
     /// Its identity from the plan.
     pub planned_identity: Option<Value>,
 }
 
-/// What there is after an apply, whether it succeeded or not.
+/// The object's state after an apply, whether or not it succeeded.
 #[derive(Clone, Debug)]
 pub struct ApplyResourceResponse {
-    /// The object; null where there is none. `None`, only beside an error: the provider did not
-    /// say, so that what was known before is all that is known.
+    /// The object, or null if it does not exist. `None` occurs only with an error, and means that
+    /// the provider returned no usable state, so only the prior state is known.
     pub new_state: Option<Value>,
-    /// The provider's own bytes about it.
+    /// The provider's private data for the object.
     pub private: Arc<[u8]>,
-    /// The provider's SDK cannot keep the rules for applies; the engine is lenient.
+    /// The provider uses the legacy SDK, so the engine tolerates inconsistent results.
     pub legacy_type_system: bool,
     /// Its identity.
     pub identity: Option<Value>,
 }
 
-/// Asks for an object that exists, by its identifier.
+/// Imports an existing object by its ID or identity.
 #[derive(Clone, Debug)]
 pub struct ImportResourceRequest {
     /// Resource type.
     pub ty: Arc<str>,
-    /// The identifier; empty where `identity` says it.
+    /// The import ID; empty if `identity` is set.
     pub id: Arc<str>,
     /// The identity, in place of an identifier.
     pub identity: Option<Value>,
-    /// Whether the answer may be deferred.
+    /// Whether the provider may defer the import.
     pub deferral_allowed: bool,
 }
 
 /// Imported objects.
 #[derive(Clone, Debug)]
 pub struct ImportResourceResponse {
-    /// One object, or several where the provider splits one thing into more.
+    /// One object, or several if the provider splits the import.
     pub imported: Vec<ImportedResource>,
-    /// Set where the import was put off.
+    /// The reason, if the import was deferred.
     pub deferred: Option<Deferred>,
 }
 
-/// One imported object; to be read before it is used.
+/// One imported object. It must be refreshed before it is used.
 #[derive(Clone, Debug)]
 pub struct ImportedResource {
     /// Resource type.
     pub ty: Arc<str>,
-    /// What is known of it.
+    /// Its state, which may be incomplete.
     pub state: Value,
-    /// The provider's own bytes about it.
+    /// The provider's private data for the object.
     pub private: Arc<[u8]>,
     /// Its identity.
     pub identity: Option<Value>,
@@ -200,7 +200,7 @@ pub struct MoveResourceRequest {
     pub source_schema_version: u64,
     /// The source as JSON.
     pub source_json: Arc<[u8]>,
-    /// The source provider's own bytes.
+    /// The source provider's private data.
     pub source_private: Arc<[u8]>,
     /// The source's identity as JSON.
     pub source_identity_json: Option<Arc<[u8]>>,
@@ -210,12 +210,12 @@ pub struct MoveResourceRequest {
     pub target_type: Arc<str>,
 }
 
-/// The object as one of the target type.
+/// The object, converted to the target type.
 #[derive(Clone, Debug)]
 pub struct MoveResourceResponse {
     /// The object.
     pub state: Value,
-    /// The provider's own bytes about it.
+    /// The provider's private data for the object.
     pub private: Arc<[u8]>,
     /// Its identity.
     pub identity: Option<Value>,
@@ -228,18 +228,18 @@ pub struct ReadDataSourceRequest {
     pub ty: Arc<str>,
     /// The configuration, wholly known.
     pub config: Value,
-    /// The module's `provider_meta`, where the provider takes one.
+    /// The module's `provider_meta`, if the provider accepts one.
     pub provider_meta: Option<Value>,
-    /// Whether the answer may be deferred.
+    /// Whether the provider may defer the read.
     pub deferral_allowed: bool,
 }
 
-/// What a data source says.
+/// The result of reading a data source.
 #[derive(Clone, Debug)]
 pub struct ReadDataSourceResponse {
     /// The object.
     pub state: Value,
-    /// Set where the read was put off.
+    /// The reason, if the read was deferred.
     pub deferred: Option<Deferred>,
 }
 
@@ -250,7 +250,7 @@ pub struct OpenEphemeralRequest {
     pub ty: Arc<str>,
     /// The configuration.
     pub config: Value,
-    /// Whether the answer may be deferred.
+    /// Whether the provider may defer opening it.
     pub deferral_allowed: bool,
 }
 
@@ -259,11 +259,11 @@ pub struct OpenEphemeralRequest {
 pub struct OpenEphemeralResponse {
     /// The object.
     pub result: Value,
-    /// The provider's own bytes, for renew and close.
+    /// The provider's private data, for renew and close.
     pub private: Option<Arc<[u8]>>,
     /// When to renew it.
     pub renew_at: Option<jiff::Timestamp>,
-    /// Set where opening was put off.
+    /// The reason, if opening was deferred.
     pub deferred: Option<Deferred>,
 }
 
@@ -272,59 +272,59 @@ pub struct OpenEphemeralResponse {
 pub struct EphemeralHandle {
     /// Ephemeral resource type.
     pub ty: Arc<str>,
-    /// The provider's own bytes, from the last open or renew.
+    /// The provider's private data from the last open or renew.
     pub private: Option<Arc<[u8]>>,
 }
 
 /// A renewed ephemeral resource.
 #[derive(Clone, Debug)]
 pub struct RenewEphemeralResponse {
-    /// The provider's own bytes.
+    /// The provider's updated private data.
     pub private: Option<Arc<[u8]>>,
     /// When to renew it next.
     pub renew_at: Option<jiff::Timestamp>,
 }
 
-/// Lists what exists of a resource type.
+/// Lists the remote objects of a resource type.
 #[derive(Clone, Debug)]
 pub struct ListRequest {
     /// Managed resource type.
     pub ty: Arc<str>,
-    /// What is asked for, wholly known.
+    /// The query's configuration, wholly known.
     pub config: Value,
-    /// Whether the objects themselves are wanted, beside their identities.
+    /// Whether to return the full objects in addition to their identities.
     pub include_resource: bool,
-    /// How many are wanted at most.
+    /// The maximum number of results.
     pub limit: i64,
 }
 
-/// Checks what is to be listed, unknowns included.
+/// Validates a list query's configuration, which may contain unknowns.
 #[derive(Clone, Debug)]
 pub struct ValidateListRequest {
     /// Managed resource type.
     pub ty: Arc<str>,
-    /// What is asked for.
+    /// The query's configuration.
     pub config: Value,
-    /// Whether the objects themselves are wanted: a boolean.
+    /// Whether to return the full objects, as a boolean value.
     pub include_resource: Value,
-    /// How many are wanted at most: a number.
+    /// The maximum number of results, as a number value.
     pub limit: Value,
 }
 
-/// An object that was found, or what is said instead.
+/// One result of a list query: an object, diagnostics, or both.
 #[derive(Clone, Debug)]
 pub struct ListedObject {
-    /// What identifies it.
+    /// The object's identity.
     pub identity: Option<Value>,
-    /// What people call it.
+    /// A human-readable name for the object.
     pub display_name: String,
-    /// The object, where it was wanted.
+    /// The full object, if it was requested.
     pub object: Option<Value>,
-    /// What is to be said of it.
+    /// The provider's diagnostics for this result.
     pub diagnostics: Vec<ProviderDiagnostic>,
 }
 
-/// Takes what was found, one by one, until it breaks.
+/// A callback that receives each result of a list query, and returns `Break` to stop.
 pub type TakeListed<'t> = dyn FnMut(ListedObject) -> ControlFlow<()> + Send + 't;
 
 /// Calls a function.
@@ -336,21 +336,21 @@ pub struct CallFunctionRequest {
     pub arguments: Vec<Value>,
 }
 
-/// Asks whether an action could be invoked. Does nothing.
+/// Checks whether an action could be invoked, without invoking it.
 #[derive(Clone, Debug)]
 pub struct PlanActionRequest {
     /// Type of the action.
     pub ty: Arc<str>,
     /// The configuration, unknowns included.
     pub config: Value,
-    /// Whether the answer may be deferred.
+    /// Whether the provider may defer the action.
     pub deferral_allowed: bool,
 }
 
-/// An action could be invoked.
+/// The result of planning an action.
 #[derive(Clone, Debug)]
 pub struct PlanActionResponse {
-    /// Set where it was put off.
+    /// The reason, if the action was deferred.
     pub deferred: Option<Deferred>,
 }
 
@@ -363,16 +363,16 @@ pub struct InvokeActionRequest {
     pub config: Value,
 }
 
-/// Takes what an action says while it works.
+/// A callback that receives an action's progress messages.
 pub type ShowProgress<'a> = dyn Fn(&str) + Send + Sync + 'a;
 
 /// A function refused its arguments.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 #[error("{text}")]
 pub struct FunctionError {
-    /// Why, for the user.
+    /// The message for the user.
     pub text: String,
-    /// The argument at fault, from 0.
+    /// The zero-based index of the invalid argument.
     pub argument: Option<usize>,
 }
 

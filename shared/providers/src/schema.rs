@@ -4,12 +4,12 @@ use std::sync::{Arc, LazyLock};
 use values::schema::{Description, Schema};
 use values::{Type, Value};
 
-/// All that a provider says of itself.
+/// A provider's full schema.
 #[derive(Clone, Debug, Default)]
 pub struct ProviderSchema {
-    /// Its own configuration.
+    /// The schema of the `provider` block.
     pub provider: TypedSchema,
-    /// `provider_meta` blocks, where it takes any.
+    /// The schema of `provider_meta` blocks, if the provider accepts them.
     pub provider_meta: Option<TypedSchema>,
     /// Managed resource types.
     pub resources: BTreeMap<Arc<str>, TypedSchema>,
@@ -17,18 +17,18 @@ pub struct ProviderSchema {
     pub data_sources: BTreeMap<Arc<str>, TypedSchema>,
     /// Ephemeral resource types.
     pub ephemeral: BTreeMap<Arc<str>, TypedSchema>,
-    /// What queries may list: managed resource types, each with the configuration of a query.
+    /// The query schema of each managed resource type that can be listed.
     pub lists: BTreeMap<Arc<str>, TypedSchema>,
     /// Functions.
     pub functions: BTreeMap<Arc<str>, FunctionSignature>,
     /// Actions.
     pub actions: BTreeMap<Arc<str>, TypedSchema>,
-    /// What it offers beside the calls that all have.
+    /// The optional protocol features that it supports.
     pub capabilities: Capabilities,
 }
 
-/// A schema together with the type that it implies, which is costly to compute and asked for at
-/// every call. Cheap to clone.
+/// A schema with its implied type, which is cached because it is costly to compute and every call
+/// needs it. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct TypedSchema {
     typed: Arc<LazyLock<(Schema, Type), Decode>>,
@@ -41,17 +41,17 @@ type Decode = Box<dyn FnOnce() -> (Schema, Type) + Send>;
 /// Optional parts of the protocol that a provider offers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Capabilities {
-    /// Wants to be asked for a plan before a destroy too.
+    /// Expects a plan call for destroys too.
     pub plan_destroy: bool,
-    /// Works without having been asked for its schema first.
+    /// Works without a preceding `GetProviderSchema` call.
     pub get_provider_schema_optional: bool,
-    /// Can take over objects of other resource types.
+    /// Can convert objects from other resource types.
     pub move_resource_state: bool,
-    /// Says what of an object can be configured.
+    /// Can generate a configuration from an object's state.
     pub generate_resource_config: bool,
 }
 
-/// What identifies an object of a resource type in the real world.
+/// The schema of the attributes that identify a resource type's remote objects.
 #[derive(Clone, Debug, PartialEq)]
 pub struct IdentitySchema {
     /// Version of stored identities.
@@ -71,7 +71,7 @@ pub struct IdentityAttribute {
     pub required_for_import: bool,
     /// An import may give it.
     pub optional_for_import: bool,
-    /// Text for people.
+    /// The provider's documentation of the attribute.
     pub description: Option<Arc<str>>,
 }
 
@@ -80,15 +80,15 @@ pub struct IdentityAttribute {
 pub struct FunctionSignature {
     /// Parameters in order.
     pub parameters: Vec<FunctionParameter>,
-    /// What takes all further arguments.
+    /// The parameter that takes all remaining arguments.
     pub variadic: Option<FunctionParameter>,
     /// Type of the result.
     pub returns: Type,
-    /// One line for people.
+    /// A one-line description.
     pub summary: Option<Arc<str>>,
-    /// Text for people.
+    /// The provider's documentation of the function.
     pub description: Option<Description>,
-    /// Why it should not be used any more.
+    /// The deprecation message, if the function is deprecated.
     pub deprecation: Option<Arc<str>>,
 }
 
@@ -103,7 +103,7 @@ pub struct FunctionParameter {
     pub allow_null: bool,
     /// Unknown values may be passed; otherwise the result is unknown without a call.
     pub allow_unknown: bool,
-    /// Text for people.
+    /// The provider's documentation of the parameter.
     pub description: Option<Description>,
 }
 
@@ -120,11 +120,11 @@ impl TypedSchema {
     pub fn ty(&self) -> &Type {
         &self.typed.1
     }
-    /// What identifies objects, of managed resource types that say so.
+    /// The identity schema, if this is a managed resource type that has one.
     pub fn identity(&self) -> Option<&IdentitySchema> {
         self.identity.as_deref()
     }
-    /// The same schema for objects that are identified so.
+    /// Returns this schema with the given identity schema.
     #[must_use]
     pub fn with_identity(&self, identity: IdentitySchema) -> TypedSchema {
         TypedSchema { typed: self.typed.clone(), identity: Some(Arc::new(identity)) }
@@ -155,7 +155,7 @@ impl Default for TypedSchema {
 }
 
 impl IdentitySchema {
-    /// An identity of these attributes.
+    /// Creates an identity schema from its attributes.
     pub fn new(version: u64, attributes: BTreeMap<Arc<str>, IdentityAttribute>) -> IdentitySchema {
         let ty = Type::object(attributes.iter().map(|(k, a)| (k.clone(), a.ty.clone())));
         IdentitySchema { version, attributes, ty }

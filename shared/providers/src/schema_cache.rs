@@ -13,11 +13,11 @@ pub struct SharedSchema {
 }
 
 impl SharedSchema {
-    /// The schema, where an instance has been asked for it.
+    /// The schema, if it has been fetched or loaded.
     pub fn get(&self) -> Option<Arc<ProviderSchema>> {
         self.schema.get().cloned()
     }
-    /// Keeps a schema; the first one stays.
+    /// Stores a schema unless one is already set, and returns the stored one.
     pub fn set(&self, schema: Arc<ProviderSchema>) -> Arc<ProviderSchema> {
         self.schema.get_or_init(|| schema).clone()
     }
@@ -39,13 +39,13 @@ impl SharedSchema {
     }
 }
 
-/// Schemas by what determines them: the provider's package. May outlive everything else here, so
-/// that a warm process does not ask again.
+/// Schemas by provider package. The cache can outlive a run, so that a warm process does not fetch
+/// them again.
 #[derive(Debug, Default)]
 pub struct SchemaCache(Mutex<HashMap<String, Arc<SharedSchema>>>);
 
 impl SchemaCache {
-    /// The place of a package's schema. `key` names the package: its hash, for one.
+    /// The slot for a package's schema. `key` must identify the package, for example by its hash.
     pub fn entry(&self, key: &str) -> Arc<SharedSchema> {
         let mut entries = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         match entries.get(key) {

@@ -5,14 +5,13 @@ use values::address::ProviderAddress;
 
 /// Where the engine gets providers from.
 ///
-/// Every start is an instance of its own, to be configured once. Schemas are shared between the
-/// instances of one provider.
+/// Each start creates a separate instance, to be configured once. The instances of one provider share its schema.
 #[async_trait]
 pub trait Providers: Send + Sync {
-    /// Starts an instance. Whoever starts it closes it.
+    /// Starts an instance. The caller must close it.
     ///
     /// # Errors
-    /// Where it is not installed, does not match the lock file, or does not come up.
+    /// If the provider is not installed, does not match the lock file, or fails to start.
     async fn start(&self, address: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError>;
 
     /// Starts an instance for the next [`Providers::start`], which also returns its error, unless one is starting or
@@ -35,7 +34,7 @@ pub trait Providers: Send + Sync {
     /// The schema of a provider: from the cache, or from an instance that is started for it.
     ///
     /// # Errors
-    /// As [`Providers::start`], and where the schema cannot be read.
+    /// The same as for [`Providers::start`], and if the schema cannot be read.
     async fn schema(
         &self,
         address: &ProviderAddress,
@@ -46,7 +45,7 @@ pub trait Providers: Send + Sync {
         schema
     }
 
-    /// Who runs the commands of provisioners: their processes end where those of providers do. `None` where no
+    /// The runner for provisioners' commands, whose processes are cleaned up like those of providers. `None` if no
     /// process may be started.
     fn commands(&self) -> Option<Arc<dyn Commands>> {
         None

@@ -36,7 +36,7 @@ pub(super) fn validate(config: &Value) -> Vec<ProviderDiagnostic> {
         .collect()
 }
 
-/// The attributes of an object; of a null or unknown one, those that follow from its type.
+/// An object's attributes. Those of a null or unknown object are derived from its type.
 fn attributes(object: &Value) -> BTreeMap<Arc<str>, Value> {
     let names = ["id", "input", "output", "triggers_replace"];
     names
@@ -125,7 +125,7 @@ pub(super) fn import(request: &ImportResourceRequest) -> ImportResourceResponse 
     ImportResourceResponse { imported: vec![object], deferred: None }
 }
 
-/// Whatever registry it is from.
+/// Matches `hashicorp/null` from any registry.
 fn is_hashicorps_null(provider: &ProviderAddress) -> bool {
     (&*provider.namespace, &*provider.ty) == ("hashicorp", "null")
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use values::schema::Description;
 use values::{Kind, Type, Value};
 
-/// What stands for the file in messages about decoded text.
+/// The file name shown in errors about decoded text.
 const FILE: &str = "<decode_tfvars argument>";
 
 pub(super) fn signatures() -> BTreeMap<Arc<str>, FunctionSignature> {
@@ -53,7 +53,7 @@ pub(super) fn signatures() -> BTreeMap<Arc<str>, FunctionSignature> {
     named.into_iter().map(|(name, signature)| (Arc::from(name), signature)).collect()
 }
 
-/// The result of a function; `None` where there is none of this name.
+/// Calls a function. Returns `None` if there is no function with this name.
 pub(super) fn call(name: &str, arguments: &[Value]) -> Option<Result<Value, FunctionError>> {
     let argument = arguments.first()?;
     Some(match name {
@@ -78,7 +78,7 @@ fn decode_values(text: &Value) -> Result<Value, FunctionError> {
     values_from_text(FILE, text).map(Value::object).map_err(failed)
 }
 
-/// How an expression begins is known before the value is.
+/// For an unknown value, the first character of the result can often be known from its type.
 fn encode_expression(value: &Value) -> Value {
     if value.is_wholly_known() {
         return Value::string(expression_text(value));

@@ -57,9 +57,9 @@ pub(super) fn schema() -> Schema {
     Schema { version: 0, block: Block { attributes, ..Block::default() } }
 }
 
-/// Whether it may be named as a backend; not all of them can be read.
+/// Whether this is a valid backend type. Not every valid type can be read.
 fn is_backend(kind: &str) -> bool {
-    // These two no `backend` block names.
+    // These two cannot appear in a `backend` block.
     Backend::KINDS.contains(&kind) || ["_local", "cloud"].contains(&kind)
 }
 
@@ -98,7 +98,7 @@ pub(super) fn validate(config: &Value) -> Vec<ProviderDiagnostic> {
     found
 }
 
-/// A setting that a backend does not have, or cannot do without. The reader finds what else is wrong.
+/// Finds an unexpected or missing setting. The state reader reports any other problem.
 fn misnamed_setting(kind: &str, settings: &Value) -> Option<String> {
     let names = || settings.as_map().into_iter().flat_map(|all| all.keys()).map(|name| &**name);
     match kind {
@@ -139,7 +139,7 @@ pub(super) async fn read(
         Ok(found) => outputs.extend(found),
         Err(error) => {
             let mut response = Response::failed(refusal(&error));
-            // Terraform tells both.
+            // Terraform reports both errors.
             if let RemoteStateError::Syntax { place, .. } = &error {
                 let detail = format!(
                     "The \"version\" of {place}, which identifies its format, cannot be read."

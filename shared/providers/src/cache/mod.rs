@@ -1,4 +1,4 @@
-//! Keeps what is costly to find out about a provider package: its schema, and the checksum of its files.
+//! Caches facts about a provider package that are costly to compute: its schema, and the checksum of its files.
 //!
 //! Every entry carries a checksum over its key and content. One that is damaged, or was written for another key or by
 //! another version of Plumbline, counts as absent and is written again.
@@ -17,7 +17,7 @@ use std::sync::Arc;
 /// Part of every key. Raise the number when an entry's content changes, as it does with the protocol's messages.
 const FORMAT: &str = concat!("plumbline ", env!("CARGO_PKG_VERSION"), " cache 1\n");
 
-/// A place for cache entries. Anyone who can write there can choose what is believed about a package.
+/// Storage for cache entries. Anyone who can write to it can forge a package's cached schema or checksum.
 #[async_trait]
 pub trait CacheStore: Send + Sync {
     /// The entry with this name, which is a plain file name. `None` if it is absent or cannot be read.

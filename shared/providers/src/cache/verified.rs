@@ -24,15 +24,15 @@ pub(crate) struct VerifiedPackages {
 #[derive(PartialEq)]
 struct FileIdentities {
     listing: String,
-    /// From this time on, a change to any file gives it another change time.
+    /// The time after which any change to a file gives it a different change time.
     settled: Timestamp,
     /// The longest tick of the clocks that set the change times.
     tick: Duration,
 }
 
 impl VerifiedPackages {
-    /// The checksum of the package in `directory`. A remembered one is used only if it is `locked`, so a refusal always
-    /// comes from the files themselves.
+    /// The checksum of the package in `directory`. A cached one is used only if `locked` accepts it, so a mismatch is
+    /// always confirmed by hashing the files.
     pub(crate) async fn hash(
         &self,
         directory: &Path,

@@ -13,13 +13,13 @@ use std::time::Duration;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 use url::Url;
 
-/// At which redirection in a row a request is given up, as by Terraform.
+/// The number of consecutive redirects at which a request fails, as in Terraform.
 const REDIRECTIONS: usize = 10;
 
-/// A client that verifies servers by the system's roots, or by those that it is given.
+/// A client that verifies servers against the system's root certificates, or against given ones.
 #[derive(Clone, Debug)]
 pub struct HttpsClient {
-    /// Made for the first request: whoever needs no host needs no roots. Or why it cannot be.
+    /// The client, or why it cannot be built. It is built on first use, so offline work needs no root certificates.
     client: Arc<OnceLock<Result<Client, String>>>,
     /// Roots instead of the system's.
     roots: Option<Arc<RootCertStore>>,
@@ -31,17 +31,17 @@ pub struct HttpsClient {
 /// Which hosts may be reached without encryption.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Plain {
-    /// None.
+    /// No host.
     Nowhere,
-    /// This machine.
+    /// Only this machine.
     Loopback,
-    /// All, where nothing that authorises goes along.
+    /// This machine, and any other host if the request carries no credentials.
     WithoutSecrets,
 }
 
 impl HttpsClient {
-    /// Waits this long for the head of each answer, and then for its body: the whole of one that is sent for, each part of one
-    /// that is downloaded.
+    /// `patience` is the timeout for each response's headers, and again for its body. For a download, it applies to
+    /// each part of the body instead of the whole.
     pub fn new(patience: Duration) -> HttpsClient {
         HttpsClient {
             client: Arc::default(),
@@ -52,7 +52,7 @@ impl HttpsClient {
         }
     }
 
-    /// Verifies servers by these roots alone.
+    /// Trusts only these root certificates.
     #[must_use]
     pub fn with_roots(self, roots: RootCertStore) -> HttpsClient {
         HttpsClient { client: Arc::default(), roots: Some(Arc::new(roots)), ..self }
@@ -64,15 +64,15 @@ impl HttpsClient {
         HttpsClient { client: Arc::default(), proxies, ..self }
     }
 
-    /// Reaches hosts without encryption too, with requests that carry nothing that authorises: for content whose checksum is
-    /// known, or that its owner publishes in the clear.
+    /// Also allows plain HTTP for requests without credentials. Use it for content whose checksum is known, or that its
+    /// owner publishes over HTTP.
     #[must_use]
     pub fn with_plain_http(self) -> HttpsClient {
         HttpsClient { plain: Plain::WithoutSecrets, ..self }
     }
 
-    /// Reaches no host without encryption, this machine included: where others choose the addresses, a redirection must not
-    /// lead to what listens here.
+    /// Forbids plain HTTP, even to this machine. Use it for URLs that others choose, so that a redirect cannot reach a
+    /// local service.
     #[must_use]
     pub fn https_only(self) -> HttpsClient {
         HttpsClient { plain: Plain::Nowhere, ..self }
@@ -112,7 +112,7 @@ impl HttpsClient {
         }
     }
 
-    /// The head of one answer.
+    /// Sends one request without following redirects, and returns once the headers arrive.
     async fn once(&self, request: Request<Bytes>) -> Result<Response<Body>, HttpsError> {
         let host = host_of(&request);
         if !self.admits(&request) {
@@ -133,7 +133,7 @@ impl HttpsClient {
         }
     }
 
-    /// The head of the answer after all redirections, and who gave it.
+    /// Follows redirects, and returns the final response, with its body unread, and its host.
     async fn head(&self, request: Request<Bytes>) -> Result<(Response<Body>, String), HttpsError> {
         let first = host_of(&request);
         let lost = || HttpsError::Redirection(first.clone());
@@ -163,7 +163,7 @@ impl HttpsClient {
         Err(lost())
     }
 
-    /// Writes the body of an answer to `into` as it comes.
+    /// Streams a response's body to `into`.
     async fn copy(
         &self,
         host: &str,
@@ -193,7 +193,7 @@ impl HttpsClient {
     }
 }
 
-/// What may go to a host that was not asked first, or in the clear: whatever else a request carries may authorise who reads it.
+/// Whether a header may be sent to another host or over plain HTTP. Any other header could hold credentials.
 fn is_harmless(name: &HeaderName) -> bool {
     *name == ACCEPT || *name == USER_AGENT
 }
@@ -203,7 +203,7 @@ fn harmless(headers: &HeaderMap) -> HeaderMap {
     kept.map(|(name, value)| (name.clone(), value.clone())).collect()
 }
 
-/// Whom a request is for, in words that hold no secret: paths and queries may.
+/// The request's host and port, for messages. The rest of the URL may hold secrets.
 fn host_of(request: &Request<Bytes>) -> String {
     let authority = request.uri().authority().map_or("", |authority| authority.as_str());
     authority.rsplit('@').next().unwrap_or_default().to_owned()

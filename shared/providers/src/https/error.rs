@@ -2,40 +2,40 @@ use std::error::Error;
 use std::fmt::Write;
 use std::io;
 
-/// No answer came, or one that is not taken.
+/// No acceptable response arrived.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum HttpsError {
-    /// The address would carry secrets in the clear.
+    /// The URL does not use HTTPS.
     #[error(
         "refusing to connect to {0} without HTTPS, because tokens and reports could be read in transit; use an https:// URL"
     )]
     Insecure(String),
-    /// What should lead to it cannot.
+    /// The proxy setting for this URL is invalid.
     #[error("{0}")]
     Proxy(String),
-    /// It leads from one address to the next without end, or nowhere.
+    /// There were too many redirects, or one to an invalid URL.
     #[error("{0} redirected too many times, or to an invalid URL")]
     Redirection(String),
-    /// More came than was asked for.
+    /// The response exceeds the size limit.
     #[error("the response from {0} exceeds the size limit of {1} bytes")]
     TooLarge(String, u64),
-    /// Nothing came in time.
+    /// The request timed out.
     #[error("{0} did not respond within {1} seconds")]
     TimedOut(String, u64),
     /// The connection failed.
     #[error("cannot connect to {0}: {cause}", cause = causes(&**.1))]
     Unreachable(String, #[source] Box<dyn Error + Send + Sync>),
-    /// The answer began and did not end.
+    /// The response was interrupted.
     #[error("the response from {0} was interrupted: {cause}", cause = causes(&**.1))]
     BrokenOff(String, #[source] Box<dyn Error + Send + Sync>),
-    /// No host can be verified.
+    /// The root certificates could not be loaded.
     #[error(
         "cannot load the system's root certificates, which are needed to verify servers: {0}. Install the \
          ca-certificates package, or set SSL_CERT_FILE to a certificate bundle"
     )]
     NoRoots(String),
-    /// The answer came and could not be kept.
+    /// The response could not be saved.
     #[error("cannot save the response: {0}")]
     Write(#[source] io::Error),
 }
@@ -50,7 +50,8 @@ impl HttpsError {
     }
 }
 
-/// An error with what led to it: the outermost of a client's errors say only that it failed.
+/// Formats an error with its causes, because the client's outermost error says only that the
+/// request failed.
 fn causes(error: &(dyn Error + 'static)) -> String {
     let mut text = error.to_string();
     let mut next = error.source();

@@ -22,22 +22,23 @@ use url::Url;
 /// Sends requests.
 #[async_trait]
 pub trait Https: Send + Sync {
-    /// The answer, of at most `limit` bytes. Redirections of requests without a body are followed; whatever may
-    /// authorise is sent to the first host alone. Among the answer's extensions is [`AnsweredFrom`], where that is known.
+    /// Sends a request and returns a response of at most `limit` bytes. Redirects of GET requests are followed, but
+    /// headers that could hold credentials go only to the first host. The response's extensions include
+    /// [`AnsweredFrom`] if it is known.
     ///
     /// # Errors
-    /// Where no answer came or it is not taken. A refusal by the server is an answer.
+    /// If no acceptable response arrived. An HTTP error status is not an error here.
     async fn send(
         &self,
         request: Request<Bytes>,
         limit: u64,
     ) -> Result<Response<Bytes>, HttpsError>;
 
-    /// As [`Https::send`]; the body of an answer that grants the request is written to `into` as it comes, and the answer carries
-    /// its length. What was written before an error is no use to anybody.
+    /// Like [`Https::send`], but streams a successful response's body to `into` and returns its length. After an error,
+    /// discard whatever was written.
     ///
     /// # Errors
-    /// As [`Https::send`], and where it cannot be written.
+    /// The same as for [`Https::send`], and if writing fails.
     async fn download(
         &self,
         request: Request<Bytes>,
@@ -53,16 +54,16 @@ pub trait Https: Send + Sync {
     }
 }
 
-/// An address as people may read it: without a name and password, and without its query, which may be as good as these.
+/// Formats a URL for display, without its user name, password and query, any of which may be secret.
 pub fn shown(url: &Url) -> String {
     let mut url = url.clone();
-    // An address that cannot have them has none.
+    // This fails only for URLs that cannot have credentials.
     let _ = (url.set_username(""), url.set_password(None));
     url.set_query(None);
     url.to_string()
 }
 
-/// What the name and password in an address make of a request's authorization.
+/// Builds a Basic `Authorization` header from the user name and password in a URL.
 pub fn basic(url: &Url) -> Option<HeaderValue> {
     if url.username().is_empty() && url.password().is_none() {
         return None;
@@ -71,7 +72,7 @@ pub fn basic(url: &Url) -> Option<HeaderValue> {
     basic_of(decoded(url.username()), decoded(url.password().unwrap_or_default()))
 }
 
-/// What a name and a password make of a request's authorization.
+/// Builds a Basic `Authorization` header.
 pub fn basic_of(user: impl AsRef<[u8]>, password: impl AsRef<[u8]>) -> Option<HeaderValue> {
     let both = [user.as_ref(), b":", password.as_ref()].concat();
     let mut value = HeaderValue::from_str(&format!("Basic {}", STANDARD.encode(both))).ok()?;
@@ -79,6 +80,6 @@ pub fn basic_of(user: impl AsRef<[u8]>, password: impl AsRef<[u8]>) -> Option<He
     Some(value)
 }
 
-/// The address that an answer came from, after all redirections: what relative addresses in it are relative to.
+/// A response's final URL after all redirects. Relative URLs in the response resolve against it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AnsweredFrom(pub Url);

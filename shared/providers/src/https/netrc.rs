@@ -1,8 +1,8 @@
-//! Users and passwords by host, as `.netrc` has them.
+//! Reads user names and passwords from `.netrc`.
 
 use url::{Position, Url};
 
-/// What a `.netrc` says. It is not `Debug`, so that no log has its passwords.
+/// A parsed `.netrc`. It does not implement `Debug`, so that its passwords cannot be logged.
 #[derive(Default)]
 pub struct Netrc {
     entries: Vec<Entry>,
@@ -17,10 +17,10 @@ struct Entry {
 }
 
 impl Netrc {
-    /// Reads the text of a file. Words that other programs know are passed over.
+    /// Parses a file's text, skipping unknown keywords.
     pub fn parse(text: &str) -> Netrc {
         let mut entries: Vec<Entry> = Vec::new();
-        // A keyword's value may stand in the next line.
+        // A keyword's value may be on the next line.
         let mut keyword = None;
         let mut lines = text.lines();
         while let Some(line) = lines.next() {
@@ -46,7 +46,8 @@ impl Netrc {
         Netrc { entries }
     }
 
-    /// User and password for an address; none where they would cross a network in the clear.
+    /// The user name and password for a URL. Returns `None` if they would cross a network
+    /// unencrypted.
     pub fn credentials(&self, url: &Url) -> Option<(String, String)> {
         if url.scheme() != "https" && !matches!(url.host_str(), Some("127.0.0.1" | "localhost")) {
             return None;

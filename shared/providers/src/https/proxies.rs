@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use url::Url;
 
-/// What leads to hosts: none, or the proxies that an environment names.
+/// The proxy settings from the environment. The default is no proxy.
 #[derive(Clone, Debug, Default)]
 pub struct Proxies {
     https: Option<Named>,
@@ -19,15 +19,15 @@ type Named = Result<Proxy, Arc<str>>;
 /// A proxy for HTTP.
 #[derive(Clone)]
 pub(super) struct Proxy {
-    /// Where it is: scheme, host and port.
+    /// The proxy's scheme, host and port.
     pub(super) address: Uri,
-    /// What proves to it who asks.
+    /// The credentials to send to the proxy.
     authorization: Option<HeaderValue>,
     /// The address with the user name and password, which must never be shown.
     url: Uri,
 }
 
-/// Hosts that no proxy leads to.
+/// An entry of `NO_PROXY`: hosts that are reached directly.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Exception {
     All,
@@ -39,7 +39,7 @@ enum Exception {
         address: IpAddr,
         port: Option<u16>,
     },
-    /// A domain, with a dot first: all hosts below it and, where `itself`, the one of its name.
+    /// Matches all hosts that end in `suffix`, which starts with a dot, and the domain itself if `itself` is set.
     Domain {
         suffix: String,
         itself: bool,
@@ -54,9 +54,9 @@ impl fmt::Debug for Proxy {
 }
 
 impl Proxies {
-    /// The proxies that variables name: `HTTPS_PROXY` for addresses that begin with `https:`, `HTTP_PROXY` for those with
-    /// `http:`, and `NO_PROXY` for hosts that are reached without; or the same in small letters. This machine is always reached
-    /// without. What names no proxy is an error once it would be used.
+    /// Reads `HTTPS_PROXY` for `https:` URLs, `HTTP_PROXY` for `http:` URLs, and `NO_PROXY` for hosts to reach
+    /// directly, or their lower-case forms. This machine is always reached directly. An invalid proxy is an error only
+    /// once it would be used.
     pub fn of_environment(variable: impl Fn(&str) -> Option<String>) -> Proxies {
         let set = |name: &str| {
             let value = variable(name).filter(|value| !value.is_empty());
@@ -69,10 +69,10 @@ impl Proxies {
         Proxies { https: named("HTTPS_PROXY"), http: named("HTTP_PROXY"), not: not.collect() }
     }
 
-    /// The proxy that leads to an address.
+    /// The proxy to use for a URL, if any.
     ///
     /// # Errors
-    /// Where what is named cannot be used as one.
+    /// If the variable that applies to the URL is invalid.
     pub(super) fn of(&self, address: &Uri) -> Result<Option<&Proxy>, &str> {
         let (named, usual) = match address.scheme_str() {
             Some("https") => (&self.https, 443),
@@ -146,7 +146,7 @@ fn is_within(address: IpAddr, network: IpAddr, prefix: u32) -> bool {
     }
 }
 
-/// An entry of `NO_PROXY`, in small letters; `None` where it names nothing.
+/// Parses a lower-case entry of `NO_PROXY`. Returns `None` if it is empty or invalid.
 fn exception(entry: &str) -> Option<Exception> {
     if entry == "*" {
         return Some(Exception::All);
@@ -178,7 +178,7 @@ fn exception(entry: &str) -> Option<Exception> {
     }
 }
 
-/// The proxy at an address; without a scheme it speaks HTTP.
+/// Parses a proxy's URL. The default scheme is HTTP.
 fn proxy(variable: &str, text: &str) -> Named {
     let refused = |why: &str| {
         Arc::from(format!(

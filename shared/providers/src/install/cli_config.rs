@@ -8,49 +8,50 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use values::address::ProviderAddress;
 
-/// The part of the CLI configuration (`~/.terraformrc`, `~/.terraform.d/*.tfrc` and `*.tfrc.json`) that concerns providers, and
-/// hosts that offer them.
+/// The parts of the CLI configuration (`~/.terraformrc`, `~/.terraform.d/*.tfrc` and `*.tfrc.json`) that concern
+/// providers and registry hosts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CliConfig {
     /// Where to install providers from, in order; `None` without a `provider_installation` block.
     pub installation: Option<Vec<InstallationMethod>>,
     /// Providers under development: the directory of each one's program.
     pub dev_overrides: BTreeMap<ProviderAddress, PathBuf>,
-    /// Providers that somebody else has started, as the environment says.
+    /// Providers that are already running, from `TF_REATTACH_PROVIDERS`.
     pub running: BTreeMap<ProviderAddress, RunningPlugin>,
     /// Where packages are kept to be shared between working directories.
     pub plugin_cache_dir: Option<PathBuf>,
-    /// Whether a package in the cache will do that no lock file knows, though what is locked then holds for this platform alone.
+    /// Whether a cached package may be used without a lock file entry, although the new entry then covers only this
+    /// platform.
     pub plugin_cache_may_break_dependency_lock_file: bool,
-    /// What proves to hosts who asks.
+    /// The API tokens of hosts.
     pub credentials: Credentials,
-    /// The program that knows further tokens.
+    /// The helper program that supplies tokens for other hosts.
     pub credentials_helper: Option<HelperSettings>,
-    /// Services of hosts that are not asked for them.
+    /// Service URLs from `host` blocks, which replace discovery for those hosts.
     pub hosts: BTreeMap<HostName, BTreeMap<String, String>>,
 }
 
-/// What a CLI configuration is read with.
+/// The context for parsing a CLI configuration.
 #[derive(Clone, Copy)]
 pub struct CliConfigSurroundings<'a> {
-    /// What relative paths are relative to.
+    /// The base for relative paths.
     pub working_directory: &'a Path,
-    /// The environment's variables: a plugin cache's path may name them.
+    /// Looks up environment variables, which the plugin cache's path may refer to.
     pub variable: &'a dyn Fn(&str) -> Option<String>,
 }
 
-/// One way to install providers.
+/// One method in a `provider_installation` block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InstallationMethod {
-    /// Which way.
+    /// Where the method gets packages from.
     pub kind: InstallationKind,
-    /// Which providers, where not all.
+    /// The providers that it applies to. Empty means all.
     pub include: Vec<ProviderPattern>,
-    /// Which providers not.
+    /// The providers that it does not apply to.
     pub exclude: Vec<ProviderPattern>,
 }
 
-/// The ways to install providers.
+/// A source of provider packages.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum InstallationKind {
     /// From a directory.
@@ -61,7 +62,7 @@ pub enum InstallationKind {
     Direct,
 }
 
-/// Names providers, with `*` for any host, namespace or type.
+/// A pattern of provider addresses, with `*` for any host, namespace or type.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProviderPattern {
     host: Arc<str>,
@@ -86,7 +87,7 @@ impl ProviderPattern {
         if any_but_not_all {
             return None;
         }
-        // Spelled as addresses are: `Azure/*` must not miss `azure/azapi`.
+        // Normalize like an address, so that `Azure/*` matches `azure/azapi`.
         let example = [host, namespace, ty].map(|part| if part == "*" { "any" } else { part });
         let normal: ProviderAddress = example.join("/").parse().ok()?;
         let part = |written: &str, normal: &Arc<str>| {
@@ -98,7 +99,7 @@ impl ProviderPattern {
             ty: part(ty, &normal.ty),
         })
     }
-    /// Whether it names this provider.
+    /// Whether the pattern matches this provider.
     pub fn matches(&self, address: &ProviderAddress) -> bool {
         let matches = |pattern: &str, text: &str| pattern == "*" || pattern == text;
         matches(&self.host, &address.host)
@@ -108,7 +109,7 @@ impl ProviderPattern {
 }
 
 impl InstallationMethod {
-    /// Whether this way is meant for a provider.
+    /// Whether this method applies to a provider.
     pub fn handles(&self, address: &ProviderAddress) -> bool {
         !self.exclude.iter().any(|p| p.matches(address))
             && (self.include.is_empty() || self.include.iter().any(|p| p.matches(address)))
@@ -120,7 +121,7 @@ impl CliConfig {
     /// are skipped.
     ///
     /// # Errors
-    /// Where it cannot be used, with the line.
+    /// If the configuration is invalid. The error has the line number.
     pub fn parse(
         name: &str,
         text: &[u8],
@@ -198,10 +199,10 @@ impl CliConfig {
         Ok(())
     }
 
-    /// Takes over what another file says; where both say something, the other counts, but for the plugin cache.
+    /// Merges in another file's settings. If both set something, `other` wins, except for the plugin cache directory.
     ///
     /// # Errors
-    /// Where both say how providers are installed, or name a helper, and not the same one.
+    /// If both have a `provider_installation` block, or they name different credentials helpers.
     pub fn merge(&mut self, other: CliConfig) -> Result<(), MergeError> {
         if let Some(installation) = other.installation
             && self.installation.replace(installation).is_some()
@@ -253,26 +254,26 @@ impl CliConfig {
     }
 }
 
-/// Two files of a CLI configuration, or two places in one, say what only one may say.
+/// The CLI configuration repeats a block that may appear only once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum MergeError {
-    /// How providers are installed.
+    /// There are two `provider_installation` blocks.
     #[error("only one provider_installation block is allowed")]
     TwoInstallations,
-    /// Which program knows further tokens.
+    /// There are two `credentials_helper` blocks.
     #[error("only one credentials_helper block is allowed")]
     TwoHelpers,
 }
 
 impl CliConfigSurroundings<'_> {
-    /// The directory of a plugin cache: variables in it count, and an empty path is none.
+    /// Resolves the plugin cache's path, expanding variables. An empty path means no cache.
     fn cache(&self, path: &str) -> Option<PathBuf> {
         let path = self.expand(path);
         (!path.is_empty()).then(|| self.working_directory.join(path))
     }
 
-    /// `$NAME` and `${NAME}` replaced; what is not set is empty.
+    /// Expands `$NAME` and `${NAME}`. An unset variable is empty.
     fn expand(&self, text: &str) -> String {
         let mut out = String::with_capacity(text.len());
         let mut rest = text;
@@ -309,7 +310,7 @@ fn credentials_helper(block: &Item) -> Result<HelperSettings, Mistake> {
     })
 }
 
-/// The services of a host that have an address; `login.v1` has settings instead.
+/// The services of a host that are given as URLs. `login.v1` has a block of settings instead, and is skipped.
 fn services(host: &Item) -> Result<BTreeMap<String, String>, Mistake> {
     let services = host.member("services")?.map(Item::members).transpose()?.unwrap_or_default();
     let addressed = services.into_iter().filter(|service| service.members().is_err());

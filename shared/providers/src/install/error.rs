@@ -11,7 +11,7 @@ use values::address::ProviderAddress;
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum InstallError {
-    /// No version will do.
+    /// No available version matches the constraints.
     #[error(
         "Could not retrieve the list of available versions for provider {}: no available releases match the given constraints {constraints}; {available}{}",
         provider.for_display(), see_modules(provider)
@@ -19,12 +19,12 @@ pub enum InstallError {
     NoVersion {
         /// The provider.
         provider: ProviderAddress,
-        /// What was asked for.
+        /// The version constraints.
         constraints: String,
-        /// What there is, in words.
+        /// The available versions, as text for the message.
         available: String,
     },
-    /// Nobody has the provider.
+    /// No source has the provider.
     #[error(
         "Could not retrieve the list of available versions for provider {}: provider {provider} was not found in any of the search locations{}{}",
         provider.for_display(), list(searched), see_modules(provider)
@@ -32,7 +32,7 @@ pub enum InstallError {
     NotFound {
         /// The provider.
         provider: ProviderAddress,
-        /// Where it was looked for.
+        /// The locations that were searched.
         searched: Vec<String>,
     },
     /// The registry has no such provider.
@@ -44,7 +44,7 @@ pub enum InstallError {
         /// The provider.
         provider: ProviderAddress,
     },
-    /// The locked version is gone.
+    /// The locked version is no longer available.
     #[error(
         "Could not retrieve the list of available versions for provider {}: the previously-selected version {version} is no longer available. To select another version, run:\n  plumb init -upgrade",
         provider.for_display()
@@ -55,7 +55,7 @@ pub enum InstallError {
         /// The version.
         version: Box<Version>,
     },
-    /// The lock file rules out what the configuration wants.
+    /// The locked version does not match the configuration's constraints.
     #[error(
         "Could not retrieve the list of available versions for provider {}: locked provider {provider} {version} does not match configured version constraint {constraints}. To allow selection of new versions, run:\n  plumb init -upgrade",
         provider.for_display()
@@ -65,17 +65,17 @@ pub enum InstallError {
         provider: ProviderAddress,
         /// The locked version.
         version: Box<Version>,
-        /// What the configuration wants.
+        /// The configuration's version constraints.
         constraints: String,
     },
-    /// A source of packages gives no usable answer.
+    /// A package source gave no usable response.
     #[error("{}", of_source(.provider, .version.as_deref(), .reason))]
     Source {
         /// The provider.
         provider: ProviderAddress,
-        /// The version, where its package was asked for.
+        /// The version, if a specific package was requested.
         version: Option<Box<Version>>,
-        /// Why.
+        /// The source's error.
         reason: Box<SourceError>,
     },
     /// There is no package for the platform.
@@ -90,7 +90,7 @@ pub enum InstallError {
         version: Box<Version>,
         /// The platform.
         platform: Box<Platform>,
-        /// Where it was looked for.
+        /// The locations that were searched.
         searched: Vec<String>,
     },
     /// The builtin provider has no versions to choose from.
@@ -125,7 +125,7 @@ pub enum InstallError {
         /// The version.
         version: Box<Version>,
     },
-    /// The package is not the one that its source has announced.
+    /// The package does not match the checksum that its source published.
     #[error(
         "Error while installing {} v{version}: {}. The package was discarded. It was altered in transit or at its \
          source; run `plumb init` again, and contact the registry or mirror operator if this persists",
@@ -136,29 +136,29 @@ pub enum InstallError {
         provider: ProviderAddress,
         /// The version.
         version: Box<Version>,
-        /// What came.
+        /// The actual checksum.
         got: Box<PackageHash>,
-        /// What was announced.
+        /// The published checksums.
         expected: Vec<PackageHash>,
     },
-    /// The package did not come.
+    /// The download failed.
     #[error("Error while installing {} v{version}: {reason}", provider.for_display())]
     Download {
         /// The provider.
         provider: ProviderAddress,
         /// The version.
         version: Box<Version>,
-        /// Why.
+        /// The download's error.
         reason: DownloadError,
     },
-    /// The package is no package.
+    /// The archive could not be unpacked.
     #[error("Error while installing {} v{version}: {reason}", provider.for_display())]
     Unpack {
         /// The provider.
         provider: ProviderAddress,
         /// The version.
         version: Box<Version>,
-        /// Why.
+        /// What is wrong with the archive.
         reason: UnpackError,
     },
     /// Files could not be read or written.
@@ -166,43 +166,43 @@ pub enum InstallError {
     Files {
         /// The provider.
         provider: ProviderAddress,
-        /// Where.
+        /// The file or directory.
         path: String,
-        /// Why.
+        /// The operating system's error.
         source: io::Error,
     },
-    /// The plugin cache is not there, and cannot be made.
+    /// The plugin cache directory does not exist and cannot be created.
     #[error(
         "The specified plugin cache dir {path} cannot be opened: {source}. Choose another directory, or remove \
          plugin_cache_dir from the CLI configuration and TF_PLUGIN_CACHE_DIR from the environment"
     )]
     NoCache {
-        /// Where it should be.
+        /// The configured path.
         path: String,
         /// Why it cannot be used.
         source: io::Error,
     },
 }
 
-/// An archive did not come.
+/// An archive could not be downloaded.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum DownloadError {
-    /// The connection failed, or the archive is cut off or too large.
+    /// The connection failed, or the archive is truncated or too large.
     #[error(transparent)]
     Https(#[from] HttpsError),
-    /// The host refuses.
+    /// The host returned an error status.
     #[error("unsuccessful request to {url}: {status}")]
     Refused {
-        /// Where the archive should be.
+        /// The archive's URL.
         url: String,
-        /// The host's answer.
+        /// The HTTP status.
         status: http::StatusCode,
     },
 }
 
 impl InstallError {
-    /// One line, as Terraform has it; the error itself is the detail.
+    /// A one-line summary, worded as in Terraform. The error's own message is the detail.
     pub fn summary(&self) -> &'static str {
         match self {
             InstallError::Source { reason, .. } if is_no_registry(reason) => {

@@ -25,26 +25,26 @@ pub enum InstallEvent<'a> {
         /// The provider.
         provider: &'a ProviderAddress,
     },
-    /// The locked version is taken again.
+    /// The locked version is reused.
     Reusing {
         /// The provider.
         provider: &'a ProviderAddress,
     },
-    /// Versions are looked for.
+    /// The available versions are being looked up.
     Finding {
         /// The provider.
         provider: &'a ProviderAddress,
-        /// What will do.
+        /// The version constraints.
         constraints: &'a VersionConstraints,
     },
-    /// The provider's registry wants people to know something.
+    /// The provider's registry returned warnings.
     Warned {
         /// The provider.
         provider: &'a ProviderAddress,
-        /// What.
+        /// The registry's warnings.
         warnings: &'a [String],
     },
-    /// The package is there already.
+    /// The package is already installed.
     AlreadyInstalled {
         /// The provider.
         provider: &'a ProviderAddress,
@@ -58,35 +58,35 @@ pub enum InstallEvent<'a> {
         /// The version.
         version: &'a Version,
     },
-    /// The package is put in place.
+    /// Installation of the package is starting.
     Installing {
         /// The provider.
         provider: &'a ProviderAddress,
         /// The version.
         version: &'a Version,
     },
-    /// The package is in place.
+    /// The package has been installed.
     Installed {
         /// The provider.
         provider: &'a ProviderAddress,
         /// The version.
         version: &'a Version,
-        /// What is known of its origin.
+        /// How the package was verified.
         authentication: &'a Authentication,
     },
-    /// What is locked of the provider was computed here, and holds for this platform alone.
+    /// The provider's checksums were computed locally, so its lock entry covers only this platform.
     LockedForThisPlatform {
         /// The provider.
         provider: &'a ProviderAddress,
     },
 }
 
-/// What is known of a package's origin.
+/// How a package's origin was verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Authentication {
-    /// Nothing.
+    /// It was not verified.
     Unauthenticated,
-    /// It is what the mirror says that it is.
+    /// It matches the checksum that its mirror or registry published.
     VerifiedChecksum,
     /// Its author has signed it.
     Signed(Signer),
@@ -96,7 +96,7 @@ pub enum Authentication {
 const HASHICORP: &str = "C874011F0AB405110D02105534365D9472D7468F";
 
 impl Authentication {
-    /// The key that signed it, where it is not one that everybody knows.
+    /// The ID of the signing key, unless that is HashiCorp's.
     pub fn third_party_key(&self) -> Option<String> {
         match self {
             Authentication::Signed(signer) if signer.fingerprint() != HASHICORP => {
@@ -107,7 +107,7 @@ impl Authentication {
     }
 }
 
-/// In the words that Terraform has.
+/// Worded as in Terraform.
 impl fmt::Display for Authentication {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
@@ -119,9 +119,9 @@ impl fmt::Display for Authentication {
     }
 }
 
-/// Hears of an installation's steps.
+/// Receives progress events from an installation.
 pub trait InstallObserver {
-    /// A step begins, or has ended.
+    /// Called when a step begins or ends.
     fn event(&mut self, event: InstallEvent<'_>);
 }
 

@@ -9,8 +9,8 @@ use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-/// A checksum of a provider package, as lock files carry it: `h1:` for a package's files, packed or
-/// not, `zh:` for the archive itself.
+/// A checksum of a provider package, as written in lock files: `h1:` for a package's files, packed or not, `zh:` for
+/// the archive itself.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct PackageHash(String);
 
@@ -20,20 +20,21 @@ pub struct PackageHash(String);
 pub struct InvalidHash(String);
 
 impl PackageHash {
-    /// `h1:` of an unpacked package. Links to files are followed, as in the packages that they lead to.
+    /// `h1:` of an unpacked package. Symbolic links to files are followed.
     ///
     /// # Errors
-    /// Where a file cannot be read.
+    /// If a file cannot be read.
     pub fn of_directory(directory: &Path) -> io::Result<PackageHash> {
         let files = package_files(directory)?;
         let digests = files.into_iter().map(|(name, path)| Ok((name, sha256(File::open(path)?)?)));
         digests.collect::<io::Result<_>>().map(PackageHash::of_digests)
     }
 
-    /// `h1:` of a packed package: that of its files once unpacked, unless it has entries for folders, which Terraform counts.
+    /// `h1:` of an archive. It equals that of the unpacked files, unless the archive has directory entries, which
+    /// Terraform also counts.
     ///
     /// # Errors
-    /// Where the archive cannot be read.
+    /// If the archive cannot be read.
     pub fn of_archive(archive: &Path) -> io::Result<PackageHash> {
         let mut zip = zip::ZipArchive::new(File::open(archive)?).map_err(io::Error::other)?;
         let digests = (0..zip.len()).map(|index| {
@@ -63,7 +64,7 @@ impl PackageHash {
     /// `zh:` of a packed package.
     ///
     /// # Errors
-    /// Where the archive cannot be read.
+    /// If the archive cannot be read.
     pub fn of_archive_bytes(archive: &Path) -> io::Result<PackageHash> {
         Ok(PackageHash::of_archive_sha256(&sha256(File::open(archive)?)?))
     }
@@ -83,17 +84,17 @@ impl PackageHash {
         PackageHash(format!("h1:{}", STANDARD.encode(summary.finish())))
     }
 
-    /// `zh:` of a packed package with this SHA-256, in hex; `None` where it is none.
+    /// `zh:` of an archive, from its SHA-256 in hex. Returns `None` if `hex` is not a valid digest.
     pub fn of_archive_digest(hex: &str) -> Option<PackageHash> {
         let valid = hex.len() == 64 && hex.bytes().all(|b| b.is_ascii_hexdigit());
         valid.then(|| PackageHash(format!("zh:{}", hex.to_ascii_lowercase())))
     }
 
-    /// Whether it is of the scheme that can be compared with an unpacked package.
+    /// Whether this is an `h1:` checksum, which can be compared with an unpacked package.
     pub fn is_of_files(&self) -> bool {
         self.0.starts_with("h1:")
     }
-    /// As lock files carry it.
+    /// The checksum as written in lock files.
     pub fn as_str(&self) -> &str {
         &self.0
     }

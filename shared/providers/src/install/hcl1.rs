@@ -1,18 +1,18 @@
 //! The first version of HCL, and its JSON, in which the CLI configuration is written.
 //!
-//! It has no expressions, lines mean nothing, and a block is a value: `a "b" { c = 1 }` is `a = { b = { c = 1 } }`. No error
-//! repeats a value, which may be a token.
+//! It has no expressions, line breaks are not significant, and a block is a value: `a "b" { c = 1 }` is
+//! `a = { b = { c = 1 } }`. Errors never quote a value, because it may be a token.
 
 /// How deeply values may be nested.
 const DEPTH: usize = 32;
 
-/// What is wrong, and in which line, from 1.
+/// A parse error and its line number, starting at 1.
 pub(super) struct Mistake {
     pub(super) line: u32,
     pub(super) detail: String,
 }
 
-/// A value with its name. Elements of a list have the list's.
+/// A named value. The elements of a list have the list's name.
 pub(super) struct Item {
     pub(super) name: String,
     line: u32,
@@ -61,7 +61,7 @@ impl Item {
         strings.ok_or_else(|| self.must_be("a list of strings"))
     }
 
-    /// The blocks that this stands for: JSON has several of one name in a list.
+    /// The blocks that this item represents. JSON puts several blocks of one name in a list.
     pub(super) fn blocks(&self) -> &[Item] {
         match &self.value {
             Value::List(items) => items,
@@ -69,7 +69,7 @@ impl Item {
         }
     }
 
-    /// What is in its blocks.
+    /// The members of all its blocks.
     pub(super) fn members(&self) -> Result<Vec<&Item>, Mistake> {
         let mut all = Vec::new();
         for block in self.blocks() {
@@ -79,7 +79,7 @@ impl Item {
         Ok(all)
     }
 
-    /// The last member of a name.
+    /// The last member with this name.
     pub(super) fn member(&self, name: &str) -> Result<Option<&Item>, Mistake> {
         Ok(self.members()?.into_iter().rfind(|member| member.name == name))
     }

@@ -15,40 +15,43 @@ use values::address::ProviderAddress;
 /// Installs the providers that a configuration requires into a working directory.
 #[derive(Clone, Debug)]
 pub struct Installer {
-    /// Ways to install, providers under development, and the plugin cache.
+    /// The installation methods, development overrides and plugin cache.
     pub config: CliConfig,
-    /// Mirrors to look into where the CLI configuration names no ways, in order. What one of them has is not looked for elsewhere.
+    /// The mirrors to search, in order, if the CLI configuration has no installation methods. A provider that is in one
+    /// of them is not looked up in its registry.
     pub implied_mirrors: Vec<PathBuf>,
     /// Where packages go: `.terraform/providers`.
     pub directory: PathBuf,
     /// The platform to install for.
     pub platform: Platform,
-    /// The way to registries and mirrors; without it, what is not in a directory is refused.
+    /// Access to registries and network mirrors. Without it, only local directories can be used.
     pub network: Option<Network>,
-    /// What a package may take.
+    /// The size limits for a package.
     pub limits: PackageLimits,
 }
 
 /// What to install.
 #[derive(Clone, Copy, Debug)]
 pub struct InstallRequest<'a> {
-    /// Required providers, and the versions that all modules agree to.
+    /// The required providers, each with the combined constraints of all modules.
     pub requirements: &'a BTreeMap<ProviderAddress, VersionConstraints>,
-    /// What is locked already; the default where there is no lock file.
+    /// The current lock file's content, or the default if there is none.
     pub locks: &'a Locks,
-    /// How far what is locked counts.
+    /// How strictly the lock file applies.
     pub mode: InstallMode,
 }
 
-/// How far what is locked counts.
+/// How strictly the lock file applies to an installation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum InstallMode {
     /// Locked versions are kept, and their packages have to be the locked ones.
     #[default]
     Locked,
-    /// The newest versions are chosen. A package of a version that is locked already has to be the locked one all the same.
+    /// The newest versions are chosen. If such a version is already locked, its package must still match the locked
+    /// checksums.
     Upgrade,
-    /// Locked versions are kept; the packages are taken as they come, and their checksums are recorded beside the locked ones.
+    /// Locked versions are kept. Their packages are not compared with the lock file, and their checksums are added to
+    /// it.
     RecordChecksums,
 }
 
@@ -57,16 +60,16 @@ struct Chosen<'a> {
     provider: &'a ProviderAddress,
     constraints: &'a VersionConstraints,
     version: Version,
-    /// What is locked of that very version.
+    /// The lock entry, if it is for this version.
     lock: Option<&'a ProviderLock>,
 }
 
 impl Installer {
-    /// Installs what is missing. The answer is the new lock file's content, without providers that
-    /// are no longer required.
+    /// Installs the missing providers. Returns the new lock file's content, without providers that are no longer
+    /// required.
     ///
     /// # Errors
-    /// One for each provider that was not installed; the others are.
+    /// One error for each provider that failed. The others are still installed.
     pub async fn install(
         &self,
         request: InstallRequest<'_>,
@@ -79,7 +82,7 @@ impl Installer {
             match self.choose(provider, constraints, request, observer).await {
                 Ok(Some(choice)) => chosen.push(choice),
                 Ok(None) => {
-                    // What is locked stays locked for those without the override.
+                    // Keep the lock entry, for users who do not have the override.
                     let kept = request.locks.0.get(provider).filter(|_| !provider.is_builtin());
                     locks.0.extend(kept.map(|lock| (provider.clone(), lock.clone())));
                 }
@@ -98,7 +101,7 @@ impl Installer {
         }
     }
 
-    /// The version to install; `None` where nothing is to be installed.
+    /// Selects the version to install. Returns `None` if the provider needs no installation.
     async fn choose<'a>(
         &self,
         provider: &'a ProviderAddress,
@@ -148,7 +151,7 @@ impl Installer {
         Ok(Some(Chosen { provider, constraints, version, lock }))
     }
 
-    /// The ways that are meant for a provider, in order.
+    /// The installation methods that apply to a provider, in order.
     fn ways(&self, provider: &ProviderAddress) -> Result<Vec<InstallationKind>, InstallError> {
         if let Some(methods) = &self.config.installation {
             let meant = methods.iter().filter(|method| method.handles(provider));
@@ -169,7 +172,7 @@ impl Installer {
         Ok(ways)
     }
 
-    /// The versions that there are.
+    /// The versions that the provider's sources offer.
     pub(super) async fn available(
         &self,
         provider: &ProviderAddress,
@@ -196,7 +199,7 @@ impl Installer {
         })
     }
 
-    /// Where the package of a version is: the first way that has it counts.
+    /// Finds a version's package in the first source that has it.
     pub(super) async fn locate(
         &self,
         provider: &ProviderAddress,
@@ -219,7 +222,7 @@ impl Installer {
         })
     }
 
-    /// Has a package in place; what is to be locked of it.
+    /// Ensures that the package is installed, and returns its lock entry.
     async fn put_in_place(
         &self,
         choice: &Chosen<'_>,
@@ -242,7 +245,7 @@ impl Installer {
             limits: self.limits,
             network: self.network.as_ref(),
         };
-        // What is not locked is fetched, whatever is there.
+        // A package without locked checksums is fetched even if one is already installed.
         if !locked.is_empty() && placing.held().await.is_some_and(|held| locked.contains(&held)) {
             observer.event(InstallEvent::AlreadyInstalled { provider, version });
             return Ok(with(BTreeSet::new()));
@@ -261,7 +264,7 @@ impl Installer {
             return Ok(with([hash].into()));
         }
         let location = match self.locate(provider, version).await {
-            // Nobody has the locked version any more, for whatever platform.
+            // No source has the locked version any more, for any platform.
             Err(InstallError::UnsupportedPlatform { .. })
                 if lock.is_some()
                     && !self.available(provider).await?.versions.contains(version) =>
@@ -281,7 +284,7 @@ impl Installer {
         let place = cached.as_ref().unwrap_or(&placing);
         let placed = place.place(&location, &allowed).await;
         if let Err(InstallError::ChecksumMismatch { .. }) = placed {
-            // A package that is not the locked one must not be found in its place either.
+            // Also remove any installed copy, which does not match the lock file either.
             placing.take_away().await?;
         }
         let Placed { hash, signed, authentication } = placed?;
@@ -296,7 +299,7 @@ impl Installer {
         Ok(with(signed.into_iter().chain([hash]).collect()))
     }
 
-    /// The plugin cache, where one is configured; it is made where it is not there.
+    /// The plugin cache directory, if one is configured. It is created if necessary.
     fn cache(&self) -> Result<Option<&Path>, InstallError> {
         let Some(cache) = &self.config.plugin_cache_dir else { return Ok(None) };
         std::fs::create_dir_all(cache).map_err(|source| InstallError::NoCache {
@@ -312,7 +315,7 @@ pub(super) fn no_version(
     constraints: &VersionConstraints,
     available: &Available,
 ) -> InstallError {
-    /// How many versions are named: large providers have hundreds.
+    /// How many versions the message lists. Large providers have hundreds.
     const NAMED: usize = 10;
     let newest = available.versions.iter().rev().take(NAMED).map(Version::to_string);
     let mut newest: Vec<String> = newest.collect();

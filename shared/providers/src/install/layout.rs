@@ -1,4 +1,4 @@
-//! Where packages are: below a mirror's root, a plugin cache, or `.terraform/providers`.
+//! The paths of packages below a mirror's root, a plugin cache, or `.terraform/providers`.
 
 use super::platform::Platform;
 use super::version::Version;

@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use values::address::ProviderAddress;
 
-/// The dependency lock file, `.terraform.lock.hcl`: which version of each provider was selected,
-/// and which packages of it are the ones that were seen then.
+/// The dependency lock file, `.terraform.lock.hcl`: the selected version of each provider, and the
+/// checksums of its packages.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Locks(pub BTreeMap<ProviderAddress, ProviderLock>);
 
-/// What is locked of one provider.
+/// One provider's entry in the lock file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProviderLock {
     /// The selected version.
@@ -22,10 +22,11 @@ pub struct ProviderLock {
 }
 
 impl Locks {
-    /// Name of the file, beside the configuration.
+    /// The file's name. It is next to the configuration.
     pub const FILE: &str = ".terraform.lock.hcl";
 
-    /// Whether both select the same packages. Constraints are noted for people alone.
+    /// Whether both select the same packages. Constraints are ignored, because they are only
+    /// informational.
     pub fn selects_the_same(&self, other: &Locks) -> bool {
         let mut pairs = self.0.values().zip(other.0.values());
         self.0.keys().eq(other.0.keys())
@@ -35,7 +36,7 @@ impl Locks {
     /// Reads a lock file.
     ///
     /// # Errors
-    /// Where it is not one, with the line.
+    /// If the file is invalid. The error has the line number.
     pub fn parse(name: &str, text: &[u8]) -> Result<Locks, InvalidSettings> {
         let file = Settings::parse(name, text)?;
         if let Some(attribute) = file.body.attributes.first() {

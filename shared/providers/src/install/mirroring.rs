@@ -1,4 +1,5 @@
-//! Mirrors in a directory: packed packages, and the indexes with which a web server makes a network mirror of them.
+//! Builds a mirror in a directory: package archives, and the index files that let a web server offer it as a network
+//! mirror.
 
 use super::error::InstallError;
 use super::event::Authentication;
@@ -18,10 +19,10 @@ use std::path::{Path, PathBuf};
 use values::address::ProviderAddress;
 
 impl Installer {
-    /// The newest version that will do.
+    /// The newest available version that matches the constraints.
     ///
     /// # Errors
-    /// Where there is none, or nobody can be asked.
+    /// If there is none, or a source cannot be queried.
     pub async fn newest(
         &self,
         provider: &ProviderAddress,
@@ -32,10 +33,10 @@ impl Installer {
         newest.ok_or_else(|| super::installer::no_version(provider, constraints, &available))
     }
 
-    /// Puts the archive of a version into a mirror, in place of what is there.
+    /// Adds a version's archive to a mirror, replacing any existing one.
     ///
     /// # Errors
-    /// Where it cannot be fetched, or is not what its source has announced: then the mirror stays as it is.
+    /// If the archive cannot be fetched or does not match its published checksum. The mirror is then unchanged.
     pub async fn mirror_package(
         &self,
         mirror: &Path,
@@ -61,7 +62,7 @@ impl Installer {
             }
             PackageLocation::Packed(packed) => {
                 let (from, to) = (packed.clone(), archive.clone());
-                // Not with its permissions: a web server is to read it.
+                // Do not copy its permissions, because a web server must be able to read it.
                 let copied =
                     blocking(move || io::copy(&mut File::open(from)?, &mut File::create(to)?));
                 let copied = copied.await;
@@ -107,7 +108,7 @@ impl Installer {
     }
 }
 
-/// What a mirror's indexes are not complete for: a file or directory, and why it cannot be read or written.
+/// A file or directory that could not be read or written during indexing, and the error.
 type Unindexed = (PathBuf, io::Error);
 
 /// Writes the indexes of all packed packages in a mirror.
@@ -146,7 +147,7 @@ fn directories(parent: &Path) -> Result<Vec<PathBuf>, Unindexed> {
 /// Writes the indexes of one provider.
 fn index(mirror: &Path, directory: &Path) -> Result<(), Unindexed> {
     let relative = directory.strip_prefix(mirror).ok().and_then(Path::to_str);
-    // What is not a provider's directory belongs to somebody else.
+    // Skip directories that are not a provider's.
     let Some(Ok(provider)) = relative.map(str::parse::<ProviderAddress>) else {
         return Ok(());
     };
@@ -162,7 +163,7 @@ fn index(mirror: &Path, directory: &Path) -> Result<(), Unindexed> {
         return Ok(());
     }
     let staging = Staging::new_in(directory).map_err(at(directory))?;
-    // Each file is replaced whole, since somebody may be reading it.
+    // Replace each file atomically, because a client may be reading it.
     let write = |name: &str, content: &Value| {
         let (staged, target) = (staging.path().join(name), directory.join(name));
         let written = serde_json::to_string_pretty(content).map_err(io::Error::from);

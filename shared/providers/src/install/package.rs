@@ -19,7 +19,7 @@ pub struct ProviderPackages {
     pub locks: Locks,
     /// Providers under development: neither versions nor checksums matter.
     pub dev_overrides: BTreeMap<ProviderAddress, PathBuf>,
-    /// Providers that somebody else has started: nothing is installed of them.
+    /// Providers that are already running, and so need no package.
     pub running: BTreeMap<ProviderAddress, RunningPlugin>,
 }
 
@@ -28,14 +28,14 @@ pub struct ProviderPackages {
 pub struct Package {
     /// Its program.
     pub program: PathBuf,
-    /// What it is: version and checksum. `None` for one under development.
+    /// Its version and checksum. `None` for a provider under development.
     pub verified: Option<(Version, PackageHash)>,
 }
 
 /// A package may not be run.
 #[derive(Debug, thiserror::Error)]
 pub enum PackageError {
-    /// It is not locked, or not where it should be.
+    /// The provider is not in the lock file, or its package is missing.
     #[error("it is not installed")]
     NotInstalled,
     /// It is not the package that was locked.
@@ -50,13 +50,12 @@ pub enum PackageError {
 }
 
 impl ProviderPackages {
-    /// Whether a provider is used that is neither locked nor installed.
+    /// Whether a provider has a development override or is already running, and so needs no lock entry or package.
     pub fn is_under_development(&self, provider: &ProviderAddress) -> bool {
         self.dev_overrides.contains_key(provider) || self.running.contains_key(provider)
     }
 
-    /// Whether a provider's package is where it should be. Whether it is the right one is for
-    /// [`ProviderPackages::verified`] to say.
+    /// Whether a provider's package directory exists. [`ProviderPackages::verified`] checks its content.
     pub fn is_present(&self, provider: &ProviderAddress) -> bool {
         if provider.is_builtin() || self.is_under_development(provider) {
             return true;
@@ -67,11 +66,11 @@ impl ProviderPackages {
         })
     }
 
-    /// Finds a provider's package and verifies it. Reads all of it: not to be called for each
-    /// start, nor on a thread that must not wait.
+    /// Finds a provider's package and verifies it. This reads the whole package, so do not call it for every start, or
+    /// on a thread that must not block.
     ///
     /// # Errors
-    /// Where it is not there, not the locked one, or cannot be read.
+    /// If the package is missing, does not match the lock file, or cannot be read.
     pub fn verified(&self, provider: &ProviderAddress) -> Result<Package, PackageError> {
         self.verified_with(provider, None)
     }

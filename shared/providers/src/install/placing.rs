@@ -1,5 +1,5 @@
-//! A package on its way into a directory: fetched, verified, unpacked beside its place, and renamed into it, so that whenever the
-//! process dies there is a whole package or none. Work on the disk is done off the runtime's own threads.
+//! Installs one package: fetches it, verifies it, unpacks it into a staging directory, and renames it into place. A
+//! crash therefore leaves a complete package or none. Disk I/O runs on blocking threads.
 
 use super::archive::{ArchiveFile, ArchiveSource, PackageArchive};
 use super::error::{DownloadError, InstallError};
@@ -17,23 +17,23 @@ use std::io;
 use std::path::{Path, PathBuf};
 use values::address::ProviderAddress;
 
-/// A package of one version, and its place.
+/// One version of a package, and where to install it.
 #[derive(Clone)]
 pub(super) struct Placing<'a> {
     pub(super) provider: &'a ProviderAddress,
     pub(super) version: &'a Version,
-    /// Below what packages are.
+    /// The root directory of all packages.
     pub(super) root: &'a Path,
     pub(super) platform: &'a Platform,
     pub(super) limits: PackageLimits,
     pub(super) network: Option<&'a Network>,
 }
 
-/// A package that is in its place.
+/// An installed package.
 pub(super) struct Placed {
-    /// Of its files.
+    /// The checksum of its files.
     pub(super) hash: PackageHash,
-    /// The archives of all platforms, as their author has signed them.
+    /// The checksums of all platforms' archives, from the registry's checksum list.
     pub(super) signed: BTreeSet<PackageHash>,
     pub(super) authentication: Authentication,
 }
@@ -51,7 +51,8 @@ impl Placing<'_> {
         layout::package_directory(self.root, self.provider, self.version, self.platform)
     }
 
-    /// The checksum of what is in place; `None` where nothing is that could be read and run, which is put in place anew.
+    /// The checksum of the installed package. Returns `None` if it is missing, unreadable or has no program, and so
+    /// must be installed again.
     pub(super) async fn held(&self) -> Option<PackageHash> {
         let target = self.target();
         if !target.is_dir() || layout::executable(&target, self.provider).is_err() {
@@ -60,8 +61,8 @@ impl Placing<'_> {
         self.hash_of(target).await.ok()
     }
 
-    /// Puts a package in place of whatever is there. It has to be what its source has announced, and one of `allowed`, where
-    /// there are any.
+    /// Installs a package, replacing any existing one. It must match its source's checksum, and one of `allowed` unless
+    /// that is empty.
     pub(super) async fn place(
         &self,
         location: &PackageLocation,
@@ -99,7 +100,7 @@ impl Placing<'_> {
         expected: &Expected,
         allowed: &BTreeSet<PackageHash>,
     ) -> Result<Placed, InstallError> {
-        // Only an archive that is signed is unpacked.
+        // Check the archive against the registry's checksum before unpacking it.
         if let Expected::Listed { archive: signed, .. } = expected {
             let file = archive.to_owned();
             let found = blocking(move || PackageHash::of_archive_bytes(&file)).await;
@@ -165,14 +166,14 @@ impl Placing<'_> {
         replaced.map_err(|error| self.files(&self.target(), error))
     }
 
-    /// Puts a link to a package in place of whatever is there.
+    /// Installs a symbolic link to `package`, replacing whatever is there.
     pub(super) async fn link(&self, package: &Path) -> Result<(), InstallError> {
         let staging = self.staging().await?;
         let (target, package) = (self.target(), package.to_owned());
         let link = staging.path().join("package");
         let linked = blocking(move || {
             let package = package.canonicalize()?;
-            // A cache may be a mirror too: the package must not give way to a link to itself.
+            // A cache can also be a mirror. Do not replace the package with a link to itself.
             if target.canonicalize().is_ok_and(|target| target == package) {
                 return Ok(());
             }
@@ -184,7 +185,7 @@ impl Placing<'_> {
         linked.await.map_err(|error| self.files(&self.target(), error))
     }
 
-    /// Removes what is in place, or the link to it.
+    /// Removes the installed package, or the link to it.
     pub(super) async fn take_away(&self) -> Result<(), InstallError> {
         let target = self.target();
         let removed = blocking(move || take_away(&target)).await;
@@ -244,13 +245,13 @@ impl Placing<'_> {
     }
 }
 
-/// Whether one of a package's checksums is among those that are asked for, if any are.
+/// Whether one of the `found` checksums is in `wanted`, or `wanted` is empty.
 fn is_among<'h>(found: &[PackageHash], wanted: impl IntoIterator<Item = &'h PackageHash>) -> bool {
     let mut wanted = wanted.into_iter().peekable();
     wanted.peek().is_none() || wanted.any(|hash| found.contains(hash))
 }
 
-/// Why an archive is not on the disk.
+/// Why an archive could not be downloaded to a file.
 pub(super) enum FetchFailure {
     Files(io::Error),
     Download(DownloadError),
@@ -292,7 +293,7 @@ pub(super) async fn fetch(
     }
 }
 
-/// The error of an archive that is not on the disk.
+/// Converts a failed download to an installation error.
 pub(super) fn not_fetched(
     provider: &ProviderAddress,
     version: &Version,
@@ -308,13 +309,13 @@ pub(super) fn not_fetched(
     }
 }
 
-/// Renames a whole package into its place.
+/// Renames a complete package into place.
 fn replace(target: &Path, package: &Path, hash: &PackageHash) -> io::Result<()> {
     target.parent().map_or(Ok(()), std::fs::create_dir_all)?;
     let mut again = true;
     loop {
         let Err(error) = std::fs::rename(package, target) else { return Ok(()) };
-        // In a cache another process may have been faster, with the same package, and may be running it.
+        // In a shared cache, another process may already have installed the same package, and may be running it.
         if PackageHash::of_directory(target).is_ok_and(|there| there == *hash) {
             return Ok(());
         }
@@ -338,7 +339,7 @@ fn take_away(target: &Path) -> io::Result<()> {
     })
 }
 
-/// Work that waits for the disk, off the runtime's own threads.
+/// Runs blocking disk I/O on Tokio's blocking threads.
 pub(super) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {

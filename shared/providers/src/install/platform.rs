@@ -8,7 +8,7 @@ pub struct Platform {
     architecture: String,
 }
 
-/// A text names no platform.
+/// The text is not a valid platform.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0:?} is not two words separated by an underscore, such as linux_amd64")]
 pub struct InvalidPlatform(String);

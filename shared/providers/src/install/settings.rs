@@ -1,4 +1,4 @@
-//! Reading of HCL without expressions, as the lock file is.
+//! Reads HCL that has no expressions, such as the lock file.
 
 use language::diagnostics::Severity;
 use language::source::{Sources, Span};
@@ -18,7 +18,7 @@ pub struct InvalidSettings {
     pub detail: String,
 }
 
-/// A settings file that is read.
+/// A parsed settings file.
 pub(super) struct Settings {
     sources: Sources,
     name: String,
@@ -35,7 +35,7 @@ impl Settings {
             None => Ok(settings),
             Some(error) => {
                 let line = error.subject.as_ref().map_or(1, |s| settings.line(*s));
-                // A clause: whoever tells it ends the sentence.
+                // Drop the full stop, because the caller embeds this in a sentence.
                 let detail = error.detail.trim_end_matches('.');
                 let detail = format!("{}: {detail}", error.summary);
                 Err(InvalidSettings { file: name.into(), line, detail })

@@ -1,5 +1,5 @@
-//! Directories in which packages are made whole, beside their places. They go with what is left in them: at once, or where their
-//! process was killed, when the next one begins.
+//! Staging directories, in which packages are assembled next to their final location. Each is removed on drop or, if
+//! its process was killed, when the next one is created.
 
 use std::fs::{self, File, TryLockError};
 use std::io;
@@ -7,12 +7,12 @@ use std::path::Path;
 use std::time::Duration;
 use tempfile::TempDir;
 
-/// What their names begin with. No version and no platform is named so.
+/// The name prefix of staging directories. No version or platform starts with it.
 const PREFIX: &str = ".partial-";
-/// Where nothing can be locked, nobody works for so long.
+/// On a file system without locks, a directory this old counts as abandoned.
 const ABANDONED: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// A directory that is locked while it is in use: one that can be locked has lost its process.
+/// A directory that is locked while in use, so one that can be locked has been abandoned.
 pub(super) struct Staging {
     directory: TempDir,
     /// Holds the lock.
@@ -20,16 +20,16 @@ pub(super) struct Staging {
 }
 
 impl Staging {
-    /// A directory in `parent`, which is made where it is not there. What dead processes have left there goes.
+    /// Creates a staging directory in `parent`, creating that if necessary, and removes abandoned ones.
     ///
     /// # Errors
-    /// Where nothing can be made there.
+    /// If the directory cannot be created.
     pub(super) fn new_in(parent: &Path) -> io::Result<Staging> {
         fs::create_dir_all(parent)?;
         sweep(parent);
         loop {
             let directory = tempfile::Builder::new().prefix(PREFIX).tempdir_in(parent)?;
-            // Between being made and being locked it may have been taken for abandoned.
+            // Another process may have removed it as abandoned before it was locked.
             let lock = match File::open(directory.path()) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
                 opened => opened?,
@@ -63,7 +63,7 @@ fn sweep(parent: &Path) {
             }
         };
         if abandoned {
-            // What cannot be removed is in nobody's way.
+            // A leftover directory is harmless, so ignore errors.
             let _ = fs::remove_dir_all(entry.path());
         }
     }

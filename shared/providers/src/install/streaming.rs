@@ -68,7 +68,7 @@ impl StreamingInstaller {
         let package = placing.stage(&staging, archive, &Expected::Anything, &lock.hashes).await?;
         let moved = MovedPackage::before_move(&package.directory, &placing.target()).await;
         placing.move_into_place(&package).await?;
-        // A package that is not remembered is hashed before it runs.
+        // If the checksum cannot be cached, the package is hashed again before it runs.
         if let Ok(moved) = moved {
             moved.remember(self.checksums.clone(), &package.hash).await;
         }

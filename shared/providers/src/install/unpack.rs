@@ -1,4 +1,4 @@
-//! Archives of packages, unpacked without trust in them.
+//! Unpacks untrusted package archives.
 
 use super::archive::{ArchiveReader, Entry, PackageArchive};
 use super::hash::{PackageHash, Sha256Writer};
@@ -7,19 +7,19 @@ use std::io;
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-/// What a package may take, so that a hostile one fills no disk.
+/// Size limits for a package, so that a hostile one cannot fill the disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PackageLimits {
-    /// Bytes of an archive.
+    /// The maximum size of the archive in bytes.
     pub archive: u64,
-    /// Bytes of its files.
+    /// The maximum total size of its files in bytes.
     pub unpacked: u64,
-    /// Its files and directories.
+    /// The maximum number of files and directories.
     pub entries: usize,
 }
 
 impl Default for PackageLimits {
-    /// Ten times what the largest package of a public registry takes.
+    /// Ten times the size of the largest package in a public registry.
     fn default() -> PackageLimits {
         PackageLimits { archive: 2 << 30, unpacked: 10 << 30, entries: 100_000 }
     }
@@ -29,13 +29,13 @@ impl Default for PackageLimits {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum UnpackError {
-    /// It is no archive, is cut off, or its content does not match its checksums.
+    /// It is not a zip archive, is truncated, or does not match its own checksums.
     #[error("the archive cannot be read: {0}")]
     Unreadable(#[from] zip::result::ZipError),
     /// A file in it would be written outside of the package.
     #[error("the archive entry {0:?} points outside the package; the package was discarded")]
     Outside(String),
-    /// A name in it leads elsewhere, or to a device.
+    /// An entry is a link, a device or another special file.
     #[error(
         "the archive entry {0:?} is not a file or directory and could point outside the package; the package was \
          discarded"
@@ -44,7 +44,7 @@ pub enum UnpackError {
     /// Two entries with different names are the same file.
     #[error("the archive contains {0:?} twice; the package was discarded")]
     Duplicate(String),
-    /// It is larger than any package.
+    /// It exceeds the size limits.
     #[error("the archive exceeds the limit of {} files or {} bytes when unpacked; the package was discarded", .0.entries, .0.unpacked)]
     TooLarge(PackageLimits),
     /// Files cannot be written.
@@ -52,10 +52,10 @@ pub enum UnpackError {
     Files(#[from] io::Error),
 }
 
-/// Permissions that a file gets: its owner can always read and replace it.
+/// The minimum permissions of a file, so that its owner can always read and replace it.
 const OWNER: u32 = 0o600;
 const PERMISSIONS: u32 = 0o777;
-/// Where an archive says nothing of permissions.
+/// The permissions to use if the archive has none.
 const UNKNOWN: u32 = 0o644;
 const EXECUTABLE: u32 = 0o111;
 

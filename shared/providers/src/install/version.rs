@@ -3,7 +3,7 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::str::FromStr;
 
-/// A version of a provider: semantic versioning 2.0, where numbers that are left out are 0.
+/// A provider's version, in semantic versioning 2.0. Omitted numbers are 0.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Version {
     major: u64,
@@ -13,7 +13,7 @@ pub struct Version {
     metadata: String,
 }
 
-/// Which versions will do: terms that must all hold.
+/// Version constraints: terms that must all hold.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct VersionConstraints(Vec<Constraint>);
 
@@ -23,7 +23,7 @@ struct Constraint {
     operator: Operator,
 }
 
-/// In the order in which equal boundaries are written.
+/// Terms with the same version are written in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 enum Operator {
     Greater,
@@ -52,7 +52,7 @@ impl Version {
     pub fn is_prerelease(&self) -> bool {
         !self.prerelease.is_empty()
     }
-    /// Which is newer; build metadata has no say in that.
+    /// Compares by semantic version precedence, which ignores build metadata.
     fn precedence(&self, other: &Version) -> Ordering {
         let numbers = |version: &Version| (version.major, version.minor, version.patch);
         numbers(self)
@@ -69,7 +69,7 @@ impl FromStr for Version {
     }
 }
 
-/// A version of one to three numbers, and of how many.
+/// Parses a version of one to three numbers, and also returns how many were given.
 fn parse(text: &str) -> Result<(Version, usize), &'static str> {
     let (rest, metadata) = match text.split_once('+') {
         Some((rest, metadata)) => (rest, Some(metadata)),
@@ -139,22 +139,23 @@ impl Ord for Version {
 }
 
 impl VersionConstraints {
-    /// Only this version.
+    /// A constraint that allows only this version.
     pub fn exactly(version: &Version) -> VersionConstraints {
         let boundary = version.clone();
         VersionConstraints(vec![Constraint { boundary, operator: Operator::Equal }])
     }
-    /// Whether any version will do.
+    /// Whether there are no constraints.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
-    /// These and those.
+    /// Adds the terms of `other`.
     #[must_use]
     pub fn and(mut self, other: &VersionConstraints) -> VersionConstraints {
         self.0.extend_from_slice(&other.0);
         self
     }
-    /// Whether a version will do. A prerelease does only where it is named exactly.
+    /// Whether a version satisfies the constraints. A prerelease does so only if a term names it
+    /// exactly.
     pub fn allow(&self, version: &Version) -> bool {
         if !self.0.iter().all(|c| c.holds(version)) {
             return false;
@@ -163,7 +164,7 @@ impl VersionConstraints {
             |c: &Constraint| c.operator == Operator::Equal && c.boundary.cmp(version).is_eq();
         !version.is_prerelease() || self.0.iter().any(named)
     }
-    /// The newest of these versions that will do.
+    /// The newest of `versions` that satisfies the constraints.
     pub fn newest<'v>(
         &self,
         versions: impl IntoIterator<Item = &'v Version>,
@@ -231,7 +232,8 @@ fn constraint(term: &str) -> Result<Constraint, &'static str> {
     Ok(Constraint { boundary, operator })
 }
 
-/// The normal form that lock files carry: distinct terms in order, abbreviations written out.
+/// Writes the normal form used in lock files: sorted, without duplicates, and with versions in
+/// full.
 impl fmt::Display for VersionConstraints {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut terms: Vec<&Constraint> = self.0.iter().collect();

@@ -69,7 +69,7 @@ impl PluginProvider {
                 progress(&said.message);
                 ControlFlow::Continue(())
             }
-            // Of a later version of the protocol.
+            // An event from a later version of the protocol.
             None => ControlFlow::Continue(()),
         };
         match self.client.listen(call, request, take).await? {

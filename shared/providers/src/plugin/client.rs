@@ -16,14 +16,14 @@ use values::address::ProviderAddress;
 
 /// Schemas of large providers have tens of megabytes.
 const MAX_MESSAGE: usize = 256 << 20;
-/// How long a broken connection waits for the news that the process is gone.
+/// How long to wait for the process to exit after its connection breaks.
 const NEWS_OF_DEATH: Duration = Duration::from_secs(2);
 
-/// The connection to one plugin, and its process where it is ours.
+/// The connection to one plugin, and its process if we started it.
 pub(super) struct Client {
     pub(super) address: ProviderAddress,
     pub(super) version: Version,
-    /// `None` where somebody else has started it, and ends it.
+    /// `None` for a plugin that was started externally.
     pub(super) process: Option<Arc<Process>>,
     pub(super) stdio: StdioReader,
     channel: Channel,
@@ -41,7 +41,7 @@ impl Client {
         Client { address, version, process, stdio, channel, closed: AtomicBool::new(false) }
     }
 
-    /// Refuses further calls. Whether it was open before.
+    /// Refuses further calls. Returns whether the client was still open.
     pub(super) fn close(&self) -> bool {
         !self.closed.swap(true, Ordering::AcqRel)
     }
@@ -63,8 +63,8 @@ impl Client {
         }
     }
 
-    /// One call that is answered by any number of messages: `take` has each, until it breaks with a result. `None` where
-    /// there are no more.
+    /// Makes a streaming call, and passes each message to `take` until that breaks with a result. Returns `None` if the
+    /// stream ends first.
     pub(super) async fn listen<Q, A, T>(
         &self,
         method: &Method,
@@ -116,7 +116,7 @@ impl Client {
         Ok(grpc)
     }
 
-    /// Asks the plugin machinery, not the provider, to end the process.
+    /// Asks the process to exit, through go-plugin's controller service.
     pub(super) async fn shutdown(&self) -> Result<(), Status> {
         self.unary("/plugin.GRPCController/Shutdown", ()).await
     }

@@ -1,4 +1,4 @@
-//! Commands as processes: each a process group of its own that the watchdog knows.
+//! Runs commands, each in its own process group that is registered with the watchdog.
 
 use super::watchdog::Watchdog;
 use crate::command::{CommandEnd, CommandError, CommandRequest, ShowLine, StopSignal};
@@ -16,10 +16,10 @@ use tokio::process::{ChildStdout, Command};
 /// Longer lines are cut into several.
 const MAX_LINE: usize = 64 * 1024;
 
-/// What a command has written without ending the line is shown after this: a prompt, or dots of progress.
+/// An unfinished line, such as a prompt or progress dots, is shown after this delay.
 const PARTIAL_LINE: Duration = Duration::from_millis(100);
 
-/// A process group that dies with this, unless it has ended before.
+/// A process group that is killed on drop, unless its command has ended.
 struct Group<'a> {
     id: Pid,
     watchdog: &'a Watchdog,
@@ -58,7 +58,7 @@ pub(super) async fn run(
         .stdout(writer.try_clone().map_err(failed)?)
         .stderr(writer)
         .process_group(0);
-    // The command is dropped here, and with it our end of what it writes to.
+    // This drops the `Command`, which closes our copies of the pipe's write end.
     let mut child = Command::from(gate).kill_on_drop(true).spawn().map_err(failed)?;
     let id = child.id().and_then(|id| i32::try_from(id).ok()).and_then(Pid::from_raw);
     let id = id.ok_or_else(|| CommandError::Spawn { detail: "it has no process id".into() })?;
@@ -69,12 +69,12 @@ pub(super) async fn run(
     let reader = std::process::ChildStdout::from(OwnedFd::from(reader));
     let reader = ChildStdout::from_std(reader).map_err(failed)?;
     if let Some(mut stdin) = child.stdin.take() {
-        // Where the gate has ended already, its exit tells more than the broken pipe.
+        // If the gate process has already exited, its status says more than the broken pipe.
         let _ = stdin.write_all(b"\n").await;
     }
     let to_its_end = async {
         follow(reader, output).await;
-        // Until here nobody has waited for it, so that the number of its group is nobody else's.
+        // The child is not reaped until here, so its group ID cannot be reused before.
         child.wait().await
     };
     let status = tokio::select! {
@@ -96,7 +96,7 @@ fn end(status: ExitStatus) -> CommandEnd {
     }
 }
 
-/// Hands on what is read, line by line, until nobody can write any more.
+/// Passes output on line by line, until all writers have closed the pipe.
 async fn follow(mut reader: impl AsyncRead + Unpin, output: ShowLine<'_>) {
     let tell = |line: &[u8]| output(String::from_utf8_lossy(line).trim_end_matches('\r'));
     let mut line = Vec::new();
@@ -133,7 +133,7 @@ async fn follow(mut reader: impl AsyncRead + Unpin, output: ShowLine<'_>) {
     }
 }
 
-/// The program's file: what names a folder is meant from where the command starts, as a shell has it.
+/// Locates the program. As in a shell, a name with a slash is relative to the working directory.
 fn find(
     command: &CommandRequest,
     inherited: &[(OsString, OsString)],

@@ -12,7 +12,7 @@ use tonic::transport::{Channel, Endpoint};
 trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
 
-/// How to secure the connection to a plugin that has shown its handshake.
+/// Builds the TLS connector for a plugin, if its handshake has a certificate.
 pub(super) fn tls(
     handshake: &Handshake,
     identity: &Identity,
@@ -23,13 +23,13 @@ pub(super) fn tls(
     Ok(Some(TlsConnector::from(Arc::new(config))))
 }
 
-/// Connects to a plugin, in plain text where no TLS is given.
+/// Connects to a plugin, without encryption if `tls` is `None`.
 pub(super) async fn connect(
     listens_at: &Address,
     tls: Option<TlsConnector>,
 ) -> Result<Channel, StartFailure> {
     let address = listens_at.clone();
-    // The address is the connector's business; this one only fills the authority header.
+    // The connector has the real address. This one only fills the authority header.
     Endpoint::from_static("http://localhost")
         .connect_with_connector(tower::service_fn(move |_| {
             let (address, tls) = (address.clone(), tls.clone());

@@ -12,7 +12,7 @@ use values::address::ProviderAddress;
 pub(super) const FEATURE_SWITCHES: &[&str] =
     &["ALPHA", "BETA", "EXPERIMENT", "FEATURE", "PREVIEW", "PROVIDER", "TF_X_"];
 
-/// Parts of the names of variables that stand in for arguments of a provider block, such as `AWS_REGION`.
+/// Parts of the names of variables that supply defaults for a provider block, such as `AWS_REGION`.
 pub(super) const DEFAULT_ARGUMENTS: &[&str] =
     &["ENDPOINT", "PROFILE", "REGION", "SUBSCRIPTION", "TAGS", "GOOGLE_PROJECT", "KUBE_C"];
 

@@ -5,18 +5,19 @@ use base64::alphabet::STANDARD;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 use std::path::PathBuf;
 
-/// Padded or not: plugins of either habit exist.
+/// Accepts base64 with or without padding, because plugins write both.
 const BASE64: GeneralPurpose = GeneralPurpose::new(
     &STANDARD,
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
 );
 
-/// What a plugin says in its first line.
+/// The handshake that a plugin prints as its first line.
 #[derive(Debug, PartialEq)]
 pub(super) struct Handshake {
     pub(super) version: Version,
     pub(super) address: Address,
-    /// DER of the certificate that its connection must show; plain text where it has none.
+    /// The DER certificate that the plugin must present. Without one, the connection is not
+    /// encrypted.
     pub(super) certificate: Option<Vec<u8>>,
 }
 

@@ -19,7 +19,7 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 use values::address::ProviderAddress;
 
-/// Shows a plugin that it was started by what it is made for.
+/// The magic cookie that shows a plugin that a Terraform-compatible host started it.
 const COOKIE: (&str, &str) =
     ("TF_PLUGIN_MAGIC_COOKIE", "d602bf8f470bc67ca7faa0386276bbdd4330efaf76d1a219cb4d6991ca9872b2");
 
@@ -39,7 +39,7 @@ impl Default for PluginTimeouts {
     }
 }
 
-/// Starts plugins, and knows all that live; runs commands with the same care.
+/// Starts and tracks plugins and provisioners' commands, so that none is orphaned if this process dies.
 pub struct PluginHost {
     watchdog: Arc<Watchdog>,
     environment: Vec<(OsString, OsString)>,
@@ -49,7 +49,7 @@ pub struct PluginHost {
 }
 
 impl PluginHost {
-    /// A host whose plugins and commands get `environment`; plugins get what the handshake needs in addition.
+    /// Creates a host whose plugins and commands inherit `environment`. Plugins also get the handshake variables.
     pub fn new(
         watchdog: WatchdogCommand,
         environment: impl IntoIterator<Item = (OsString, OsString)>,
@@ -64,8 +64,8 @@ impl PluginHost {
         }
     }
 
-    /// Has plugins work in a root module's folder instead of this process's: they take relative paths against it. Their programs
-    /// need absolute paths then.
+    /// Sets the plugins' working directory, usually the root module's, against which they resolve relative paths. Their
+    /// programs must then have absolute paths.
     #[must_use]
     pub fn in_directory(mut self, directory: PathBuf) -> PluginHost {
         self.directory = Some(directory);
@@ -85,7 +85,7 @@ impl PluginHost {
     /// Starts a plugin and connects to it.
     ///
     /// # Errors
-    /// [`ProviderError::Start`] with what went wrong; nothing of the plugin is left then.
+    /// [`ProviderError::Start`] with the reason. No plugin process is left running.
     pub async fn start(
         &self,
         address: &ProviderAddress,
@@ -153,10 +153,10 @@ impl PluginHost {
         Ok(PluginProvider::new(client, schema, self.timeouts.shutdown, listens_at))
     }
 
-    /// Connects to a plugin that runs already. Closing it ends the connection alone.
+    /// Connects to a plugin that is already running. Closing the provider ends only the connection.
     ///
     /// # Errors
-    /// [`ProviderError::Start`] where nothing answers at its address.
+    /// [`ProviderError::Start`] if the connection fails.
     pub async fn attach(
         &self,
         address: &ProviderAddress,
@@ -173,7 +173,7 @@ impl PluginHost {
             reason: Box::new(reason),
         })?;
         let client = Client::new(address.clone(), version, channel, None);
-        // It may be rebuilt at any time: its schema is nobody else's.
+        // The plugin may be rebuilt at any time, so its schema is not shared.
         Ok(PluginProvider::new(client, Arc::default(), self.timeouts.shutdown, listens_at))
     }
 
@@ -187,7 +187,7 @@ impl PluginHost {
             Some(Err(error)) => Some(error),
             None => None,
         };
-        // A program that ends says why by its end, whatever it wrote.
+        // Wait briefly for an exit, whose status explains a missing handshake.
         let exit = tokio::time::timeout(Duration::from_secs(1), process.exited()).await;
         Err(match (exit, error) {
             (_, Some(error @ StartFailure::UnsupportedProtocol { .. })) => error,
@@ -203,7 +203,7 @@ impl PluginHost {
         })
     }
 
-    /// Kills and reaps every plugin that lives. Calls under way fail.
+    /// Kills and reaps every running plugin. Calls in progress fail.
     pub async fn kill_all(&self) {
         let living = std::mem::take(&mut *self.lock());
         let living: Vec<Arc<Process>> = living.iter().filter_map(Weak::upgrade).collect();

@@ -6,7 +6,7 @@ use crate::{ListRequest, ListedObject, ProviderError, Response, TakeListed, Vali
 use std::ops::ControlFlow;
 use values::{Type, Value};
 
-/// Calls about what queries list.
+/// Calls for list queries and configuration generation.
 impl PluginProvider {
     pub(super) async fn check_list(
         &self,

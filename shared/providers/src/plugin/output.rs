@@ -8,7 +8,7 @@ const MAX_LINE: usize = 64 * 1024;
 const TAIL_LINES: usize = 20;
 const TAIL_LINE_LENGTH: usize = 500;
 
-/// The next line without its end; `None` at the end of the output.
+/// Reads the next line without its terminator. Returns `None` at the end of the output.
 pub(super) async fn next_line(
     reader: &mut (impl AsyncBufRead + Unpin),
 ) -> std::io::Result<Option<String>> {
@@ -34,7 +34,7 @@ fn text(line: &[u8]) -> String {
     String::from_utf8_lossy(line).trim_end_matches('\r').into()
 }
 
-/// The last lines of a plugin's standard error, for messages about its end.
+/// The last lines of a plugin's standard error, for error messages.
 #[derive(Clone, Default)]
 pub(super) struct Tail(Arc<Mutex<VecDeque<String>>>);
 

@@ -13,7 +13,8 @@ use tokio::process::{ChildStdout, Command};
 use tokio::sync::watch;
 use values::address::ProviderAddress;
 
-/// A running plugin: a process group of its own, known to the watchdog, killed when dropped.
+/// A running plugin. It has its own process group, is registered with the watchdog, and is killed
+/// on drop.
 pub(super) struct Process {
     group: Pid,
     exit: watch::Receiver<Option<ExitStatus>>,
@@ -21,7 +22,7 @@ pub(super) struct Process {
     stderr_end: watch::Receiver<bool>,
 }
 
-/// How long the last of a dead plugin's standard error may take to arrive.
+/// How long to wait for the rest of a dead plugin's standard error.
 const LAST_WORDS: Duration = Duration::from_millis(500);
 
 impl Process {
@@ -72,25 +73,25 @@ impl Process {
         let watchdog = watchdog.clone();
         tokio::spawn(async move {
             let status = child.wait().await.unwrap_or_default();
-            // What the plugin itself started ends with it.
+            // Also kill any processes that the plugin started.
             let _ = kill_process_group(group, Signal::KILL);
             watchdog.unregister(group);
             let _ = sender.send(Some(status));
         });
-        // Where the gate has ended already, its exit tells more than the broken pipe.
+        // If the gate process has already exited, its status says more than the broken pipe.
         let _ = stdin.write_all(b"\n").await;
         Ok((Process { group, exit, stderr: tail, stderr_end }, BufReader::new(stdout)))
     }
 
-    /// Its id, which is that of its group.
+    /// The process ID, which is also its group ID.
     pub(super) fn id(&self) -> i32 {
         self.group.as_raw_nonzero().get()
     }
-    /// Its exit status, where it has ended.
+    /// The exit status, if the process has ended.
     pub(super) fn exit_status(&self) -> Option<ExitStatus> {
         *self.exit.borrow()
     }
-    /// Waits for its end; when this returns it is reaped.
+    /// Waits until the process has ended and been reaped.
     pub(super) async fn exited(&self) -> ExitStatus {
         let mut exit = self.exit.clone();
         match exit.wait_for(Option::is_some).await {
@@ -100,12 +101,13 @@ impl Process {
     }
     /// Kills the whole process group.
     pub(super) fn kill(&self) {
-        // Not after its end: the number may belong to others then.
+        // After the process has ended, its ID may have been reused.
         if self.exit_status().is_none() {
             let _ = kill_process_group(self.group, Signal::KILL);
         }
     }
-    /// The last of what it wrote to its standard error; all of it, where it has ended.
+    /// The last lines of its standard error. If the process has ended, waits briefly for the rest
+    /// to arrive.
     pub(super) async fn stderr_tail(&self) -> String {
         if self.exit_status().is_some() {
             let mut end = self.stderr_end.clone();

@@ -50,7 +50,7 @@ impl PluginProvider {
         self.client.version
     }
 
-    /// The id of the plugin's process, and of the process group that it leads; `None` where it is not ours.
+    /// The ID of the plugin's process and process group, or `None` if it was started externally.
     pub fn process_id(&self) -> Option<i32> {
         self.client.process.as_ref().map(|process| process.id())
     }
@@ -152,7 +152,7 @@ impl Provider for PluginProvider {
         let ty = schema.provider.ty();
         let request =
             wire::validate_provider_config::Request { config: self.encode(call, config, ty)? };
-        // Only protocol 5 prepares; for the other the field stays empty.
+        // Only protocol 5 returns a prepared configuration. In protocol 6 the field stays empty.
         let answer: tfplugin5::prepare_provider_config::Response =
             self.client.call(call, request).await?;
         let prepared = self.decode(call, answer.prepared_config.as_ref(), ty)?;
@@ -357,8 +357,8 @@ impl Provider for PluginProvider {
         };
         let answer: wire::apply_resource_change::Response = self.client.call(call, request).await?;
         let mut found = diagnostics(answer.diagnostics);
-        // The change has happened: whatever of the answer can be read counts, and the rest is
-        // reported beside it.
+        // The change has already happened, so keep whatever can be decoded and report the rest as
+        // errors.
         let state = self.decode(call, answer.new_state.as_ref(), schema.ty());
         let identity = self.decode_identity(call, answer.new_identity.as_ref(), identity.as_ref());
         let mut readable = |result: Result<Option<Value>, ProviderError>| {
@@ -624,7 +624,7 @@ impl Provider for PluginProvider {
         };
         if open && process.exit_status().is_none() {
             let gracefully = async {
-                // The connection may break before the answer: only the end counts.
+                // The connection may break before the response arrives. Only the exit matters.
                 let _ = self.client.shutdown().await;
                 // A plugin that shuts down gracefully waits for open streams.
                 self.client.stdio.finish().await;
@@ -635,7 +635,7 @@ impl Provider for PluginProvider {
             }
         }
         process.exited().await;
-        // One that was killed leaves its socket behind.
+        // A plugin that was killed leaves its socket behind.
         if let Address::Unix(path) = &self.listens_at
             && tokio::fs::symlink_metadata(path).await.is_ok_and(|m| m.file_type().is_socket())
         {

@@ -1,4 +1,4 @@
-//! Plugins that somebody else has started, in a debugger for one.
+//! Plugins that were started externally, for example in a debugger.
 
 use super::handshake::Address;
 use crate::protocol::Version;
@@ -6,20 +6,20 @@ use serde::Deserialize;
 use std::collections::BTreeMap;
 use values::address::ProviderAddress;
 
-/// A plugin that runs already. It is connected to as it is, without TLS, and never ended.
+/// A plugin that is already running. Plumbline connects to it without TLS, and never stops it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RunningPlugin {
     pub(super) version: Version,
     pub(super) address: Address,
 }
 
-/// `TF_REATTACH_PROVIDERS` cannot be understood.
+/// `TF_REATTACH_PROVIDERS` is invalid.
 #[derive(Debug, thiserror::Error)]
 pub enum InvalidRunningPlugins {
-    /// It is not of the form that plugins print when they start for a debugger.
+    /// It is not the JSON that a plugin prints when it starts in debug mode.
     #[error("it is not the JSON that a provider prints when it starts in debug mode ({0})")]
     Form(#[from] serde_json::Error),
-    /// A key names no provider.
+    /// A key is not a provider address.
     #[error("{given:?} is not a provider address: {detail}")]
     Provider {
         /// The key.
@@ -27,24 +27,24 @@ pub enum InvalidRunningPlugins {
         /// What is wrong with it.
         detail: String,
     },
-    /// The plugin does not speak what we speak.
+    /// The plugin uses an unsupported protocol.
     #[error(
         "{provider} speaks {protocol:?} in version {version}, and only \"grpc\" in version 5 or 6 is supported"
     )]
     Protocol {
         /// The provider.
         provider: ProviderAddress,
-        /// How it speaks.
+        /// The protocol's name.
         protocol: String,
-        /// In which version.
+        /// The protocol's version.
         version: u32,
     },
-    /// It listens where we cannot go.
+    /// The plugin listens on an unsupported kind of network.
     #[error("{provider} listens on {network:?}, and only \"unix\" and \"tcp\" are supported")]
     Network {
         /// The provider.
         provider: ProviderAddress,
-        /// Where it listens.
+        /// The kind of network.
         network: String,
     },
 }
@@ -70,10 +70,10 @@ struct Listening {
 }
 
 impl RunningPlugin {
-    /// Reads the value of `TF_REATTACH_PROVIDERS`: the process ids in it are of no use to us.
+    /// Parses the value of `TF_REATTACH_PROVIDERS`. Its process IDs are ignored.
     ///
     /// # Errors
-    /// With what cannot be understood of it.
+    /// If the value is invalid.
     pub fn parse(
         text: &str,
     ) -> Result<BTreeMap<ProviderAddress, RunningPlugin>, InvalidRunningPlugins> {

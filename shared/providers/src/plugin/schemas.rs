@@ -9,7 +9,7 @@ use crate::{
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// What a plugin says of itself, and what calls need to know of that.
+/// Fetches a plugin's schema, and looks up types in it.
 impl PluginProvider {
     pub(super) async fn fetch_schema(
         &self,
@@ -22,7 +22,7 @@ impl PluginProvider {
         }
         let answer = self.ask_schema().await?;
         if let Some(kept) = kept {
-            // This instance had to be asked; what it said is known.
+            // This instance required the call, but the schema is already decoded.
             return Ok(Response::ok(kept));
         }
         let mut found = diagnostics(answer.diagnostics.clone());
@@ -31,7 +31,8 @@ impl PluginProvider {
         }
         let identities = self.ask_identities().await?;
         found.extend(diagnostics(identities.diagnostics.clone()));
-        // A provider that must be asked anyway is believed over any cache, and a cache would lose its warnings.
+        // Do not cache the schema of a provider that must be called anyway, or one with warnings,
+        // which would be lost.
         let is_cacheable = found.is_empty()
             && answer.server_capabilities.is_some_and(|it| it.get_provider_schema_optional);
         let entry = self.shared.take_missing_entry().filter(|_| is_cacheable);
@@ -61,13 +62,13 @@ impl PluginProvider {
     ) -> Result<wire::get_resource_identity_schemas::Response, ProviderError> {
         let request = wire::get_resource_identity_schemas::Request {};
         match self.client.call(&methods::GET_IDENTITY_SCHEMAS, request).await {
-            // Most providers are older than identities.
+            // Most providers predate resource identities.
             Err(ProviderError::Unsupported { .. }) => Ok(Default::default()),
             answer => answer,
         }
     }
 
-    /// The schema, for a call that cannot go on without.
+    /// The schema, or a protocol error for `call` if the provider returned none.
     pub(super) async fn known_schema(
         &self,
         call: &Method,

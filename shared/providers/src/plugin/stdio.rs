@@ -1,7 +1,7 @@
 //! Reads the `GRPCStdio` stream of a plugin into the log.
 //!
-//! After the handshake a Go plugin redirects its standard output and standard error to pipes that only this stream
-//! empties. If nobody reads the stream, the plugin blocks as soon as a pipe is full.
+//! After the handshake, a Go plugin redirects its standard output and standard error to pipes that only this stream
+//! drains. If the stream is not read, the plugin blocks as soon as a pipe is full.
 
 use super::output::{self, Tail};
 use std::time::Duration;
@@ -18,7 +18,7 @@ const METHOD: &str = "/plugin.GRPCStdio/StreamStdio";
 const STDERR: i32 = 2;
 /// Bytes that may wait to be split into lines.
 const BUFFER: usize = 16 * 1024;
-/// After this much silence, a stream that is being closed has nothing more on its way.
+/// A stream that is being closed counts as drained after this much silence.
 const SILENCE: Duration = Duration::from_millis(200);
 
 /// One message of the stream. It may end in the middle of a line.

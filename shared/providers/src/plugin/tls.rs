@@ -11,8 +11,7 @@ use rustls::{
 };
 use std::sync::Arc;
 
-/// A fresh certificate that signs itself, and its key: how each end of a plugin's connection proves
-/// to the other that it is the process it was started as.
+/// A fresh self-signed certificate and its key, for mutual TLS with one plugin process.
 pub struct Identity {
     certificate: CertificateDer<'static>,
     key: Arc<EcdsaKey>,
@@ -20,10 +19,10 @@ pub struct Identity {
 }
 
 impl Identity {
-    /// Makes one.
+    /// Generates a new key and certificate.
     ///
     /// # Errors
-    /// Where the machine gives no randomness.
+    /// If the operating system provides no randomness.
     pub fn generate() -> Result<Identity, rcgen::Error> {
         let key = EcdsaKey::generate().map_err(|_| rcgen::Error::RingUnspecified)?;
         let mut params = CertificateParams::new(vec!["localhost".into()])?;
@@ -54,7 +53,7 @@ impl Identity {
     }
 }
 
-/// The client's side of a connection to the one server that has `server`.
+/// The TLS configuration for a client that accepts only the certificate `server`.
 pub(super) fn client_config(identity: &Identity, server: Vec<u8>) -> Result<ClientConfig, Error> {
     let provider = Arc::new(crypto::provider());
     let own = CertifiedKey::new(vec![identity.certificate.clone()], identity.key.clone());
@@ -68,8 +67,8 @@ pub(super) fn client_config(identity: &Identity, server: Vec<u8>) -> Result<Clie
     Ok(config)
 }
 
-/// Accepts one certificate, byte for byte, as its own authority. The usual rules of web
-/// certificates do not apply: plugins show self-signed authorities as servers.
+/// Accepts exactly one certificate, byte for byte. Web PKI rules do not apply, because plugins
+/// present self-signed CA certificates as server certificates.
 #[derive(Debug)]
 struct PinnedCertificate {
     pinned: CertificateDer<'static>,

@@ -1,9 +1,9 @@
-//! Plugins end when we end, however we end.
+//! Ensures that plugins end when this process does, even if it is killed.
 //!
-//! A process that is killed cannot clean up. So a second process, this program again, waits on a
-//! pipe whose other end only we hold: when it closes, it kills the process groups that it was told
-//! of. A plugin is started through a gate, this program again too, that becomes the plugin only
-//! once the watchdog knows it, and ends where we end before.
+//! A killed process cannot clean up. So a second copy of this program, the watchdog, waits on a
+//! pipe whose write end only we hold. When the pipe closes, it kills the registered process groups.
+//! Each plugin starts through a gate, another copy of this program, which executes the plugin only
+//! after it is registered, and exits if we die before that.
 
 use rustix::process::{Pid, Signal, kill_process_group};
 use std::collections::HashSet;
@@ -14,7 +14,7 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// The argument that makes the gate out of the watchdog's command.
+/// The argument that makes the watchdog's command run as a gate.
 const GATE: &str = "gate";
 
 /// How to start this program so that it calls [`run`] with the arguments that follow `args`.
@@ -26,12 +26,12 @@ pub struct WatchdogCommand {
     pub args: Vec<OsString>,
 }
 
-/// What a program does when it was started by a [`WatchdogCommand`]: watches until `input`, its
-/// standard input, ends; or, as a gate, becomes a plugin.
+/// The entry point of a process started by a [`WatchdogCommand`]. As the watchdog, it waits until
+/// `input`, its standard input, ends. As a gate, it executes a plugin.
 ///
 /// # Errors
-/// Where the plugin cannot be run, or `input` cannot be read. The caller should report it on its
-/// standard error and exit with a failure.
+/// If the plugin cannot be run, or `input` cannot be read. The caller should report the error on
+/// its standard error and exit with a failure.
 pub fn run(args: impl IntoIterator<Item = OsString>, mut input: impl Read) -> io::Result<()> {
     let mut args = args.into_iter();
     match (args.next(), args.next()) {
@@ -66,13 +66,13 @@ fn watch(input: impl Read) -> io::Result<()> {
         }
     }
     for group in groups {
-        // Gone already is as good.
+        // The group may already be gone.
         let _ = kill_process_group(group, Signal::KILL);
     }
     Ok(())
 }
 
-/// Our end of the watchdog.
+/// The parent's handle to the watchdog process.
 pub(super) struct Watchdog {
     command: WatchdogCommand,
     state: Mutex<State>,
@@ -96,18 +96,18 @@ impl Watchdog {
         command
     }
 
-    /// From now on, `group` dies when we die.
+    /// Has the watchdog kill `group` if this process dies.
     pub(super) fn register(&self, group: Pid) -> io::Result<()> {
         let mut state = self.lock();
         state.groups.insert(group);
         self.tell(&mut state, '+', group)
     }
 
-    /// `group` is gone, and its number may be used by others.
+    /// Forgets a group that has ended, because its ID may be reused.
     pub(super) fn unregister(&self, group: Pid) {
         let mut state = self.lock();
         if state.groups.remove(&group) {
-            // Where the watchdog cannot be told, it is gone and will do nothing.
+            // If the watchdog cannot be reached, it has exited and will kill nothing.
             let _ = self.tell(&mut state, '-', group);
         }
     }
@@ -123,7 +123,7 @@ impl Watchdog {
         {
             return Ok(());
         }
-        // None yet, or somebody ended it: a new one learns of all.
+        // The watchdog has not started yet or was killed. Start a new one and register all groups.
         if let Some(mut old) = state.running.take() {
             let _ = old.kill();
             let _ = old.wait();

@@ -3,19 +3,19 @@ use crate::{Deferred, ProviderDiagnostic, Response, Severity};
 use std::sync::Arc;
 use values::{Path, PathStep, Type, Value};
 
-/// A value as it travels. Marks are dropped.
+/// Encodes a value for the plugin protocol. Marks are dropped.
 ///
 /// # Errors
-/// Where the value is not of the type.
+/// If the value does not convert to the type.
 pub fn to_dynamic_value(value: &Value, ty: &Type) -> Result<wire::DynamicValue, String> {
     let msgpack = values::msgpack::to_msgpack(value, ty).map_err(|e| e.to_string())?;
     Ok(wire::DynamicValue { msgpack, json: Vec::new() })
 }
 
-/// The value that travelled; `None` where there was none.
+/// Decodes a value from the plugin protocol. Returns `None` if none was sent.
 ///
 /// # Errors
-/// Where it cannot be decoded as a value of the type.
+/// If it cannot be decoded as a value of the type.
 pub fn from_dynamic_value(
     value: Option<&wire::DynamicValue>,
     ty: &Type,
@@ -46,7 +46,7 @@ pub(crate) fn diagnostics(wire: Vec<wire::Diagnostic>) -> Vec<ProviderDiagnostic
         .collect()
 }
 
-/// A path; steps after one that says nothing are dropped, since what precedes still leads there.
+/// Decodes a path up to its first invalid step. The prefix still points to an enclosing value.
 pub(crate) fn path(wire: &wire::AttributePath) -> Path {
     use wire::attribute_path::step::Selector;
     let steps = wire.steps.iter().map_while(|s| match s.selector.as_ref()? {
@@ -78,7 +78,8 @@ pub(crate) fn client_capabilities(
     Some(wire::ClientCapabilities { deferral_allowed, write_only_attributes_allowed })
 }
 
-/// An answer whose value, where the provider left it out without reporting an error, is `default`.
+/// Builds a response. If the provider omitted the value without reporting an error, `default`
+/// supplies it.
 pub(crate) fn respond<T>(
     value: Option<T>,
     diagnostics: Vec<ProviderDiagnostic>,

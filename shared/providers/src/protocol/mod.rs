@@ -1,7 +1,7 @@
-//! The plugin protocol: its messages, and how values and schemas travel in them.
+//! The plugin protocol's messages, and the encoding of values and schemas in them.
 //!
-//! Protocol 5 and 6 share one set of messages, those of 6, since they are the same on the wire
-//! but for what [`Version`] and the `tfplugin5` module say.
+//! Protocols 5 and 6 share the messages of 6, because their wire formats are the same except for
+//! what [`Version`] and the `tfplugin5` module cover.
 
 pub(crate) mod codec;
 pub(crate) mod methods;

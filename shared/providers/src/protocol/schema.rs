@@ -215,7 +215,7 @@ fn text(text: String) -> Option<Arc<str>> {
     (!text.is_empty()).then(|| Arc::from(text))
 }
 
-/// The answer to protocol 5's GetSchema as one of protocol 6.
+/// Converts a response to protocol 5's GetSchema to that of protocol 6.
 pub(crate) fn from_protocol_5(
     answer: tfplugin5::get_provider_schema::Response,
 ) -> wire::get_provider_schema::Response {

@@ -3,10 +3,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-/// What variables of the environment that carry a token begin with; the host follows.
+/// The prefix of environment variables that hold a token. The host's name follows it.
 const VARIABLE: &str = "TF_TOKEN_";
 
-/// What proves to a host who asks. Never printed.
+/// An API token for a host. It is never printed.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Token(Arc<str>);
 
@@ -15,7 +15,7 @@ pub struct Token(Arc<str>);
 pub struct Credentials(BTreeMap<HostName, Token>);
 
 impl Token {
-    /// A token as its host gave it.
+    /// Wraps a token's text.
     pub fn new(text: impl Into<Arc<str>>) -> Token {
         Token(text.into())
     }
@@ -40,13 +40,13 @@ impl Credentials {
     pub fn insert(&mut self, host: HostName, token: Token) {
         self.0.insert(host, token);
     }
-    /// Those of `other` too; where both know a host, those of `other` count.
+    /// Adds the tokens of `other`, which replace any for the same host.
     pub fn extend(&mut self, other: Credentials) {
         self.0.extend(other.0);
     }
 
-    /// The tokens in an environment: `TF_TOKEN_example_com` for `example.com`, with two underscores for a dash. What names no
-    /// host is passed over.
+    /// Collects tokens from the environment: `TF_TOKEN_example_com` for `example.com`, with two underscores for a dash.
+    /// Variables that name no valid host are skipped.
     pub fn of_environment<'v>(
         variables: impl IntoIterator<Item = (&'v str, &'v str)>,
     ) -> Credentials {

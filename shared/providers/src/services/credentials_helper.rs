@@ -8,21 +8,21 @@ use std::process::{ExitStatus, Stdio};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::Command;
 
-/// What names of helpers' programs begin with.
+/// The name prefix of helper programs.
 const PROGRAM: &str = "terraform-credentials-";
-/// Bytes that a helper may say.
+/// The size limit of a helper's output, in bytes.
 const LIMIT: u64 = 1 << 20;
 
-/// Which helper is configured: a `credentials_helper` block of the CLI configuration.
+/// A `credentials_helper` block of the CLI configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HelperSettings {
-    /// Its name: that of its program begins with `terraform-credentials-`.
+    /// The helper's name, which follows `terraform-credentials-` in its program's name.
     pub name: String,
-    /// What stands before what it is asked.
+    /// Arguments to pass before the verb and the host.
     pub args: Vec<String>,
 }
 
-/// A program that keeps tokens, asked and told by Terraform's protocol for such.
+/// A program that stores tokens and implements Terraform's credentials helper protocol.
 #[derive(Clone, Debug)]
 pub struct CredentialsHelper {
     settings: HelperSettings,
@@ -31,7 +31,7 @@ pub struct CredentialsHelper {
     environment: Vec<(OsString, OsString)>,
 }
 
-/// A helper did not do what it was asked.
+/// A credentials helper failed.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum HelperError {
@@ -43,26 +43,26 @@ pub enum HelperError {
     NotInstalled {
         /// Its name.
         name: String,
-        /// Where its program is looked for.
+        /// The directories that were searched.
         searched: Vec<PathBuf>,
     },
-    /// The program does not run.
+    /// The program could not be run.
     #[error("failed to run {}: {source}", .program.display())]
     Start {
         /// Its program.
         program: PathBuf,
-        /// Why.
+        /// The operating system's error.
         source: io::Error,
     },
-    /// It says no.
+    /// The program exited with an error.
     #[error("error in {}: {said}", .program.display())]
     Failed {
         /// Its program.
         program: PathBuf,
-        /// What it says on its standard error.
+        /// Its standard error.
         said: String,
     },
-    /// Its answer cannot be understood. What it is may be a secret, and is not said.
+    /// Its output is malformed. The output is not included, because it may hold a secret.
     #[error("malformed output from {}: {detail}", .program.display())]
     Output {
         /// Its program.
@@ -73,8 +73,8 @@ pub enum HelperError {
 }
 
 impl CredentialsHelper {
-    /// The newest program of that name in these directories, those that come first counting more. It is started with this
-    /// environment. Whether there is any says [`CredentialsHelper::program`].
+    /// Finds the newest version of the helper in `directories`; earlier directories win ties. It will run with
+    /// `environment`. Use [`CredentialsHelper::program`] to check whether it was found.
     pub fn find(
         settings: HelperSettings,
         directories: Vec<PathBuf>,
@@ -99,7 +99,7 @@ impl CredentialsHelper {
     /// Its program.
     ///
     /// # Errors
-    /// Where there is none.
+    /// If the helper is not installed.
     pub fn program(&self) -> Result<&Path, HelperError> {
         let missing = || HelperError::NotInstalled {
             name: self.settings.name.clone(),
@@ -108,10 +108,10 @@ impl CredentialsHelper {
         self.program.as_deref().ok_or_else(missing)
     }
 
-    /// The token for a host, where it has one.
+    /// Gets the token for a host, if the helper has one.
     ///
     /// # Errors
-    /// Where it cannot say.
+    /// If the helper fails or its output is malformed.
     pub async fn get(&self, host: &HostName) -> Result<Option<Token>, HelperError> {
         let said = self.run("get", host, None).await?;
         let detail = |error: serde_json::Error| self.malformed(error.to_string());
@@ -122,19 +122,19 @@ impl CredentialsHelper {
         Ok(answer["token"].as_str().map(Token::new))
     }
 
-    /// Has it keep a token for a host.
+    /// Stores a token for a host.
     ///
     /// # Errors
-    /// Where it does not.
+    /// If the helper fails.
     pub async fn store(&self, host: &HostName, token: &Token) -> Result<(), HelperError> {
         let token = json!({ "token": token.reveal() }).to_string();
         self.run("store", host, Some(token)).await.map(drop)
     }
 
-    /// Has it forget the token for a host.
+    /// Removes the token for a host.
     ///
     /// # Errors
-    /// Where it does not.
+    /// If the helper fails.
     pub async fn forget(&self, host: &HostName) -> Result<(), HelperError> {
         self.run("forget", host, None).await.map(drop)
     }
@@ -144,7 +144,7 @@ impl CredentialsHelper {
         HelperError::Output { program, detail: detail.into() }
     }
 
-    /// What it says on its standard output.
+    /// Runs the helper and returns its standard output.
     async fn run(
         &self,
         verb: &str,
@@ -172,14 +172,14 @@ impl CredentialsHelper {
             (child.stdin.take(), child.stdout.take(), child.stderr.take());
         let tell = async {
             if let (Some(mut stdin), Some(input)) = (stdin, input) {
-                // Whoever does not listen says in the end why.
+                // If the helper does not read its input, its exit status will say why.
                 let _ = stdin.write_all(input.as_bytes()).await;
             }
         };
         let ((), said, complained) = tokio::join!(tell, all_of(stdout), all_of(stderr));
         let status: ExitStatus = child.wait().await.map_err(failed)?;
         let (said, complained) = (said.map_err(failed)?, complained.map_err(failed)?);
-        // Whoever is not listened to any more may end in any way.
+        // Check this first, because a helper may fail once we stop reading its output.
         if said.len() as u64 > LIMIT {
             return Err(self.malformed(format!("it is larger than {LIMIT} bytes")));
         }
@@ -195,7 +195,7 @@ impl CredentialsHelper {
     }
 }
 
-/// What comes of a pipe, up to one byte more than may come.
+/// Reads a pipe, up to one byte more than the limit.
 async fn all_of(pipe: Option<impl AsyncRead + Unpin>) -> io::Result<Vec<u8>> {
     let mut all = Vec::new();
     if let Some(pipe) = pipe {
@@ -213,7 +213,7 @@ fn files(directory: &Path) -> Vec<PathBuf> {
     files
 }
 
-/// The version of a helper's program, where a file is one; the inner `None` where its name has none.
+/// Returns `None` if the file is not this helper's program. Otherwise returns the version in its name, if any.
 fn version_of(file: &Path, name: &str) -> Option<Option<Version>> {
     let file = file.file_name()?.to_str()?.to_lowercase();
     let rest = file.strip_prefix(PROGRAM)?.strip_prefix(&name.to_lowercase())?;

@@ -11,30 +11,30 @@ use std::time::Duration;
 use tokio::sync::Mutex;
 use url::Url;
 
-/// Where a host says what it offers.
+/// The path of a host's discovery document.
 const DOCUMENT: &str = "/.well-known/terraform.json";
-/// Bytes that such a document may have.
+/// The size limit of a discovery document, in bytes.
 const DOCUMENT_LIMIT: u64 = 1 << 20;
-/// How long to wait before a host that failed is asked again.
+/// The delay before a failed request is retried.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// The services of all hosts, each host asked once.
+/// A client for the services of registry hosts. Each host's discovery document is fetched once.
 pub struct Services {
     https: Arc<dyn Https>,
     credentials: Credentials,
     pub(super) netrc: Netrc,
     helper: Option<CredentialsHelper>,
-    /// What the helper has said.
+    /// The credentials helper's cached results.
     helped: Mutex<HashMap<HostName, Option<Token>>>,
     fixed: BTreeMap<HostName, Arc<Offered>>,
     discovered: Mutex<HashMap<HostName, Arc<Offered>>>,
     pause: Duration,
 }
 
-/// What a host offers: services with their versions, and where.
+/// A host's services: the URL of each service and version.
 #[derive(Debug)]
 struct Offered {
-    /// Where the document came from; relative addresses start there.
+    /// The document's final URL, which relative URLs resolve against.
     from: Url,
     services: BTreeMap<String, Value>,
 }
@@ -46,7 +46,7 @@ impl fmt::Debug for Services {
 }
 
 impl Services {
-    /// Services that are asked for through `https`, with these credentials.
+    /// Creates a client that sends requests through `https` with these credentials.
     pub fn new(https: Arc<dyn Https>, credentials: Credentials) -> Services {
         Services {
             https,
@@ -66,10 +66,10 @@ impl Services {
         Services { netrc, ..self }
     }
 
-    /// Services of a host that is never asked for its document, by name and version: `host` blocks of the CLI configuration.
+    /// Sets a host's service URLs instead of discovering them, as a `host` block of the CLI configuration does.
     ///
     /// # Errors
-    /// The host, where it cannot be part of an address.
+    /// Returns the host if it does not form a valid URL.
     pub fn with_host(
         mut self,
         host: HostName,
@@ -87,21 +87,21 @@ impl Services {
         Services { helper: Some(helper), ..self }
     }
 
-    /// Waits this long before a host that failed is asked again.
+    /// Sets the delay before a failed request is retried.
     #[must_use]
     pub fn with_pause(self, pause: Duration) -> Services {
         Services { pause, ..self }
     }
 
-    /// The way to hosts.
+    /// The underlying HTTPS client.
     pub fn https(&self) -> &Arc<dyn Https> {
         &self.https
     }
-    /// The token for a host: one that is known, or else what the helper says, once for each host. A helper that is not installed
-    /// knows none, as Terraform has it.
+    /// The token for a host: a configured one, or else the helper's, which is requested once for each host. As in
+    /// Terraform, a helper that is not installed has no tokens.
     ///
     /// # Errors
-    /// Where the helper cannot say.
+    /// If the helper fails.
     pub async fn token(&self, host: &HostName) -> Result<Option<Token>, HelperError> {
         if let Some(token) = self.credentials.token(host) {
             return Ok(Some(token.clone()));
@@ -109,7 +109,7 @@ impl Services {
         let Some(helper) = self.helper.as_ref().filter(|helper| helper.program().is_ok()) else {
             return Ok(None);
         };
-        // Held while the helper is asked, so that nobody asks it twice: it may ask a person.
+        // Hold the lock so that the helper is not run twice, because it may prompt the user.
         let mut helped = self.helped.lock().await;
         if let Some(known) = helped.get(host) {
             return Ok(known.clone());
@@ -119,7 +119,7 @@ impl Services {
         Ok(token)
     }
 
-    /// What to say where a host refuses: it wants credentials, or other ones.
+    /// Builds the error for a host that requires credentials or rejected the given ones.
     pub async fn unauthorized(&self, host: &HostName) -> Unauthorized {
         let given = self.token(host).await.is_ok_and(|token| token.is_some());
         let helper = self.helper.as_ref().filter(|_| !given);
@@ -135,10 +135,11 @@ impl Services {
         self.pause
     }
 
-    /// Where a host has a service, such as `providers.v1`. The address ends with a slash, so that relative addresses go below it.
+    /// The URL of a host's service, such as `providers.v1`. It ends with a slash, so that relative URLs resolve below
+    /// it.
     ///
     /// # Errors
-    /// Where the host cannot be asked, or does not offer it.
+    /// If discovery fails, or the host does not offer the service.
     pub async fn url(&self, host: &HostName, service: &'static str) -> Result<Url, DiscoveryError> {
         let offered = match self.fixed.get(host) {
             Some(fixed) => fixed.clone(),
@@ -172,7 +173,7 @@ impl Services {
     }
 
     async fn discover(&self, host: &HostName) -> Result<Arc<Offered>, DiscoveryError> {
-        // Held while the host is asked, so that nobody asks it twice.
+        // Hold the lock during the request, so that the document is not fetched twice.
         let mut discovered = self.discovered.lock().await;
         if let Some(known) = discovered.get(host) {
             return Ok(known.clone());

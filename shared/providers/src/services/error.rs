@@ -2,22 +2,22 @@ use super::{HelperError, HostName};
 use crate::https::HttpsError;
 use http::StatusCode;
 
-/// A host was not asked, or did not answer.
+/// A request was not sent or got no response.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum RequestError {
-    /// It did not answer.
+    /// No acceptable response arrived.
     #[error(transparent)]
     Https(#[from] HttpsError),
-    /// It cannot be found out what authorises.
+    /// The credentials helper failed.
     #[error("failed to retrieve credentials for {host}: {source}")]
     Credentials {
         /// The host.
         host: HostName,
-        /// Why.
+        /// The helper's error.
         source: HelperError,
     },
-    /// What authorises cannot be written into a request.
+    /// The token is not a valid HTTP header value.
     #[error(
         "the token for {host} contains characters that are not allowed in an HTTP header, such as a newline; remove \
          them"
@@ -35,15 +35,15 @@ impl RequestError {
     }
 }
 
-/// A host wants credentials, or other ones.
+/// A host requires credentials, or rejected the given ones.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{}", unauthorized(.host, *.given, .helper.as_deref()))]
 pub struct Unauthorized {
     /// The host.
     pub host: HostName,
-    /// Whether a token went along.
+    /// Whether a token was sent.
     pub given: bool,
-    /// Why no helper has given one, in words, where one is configured.
+    /// Why the credentials helper supplied no token, if one is configured.
     pub helper: Option<String>,
 }
 
@@ -64,27 +64,27 @@ fn unauthorized(host: &HostName, given: bool, helper: Option<&str>) -> String {
     )
 }
 
-/// It cannot be found out where a host has a service.
+/// The URL of a host's service could not be discovered.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum DiscoveryError {
-    /// The host did not answer.
+    /// The host did not respond.
     #[error("could not connect to {host}: failed to request discovery document: {source}")]
     Unreachable {
         /// The host.
         host: HostName,
-        /// Why.
+        /// The request's error.
         source: RequestError,
     },
-    /// The host answered with an error.
+    /// The host returned an error status.
     #[error("could not connect to {host}: failed to request discovery document: {status}")]
     Refused {
         /// The host.
         host: HostName,
-        /// Its answer.
+        /// The HTTP status.
         status: StatusCode,
     },
-    /// What the host answered says nothing of services.
+    /// The host's discovery document is invalid.
     #[error("could not connect to {host}: its discovery document cannot be used: {detail}")]
     Unusable {
         /// The host.

@@ -3,12 +3,12 @@ use std::str::FromStr;
 use std::sync::Arc;
 use url::Url;
 
-/// A host that offers services, with its port where that is not the usual one: in lower case and, where its name is not ASCII,
-/// in the encoding that DNS knows, so that two spellings of one host are equal.
+/// A host name, with its port unless that is the default. It is normalized to lower case and Punycode, so that two
+/// spellings of one host are equal.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct HostName(Arc<str>);
 
-/// A text names no host.
+/// The text is not a valid host name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0:?} is not a valid host name")]
 pub struct InvalidHostName(String);
@@ -19,7 +19,7 @@ impl HostName {
         &self.0
     }
 
-    /// The host that an address over HTTPS leads to.
+    /// The host and port of an HTTPS URL.
     pub fn of(url: &Url) -> Option<HostName> {
         let host = url.host_str()?;
         let text = match url.port() {

@@ -1,7 +1,7 @@
 //! Service discovery and credentials for registry hosts.
 //!
-//! A host says in `/.well-known/terraform.json` where its services are: `providers.v1` for a registry of providers,
-//! `modules.v1` for one of modules.
+//! A host lists its service URLs in `/.well-known/terraform.json`: `providers.v1` for a provider registry, `modules.v1`
+//! for a module registry.
 
 mod credentials;
 mod credentials_helper;

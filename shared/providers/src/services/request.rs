@@ -11,33 +11,33 @@ use url::Url;
 /// The longest `Retry-After` that is honoured.
 const LONGEST_DELAY: Duration = Duration::from_secs(30);
 
-/// A host's answer.
+/// An HTTP response.
 #[derive(Clone, Debug)]
 pub struct Answer<B> {
-    /// Whether it grants the request.
+    /// The HTTP status.
     pub status: StatusCode,
     /// Headers.
     pub headers: HeaderMap,
-    /// Where it came from, after all redirections.
+    /// The final URL, after all redirects.
     pub url: Url,
-    /// The content, or its length where it was written elsewhere.
+    /// The body, or its length if it was streamed elsewhere.
     pub body: B,
 }
 
 impl<B> Answer<B> {
-    /// Whether the content is said to be JSON.
+    /// Whether the content type is JSON.
     pub fn is_json(&self) -> bool {
         let kind = self.headers.get(CONTENT_TYPE).and_then(|kind| kind.to_str().ok());
         let kind = kind.and_then(|kind| kind.split(';').next());
         kind.is_some_and(|kind| kind.trim().eq_ignore_ascii_case("application/json"))
     }
-    /// Whether the host asks for other credentials.
+    /// Whether the status is 401 or 403.
     pub fn is_unauthorized(&self) -> bool {
         matches!(self.status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN)
     }
 }
 
-/// Whether the same request may be granted in a moment.
+/// Whether a retry may succeed after this status.
 fn may_pass(status: StatusCode) -> bool {
     status == StatusCode::TOO_MANY_REQUESTS
         || (status.is_server_error() && status != StatusCode::NOT_IMPLEMENTED)
@@ -56,11 +56,11 @@ fn request(url: &Url, token: Option<HeaderValue>) -> Result<Request<Bytes>, Http
 }
 
 impl Services {
-    /// Asks a host, with its token where there is one: `host` is whose token goes along, wherever the host has its service.
-    /// What may pass in a moment is asked twice.
+    /// Sends a GET request with the token of `host`, if it has one, even if the service's URL is on another host. A
+    /// temporary failure is retried once.
     ///
     /// # Errors
-    /// Where no answer came, or its token cannot be had. A refusal is an answer.
+    /// If no response arrived, or the token cannot be obtained. An HTTP error status is not an error here.
     pub async fn get(
         &self,
         url: &Url,
@@ -91,7 +91,7 @@ impl Services {
         may_pass(answer.status).then(|| requested.max(self.pause() * attempt))
     }
 
-    /// What a host's token makes of a request.
+    /// The `Authorization` header for a host's token, if it has one.
     async fn bearer(&self, host: &HostName) -> Result<Option<HeaderValue>, RequestError> {
         let token = self.token(host).await;
         let token =
@@ -103,11 +103,11 @@ impl Services {
         Ok(Some(value))
     }
 
-    /// Writes what there is at an address to `into`. No token goes along, but what `.netrc` has for its host. Asked once: what was written before an error has to be
-    /// thrown away first.
+    /// Downloads a URL to `into`. It sends no token, only the host's credentials from `.netrc`. It does not retry,
+    /// because the caller must first discard any partial output.
     ///
     /// # Errors
-    /// Where no answer came, it broke off, or it cannot be written. A refusal is an answer.
+    /// If no response arrived, it was interrupted, or writing fails. An HTTP error status is not an error here.
     pub async fn download(
         &self,
         url: &Url,
@@ -127,10 +127,10 @@ fn answer<B>(url: &Url, response: Response<B>) -> Answer<B> {
     Answer { status: head.status, headers: head.headers, url, body }
 }
 
-/// An address without the name and password in it.
+/// Removes the user name and password from a URL.
 fn without_user(url: &Url) -> Url {
     let mut url = url.clone();
-    // An address with a host can do without them.
+    // This cannot fail for a URL with a host.
     let _ = (url.set_username(""), url.set_password(None));
     url
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 /// The checksum of the archive of this name.
 ///
 /// # Errors
-/// Where there is none.
+/// If the list has no valid checksum for it.
 pub(super) fn of_archive(document: &[u8], name: &str) -> Result<PackageHash, SourceError> {
     let lines = lines(document);
     let found = lines.into_iter().flatten().find(|(_, file)| *file == name);
@@ -19,7 +19,7 @@ pub(super) fn of_archive(document: &[u8], name: &str) -> Result<PackageHash, Sou
     })
 }
 
-/// The checksums of all archives; none where the document is not such a list.
+/// The checksums of all archives, or an empty set if the document is malformed.
 pub(super) fn all(document: &[u8]) -> BTreeSet<PackageHash> {
     let hashes = lines(document).map(|lines| {
         lines.into_iter().map(|(digest, _)| PackageHash::of_archive_digest(digest)).collect()
@@ -27,7 +27,7 @@ pub(super) fn all(document: &[u8]) -> BTreeSet<PackageHash> {
     hashes.flatten().unwrap_or_default()
 }
 
-/// Digests and names.
+/// Splits the document into pairs of digest and file name.
 fn lines(document: &[u8]) -> Option<Vec<(&str, &str)>> {
     let text = std::str::from_utf8(document).ok()?;
     let lines = text.lines().filter(|line| !line.trim().is_empty());

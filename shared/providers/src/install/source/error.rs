@@ -4,17 +4,17 @@ use crate::services::{DiscoveryError, RequestError, Unauthorized};
 use std::io;
 use std::path::PathBuf;
 
-/// A source of packages gives no usable answer.
+/// A package source gave no usable response.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum SourceError {
-    /// Only a network would have it, and none may be used here.
+    /// The source needs network access, which is not available.
     #[error(
         "it would have to be installed {way}, but only installation from a local directory is available here: put \
          the package in that directory"
     )]
     NoNetwork {
-        /// The way, in words.
+        /// The installation method, as text for the message.
         way: String,
     },
     /// A directory cannot be read.
@@ -22,29 +22,29 @@ pub enum SourceError {
     Directory {
         /// The directory.
         path: PathBuf,
-        /// Why.
+        /// The operating system's error.
         source: io::Error,
     },
     /// The registry cannot be found.
     #[error(transparent)]
     Discovery(#[from] DiscoveryError),
-    /// The host wants credentials, or other ones.
+    /// The host requires credentials, or rejected the given ones.
     #[error(transparent)]
     Unauthorized(#[from] Unauthorized),
-    /// There was no answer, or none that can be used.
+    /// There was no usable response.
     #[error("could not query {whom}: {detail}")]
     Query {
-        /// The registry or mirror, in words.
+        /// The registry or mirror, as text for the message.
         whom: String,
-        /// Why.
+        /// What went wrong.
         detail: String,
     },
-    /// A package was not made for this program.
+    /// The package supports no plugin protocol that Plumbline does.
     #[error("it uses plugin protocol {}, but Plumbline supports only 5 and 6{}", .protocols.join(", "), and_closest(.closest.as_deref()))]
     UnsupportedProtocol {
-        /// What it speaks.
+        /// The protocol versions that the package supports.
         protocols: Vec<String>,
-        /// The nearest version that speaks one of ours.
+        /// The newest version of the provider that is compatible.
         closest: Option<Box<Version>>,
     },
     /// The checksums of a package are not signed by any of the provider's keys.

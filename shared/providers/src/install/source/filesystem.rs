@@ -9,7 +9,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use values::address::ProviderAddress;
 
-/// All versions of a provider that a mirror has, for whatever platform. What does not look like a package is passed over.
+/// All versions of a provider that a mirror has, for any platform. Entries that do not look like packages are skipped.
 pub(in crate::install) fn versions(
     root: &Path,
     provider: &ProviderAddress,
@@ -17,7 +17,7 @@ pub(in crate::install) fn versions(
     Ok(packages(root, provider)?.into_iter().map(|(version, ..)| version).collect())
 }
 
-/// The package of a version for a platform. Where it is there packed and unpacked, the unpacked one counts.
+/// A version's package for a platform. An unpacked package is preferred to an archive.
 pub(in crate::install) fn package(
     root: &Path,
     provider: &ProviderAddress,
@@ -31,7 +31,7 @@ pub(in crate::install) fn package(
         .min_by_key(|location| matches!(location, PackageLocation::Packed(_))))
 }
 
-/// All packages of a provider. A mirror that is not there is an error: else the next way would quietly be taken.
+/// All packages of a provider. A missing mirror is an error, so that the next source is not used silently.
 fn packages(
     root: &Path,
     provider: &ProviderAddress,
@@ -65,7 +65,7 @@ fn packages(
     Ok(packages)
 }
 
-/// Names and paths of what is in a folder, in order.
+/// The names and paths of a folder's entries, sorted.
 fn entries(folder: &Path) -> io::Result<BTreeSet<(String, PathBuf)>> {
     let named =
         |entry: std::fs::DirEntry| (entry.file_name().to_string_lossy().into_owned(), entry.path());

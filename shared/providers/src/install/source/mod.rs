@@ -22,61 +22,62 @@ use std::sync::Arc;
 use url::Url;
 use values::address::ProviderAddress;
 
-/// Bytes that a registry may answer beside packages: the list of a provider's versions is the largest.
+/// The size limit of a metadata response, in bytes. The largest is a provider's version list.
 const ANSWER_LIMIT: u64 = 64 << 20;
 
-/// The way to hosts, and the time there.
+/// Access to registries and network mirrors.
 #[derive(Clone, Debug)]
 pub struct Network {
-    /// Services of hosts.
+    /// The client for their services.
     pub services: Arc<Services>,
-    /// Seconds since 1970, by which signatures expire.
+    /// The current time in seconds since the Unix epoch, for checking whether signatures have
+    /// expired.
     pub now: i64,
 }
 
-/// Where the package of one version lies.
+/// The location of one version's package.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum PackageLocation {
     /// A directory with the package's files.
     Unpacked(PathBuf),
-    /// A zip archive of them.
+    /// A local zip archive.
     Packed(PathBuf),
-    /// A zip archive of them at an address.
+    /// A zip archive at a URL.
     Remote {
-        /// The address.
+        /// The download URL.
         url: Url,
-        /// What it has to be.
+        /// The checksum that the archive must have.
         expected: Expected,
     },
 }
 
-/// What a package has to be.
+/// The checksum that a package's source published for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Expected {
-    /// The source says nothing.
+    /// The source published none.
     Anything,
-    /// One of these, as a mirror has it.
+    /// Any of these checksums, from a network mirror.
     AnyOf(Vec<PackageHash>),
-    /// This archive, as the registry's checksum list has it.
+    /// A checksum from the registry's checksum list.
     Listed {
-        /// The archive.
+        /// The checksum of this platform's archive.
         archive: PackageHash,
-        /// The archives of all platforms.
+        /// The checksums of all platforms' archives.
         all: BTreeSet<PackageHash>,
         /// Who signed the list; `None` if the registry need not have a key.
         signer: Option<Signer>,
     },
 }
 
-/// What there is of a provider.
+/// The versions of a provider that a source offers.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Available {
     pub(super) versions: BTreeSet<Version>,
-    /// What the registry wants people to know.
+    /// The registry's warnings for the user.
     pub(super) warnings: Vec<String>,
 }
 
-/// In words, where packages are looked for.
+/// Describes a package source for messages.
 pub(super) fn describe(kind: &InstallationKind, provider: &ProviderAddress) -> String {
     match kind {
         InstallationKind::FilesystemMirror(root) => root.display().to_string(),
@@ -85,16 +86,16 @@ pub(super) fn describe(kind: &InstallationKind, provider: &ProviderAddress) -> S
     }
 }
 
-/// An address from a configuration, as people may read it.
+/// Formats a configured URL for display, without credentials.
 fn shown(address: &str) -> String {
     match address.parse::<Url>() {
         Ok(url) if url.has_host() => https::shown(&url),
-        // What cannot be taken apart has a name and password before its last at sign, if anywhere.
+        // In an unparsable URL, any credentials come before the last `@`.
         _ => address.rsplit('@').next().unwrap_or_default().to_owned(),
     }
 }
 
-/// The versions that a source has; `None` where it does not know the provider.
+/// The versions that a source offers, or `None` if it does not have the provider.
 pub(super) async fn versions(
     kind: &InstallationKind,
     network: Option<&Network>,
@@ -122,7 +123,7 @@ pub(super) async fn versions(
     }
 }
 
-/// The package of a version that a source has; `None` where there is none for the platform.
+/// Locates a version's package in a source. Returns `None` if there is none for the platform.
 pub(super) async fn package(
     kind: &InstallationKind,
     network: Option<&Network>,

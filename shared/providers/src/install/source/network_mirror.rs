@@ -32,7 +32,7 @@ struct Archive {
     hashes: Option<Vec<String>>,
 }
 
-/// The versions of a provider that the mirror has; `None` where it has none.
+/// The versions of a provider that the mirror has, or `None` if it does not have the provider.
 pub(super) async fn versions(
     network: &Network,
     mirror: &str,
@@ -41,12 +41,12 @@ pub(super) async fn versions(
     let Some((index, _)) = ask::<Index>(network, mirror, provider, "index.json").await? else {
         return Ok(None);
     };
-    // What is no version belongs to somebody else.
+    // Skip keys that are not valid versions.
     let versions = index.versions.keys().filter_map(|text| text.parse().ok()).collect();
     Ok(Some(Available { versions, warnings: vec![] }))
 }
 
-/// The package of a version; `None` where the mirror has none for the platform.
+/// Locates a version's package. Returns `None` if the mirror has none for the platform.
 pub(super) async fn package(
     network: &Network,
     mirror: &str,
@@ -55,7 +55,7 @@ pub(super) async fn package(
     platform: &Platform,
 ) -> Result<Option<PackageLocation>, SourceError> {
     let file = format!("{version}.json");
-    // A mirror among several may have other versions.
+    // The version may have come from another mirror's list.
     let Some((index, from)) = ask::<VersionIndex>(network, mirror, provider, &file).await? else {
         return Ok(None);
     };
@@ -76,7 +76,7 @@ pub(super) async fn package(
     Ok(Some(PackageLocation::Remote { url, expected }))
 }
 
-/// A file of the mirror, and the address that it came from; `None` where there is no such file.
+/// Fetches a JSON file from the mirror, with its final URL. Returns `None` if it does not exist.
 async fn ask<T: DeserializeOwned>(
     network: &Network,
     mirror: &str,
@@ -90,7 +90,7 @@ async fn ask<T: DeserializeOwned>(
         .filter(|url: &Url| url.scheme() == "https" && url.has_host())
         .ok_or_else(|| SourceError::query(&whom, "the mirror must be at an https: URL"))?;
     let ProviderAddress { host, namespace, ty } = provider;
-    // With a dot, since a port in the first part would read as a scheme.
+    // Without `./`, a host with a port would be parsed as a scheme.
     let url = base.join(&format!("./{host}/{namespace}/{ty}/{file}"));
     let url = url.map_err(|error| SourceError::query(&whom, error.to_string()))?;
     let owner = HostName::of(&base);
@@ -109,7 +109,8 @@ async fn ask<T: DeserializeOwned>(
             })?;
             let mut from = answer.url;
             if from.origin() == url.origin() {
-                // A name and password in the mirror's address hold for all of it; one with a host takes them.
+                // Credentials in the mirror's URL apply to all its files. Setting them cannot fail
+                // on a URL with a host.
                 let _ = (from.set_username(url.username()), from.set_password(url.password()));
             }
             Ok(Some((content, from)))

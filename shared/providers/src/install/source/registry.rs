@@ -16,7 +16,7 @@ use url::Url;
 use values::address::ProviderAddress;
 
 const SERVICE: &str = "providers.v1";
-/// Major versions of the plugin protocol that are spoken here.
+/// The supported major versions of the plugin protocol.
 const PROTOCOLS: std::ops::RangeInclusive<u64> = 5..=6;
 
 #[derive(Deserialize)]
@@ -78,7 +78,7 @@ struct Registry<'a> {
     base: Url,
 }
 
-/// The versions of a provider; `None` where the registry does not know it.
+/// The versions of a provider, or `None` if the registry does not have it.
 pub(super) async fn versions(
     network: &Network,
     provider: &ProviderAddress,
@@ -97,7 +97,7 @@ pub(super) async fn versions(
     Ok(Some(Available { versions, warnings: list.warnings.unwrap_or_default() }))
 }
 
-/// The package of a version; `None` where there is none for the platform.
+/// Locates a version's package. Returns `None` if there is none for the platform.
 pub(super) async fn package(
     network: &Network,
     provider: &ProviderAddress,
@@ -172,7 +172,7 @@ impl<'a> Registry<'a> {
         Ok(self.ask("versions").await?.map(|(list, _)| list))
     }
 
-    /// What the registry answers about the provider, and the address that the answer came from; `None` where there is nothing.
+    /// Fetches a JSON document about the provider, with its final URL. Returns `None` for a 404.
     async fn ask<T: serde::de::DeserializeOwned>(
         &self,
         path: &str,
@@ -196,7 +196,7 @@ impl<'a> Registry<'a> {
         }
     }
 
-    /// A file that the registry names. Credentials are for the registry alone, and do not go along.
+    /// Fetches a file that the registry links to, without the registry's credentials.
     async fn file(&self, what: &str, url: &Url) -> Result<Bytes, SourceError> {
         let failed =
             |why: String| self.query(format!("failed to retrieve {what} for provider: {why}"));
@@ -211,7 +211,7 @@ impl<'a> Registry<'a> {
         }
     }
 
-    /// The newest version that speaks a protocol of ours.
+    /// The newest version that supports a compatible plugin protocol.
     async fn closest(&self) -> Result<Option<Version>, SourceError> {
         let Some(list) = self.versions().await? else { return Ok(None) };
         let versions: BTreeMap<Version, Vec<String>> = list
@@ -236,7 +236,7 @@ fn whom(provider: &ProviderAddress) -> String {
     format!("provider registry for {provider}")
 }
 
-/// Whether a host is no registry at all, which is a mistake in the provider's address.
+/// Whether the host is not a provider registry at all, which means that the provider's address is wrong.
 pub(in crate::install) fn is_no_registry(error: &SourceError) -> bool {
     matches!(
         error,
