@@ -1,4 +1,4 @@
-//! The address of a package: how it is fetched, from where, and what is asked of what comes.
+//! Parses a package's address: the download method, the URL and its parameters.
 
 use super::error::PackageError;
 use language::module::SourceError;
@@ -19,12 +19,12 @@ const SHOWN_PARAMETERS: [&str; 9] = [
     "terraform-get",
 ];
 
-/// A URL in its parts. It is shown without credentials.
+/// A parsed URL. It is displayed without credentials.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct PackageUrl {
     /// In lower case.
     pub(super) scheme: String,
-    /// What stands before `@`, as written.
+    /// The user information before `@`, as written.
     pub(super) user: Option<String>,
     /// Host and port.
     pub(super) host: String,
@@ -43,7 +43,7 @@ pub(super) enum Way {
     File,
 }
 
-/// An address, read.
+/// A parsed package address.
 #[derive(Clone, Debug)]
 pub(super) struct PackageAddress {
     pub(super) way: Way,
@@ -54,10 +54,10 @@ impl PackageAddress {
     /// Reads the normal form of an address.
     ///
     /// # Errors
-    /// Where there is no such way of fetching.
+    /// If the URL is invalid or its download method is unsupported.
     pub(super) fn parse(text: &str) -> Result<PackageAddress, PackageError> {
         let (forced, address) = split_forced(text);
-        // A program that git would start for a scheme it does not know runs whatever the address says.
+        // For a `transport::address`, git starts a helper program, which could run any command.
         if forced == Some("git") && split_forced(address).0.is_some() {
             return Err(PackageError::GitTransport {
                 transport: split_forced(address).0.unwrap_or_default().to_owned(),
@@ -83,7 +83,7 @@ impl PackageAddress {
     }
 }
 
-/// Git has no others but by programs of its own.
+/// Git's built-in schemes. Any other would start a helper program.
 const GIT_SCHEMES: [&str; 5] = ["https", "http", "ssh", "git", "file"];
 
 fn split_forced(text: &str) -> (Option<&str>, &str) {
@@ -101,7 +101,7 @@ impl PackageUrl {
     /// Reads a URL.
     ///
     /// # Errors
-    /// Where it is none.
+    /// If the URL is invalid.
     pub(super) fn parse(text: &str) -> Result<PackageUrl, PackageError> {
         let invalid = || PackageError::InvalidUrl { url: masked(text) };
         if text.chars().any(|c| c.is_control()) {
@@ -137,7 +137,7 @@ impl PackageUrl {
         })
     }
 
-    /// The value of a parameter, which is then no longer part of the URL.
+    /// Removes a parameter from the URL and returns its value.
     pub(super) fn take(&mut self, name: &str) -> Option<String> {
         let at = self.query.iter().position(|(known, _)| query_decoded(known) == name)?;
         let (_, value) = self.query.remove(at);
@@ -162,7 +162,7 @@ impl PackageUrl {
         Some((unescaped(name), unescaped(password)))
     }
 
-    /// Parameters whose values are not shown, as they stand in the URL.
+    /// The parameters whose values must be hidden, as written in the URL.
     pub(super) fn hidden_parameters(&self) -> impl Iterator<Item = (&str, &str)> {
         let hidden = self.query.iter().filter(|(name, _)| !SHOWN_PARAMETERS.contains(&&**name));
         hidden.map(|(name, value)| (&**name, &**value))
@@ -182,18 +182,18 @@ impl PackageUrl {
                 let ip = ip.to_canonical();
                 ip.is_loopback() || ip.is_unspecified()
             })
-            // Other spellings of an IPv4 address, which resolvers take.
+            // Resolvers also accept these forms of an IPv4 address.
             || (address.is_none() && name.bytes().all(|b| b.is_ascii_digit() || b == b'.'))
             || name.starts_with("0x")
     }
 
-    /// The URL with user and password: for requests, never for people.
+    /// The URL with user and password. Use it for requests, never for display.
     pub(super) fn with_credentials(&self) -> String {
         let user = self.user.as_deref().map(|user| format!("{user}@")).unwrap_or_default();
         format!("{}://{user}{}", self.scheme, self.after_scheme())
     }
 
-    /// The URL without user and password: for requests, never for people.
+    /// The URL without user and password. Its query may still hold secrets, so never display it.
     pub(super) fn without_user(&self) -> String {
         format!("{}://{}", self.scheme, self.after_scheme())
     }
@@ -215,7 +215,7 @@ impl fmt::Display for PackageUrl {
     }
 }
 
-/// An address as people may see it: passwords, tokens, and parameters that nothing is known of are left out.
+/// Formats an address for display, masking passwords, tokens and unrecognized parameters.
 pub fn masked(address: &str) -> String {
     let (before_query, query) = match address.split_once('?') {
         Some((before, query)) => (before, Some(query)),
@@ -231,7 +231,7 @@ pub fn masked(address: &str) -> String {
             match authority.rsplit_once('@') {
                 None => before_query.to_owned(),
                 Some((user, host)) => {
-                    // A user of SSH is no secret; one of HTTPS is often a token.
+                    // An SSH user name is not secret, but an HTTPS one is often a token.
                     let user = match user.split_once(':') {
                         None if scheme.ends_with("ssh") => user.to_owned(),
                         _ => "***".to_owned(),
@@ -255,7 +255,7 @@ pub fn masked(address: &str) -> String {
     shown
 }
 
-/// Why an address that a server names is none, without the address.
+/// Explains why an address is invalid, without repeating it.
 pub(super) fn problem_of(error: &SourceError) -> String {
     match error {
         SourceError::MaybeRelative { .. } => "it is not a supported module source".to_owned(),

@@ -12,7 +12,7 @@ enum Algorithm {
     Sha512,
 }
 
-/// What an archive's bytes must come to.
+/// The expected checksum of an archive.
 #[derive(Clone, Debug)]
 pub(super) struct Checksum {
     algorithm: Algorithm,
@@ -20,10 +20,10 @@ pub(super) struct Checksum {
 }
 
 impl Checksum {
-    /// Reads `ALGORITHM:HEX` or `HEX`, whose length tells the algorithm.
+    /// Parses `ALGORITHM:HEX`, or `HEX`, whose length determines the algorithm.
     ///
     /// # Errors
-    /// Where it is neither.
+    /// If the text has neither form.
     pub(super) fn parse(text: &str) -> Result<Checksum, PackageError> {
         let invalid = |problem: String| PackageError::InvalidChecksum { problem };
         let (named, value) = match text.split_once(':') {
@@ -47,10 +47,10 @@ impl Checksum {
         Ok(Checksum { algorithm, value })
     }
 
-    /// Whether bytes come to it.
+    /// Checks `bytes` against the checksum.
     ///
     /// # Errors
-    /// Where they do not.
+    /// If they do not match.
     pub(super) fn verify(&self, bytes: &[u8], url: &str) -> Result<(), PackageError> {
         let actual = match self.algorithm {
             Algorithm::Md5 => md5::Md5::digest(bytes).to_vec(),

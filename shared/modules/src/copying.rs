@@ -1,4 +1,4 @@
-//! A copy of a module, as the beginning of a root module.
+//! Copies a module to start a new root module, for `init -from-module`.
 
 use super::address::{masked, problem_of};
 use super::walk::Walk;
@@ -42,7 +42,7 @@ impl ModuleInstaller<'_> {
             })),
             Err(error) => diagnostics.push(failed(error.to_string())),
         }
-        // No manifest names the package: where it stays, it is in nobody's way.
+        // No manifest refers to the package, so a leftover is harmless.
         let _ = folder::remove(&self.root.join(self.directory).join(NAME));
         diagnostics
     }

@@ -5,7 +5,7 @@ use http::StatusCode;
 use providers::https::HttpsError;
 use std::io;
 
-/// A package cannot be had. No credentials are in its text.
+/// A package could not be fetched. The message contains no credentials.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum PackageError {
@@ -14,56 +14,56 @@ pub enum PackageError {
         "the archive is empty, and using it as a module would destroy all of the module's resources. Publish the package again"
     )]
     EmptyArchive,
-    /// There are no clients of networks.
+    /// The network clients could not be created.
     #[error("{0}")]
     Clients(String),
-    /// A folder, a repository or what a page names cannot be had.
+    /// A package that is not an archive, such as a folder or repository, could not be fetched.
     #[error("error downloading '{url}': {source}")]
     Folder {
-        /// As people may see it.
+        /// The URL, with credentials masked.
         url: String,
-        /// Why.
+        /// The underlying error.
         source: Box<PackageError>,
     },
-    /// There is no such way.
+    /// The URL's scheme is unknown.
     #[error("download not supported for scheme '{scheme}'")]
     UnknownScheme {
-        /// How the address begins.
+        /// The scheme.
         scheme: String,
     },
-    /// Terraform has it, we have not.
+    /// Terraform supports this download method, but Plumbline does not.
     #[error(
         "downloading modules from {way} is not supported; publish the module as an archive over HTTPS or in S3, or in a git repository"
     )]
     NotSupported {
-        /// From where.
+        /// The method's name.
         way: &'static str,
     },
-    /// The address is no URL.
+    /// The address is not a valid URL.
     #[error("{url:?} is not a supported download URL")]
     InvalidUrl {
-        /// As people may see it.
+        /// The URL, with credentials masked.
         url: String,
     },
-    /// Git would start a program for it.
+    /// The git transport would start a helper program.
     #[error(
         "the git transport {transport:?} is not allowed, because it could run arbitrary commands; use https, ssh, http, git or file"
     )]
     GitTransport {
-        /// How the address begins.
+        /// The transport's name.
         transport: String,
     },
-    /// Git would take a value for an option.
+    /// Git would treat a value as an option.
     #[error(
         "the {what} {value:?} must not start with a dash, because git would treat it as an option"
     )]
     GitOption {
-        /// What it is.
+        /// The parameter's name.
         what: &'static str,
-        /// What it says.
+        /// The parameter's value.
         value: String,
     },
-    /// There is no git.
+    /// Git is not installed.
     #[error(
         "git must be available and on the PATH; install it, or publish the module as a .zip or .tar.gz over HTTPS or in S3"
     )]
@@ -80,21 +80,21 @@ pub enum PackageError {
         program: String,
         /// Its exit code, or that it was killed.
         code: String,
-        /// What it said.
+        /// Its standard error, with credentials masked.
         output: String,
     },
-    /// An SSH key is none.
+    /// The `sshkey` parameter is not valid base64.
     #[error("the sshkey parameter is not a base64-encoded private key")]
     InvalidSshKey,
-    /// Where only networks may be asked, an address leads to the machine itself.
+    /// An address refers to this machine, but only remote addresses are allowed.
     #[error(
         "{address} refers to the machine that installs modules, which only a local configuration may do; use a remote address"
     )]
     ThisMachine {
-        /// As people may see it.
+        /// The address, with credentials masked.
         address: String,
     },
-    /// It holds one file, and a module is a folder.
+    /// The format compresses a single file, but a module is a folder.
     #[error("{format}-compressed files can only unarchive to a single file")]
     SingleFile {
         /// Which format.
@@ -103,55 +103,55 @@ pub enum PackageError {
     /// The archive is refused.
     #[error(transparent)]
     Archive(#[from] BundleError),
-    /// What came is not what was asked for.
+    /// The archive does not match the checksum in its address.
     #[error("Checksums did not match for {url}.\nExpected: {expected}\nGot: {actual}")]
     ChecksumMismatch {
-        /// As people may see it.
+        /// The URL, with credentials masked.
         url: String,
-        /// In hexadecimal.
+        /// The expected checksum, in hexadecimal.
         expected: String,
-        /// In hexadecimal.
+        /// The actual checksum, in hexadecimal.
         actual: String,
     },
-    /// A checksum is none.
+    /// The `checksum` parameter is invalid.
     #[error("invalid checksum: {problem}")]
     InvalidChecksum {
         /// What is wrong with it.
         problem: String,
     },
-    /// No answer came.
+    /// No acceptable response arrived.
     #[error(transparent)]
     Https(#[from] HttpsError),
-    /// The server refuses.
+    /// The server returned an error status.
     #[error("bad response code: {}", .0.as_u16())]
     Status(StatusCode),
-    /// The server names no package.
+    /// The server returned no source address.
     #[error("no source URL was returned")]
     NoSource,
-    /// The server names something that is no package.
+    /// The server returned an invalid source address.
     #[error("the server returned {address:?}, which is not a valid module source: {problem}")]
     InvalidSource {
-        /// What it names.
+        /// The address, with credentials masked.
         address: String,
         /// What is wrong with it.
         problem: String,
     },
-    /// One server names the next without end.
+    /// There were too many `X-Terraform-Get` redirects.
     #[error("too many X-Terraform-Get redirects: {count}")]
     TooManyRedirects {
         /// How many were followed.
         count: usize,
     },
-    /// The bucket does not give it.
+    /// The package could not be read from S3.
     #[error("{0}")]
     Objects(String),
-    /// No answer came from the bucket, or one that says nothing of what is in it.
+    /// S3 did not respond, or returned a temporary error.
     #[error("{0}")]
     ObjectsUnanswered(String),
-    /// The source is no folder.
+    /// A local source path is unreadable or is not a folder.
     #[error("source path error: {0}")]
     SourcePath(String),
-    /// Nothing is at the path inside the package.
+    /// The subdirectory does not exist in the package.
     #[error("subdir {path:?} not found")]
     NoSubdirectory {
         /// The path.
@@ -166,15 +166,15 @@ pub enum PackageError {
     /// Files cannot be written.
     #[error("{path}: {source}")]
     Files {
-        /// Where.
+        /// The file or folder.
         path: String,
-        /// Why.
+        /// The operating system's error.
         source: io::Error,
     },
 }
 
 impl PackageError {
-    /// Whether the same package may be had in a moment. What git says is for people: nothing is known of why it failed.
+    /// Whether a retry may succeed. Git failures never count, because git's output does not reliably give their cause.
     pub fn may_pass(&self) -> bool {
         match self {
             PackageError::Folder { source, .. } => source.may_pass(),
@@ -186,7 +186,7 @@ impl PackageError {
     }
 }
 
-/// Whether a server that refuses so may grant the same request in a moment.
+/// Whether a retry may succeed after this status.
 pub(super) fn status_may_pass(status: StatusCode) -> bool {
     status == StatusCode::TOO_MANY_REQUESTS
         || (status.is_server_error() && status != StatusCode::NOT_IMPLEMENTED)

@@ -1,4 +1,4 @@
-//! Folders of packages: copied, cleared of links that lead out, searched for modules.
+//! Copies package folders, removes links that escape them, and finds subdirectories.
 
 use super::error::PackageError;
 use crate::bundle::{Bounds, BundleError};
@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 /// Links that were left out, as paths inside the package.
 pub(super) type LeftOut = Vec<String>;
 
-/// Which names are no part of a folder.
+/// Which entries to skip in a folder.
 #[derive(Clone, Copy)]
 enum Without {
     Repository,
@@ -32,7 +32,7 @@ fn failed(path: &Path) -> impl FnOnce(io::Error) -> PackageError {
     move |source| PackageError::Files { path, source }
 }
 
-/// Counts what a package holds.
+/// Counts a package's entries and bytes against its limits.
 struct Count {
     entries: u64,
     bytes: u64,
@@ -57,7 +57,7 @@ impl Count {
     }
 }
 
-/// Everything below a folder, in no order: paths, and whether each is a link.
+/// Calls `found` with the relative path and metadata of everything below a folder, in no particular order.
 fn entries(
     root: &Path,
     without: Without,
@@ -85,15 +85,15 @@ fn entries(
     Ok(())
 }
 
-/// Copies a package's folder, without the repository that it was taken from. The copy must not exist.
+/// Copies a package's folder, without `.git`. The destination must not exist.
 ///
 /// # Errors
-/// Where it holds too much, or cannot be read or written.
+/// If it exceeds the limits, or cannot be read or written.
 pub(super) fn copy(from: &Path, to: &Path, bounds: Bounds) -> Result<LeftOut, PackageError> {
     copy_without(Without::Repository, from, to, bounds)
 }
 
-/// The same without hidden files, which hold records and keys among other things, into a folder that has no others.
+/// Copies a folder without its hidden files, which can hold state and keys. The destination must have no visible files.
 pub(super) fn copy_visible(
     from: &Path,
     to: &Path,
@@ -108,7 +108,7 @@ fn copy_without(
     to: &Path,
     bounds: Bounds,
 ) -> Result<LeftOut, PackageError> {
-    // A folder that is copied into itself would have no end: its entries are noted before the first is made.
+    // List all entries first, or copying a folder into itself would never end.
     let mut noted = Vec::new();
     entries(from, without, bounds, |path, metadata| {
         noted.push((path.to_owned(), metadata.file_type()));
@@ -124,7 +124,7 @@ fn copy_without(
         let copied = match kind {
             kind if kind.is_symlink() => fs::read_link(&source).and_then(|to| symlink(to, &target)),
             kind if kind.is_file() => fs::copy(&source, &target).map(drop),
-            // Sockets and devices are no configuration.
+            // Skip sockets and devices.
             _ => Ok(()),
         };
         copied.map_err(failed(&source))?;
@@ -132,10 +132,10 @@ fn copy_without(
     remove_links(to, without, bounds)
 }
 
-/// Removes links that lead out of a folder, or to nothing.
+/// Removes links that are broken or point outside the folder.
 ///
 /// # Errors
-/// Where it holds too much, or cannot be read.
+/// If it exceeds the limits, or cannot be read.
 pub(super) fn remove_links_out(root: &Path, bounds: Bounds) -> Result<LeftOut, PackageError> {
     remove_links(root, Without::Repository, bounds)
 }
@@ -149,7 +149,7 @@ fn remove_links(root: &Path, without: Without, bounds: Bounds) -> Result<LeftOut
         }
         Ok(())
     })?;
-    // All are judged before the first is removed: one may lead through another.
+    // Check all links before removing any, because one may resolve through another.
     links.retain(|path| {
         fs::canonicalize(root.join(path)).map_or(true, |target| !target.starts_with(&whole))
     });
@@ -163,7 +163,7 @@ fn remove_links(root: &Path, without: Without, bounds: Bounds) -> Result<LeftOut
 /// Removes a folder, or a link to one, if it is there.
 ///
 /// # Errors
-/// Where it cannot be removed.
+/// If it cannot be removed.
 pub(super) fn remove(path: &Path) -> io::Result<()> {
     match fs::symlink_metadata(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
@@ -173,10 +173,10 @@ pub(super) fn remove(path: &Path) -> io::Result<()> {
     }
 }
 
-/// The one path inside a package that a pattern names.
+/// Finds the one path inside a package that matches a pattern.
 ///
 /// # Errors
-/// Where there is none, or several.
+/// If there is no match, or more than one.
 pub(super) fn subdirectory(package: &Path, pattern: &str) -> Result<PathBuf, PackageError> {
     let mut found = vec![PathBuf::new()];
     for part in pattern.split('/').filter(|part| !matches!(*part, "" | ".")) {
@@ -207,10 +207,10 @@ pub(super) fn subdirectory(package: &Path, pattern: &str) -> Result<PathBuf, Pac
     }
 }
 
-/// Whether a name is as a pattern has it: `*`, `?`, and sets of characters in brackets.
+/// Whether a name matches a glob pattern with `*`, `?` and character sets in brackets.
 fn matches_pattern(pattern: &[char], name: &[char]) -> bool {
     let (mut at, mut from) = (0, 0);
-    // Where to go on, should the last star have to take one more.
+    // The position to backtrack to if the last `*` must match another character.
     let mut star: Option<(usize, usize)> = None;
     while from < name.len() || at < pattern.len() {
         let taken = match pattern.get(at) {
@@ -241,7 +241,7 @@ fn matches_pattern(pattern: &[char], name: &[char]) -> bool {
     true
 }
 
-/// Whether a character is in the set that a pattern begins with, and how long the set's text is.
+/// If `c` is in the set at the start of `pattern`, returns the length of the set's text.
 fn in_set(pattern: &[char], c: char) -> Option<usize> {
     let end = pattern.iter().skip(2).position(|c| *c == ']')? + 2;
     let set = pattern.get(1..end)?;
@@ -266,10 +266,10 @@ fn in_set(pattern: &[char], c: char) -> Option<usize> {
     (inside != negated).then_some(end + 1)
 }
 
-/// A path from a folder with its links followed, as far as it is relative.
+/// Resolves the links in a path relative to `root`. The result stays relative unless the path or a link is absolute.
 ///
 /// # Errors
-/// Where it leads to nothing, or in a circle.
+/// If the path does not exist, or its links form a cycle.
 pub(super) fn follow_links(root: &Path, path: &Path) -> io::Result<PathBuf> {
     use std::path::Component;
     const LINKS: usize = 255;

@@ -15,9 +15,10 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use tokio::process::Command;
 
-/// Transports that submodules may name. A submodule that is a path on this machine would be chosen by somebody elsewhere.
+/// The transports allowed for submodules. `file` is excluded, so that a remote repository cannot choose a path on this
+/// machine.
 const TRANSPORTS_OF_SUBMODULES: &str = "https:http:ssh:git";
-/// Transports, redirections included, where addresses lead to networks alone.
+/// The transports allowed, also in redirects, if only remote addresses may be used.
 const TRANSPORTS_OF_NETWORKS: &str = "https:ssh";
 const TRANSPORTS: &str = "GIT_ALLOW_PROTOCOL";
 
@@ -30,10 +31,10 @@ pub struct GitProgram {
     logins: Vec<GitLogin>,
 }
 
-/// What git answers to a host that asks who it is, over HTTPS.
+/// The credentials that git uses for a host over HTTPS.
 #[derive(Clone, Debug)]
 pub struct GitLogin {
-    /// The host, with its port where that is not the usual one.
+    /// The host, with its port unless that is the default.
     pub host: String,
     /// The user.
     pub username: String,
@@ -41,12 +42,12 @@ pub struct GitLogin {
     pub password: Secret,
 }
 
-/// Users of HTTPS that are this long are taken for tokens.
+/// An HTTPS user name of this length or more is treated as a token.
 const SHORTEST_TOKEN: usize = 16;
 
 impl GitProgram {
-    /// Looks for git where an environment's `PATH` says. It inherits that environment, and asks for no user and password unless
-    /// `questions` may be asked. `None` where there is no git.
+    /// Finds git in the environment's `PATH`, or returns `None`. Git inherits that environment, and prompts for
+    /// credentials only if `questions` is set.
     pub fn find(environment: Vec<(OsString, OsString)>, questions: bool) -> Option<GitProgram> {
         let path = environment.iter().find(|(name, _)| name == "PATH").map(|(_, value)| value);
         let program =
@@ -63,14 +64,15 @@ impl GitProgram {
         GitProgram { logins, ..self }
     }
 
-    /// A credential helper for each host: unlike a header it follows no redirection, and unlike an address it is written nowhere.
+    /// Configures a credential helper for each host. Unlike a header, it does not follow redirects, and unlike a URL,
+    /// it is not written to disk.
     fn log_in(&self, command: &mut Command) {
         for (at, login) in self.logins.iter().enumerate() {
             let (username, password) = (&login.username, login.password.expose().trim());
             let variable = format!("PLUMB_GIT_LOGIN_{at}");
             command.env(&variable, format!("username={username}\npassword={password}\n"));
             let key = format!("credential.https://{}.helper", login.host);
-            // The empty one puts the machine's own helpers aside, which would store the password.
+            // The empty value disables the machine's own helpers, which would store the password.
             command.arg("-c").arg(format!("{key}="));
             command.arg("-c").arg(format!("{key}=!f() {{ printf %s \"${variable}\"; }}; f"));
         }
@@ -79,7 +81,7 @@ impl GitProgram {
     fn command(&self, key: Option<&Path>) -> Command {
         let mut command = Command::new(&self.program);
         command.env_clear().envs(self.environment.iter().map(|(name, value)| (name, value)));
-        // Where they are set for the repository that we are in, they would lead git there.
+        // If inherited from an enclosing repository, these would point git at that repository.
         for name in ["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_OBJECT_DIRECTORY"] {
             command.env_remove(name);
         }
@@ -110,7 +112,7 @@ impl GitProgram {
         }
         let code = output.status.code().map_or_else(|| "a signal".to_owned(), |c| c.to_string());
         let mut text = String::from_utf8_lossy(&output.stderr).into_owned();
-        // Git leaves most of it out, and not everywhere.
+        // Git hides most credentials itself, but not in every message.
         if let Some(user) = &url.user {
             text = text.replace(&format!("{user}@"), "***@");
         }
@@ -130,7 +132,7 @@ impl GitProgram {
     /// Clones a repository with its submodules into a folder that does not exist, named by an absolute path, and checks out what the address asks for.
     ///
     /// # Errors
-    /// Where git refuses, or would be made to do something else.
+    /// If git fails, or the address would inject an option.
     pub(super) async fn clone(
         &self,
         url: &PackageUrl,
@@ -155,7 +157,7 @@ impl GitProgram {
         }
         if let Some(depth) = &depth {
             clone.args(["--depth", depth]);
-            // Without a reference, what the server's HEAD names is what git takes.
+            // Without a ref, git uses the server's HEAD.
             if let Some(reference) = &reference {
                 clone.args(["--branch", reference]);
             }
@@ -184,7 +186,7 @@ impl GitProgram {
     }
 }
 
-/// Says why a commit cannot be had without the commits before it.
+/// Adds a hint to the error if a shallow clone was requested for a commit hash.
 fn shallow_commit(
     error: PackageError,
     reference: &Option<String>,
@@ -211,7 +213,7 @@ struct KeyFile(PathBuf);
 
 impl KeyFile {
     fn write(key: &str, beside: &Path) -> Result<KeyFile, PackageError> {
-        // Spaces are what is left of plus signs that were not escaped.
+        // An unescaped `+` in the query was decoded as a space.
         let key =
             STANDARD.decode(key.replace(' ', "+")).map_err(|_| PackageError::InvalidSshKey)?;
         let mut path = beside.as_os_str().to_owned();

@@ -1,4 +1,5 @@
-//! Repositories of GitHub as archives: a function has no git, and nearly all modules of the public registry are there.
+//! Downloads GitHub repositories as archives. Lambda functions have no git, and nearly all modules of the public
+//! registry are on GitHub.
 
 use super::address::PackageUrl;
 use super::error::PackageError;
@@ -11,7 +12,7 @@ use http::StatusCode;
 use serde::de::DeserializeOwned;
 use values::quote::percent_encoded;
 
-/// The host whose repositories these are.
+/// GitHub's host name.
 pub const GITHUB: &str = "github.com";
 
 const ATTRIBUTES: &str = ".gitattributes";
@@ -44,7 +45,7 @@ impl<'a> GitHubRevision<'a> {
         let reference = reference.as_deref().unwrap_or("HEAD");
         let path = url.path.trim_matches('/');
         let repository = path.strip_suffix(".git").unwrap_or(path);
-        // No address leads the token to another part of the API.
+        // Reject `.` and `..`, which could send the token to another part of the API.
         let mut parts = repository.split('/').chain(reference.split('/'));
         let stays = parts.all(|part| !matches!(part, "" | "." | ".."));
         if !url.host.eq_ignore_ascii_case(GITHUB) || repository.split('/').count() != 2 || !stays {
@@ -71,7 +72,7 @@ impl<'a> GitHubRevision<'a> {
             self.restore(&mut files).await?;
         }
         let files = files.finish()?;
-        // An archive lacks what submodules hold.
+        // An archive does not include the content of submodules.
         match files.get(".gitmodules").is_some_and(|file| !file.content.is_empty()) {
             true => Err(PackageError::NoGit),
             false => Ok(files),

@@ -8,14 +8,14 @@ use http::{Request, StatusCode};
 use providers::https::{AnsweredFrom, Https, Netrc, basic_of};
 use url::Url;
 
-/// Bytes of a page that names an address.
+/// The size limit of a page that names an address, in bytes.
 const PAGE_LIMIT: u64 = 1 << 20;
 const HEADER: &str = "x-terraform-get";
 
-/// What is at a URL.
+/// Downloads a URL into memory.
 ///
 /// # Errors
-/// Where no answer came, or a refusal.
+/// If no response arrived, or it has an error status.
 pub(super) async fn get(
     https: &dyn Https,
     netrc: &Netrc,
@@ -28,10 +28,10 @@ pub(super) async fn get(
     Ok(content.into())
 }
 
-/// The address that a server gives for a package that is no archive.
+/// Requests the real source address for a URL that is not an archive.
 ///
 /// # Errors
-/// Where it gives none.
+/// If the server returns none.
 pub(super) async fn named_address(
     https: &dyn Https,
     netrc: &Netrc,
@@ -58,7 +58,7 @@ pub(super) async fn named_address(
     Ok(absolute.ok_or(PackageError::NoSource)?.to_string())
 }
 
-/// A request, with the user and password of the address, or else those that are known for its host.
+/// Builds a request with the URL's credentials, or else those in `.netrc`.
 fn request(url: &PackageUrl, netrc: &Netrc) -> Result<Request<Bytes>, PackageError> {
     let invalid = || PackageError::InvalidUrl { url: url.to_string() };
     let address: Url = url.without_user().parse().map_err(|_| invalid())?;
@@ -108,7 +108,7 @@ fn address_in_page(page: &str) -> Option<String> {
     }
 }
 
-/// A tag's attributes, and what stands behind the tag.
+/// Parses a tag's attributes, and returns them with the text after the tag.
 fn attributes(text: &str) -> Option<(Vec<(String, String)>, &str)> {
     let mut found = Vec::new();
     let mut rest = text;

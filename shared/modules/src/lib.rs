@@ -42,46 +42,46 @@ pub struct ModuleInstaller<'a> {
     pub root: &'a Path,
     /// The folder for installed modules, relative to the root module's folder or absolute.
     pub directory: &'a Path,
-    /// The root module's tests, whose runs may have modules of their own.
+    /// The root module's test files, whose `run` blocks may name their own modules.
     pub tests: &'a [TestFile],
     /// Where packages come from.
     pub packages: &'a PackageSources<'a>,
-    /// Whether what is installed is fetched again, in the newest versions that will do.
+    /// Whether to fetch installed modules again, in the newest allowed versions.
     pub upgrade: bool,
 }
 
-/// Follows an installation.
+/// Receives progress events from an installation.
 pub trait ModuleInstallObserver: Send {
     /// A package is fetched for a module.
     fn downloading(&mut self, key: &str, package: &str, version: Option<&Version>);
-    /// A module that was installed is about to be replaced. Who keeps the manifest keeps this one, which lacks it: else a process
-    /// that dies would leave the new files under the old version.
+    /// An installed module is about to be replaced. The observer must save this manifest, which omits it. Otherwise a
+    /// crash could leave the new files recorded under the old version.
     ///
     /// # Errors
-    /// Where it cannot be kept: then the module is not replaced.
+    /// If the manifest cannot be saved. The module is then not replaced.
     fn superseding(&mut self, _: &ModuleManifest) -> std::io::Result<()> {
         Ok(())
     }
-    /// A module is where it will be read.
+    /// A module has been installed in `directory`.
     fn installed(&mut self, key: &str, directory: &Path);
 }
 
-/// What an installation came to.
+/// The result of an installation.
 #[derive(Debug)]
 pub struct ModuleInstallation {
-    /// What is installed now, also where there were errors.
+    /// The modules that are now installed, even if there were errors.
     pub manifest: ModuleManifest,
-    /// What went wrong.
+    /// The installation's errors and warnings.
     pub diagnostics: Diagnostics,
-    /// Whether all that went wrong may pass in a moment: hosts that did not answer.
+    /// Whether all failures were temporary, such as hosts that did not respond.
     pub may_pass: bool,
-    /// What is wrong in the files of the modules that were read.
+    /// Diagnostics from parsing the modules' own files.
     pub in_files: Diagnostics,
 }
 
 impl ModuleInstaller<'_> {
-    /// Installs what a root module calls, and what that calls, so far as `manifest` does not say that it is there.
-    /// Spans of diagnostics count in `sources`.
+    /// Recursively installs the modules that a root module calls, unless `manifest` shows them as installed. The spans
+    /// of diagnostics refer to `sources`.
     pub async fn install(
         &self,
         root: Arc<Module>,

@@ -11,41 +11,41 @@ use http::StatusCode;
 use operations::backends::stores::StoreSurroundings;
 use std::sync::Arc;
 
-/// The region of addresses that name none.
+/// The region to use if an address has none.
 const DEFAULT_REGION: &str = "us-east-1";
 
 /// Where a package is: in which bucket, and under which key or prefix.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ObjectLocation {
-    /// The server, where it is none of AWS's.
+    /// The URL of an S3-compatible server, or `None` for AWS.
     pub endpoint: Option<String>,
     /// The bucket's region.
     pub region: String,
     /// The bucket.
     pub bucket: String,
-    /// The key, or what keys begin with.
+    /// The object's key, or a key prefix.
     pub key: String,
     /// Which version of the object.
     pub version: Option<String>,
     /// The profile whose credentials are used.
     pub profile: Option<String>,
-    /// Key, secret and token, where the address carries them.
+    /// The access key, secret and session token, if the address has them.
     pub credentials: Option<(String, String, Option<String>)>,
 }
 
-/// Gives packages that are kept in S3.
+/// Reads packages from S3.
 #[async_trait]
 pub trait ModuleObjects: Send + Sync {
     /// One object, of at most `limit` bytes.
     ///
     /// # Errors
-    /// Why it is not given.
+    /// If the object cannot be read or is too large.
     async fn get(&self, location: &ObjectLocation, limit: u64) -> Result<Bytes, PackageError>;
 
     /// The keys under a prefix, at most `limit` of them.
     ///
     /// # Errors
-    /// Why they are not given.
+    /// If the listing fails or has too many keys.
     async fn list(
         &self,
         location: &ObjectLocation,
@@ -58,7 +58,7 @@ impl ObjectLocation {
     /// `s3::https://HOST/BUCKET/KEY?region=REGION`.
     ///
     /// # Errors
-    /// Where it names no object.
+    /// If the URL does not name a bucket and key.
     pub(super) fn of(url: &PackageUrl) -> Result<ObjectLocation, PackageError> {
         let mut url = url.clone();
         let path = url.unescaped_path();
@@ -125,7 +125,7 @@ impl ObjectLocation {
     }
 }
 
-/// S3 with the credentials that the surroundings have.
+/// Reads from S3 with the caller's AWS credentials.
 pub struct S3ModuleObjects(pub Arc<dyn StoreSurroundings>);
 
 impl S3ModuleObjects {
@@ -144,7 +144,7 @@ impl S3ModuleObjects {
     }
 }
 
-/// What S3 says, or what led to it that S3 was not asked. Requests, with what signs them, are no part of it.
+/// Converts an SDK error, omitting the request, which contains its signature.
 fn refused<E>(error: &SdkError<E>) -> PackageError
 where
     E: ProvideErrorMetadata + std::error::Error + 'static,

@@ -1,4 +1,4 @@
-//! Packages fetched, each in its own way.
+//! Fetches packages by their download method.
 
 use super::address::{PackageAddress, PackageUrl, Way, masked, problem_of};
 use super::checksum::Checksum;
@@ -21,37 +21,37 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Bytes of an archive as it comes, which are held in memory.
+/// The size limit of a downloaded archive, which is held in memory.
 pub(super) const LARGEST_ARCHIVE: u64 = 128 << 20;
 /// KiB for the dictionary of an xz stream, whose header may ask for 4 GiB; `xz -9` needs 65 MiB.
 const XZ_MEMORY: u32 = 96 << 10;
-/// How often one server may name the next.
+/// The maximum number of `X-Terraform-Get` redirects.
 const REDIRECTIONS: usize = 10;
 
 /// What modules may be fetched from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reach {
-    /// Networks, and this machine's own files: the configuration is this machine's user's.
+    /// Remote hosts and local files, for a configuration that belongs to the local user.
     Everything,
-    /// Networks alone, since whoever may push chooses the addresses.
+    /// Only remote hosts, because anyone who can push chooses the addresses.
     Networks,
 }
 
-/// Clients of networks. Services are asked for when the first package needs them: a configuration that calls local paths alone
+/// Network clients. They are requested when a package first needs them, so a configuration with only local modules
 /// needs none.
 pub trait PackageClients: Send + Sync {
-    /// The services of hosts, of which registries are one.
+    /// The client for registry hosts.
     ///
     /// # Errors
-    /// Where they cannot be used.
+    /// If the client cannot be created.
     fn services(&self) -> Result<Arc<Services>, PackageError>;
     /// The client for archives.
     fn https(&self) -> Arc<dyn Https>;
 }
 
-/// Clients that are at hand.
+/// Clients that have already been created.
 pub struct ReadyClients {
-    /// The services of hosts.
+    /// The client for registry hosts.
     pub services: Arc<Services>,
     /// The client for archives.
     pub https: Arc<dyn Https>,
@@ -68,23 +68,23 @@ impl PackageClients for ReadyClients {
 
 /// Where packages come from.
 pub struct PackageSources<'a> {
-    /// Clients of networks.
+    /// The network clients.
     pub clients: Box<dyn PackageClients + 'a>,
     /// Users and passwords for archives and pages whose addresses have none.
     pub netrc: Netrc,
     /// Packages in S3.
     pub objects: Arc<dyn ModuleObjects>,
-    /// The git program, where there is one.
+    /// The git program, if it is installed.
     pub git: Option<GitProgram>,
-    /// What reads private repositories of GitHub where there is none.
+    /// The token for reading private GitHub repositories without git.
     pub github_token: Option<Secret>,
-    /// What addresses may lead to.
+    /// Whether addresses may refer to this machine.
     pub reach: Reach,
-    /// What a package may hold.
+    /// The size limits for a package.
     pub bounds: Bounds,
 }
 
-/// What unpacks an archive.
+/// A supported archive format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ArchiveFormat {
     TarBz2,
@@ -93,7 +93,7 @@ enum ArchiveFormat {
     Zip,
 }
 
-/// The formats that Terraform knows, by the ends of names; longer ones come first.
+/// The formats that Terraform supports, by file extension. Longer extensions come first.
 const FORMATS: [(&str, Result<ArchiveFormat, SingleFile>); 11] = [
     ("tar.tbz2", Ok(ArchiveFormat::TarBz2)),
     ("tar.bz2", Ok(ArchiveFormat::TarBz2)),
@@ -108,13 +108,13 @@ const FORMATS: [(&str, Result<ArchiveFormat, SingleFile>); 11] = [
     ("xz", Err(SingleFile("xz"))),
 ];
 
-/// A compression of one file, which is no package.
+/// A format that compresses a single file, and so cannot hold a package.
 struct SingleFile(&'static str);
 
-/// What the address says of an archive; it is then no longer part of the URL.
+/// Determines the archive format from the extension, or from the `archive` parameter, which is removed from the URL.
 ///
 /// # Errors
-/// Where nothing unpacks it.
+/// If the format holds only a single file.
 fn archive_format(url: &mut PackageUrl) -> Result<Option<ArchiveFormat>, PackageError> {
     let named = url.take("archive").filter(|value| !value.is_empty());
     let path = url.path.clone();
@@ -131,11 +131,11 @@ fn archive_format(url: &mut PackageUrl) -> Result<Option<ArchiveFormat>, Package
     }
 }
 
-/// What was at an address.
+/// The result of fetching one address.
 enum Fetched {
     /// A package, with the links that were left out of it.
     Package(LeftOut),
-    /// The address of another one.
+    /// A redirect to another address.
     Named(String),
 }
 
@@ -143,7 +143,7 @@ impl PackageSources<'_> {
     /// Fetches a package into a folder that does not exist, named by an absolute path.
     ///
     /// # Errors
-    /// Where it cannot be had, or is refused.
+    /// If it cannot be fetched, or is refused.
     pub(super) async fn fetch(&self, package: &str, to: &Path) -> Result<LeftOut, PackageError> {
         let address = PackageAddress::parse(package)?;
         let mut url = address.url.clone();
@@ -157,7 +157,7 @@ impl PackageSources<'_> {
 
     async fn follow(&self, package: &str, to: &Path) -> Result<LeftOut, PackageError> {
         let mut package = package.to_owned();
-        // Paths that servers named inside the packages of the servers that they named.
+        // The subdirectories named by each redirect, applied once the package is fetched.
         let mut inside: Vec<String> = Vec::new();
         let mut reach = self.reach;
         for _ in 0..=REDIRECTIONS {
@@ -177,28 +177,28 @@ impl PackageSources<'_> {
                 inside.push(module.subdirectory.to_string());
             }
             package = module.package.to_string();
-            // A server's word is no user's of this machine.
+            // An address from a server is not trusted with local files.
             reach = Reach::Networks;
         }
         Err(PackageError::TooManyRedirects { count: REDIRECTIONS + 1 })
     }
 
-    /// Whether an address leads where it may.
+    /// Checks an address that came from a server.
     ///
     /// # Errors
-    /// Where it does not.
+    /// If it is invalid or not allowed.
     pub(super) fn check_remote(&self, package: &str) -> Result<(), PackageError> {
         self.check_reach(&PackageAddress::parse(package)?, Reach::Networks)
     }
 
     fn check_reach(&self, address: &PackageAddress, reach: Reach) -> Result<(), PackageError> {
         let is_file = address.way == Way::File || address.url.scheme == "file";
-        // What a server on this machine names may well be on this machine: tests and mirrors are.
+        // A local installation may be redirected to a loopback address, as by a test or mirror.
         let is_loopback = self.reach == Reach::Networks && address.url.is_loopback();
         if reach == Reach::Networks && (is_file || is_loopback) {
             return Err(PackageError::ThisMachine { address: address.url.to_string() });
         }
-        // The clients of the other ways refuse that themselves.
+        // The other download methods refuse plain HTTP themselves.
         let is_clear = address.way == Way::S3 && address.url.scheme != "https";
         match self.reach == Reach::Networks && is_clear {
             true => Err(HttpsError::Insecure(address.url.host.clone()).into()),
@@ -304,7 +304,7 @@ impl PackageSources<'_> {
             false => format!("{}/", location.key),
         };
         for key in keys {
-            // Keys that end so stand for folders.
+            // Skip folder markers, whose keys end in `/`.
             let Some(path) = key.strip_prefix(&prefix).filter(|path| !path.ends_with('/')) else {
                 continue;
             };
@@ -324,9 +324,9 @@ impl PackageSources<'_> {
         Ok(BundleFiles::from_entries(files, self.bounds)?)
     }
 
-    /// Makes the path inside a package that a server named the package.
+    /// Replaces the package with the subdirectory that the redirects named.
     fn narrow(&self, to: &Path, inside: &[String]) -> Result<LeftOut, PackageError> {
-        // First of all: the path may itself be a link to anywhere on this machine.
+        // Remove escaping links first, because the subdirectory could itself link to anywhere on this machine.
         let mut left_out = folder::remove_links_out(to, self.bounds)?;
         for path in inside.iter().rev() {
             let found = folder::subdirectory(to, path)?;

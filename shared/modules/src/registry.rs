@@ -12,23 +12,23 @@ use url::Url;
 
 const SERVICE: &str = "modules.v1";
 const HEADER: &str = "x-terraform-get";
-/// Bytes of an answer.
+/// The size limit of a response, in bytes.
 const LIMIT: u64 = 32 << 20;
 
-/// A registry does not answer as it has to.
+/// A request to a module registry failed.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum RegistryError {
-    /// There are no clients of networks.
+    /// The network clients could not be created.
     #[error(transparent)]
     Clients(#[from] Box<PackageError>),
-    /// The host's name is none.
+    /// The host name is invalid.
     #[error(transparent)]
     Host(#[from] InvalidHostName),
-    /// The host has no registry.
+    /// The host's registry could not be discovered.
     #[error(transparent)]
     Discovery(#[from] DiscoveryError),
-    /// No answer came.
+    /// No response arrived.
     #[error(transparent)]
     Request(#[from] RequestError),
     /// There is no such module.
@@ -42,18 +42,18 @@ pub enum RegistryError {
         /// The version.
         version: String,
     },
-    /// It refuses.
+    /// The registry returned an error status.
     #[error("{what}: {status}")]
     Refused {
-        /// What was asked.
+        /// The operation that failed.
         what: &'static str,
-        /// Its answer.
+        /// The HTTP status.
         status: StatusCode,
     },
-    /// The answer makes no sense.
+    /// The response is invalid.
     #[error("its response is invalid: {0}")]
     Answer(String),
-    /// It names no package that may be fetched.
+    /// The registry returned no allowed download address.
     #[error("failed to get download URL for \"{module}\": {problem}")]
     Location {
         /// The module.
@@ -64,7 +64,7 @@ pub enum RegistryError {
 }
 
 impl RegistryError {
-    /// Whether the registry may answer otherwise in a moment.
+    /// Whether a retry may succeed.
     pub fn may_pass(&self) -> bool {
         match self {
             RegistryError::Request(error)
@@ -103,12 +103,12 @@ struct Location {
     location: String,
 }
 
-/// The versions that a registry has of a module, and texts that are none.
+/// The versions that a registry lists for a module, and the entries that are not valid versions.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Offered {
     pub(super) versions: Vec<Version>,
     pub(super) invalid: Vec<String>,
-    /// Whether the registry said anything of the module.
+    /// Whether the response included the module.
     pub(super) known: bool,
 }
 
@@ -116,14 +116,15 @@ pub(super) struct Offered {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Choice {
     Version(Version),
-    /// None will do; the newest is this.
+    /// No version matches. Holds the newest one.
     NoneMatches(Version),
     /// There is none.
     None,
 }
 
 impl Offered {
-    /// The newest version that will do. A pre-release does only where it and nothing else is asked for.
+    /// Chooses the newest matching version. A pre-release matches only a constraint for exactly
+    /// that version.
     pub(super) fn choose(&self, wanted: Option<&VersionConstraints>) -> Choice {
         let exactly = wanted.and_then(VersionConstraints::exactly);
         let considered = self.versions.iter().filter(|version| {
@@ -131,7 +132,7 @@ impl Offered {
         });
         let considered: Vec<&Version> = considered.collect();
         let matches = |version: &&&Version| wanted.is_none_or(|wanted| wanted.matches(version));
-        // Of builds of one version the first that is listed, as in Terraform.
+        // Among builds of one version, take the first that is listed, as Terraform does.
         let newest = considered.iter().rev().filter(matches).max_by(|a, b| a.precedence(b));
         match (newest, considered.iter().max()) {
             (Some(chosen), _) => Choice::Version((*chosen).clone()),
@@ -145,7 +146,7 @@ impl PackageSources<'_> {
     /// The versions that a registry has of a module.
     ///
     /// # Errors
-    /// Where the registry does not say.
+    /// If the request fails or the response is invalid.
     pub(super) async fn versions(&self, module: &RegistryModule) -> Result<Offered, RegistryError> {
         let host: HostName = module.host.parse()?;
         let answer = self.ask_registry(&host, &format!("{}/versions", module.path())).await?;
@@ -176,7 +177,7 @@ impl PackageSources<'_> {
     /// Where the package of one version is.
     ///
     /// # Errors
-    /// Where the registry does not say, or names what it may not.
+    /// If the request fails, or the returned address is invalid or not allowed.
     pub(super) async fn location(
         &self,
         module: &RegistryModule,
@@ -191,7 +192,7 @@ impl PackageSources<'_> {
             StatusCode::NO_CONTENT => header,
             StatusCode::OK => match serde_json::from_slice::<Location>(&answer.body) {
                 Ok(Location { location }) if header.is_empty() => location,
-                // Registries answer pages here, too.
+                // Some registries return a web page here.
                 _ => header,
             },
             StatusCode::NOT_FOUND => {

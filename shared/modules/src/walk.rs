@@ -18,21 +18,21 @@ use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 use values::address::ModulePath;
 
-/// How many packages may lead to each other: one that a server makes up anew each time could do so without end.
+/// The limit on nested packages. A server could otherwise generate new ones forever.
 const PACKAGES_IN_A_ROW: usize = 50;
 
-/// A module that was read, whose calls are looked at.
+/// A loaded module whose calls are being installed.
 struct Caller<'a> {
     path: ModulePath,
     module: Arc<Module>,
     /// `None` for a test file or a command: the modules that they name are root modules.
     scope: Option<Arc<EarlyScope<'a>>>,
-    /// The source that it came from, and what that stands for; none for the root.
+    /// Its source and identity. `None` for the root.
     source: Option<(ModuleSource, Identity)>,
     parent: Option<Arc<Caller<'a>>>,
 }
 
-/// What tells whether two calls lead to the same files.
+/// Identifies a module's files, for detecting cycles.
 #[derive(Clone, PartialEq, Eq)]
 enum Identity {
     Folder(PathBuf),
@@ -40,14 +40,14 @@ enum Identity {
 }
 
 impl<'a> Caller<'a> {
-    /// What has modules installed without being one: a test file, or a command.
+    /// A caller that is not a module: a test file or a command.
     fn outside(path: ModulePath, calls: impl IntoIterator<Item = ModuleCall>) -> Arc<Self> {
         let module_calls = calls.into_iter().map(|call| (call.name.clone(), call)).collect();
         let module = Arc::new(Module { module_calls, ..Module::default() });
         Arc::new(Caller { path, module, scope: None, source: None, parent: None })
     }
 
-    /// This module and those that led to it, from here upwards.
+    /// This module and its ancestors, nearest first.
     fn lineage(self: &Arc<Self>) -> impl Iterator<Item = &Arc<Self>> {
         std::iter::successors(Some(self), |caller| caller.parent.as_ref())
     }
@@ -62,7 +62,7 @@ pub(super) struct Walk<'a> {
     observer: &'a mut dyn ModuleInstallObserver,
     diagnostics: Diagnostics,
     in_files: Diagnostics,
-    /// Calls that may be installed in a moment, and those that may not.
+    /// The numbers of temporary and of permanent failures.
     passing: usize,
     lasting: usize,
     /// Folders that packages were fetched into.
@@ -146,7 +146,7 @@ impl<'a> Walk<'a> {
     /// Installs what a call leads to, and reads it; `None` after an error.
     async fn call(&mut self, caller: &Arc<Caller<'a>>, call: &ModuleCall) -> Option<Caller<'a>> {
         let source = call.source.clone()?;
-        // Names become folders; what is no name was reported.
+        // Names become folder names. An invalid one has already been reported.
         let is_name = |c: char| c.is_alphanumeric() || c == '_' || c == '-';
         if call.name.is_empty() || !call.name.chars().all(is_name) {
             return None;
@@ -162,7 +162,7 @@ impl<'a> Walk<'a> {
                 (directory, identity)
             }
             None => {
-                // What is no longer called at all stays noted, as Terraform has it.
+                // As in Terraform, modules that are no longer called stay in the manifest.
                 let was_noted = self.manifest.get(&path).is_some();
                 self.manifest.remove_with_descendants(&path);
                 if was_noted && let Err(error) = self.observer.superseding(&self.manifest) {
@@ -234,7 +234,7 @@ impl<'a> Walk<'a> {
         self.diagnostics.push(*refusal.diagnostic);
     }
 
-    /// Where a module is that need not be installed again.
+    /// The module's directory, if it is installed and up to date.
     fn installed(
         &self,
         path: &ModulePath,
@@ -374,7 +374,7 @@ impl<'a> Walk<'a> {
         self.remote(caller, call, path, &location, Some(version)).await
     }
 
-    /// Fetches a package for a call, in a `version` where a registry named it.
+    /// Fetches a call's package. `version` is set if it came from a registry.
     async fn remote(
         &mut self,
         caller: &Arc<Caller<'_>>,
@@ -384,7 +384,7 @@ impl<'a> Walk<'a> {
         version: Option<Version>,
     ) -> Installation {
         let error = |summary: &str, detail: String| Refusal::of(call, summary, detail);
-        // Before anything is fetched that would be thrown away.
+        // Check for a cycle before fetching anything.
         let identity = Identity::Package(remote.clone());
         refuse_circle(caller, call, &identity)?;
         let (key, shown) = (module_key(path), masked(&remote.package));
@@ -431,7 +431,7 @@ impl<'a> Walk<'a> {
         Ok((directory, version, identity))
     }
 
-    /// Fetches a package into a folder, or copies it from where it was fetched to. The folder is there whole, or not at all.
+    /// Fetches a package into a folder, or copies an earlier download of it. The folder is never left partly written.
     async fn fetch(&mut self, package: &Arc<str>, to: &Path) -> Result<Vec<String>, PackageError> {
         let failed =
             |path: &Path, source| PackageError::Files { path: path.display().to_string(), source };
@@ -444,7 +444,7 @@ impl<'a> Walk<'a> {
             None => packages.fetch(package, &partial).await,
         };
         if fetched.is_err() {
-            // What came of it is no use, and the error that matters is the first.
+            // Clean up, but report the original error.
             let _ = folder::remove(&partial);
         }
         let left_out = fetched?;
@@ -461,13 +461,13 @@ impl<'a> Walk<'a> {
     }
 }
 
-/// Where a module is, in which version, and what it is.
+/// An installed module's directory, version and identity.
 type Installation = Result<(PathBuf, Option<Version>, Identity), Refusal>;
 
 /// Why a call is not installed.
 struct Refusal {
     diagnostic: Box<Diagnostic>,
-    /// Whether it may be in a moment.
+    /// Whether a retry may succeed.
     may_pass: bool,
 }
 
@@ -487,14 +487,14 @@ impl Refusal {
     }
 }
 
-/// The calls of a module, the first by name on top.
+/// Pushes a module's calls so that they are popped in order of name.
 fn push_calls<'a>(waiting: &mut Vec<(Arc<Caller<'a>>, Arc<str>)>, caller: Arc<Caller<'a>>) {
     let mut names: Vec<Arc<str>> = caller.module.module_calls.keys().cloned().collect();
     names.sort_unstable_by(|a, b| b.cmp(a));
     waiting.extend(names.into_iter().map(|name| (caller.clone(), name)));
 }
 
-/// Whether a call leads back to a module that led to it.
+/// Fails if a call leads back to one of its ancestors, or packages are nested too deeply.
 fn refuse_circle(
     caller: &Arc<Caller<'_>>,
     call: &ModuleCall,
@@ -504,7 +504,7 @@ fn refuse_circle(
     let is_root = matches!(identity, Identity::Folder(folder) if folder == Path::new("."));
     let same = |caller: &&Arc<Caller<'_>>| match &caller.source {
         Some((_, known)) => known == identity,
-        // The module of a run may call the module under test.
+        // The module of a test's `run` block may call the module under test.
         None => is_root && caller.path.is_root(),
     };
     if caller.lineage().any(|caller| same(&caller)) {
@@ -527,7 +527,7 @@ fn refuse_circle(
     }
 }
 
-/// The package that a relative path from a module in it leads out of.
+/// Returns the enclosing package if a relative source path escapes it.
 fn escapes_package(
     caller: &Arc<Caller<'_>>,
     relative: &str,
@@ -581,7 +581,7 @@ fn escaped_error(path: &ModulePath, package: &ModuleSource) -> Diagnostic {
     )
 }
 
-/// A folder and a path from it, with `.` and `..` resolved by name.
+/// Joins a path to a folder, resolving `.` and `..` without following links.
 fn clean_join(folder: &Path, relative: &str) -> PathBuf {
     let mut joined = PathBuf::new();
     for component in folder.join(relative).components() {

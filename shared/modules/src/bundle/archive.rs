@@ -1,4 +1,4 @@
-//! Archives in and out.
+//! Packs and unpacks archives.
 
 use super::links::{Link, follow};
 use super::{BundleError, BundleFile, BundleFiles};
@@ -12,7 +12,7 @@ use tar::{Archive, Entry, EntryType, Header};
 use zip::ZipArchive;
 use zip::result::ZipError;
 
-/// Folders that are no configuration, or that a machine made for itself.
+/// Folders with local working data, which are left out of source archives.
 const NOT_BUNDLED: [&str; 3] = [".git", ".terraform", ".plumb"];
 
 /// How an archive's paths begin.
@@ -20,20 +20,20 @@ const NOT_BUNDLED: [&str; 3] = [".git", ".terraform", ".plumb"];
 pub enum ArchiveLayout {
     /// At the repository's top.
     Plain,
-    /// With one folder around everything, as GitHub's and GitLab's archives have it.
+    /// Inside one top-level folder, as in GitHub's and GitLab's archives.
     OneFolder,
-    /// As it was stored: with the modules that were installed.
+    /// As Plumbline stored it, including the installed modules.
     Stored,
 }
 
-/// What may be unpacked.
+/// Limits for unpacking.
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
-    /// Bytes of all entries with their headers, unpacked.
+    /// The maximum unpacked size in bytes, including headers.
     pub bytes: u64,
-    /// Entries.
+    /// The maximum number of entries.
     pub entries: u64,
-    /// Bytes of one path.
+    /// The maximum length of a path in bytes.
     pub path: usize,
 }
 
@@ -49,7 +49,7 @@ struct Bounded<R> {
     left: u64,
 }
 
-/// Told apart from a damaged archive by its type.
+/// A distinct error type, so that this is not reported as a damaged archive.
 #[derive(Debug, thiserror::Error)]
 #[error("size limit exceeded")]
 struct Exceeded;
@@ -116,7 +116,7 @@ pub(super) fn read_entries(
         }
         match kind {
             EntryType::Directory => {}
-            // Its holes would be filled beyond any bound.
+            // Expanding its holes would bypass the size limit.
             EntryType::GNUSparse => {
                 return Err(refused("is a sparse file (create the archive without --sparse)"));
             }
@@ -140,7 +140,7 @@ impl BundleFiles {
     /// Unpacks a `.tar.gz` in memory.
     ///
     /// # Errors
-    /// Where it is damaged, too large, or leads out of itself.
+    /// If the archive is damaged, too large or unsafe.
     pub fn from_archive(
         archive: impl Read,
         layout: ArchiveLayout,
@@ -149,7 +149,7 @@ impl BundleFiles {
         BundleFiles::from_tar(&mut MultiGzDecoder::new(archive), layout, bounds)
     }
 
-    /// The same for what a decompressor gives.
+    /// Unpacks a decompressed tar stream in memory.
     pub(crate) fn from_tar(
         tar: &mut dyn Read,
         layout: ArchiveLayout,
@@ -161,7 +161,7 @@ impl BundleFiles {
     /// Unpacks a `.zip` in memory.
     ///
     /// # Errors
-    /// Where it is damaged, too large, or leads out of itself.
+    /// If the archive is damaged, too large or unsafe.
     pub fn from_zip(archive: &[u8], bounds: Bounds) -> Result<BundleFiles, BundleError> {
         let damaged = |error: ZipError| BundleError::DamagedZip(io::Error::other(error));
         let mut archive = ZipArchive::new(Cursor::new(archive)).map_err(damaged)?;
@@ -203,10 +203,10 @@ impl BundleFiles {
         Entries { files, links }.resolve(bounds)
     }
 
-    /// Files with these paths, which are believed no more than an archive's.
+    /// Collects files, validating their paths like those of an archive.
     ///
     /// # Errors
-    /// Where there are too many, or a path leads elsewhere.
+    /// If there are too many, or a path is unsafe.
     pub fn from_entries(
         entries: impl IntoIterator<Item = (String, Bytes)>,
         bounds: Bounds,
@@ -225,10 +225,10 @@ impl BundleFiles {
         Ok(BundleFiles { files, left_out: Vec::new() })
     }
 
-    /// The archive that is stored: the same bytes for the same files, whoever made them and when.
+    /// Packs the files for storage. The same files always give the same bytes.
     ///
     /// # Errors
-    /// Where a file cannot be packed.
+    /// If a file cannot be packed.
     pub fn to_archive(&self) -> Result<Bytes, BundleError> {
         let gzip: GzEncoder<Vec<u8>> =
             GzBuilder::new().mtime(0).write(Vec::new(), Compression::default());
@@ -248,7 +248,8 @@ impl BundleFiles {
     }
 }
 
-/// A path below the repository's top; `None` for the top itself and what is not bundled.
+/// Validates an entry's path and makes it relative to the repository's root. Returns `None` for the
+/// root itself and for excluded folders.
 pub(super) fn bundled_path(
     bytes: &[u8],
     layout: ArchiveLayout,
@@ -287,7 +288,7 @@ fn target<R: Read>(
     bounds: Bounds,
 ) -> Result<Link, BundleError> {
     let name = entry.link_name_bytes().unwrap_or_default();
-    // A hard link names an entry, a symbolic one a path from where it stands.
+    // A hard link names an entry. A symbolic link is relative to its own folder.
     Ok(match kind {
         EntryType::Link => match bundled_path(&name, layout, bounds)? {
             Some(path) => Link::Entry(path),

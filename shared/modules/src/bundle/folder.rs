@@ -1,4 +1,4 @@
-//! Bundles on disk.
+//! Writes and reads source files on disk.
 
 use super::{Bounds, BundleError, BundleFile, BundleFiles};
 use std::fs::{self, OpenOptions};
@@ -7,10 +7,10 @@ use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 impl BundleFiles {
-    /// Makes these files all that is in a folder.
+    /// Replaces a folder's whole content with these files.
     ///
     /// # Errors
-    /// Where files cannot be removed or written.
+    /// If files cannot be removed or written.
     pub fn replace(&self, folder: &Path) -> Result<(), BundleError> {
         remove(folder)
             .map_err(|source| BundleError::Files { path: folder.display().to_string(), source })?;
@@ -28,16 +28,16 @@ impl BundleFiles {
     /// Writes all files into a folder, in place of those with the same path.
     pub fn write_over(&self, folder: &Path) -> Result<(), BundleError> {
         for (path, _) in self.iter() {
-            // What cannot be removed is reported where it is written.
+            // If removing fails, the write reports the error.
             let _ = fs::remove_file(folder.join(path));
         }
         self.write_to(folder)
     }
 
-    /// Writes all files into a folder, which is made if it is not there.
+    /// Writes all files into a folder, creating it if necessary.
     ///
     /// # Errors
-    /// Where one cannot be written, or is there.
+    /// If a file cannot be written, or already exists.
     pub fn write_to(&self, folder: &Path) -> Result<(), BundleError> {
         let failed =
             |path: &Path, source| BundleError::Files { path: path.display().to_string(), source };
@@ -56,10 +56,10 @@ impl BundleFiles {
     }
 }
 
-/// The files below a folder whose links stay inside it, with copies in place of links and without repositories' own files.
+/// Reads all files below a folder, following links and skipping `.git`. The folder's links must not point outside it.
 ///
 /// # Errors
-/// Where there is too much, or something cannot be read.
+/// If it exceeds the limits, or something cannot be read.
 pub fn folder_files(
     root: &Path,
     bounds: Bounds,
@@ -70,7 +70,7 @@ pub fn folder_files(
     let mut waiting = vec![PathBuf::new()];
     while let Some(folder) = waiting.pop() {
         let here = root.join(&folder);
-        // A link to a folder that it is in would hold itself.
+        // Needed to skip links to an enclosing folder, which would recurse forever.
         let whole = fs::canonicalize(&here).map_err(|e| failed(&here, e))?;
         for entry in fs::read_dir(&here).map_err(|e| failed(&here, e))? {
             let entry = entry.map_err(|e| failed(&here, e))?;

@@ -3,7 +3,7 @@
 use super::{Bounds, BundleError, BundleFile};
 use std::collections::BTreeMap;
 
-/// How many links may lead to each other.
+/// The limit on a chain of links.
 const CHAIN: usize = 16;
 
 /// What a link names.
@@ -16,11 +16,11 @@ pub(super) enum Link {
     Nowhere,
 }
 
-/// Puts a copy in place of every link that leads to a file, or to a folder of files. The answer are the others, which lead out
-/// of the archive or to nothing in it.
+/// Replaces every link to a file or folder with a copy. Returns the other links, which are broken or point outside the
+/// archive.
 ///
 /// # Errors
-/// Where the copies make more than an archive may hold.
+/// If the copies exceed the limits.
 pub(super) fn follow(
     files: &mut BTreeMap<String, BundleFile>,
     links: &BTreeMap<String, Link>,
@@ -66,7 +66,7 @@ fn copy(
     Ok(left_out)
 }
 
-/// The files that stand below a link once it is followed.
+/// The files that following a link yields, with their new paths.
 fn copied<'a>(
     link: &'a str,
     target: &str,
@@ -74,7 +74,7 @@ fn copied<'a>(
 ) -> impl Iterator<Item = (String, &'a BundleFile)> + use<'a> {
     let whole = files.get(target).map(|file| (link.to_owned(), file));
     let folder = format!("{target}/");
-    // A link to a folder that it is in would hold itself.
+    // A link to an enclosing folder would contain itself.
     let inside = link.starts_with(&folder);
     let from = folder.clone();
     let below = files.range(from..).take_while({
@@ -85,7 +85,7 @@ fn copied<'a>(
     whole.into_iter().chain(below)
 }
 
-/// The path that a link leads to in the end; `None` where it leaves the archive or leads round.
+/// A link's final target, or `None` if it leaves the archive or forms a cycle.
 fn resolve(path: &str, links: &BTreeMap<String, Link>) -> Option<String> {
     let mut at = path.to_owned();
     for _ in 0..CHAIN {

@@ -1,8 +1,8 @@
 //! Source archives: the files of a repository at one commit, addressed by their SHA-256.
 //!
-//! [`BundleFiles::from_archive`] believes nothing of what it unpacks, since anybody who may open a pull request writes it:
-//! sizes and numbers are bounded while they are read, no path leaves the folder, and links are resolved by
-//! name among the archive's own files.
+//! [`BundleFiles::from_archive`] treats its input as untrusted, because anyone who can open a pull request controls it.
+//! Sizes and counts are limited while reading, no path can escape the folder, and links are resolved only among the
+//! archive's own files.
 
 mod archive;
 mod commit;
@@ -30,38 +30,38 @@ pub struct BundleFiles {
 /// One file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BundleFile {
-    /// What it holds.
+    /// The file's content.
     pub content: Bytes,
-    /// Whether it may be run: scripts of `external` data sources and provisioners are.
+    /// Whether it is executable, as the scripts of `external` data sources and provisioners are.
     pub executable: bool,
 }
 
-/// An archive cannot become a bundle.
+/// An archive could not be unpacked or written.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum BundleError {
-    /// It is no archive, or a damaged one.
+    /// The tar archive is invalid or damaged.
     #[error(
         "the archive cannot be read: {0}; it must be a tar archive, compressed with gzip or as its file extension indicates"
     )]
     Damaged(#[source] io::Error),
-    /// It is no zip archive, or a damaged one.
+    /// The zip archive is invalid or damaged.
     #[error("the archive cannot be read: {0}; it must be a zip archive")]
     DamagedZip(#[source] io::Error),
-    /// It holds too much.
+    /// The content exceeds a limit.
     #[error(
         "the unpacked content exceeds the limit of {limit} {unit}; remove files that the configuration does not need from the repository, archive or directory"
     )]
     TooLarge {
-        /// The bound.
+        /// The limit.
         limit: u64,
-        /// Of what.
+        /// Its unit: "bytes" or "entries".
         unit: &'static str,
     },
-    /// A path leads elsewhere.
+    /// An entry is unsafe to unpack.
     #[error("the archive is unsafe to unpack: its entry {path:?} {problem}")]
     Path {
-        /// As the archive has it.
+        /// The entry's path.
         path: String,
         /// What is wrong with it.
         problem: &'static str,
@@ -69,9 +69,9 @@ pub enum BundleError {
     /// Files cannot be written or read.
     #[error("{path}: {source}")]
     Files {
-        /// Where.
+        /// The file or folder.
         path: String,
-        /// Why.
+        /// The operating system's error.
         source: io::Error,
     },
 }
@@ -87,12 +87,12 @@ impl BundleFiles {
         self.files.get(path)
     }
 
-    /// Takes other files in, in place of those with the same path.
+    /// Adds files, replacing those with the same path.
     pub fn extend(&mut self, others: impl IntoIterator<Item = (String, BundleFile)>) {
         self.files.extend(others);
     }
 
-    /// Links that lead to no file of the archive. A configuration that reads one misses it.
+    /// The links that were dropped because they lead to no file in the archive.
     pub fn left_out(&self) -> &[String] {
         &self.left_out
     }
