@@ -1,4 +1,4 @@
-//! The definition as it is read.
+//! Parses and validates a state machine definition.
 
 use super::path::{Path, Template};
 use super::retrying::Retrier;
@@ -8,25 +8,25 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::num::NonZeroU16;
 
-/// Invokes a function, and takes its answer.
+/// Invokes a function and returns its response.
 const INVOKE: &str = "arn:aws:states:::lambda:invoke";
-/// Invokes a function, and waits for somebody to answer its task token.
+/// Invokes a function, then waits for a callback with its task token.
 const INVOKE_AND_WAIT: &str = "arn:aws:states:::lambda:invoke.waitForTaskToken";
-/// Tells of something.
+/// Publishes events to EventBridge.
 const PUT_EVENTS: &str = "arn:aws:states:::events:putEvents";
-/// Starts an execution of the definition, and waits for its end.
+/// Starts an execution of the definition and waits for it to end.
 const RUN: &str = "arn:aws:states:::states:startExecution.sync:2";
-/// Runs a step on the long runner, and waits for its end.
+/// Runs a slow step in CodeBuild and waits for it to end.
 const BUILD: &str = "arn:aws:states:::codebuild:startBuild.sync";
 
-/// A state machine that this program can work off.
+/// A state machine that the local interpreter can run.
 #[derive(Clone, Debug)]
 pub struct Definition {
     pub(super) start_at: String,
     pub(super) states: BTreeMap<String, State>,
 }
 
-/// A definition is not one that this program can work off.
+/// A definition is invalid, or uses features that the interpreter does not support.
 #[derive(Debug, thiserror::Error)]
 #[error("invalid state machine definition: {0}")]
 pub struct DefinitionError(String);
@@ -82,7 +82,7 @@ pub(super) enum Resource {
     Build,
 }
 
-/// States that are gone through for each item of a list, by an execution of its own.
+/// A `Map` state, which runs a child execution for each item of a list.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "PascalCase")]
 pub(super) struct Map {
@@ -91,11 +91,11 @@ pub(super) struct Map {
     pub(super) item_reader: ItemReader,
     #[serde(deserialize_with = "template")]
     pub(super) item_selector: Template,
-    /// How many items are worked off at once.
+    /// How many items run at once.
     max_concurrency: Option<NonZeroU16>,
     /// The same number, taken from the state's input.
     max_concurrency_path: Option<Path>,
-    /// Of how many in a hundred the execution may fail.
+    /// The percentage of child executions that may fail.
     pub(super) tolerated_failure_percentage: Percentage,
     pub(super) item_processor: ItemProcessor,
     #[serde(default)]
@@ -120,7 +120,7 @@ impl Map {
     }
 }
 
-/// Where the list is: a JSON array in an object.
+/// The source of a map's items: a JSON array in an S3 object.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "PascalCase")]
 pub(super) struct ItemReader {
@@ -189,7 +189,7 @@ enum ExecutionType {
     Standard,
 }
 
-/// What is repeated, caught, and gone on from, alike for tasks and maps.
+/// The fields that `Task` and `Map` states share.
 pub(super) struct Work<'d> {
     pub(super) retry: &'d [Retrier],
     pub(super) catch: &'d [Catcher],
@@ -197,13 +197,13 @@ pub(super) struct Work<'d> {
     pub(super) next: &'d str,
 }
 
-/// Where a result goes.
+/// A state's `ResultPath`.
 #[derive(Clone, Debug, Default)]
 pub(super) enum Placement {
-    /// In place of all that there was.
+    /// The result replaces the state's input.
     #[default]
     Everything,
-    /// Nowhere.
+    /// The result is discarded.
     Nowhere,
     At(Path),
 }
@@ -303,7 +303,7 @@ impl TryFrom<WrittenRule> for ChoiceRule {
 }
 
 impl ChoiceRule {
-    /// Whether it is the one for what the state is given.
+    /// Whether the rule matches the state's input.
     pub(super) fn holds(&self, data: &Value) -> bool {
         let found = self.variable.find(data, &Value::Null);
         match &self.comparison {
@@ -369,14 +369,14 @@ impl TryFrom<String> for Resource {
 
 impl<'de> Deserialize<'de> for Placement {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Placement, D::Error> {
-        // A path that is left out never gets here.
+        // An omitted `ResultPath` takes the default and never reaches this point.
         let path = Option::<Path>::deserialize(deserializer)?;
         Ok(path.map_or(Placement::Nowhere, Placement::At))
     }
 }
 
 impl Placement {
-    /// What a state hands on.
+    /// Combines a state's input and result into its output.
     pub(super) fn place(&self, data: &Value, result: Value) -> Value {
         match self {
             Placement::Everything => result,
@@ -401,7 +401,7 @@ impl Definition {
     /// Reads a definition.
     ///
     /// # Errors
-    /// Where it says something that this program does not know, or leads to a state that is not there.
+    /// If it uses an unsupported feature, or refers to an undefined state.
     pub fn parse(text: &str) -> Result<Definition, DefinitionError> {
         let wrong = |error: serde_json::Error| DefinitionError(format!("cannot parse it: {error}"));
         let written: Written = serde_json::from_str(text).map_err(wrong)?;
@@ -427,7 +427,7 @@ impl Definition {
         Ok(definition)
     }
 
-    /// The names of all states, also of those that are gone through for each item of a list.
+    /// The names of all states, including those inside `Map` states.
     pub fn states(&self) -> Vec<&str> {
         let mut names: Vec<&str> = self.states.keys().map(String::as_str).collect();
         for state in self.states.values() {
@@ -438,7 +438,7 @@ impl Definition {
         names
     }
 
-    /// The states that an execution goes through: those of a map where it works an item of that off.
+    /// The definition that an execution runs: this one, or that of the named `Map` state.
     pub(super) fn within(&self, map: Option<&str>) -> Option<&Definition> {
         let Some(map) = map else { return Some(self) };
         match self.states.get(map) {
@@ -447,7 +447,7 @@ impl Definition {
         }
     }
 
-    /// Every state that something leads to.
+    /// The names of all states that the definition refers to.
     fn named(&self) -> Vec<&String> {
         let mut named = vec![&self.start_at];
         for state in self.states.values() {

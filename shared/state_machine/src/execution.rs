@@ -1,4 +1,4 @@
-//! One execution: where it is, and how it goes on from there. Nothing here waits, and nothing is done.
+//! The state of one execution, and its transitions. This module does no I/O and never waits.
 
 use super::definition::{Definition, Map, Resource, State, Task, Work};
 use super::retrying::covers;
@@ -9,16 +9,16 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 pub(super) const FORMAT: u32 = 1;
-/// More states than this without a task or a wait between them are a circle.
+/// More states than this without a task or a wait count as an infinite loop.
 const LONGEST_CHAIN: usize = 1_000;
-/// The errors that the language itself has.
+/// Error names that the States Language defines.
 pub(super) const TIMEOUT: &str = "States.Timeout";
 const RUNTIME: &str = "States.Runtime";
 /// Too many items of a list failed.
 pub(super) const TOO_MANY_FAILED: &str = "States.ExceedToleratedFailureThreshold";
-/// An execution that a task started did not end well.
+/// A child execution that a task started has failed.
 pub(super) const TASK_FAILED: &str = "States.TaskFailed";
-/// What Lambda says of a function whose process ended.
+/// Lambda's error for a function whose process exited.
 const EXIT: &str = "Runtime.ExitError";
 
 /// The record of an execution.
@@ -27,12 +27,12 @@ pub(super) struct Execution {
     pub(super) format: u32,
     pub(super) write_id: WriteId,
     pub(super) name: String,
-    /// Who works it off, where another execution does, and waits for its end.
+    /// The parent execution that runs this one and waits for it, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) of: Option<Parent>,
-    /// A task or a wait, or the last state of all.
+    /// The current state's name: a task, map or wait, or the final state.
     pub(super) state: String,
-    /// What the state is given.
+    /// The state's input.
     data: Value,
     /// How often each retrier of the state was used.
     #[serde(default)]
@@ -40,40 +40,40 @@ pub(super) struct Execution {
     pub(super) standing: Phase,
 }
 
-/// The execution that another one belongs to.
+/// The parent of a child execution.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Parent {
     /// Its name.
     pub(super) execution: String,
-    /// The map whose states are gone through; none where a task has started the whole definition.
+    /// The `Map` state whose states the child runs. `None` if a task started the whole definition.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) map: Option<String>,
 }
 
-/// How far its state is.
+/// The progress of the current state.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Phase {
-    /// To be done, from this moment on; seconds since the epoch.
+    /// The state is due at this time, in seconds since the Unix epoch.
     Due { at: i64 },
-    /// Its task is being done.
+    /// The state's task has started.
     Begun {
-        /// Since when.
+        /// The start time.
         at: i64,
-        /// What an answer names, where the task waits for one.
+        /// The task token, if the task waits for a callback.
         token: Option<String>,
-        /// Whether what was begun has ended, and the answer alone is waited for.
+        /// Whether the invocation has returned, so that only the callback is outstanding.
         returned: bool,
-        /// The answer.
+        /// The callback's result, once it has arrived.
         answer: Option<TokenAnswer>,
     },
-    /// Each item of a list is worked off by an execution of its own.
+    /// A child execution runs for each item.
     Mapping { items: Vec<Value> },
-    /// Over.
+    /// The execution has ended.
     Ended { at: i64, error: Option<String> },
 }
 
-/// What somebody answered to a task token.
+/// The result of a task token's callback.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum TokenAnswer {
@@ -81,33 +81,33 @@ pub(super) enum TokenAnswer {
     Failed { error: String },
 }
 
-/// What an execution needs next.
+/// The next thing that the driver must do for an execution.
 #[derive(Debug, PartialEq)]
 pub(super) enum Need {
-    /// That a moment comes, or an answer to its token before.
+    /// Wait until this time, or until a callback arrives.
     Moment(i64),
-    /// That its task is begun.
+    /// Begin the state that is due.
     Begin,
-    /// That its task is done.
+    /// Perform the task.
     Task {
         resource: Resource,
         parameters: Value,
         seconds: u32,
     },
-    /// That its wait for an answer ends: it is there, or its time is over.
+    /// End the wait for a callback, which has arrived or timed out.
     EndOfWait,
-    /// That the list of a map is read.
+    /// Read a map's list of items.
     Items {
         reader: Value,
     },
-    /// That executions of a map's states are worked off, so many at once, of which so many in a hundred may fail.
+    /// Run a map's child executions, `at_once` at a time. `tolerated` percent may fail.
     Children {
         map: String,
         inputs: Vec<Value>,
         at_once: usize,
         tolerated: u64,
     },
-    /// That an execution of the definition is worked off.
+    /// Run a child execution of the whole definition.
     Run {
         name: String,
         input: Value,
@@ -115,12 +115,12 @@ pub(super) enum Need {
     Nothing,
 }
 
-/// What its surroundings are.
+/// The context for a transition.
 pub(super) struct Step<'a> {
     pub(super) definition: &'a Definition,
     pub(super) now: i64,
     pub(super) random: &'a dyn Random,
-    /// Is told the name of every state that is entered.
+    /// Called with the name of every state that is entered.
     pub(super) entered: &'a (dyn Fn(&str) + Sync),
 }
 
@@ -141,7 +141,7 @@ impl Execution {
         execution
     }
 
-    /// The states that it goes through. None where the definition has them no longer.
+    /// The states that this execution runs, or `None` if the definition no longer has them.
     fn states<'d>(&self, definition: &'d Definition) -> Option<&'d Definition> {
         definition.within(self.of.as_ref().and_then(|of| of.map.as_deref()))
     }
@@ -150,7 +150,7 @@ impl Execution {
         self.states(definition).and_then(|states| states.states.get(name))
     }
 
-    /// Enters a state, and those that follow from it, up to one that takes time.
+    /// Enters a state, and follows transitions until a state takes time or ends the execution.
     fn enter(&mut self, step: &Step<'_>, name: &str, data: Value) {
         let (mut name, mut data) = (name.to_owned(), data);
         for _ in 0..LONGEST_CHAIN {
@@ -220,7 +220,7 @@ impl Execution {
         self.state_of(definition, &self.state).and_then(State::work)
     }
 
-    /// What it needs next.
+    /// Determines what the driver must do next.
     pub(super) fn need(&self, step: &Step<'_>) -> Need {
         if let Some(map) = self.map(step.definition) {
             return self.need_of_map(step, map);
@@ -229,7 +229,7 @@ impl Execution {
         match (&self.standing, task) {
             (Phase::Due { at }, _) if *at > step.now => Need::Moment(*at),
             (Phase::Due { .. }, _) => Need::Begin,
-            // It may have come before anybody waited for it, or while it was being asked for.
+            // The callback can arrive before the invocation has returned.
             (Phase::Begun { answer: Some(_), .. }, Some(_)) => Need::EndOfWait,
             (Phase::Begun { at, returned: true, .. }, Some(task)) => {
                 match at.saturating_add(i64::from(task.timeout_seconds)) {
@@ -239,7 +239,7 @@ impl Execution {
             }
             (Phase::Begun { token, .. }, Some(task)) => {
                 let context = json!({"Task": {"Token": token}, "StateMachine": {"Id": ""}});
-                // What cannot be filled was found out before it was begun.
+                // `begin` has already checked that the template can be filled.
                 let parameters = task.parameters.fill(&self.data, &context).unwrap_or_default();
                 let (resource, seconds) = (task.resource, task.timeout_seconds);
                 match resource {
@@ -247,7 +247,7 @@ impl Execution {
                     _ => Need::Task { resource, parameters, seconds },
                 }
             }
-            // The definition knows its state no longer.
+            // The definition no longer has this state.
             (Phase::Begun { .. } | Phase::Mapping { .. }, _) => Need::Begin,
             (Phase::Ended { .. }, _) => Need::Nothing,
         }
@@ -267,7 +267,7 @@ impl Execution {
                         "Map": {"Item": {"Index": index, "Value": item}},
                         "StateMachine": {"Id": ""},
                     });
-                    // What cannot be filled was found out before any was begun.
+                    // `listed` has already checked that the template can be filled.
                     map.item_selector.fill(&self.data, &context).unwrap_or_default()
                 };
                 Need::Children {
@@ -281,7 +281,8 @@ impl Execution {
         }
     }
 
-    /// Begins what is due: goes on from a wait, or marks a task as begun, so that a later process knows that it may have been.
+    /// Begins the state that is due: leaves a wait, or marks a task as started, so that a later process knows that it
+    /// may have run.
     pub(super) fn begin(&mut self, step: &Step<'_>) {
         if let Some(map) = self.map(step.definition) {
             return match map.item_reader.parameters.fill(&self.data, &Value::Null) {
@@ -298,7 +299,7 @@ impl Execution {
                 _ => None,
             };
             let data = std::mem::take(&mut self.data);
-            // A state that the definition no longer has ends as one that is none.
+            // A state that the definition no longer has ends the execution with `States.Runtime`.
             return self.enter(step, next.map_or("", String::as_str), data);
         };
         let token = (task.resource == Resource::InvokeAndWait)
@@ -312,23 +313,23 @@ impl Execution {
         }
     }
 
-    /// Takes back that a task was begun: it was stopped by us before it did anything that counts. An answer that is there ends it
-    /// all the same.
+    /// Makes a started task due again, because we stopped it before it had any effect that matters. A callback that has
+    /// already arrived still ends the task.
     pub(super) fn put_back(&mut self, step: &Step<'_>) {
         if let Phase::Begun { returned: false, answer: None, .. } = &self.standing {
             self.standing = Phase::Due { at: step.now };
         }
     }
 
-    /// What a task came to.
+    /// Records a task's result.
     pub(super) fn done(&mut self, step: &Step<'_>, result: Result<Value, &str>) {
         let Some(task) = self.task(step.definition) else { return };
         let Phase::Begun { returned: returned @ false, answer, .. } = &mut self.standing else {
-            // It is noted already, by a write of which it was not known that it was done.
+            // The result is already recorded, by a write whose response was lost.
             return;
         };
         if answer.is_some() {
-            // Whoever answered was asked, whatever became of the asking.
+            // A callback proves that the invocation worked, whatever it returned.
             return self.end_wait(step);
         }
         match (result, task.resource) {
@@ -343,7 +344,7 @@ impl Execution {
         }
     }
 
-    /// The items of a map's list, or why there are none.
+    /// Records a map's items, or the error from reading them.
     pub(super) fn listed(&mut self, step: &Step<'_>, items: Result<Vec<Value>, &str>) {
         let Some(map) = self.map(step.definition) else { return };
         if !matches!(self.standing, Phase::Begun { .. }) {
@@ -361,7 +362,7 @@ impl Execution {
         }
     }
 
-    /// What all executions of a map came to.
+    /// Records the combined result of a map's child executions.
     pub(super) fn mapped(&mut self, step: &Step<'_>, result: Result<(), &str>) {
         if !matches!(self.standing, Phase::Mapping { .. }) {
             return;
@@ -372,7 +373,7 @@ impl Execution {
         }
     }
 
-    /// Notes an answer to its token. Whether the token is waited for.
+    /// Records a callback. Returns whether the execution was waiting for this token.
     pub(super) fn answer(&mut self, named: &str, given: TokenAnswer) -> bool {
         match &mut self.standing {
             Phase::Begun { token: Some(token), answer: answer @ None, .. } if token == named => {
@@ -383,7 +384,7 @@ impl Execution {
         }
     }
 
-    /// Goes on with the answer to its token, or without one where its time is over.
+    /// Continues with the callback's result, or with a timeout error if none arrived.
     pub(super) fn end_wait(&mut self, step: &Step<'_>) {
         if self.need(step) != Need::EndOfWait {
             return;
@@ -399,7 +400,8 @@ impl Execution {
         }
     }
 
-    /// The process that was at work is gone, as a function's may be. Where the answer to its token is there, nothing is lost.
+    /// Recovers after the process died during a task, treating that like a crashed Lambda function. If the callback has
+    /// already arrived, nothing is lost.
     pub(super) fn resume(&mut self, step: &Step<'_>) {
         let Phase::Begun { token, returned: false, answer: None, .. } = &mut self.standing else {
             return;
@@ -411,12 +413,13 @@ impl Execution {
             _ => false,
         };
         if again {
-            // Nothing was torn off: a list is read again, and an execution has a record of its own.
+            // This uses no retry: a list can be read again, and a child execution has its own record.
             self.standing = Phase::Begun { at: step.now, token, returned: false, answer: None };
             return;
         }
         match self.repeats(step, EXIT) {
-            // At once, since the restart was pause enough; and with the same token, which somebody may be about to answer.
+            // Retry at once, because the restart was delay enough. Keep the token, whose callback may be about to
+            // arrive.
             Some(_) => {
                 self.standing = Phase::Begun { at: step.now, token, returned: false, answer: None };
             }
@@ -446,7 +449,7 @@ impl Execution {
         }
     }
 
-    /// Whether the state is repeated after an error, which then counts; the seconds to wait before.
+    /// Uses up one retry for `error` and returns the delay in seconds, or `None` if no retry is left.
     fn repeats(&mut self, step: &Step<'_>, error: &str) -> Option<i64> {
         let work = self.work(step.definition)?;
         self.retries.resize(work.retry.len(), 0);
@@ -460,11 +463,11 @@ impl Execution {
         Some(pause)
     }
 
-    /// An error: tried again, caught, or the end.
+    /// Handles an error by retrying, catching it, or ending the execution.
     fn fail(&mut self, step: &Step<'_>, error: &str) {
         let Some(work) = self.work(step.definition) else { return };
         if error == RUNTIME {
-            // A fault of the definition, which it cannot catch.
+            // This is a fault in the definition, and cannot be caught.
             self.standing = Phase::Ended { at: step.now, error: Some(error.to_owned()) };
             return;
         }
@@ -486,7 +489,7 @@ impl Execution {
     }
 }
 
-/// The execution that a task starts.
+/// The child execution that a task's parameters describe.
 fn started(mut parameters: Value) -> Need {
     let name = parameters["Name"].as_str().unwrap_or_default().to_owned();
     Need::Run { name, input: parameters["Input"].take() }
@@ -516,7 +519,7 @@ mod tests {
         let mut execution = Execution::new(&step, "r1", None, json!({"run": run}));
         assert_eq!(execution.state, "RenderEarlierPlan");
         execution.begin(&step);
-        // It is noted again where the store did not say that it was.
+        // A result is recorded twice if the store's response is lost.
         for _ in 0..2 {
             execution.done(&step, Ok(json!({"answer": "success", "run": run})));
             assert_eq!(execution.state, "Validate");

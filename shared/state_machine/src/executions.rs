@@ -6,7 +6,7 @@ use aws_sdk_sfn::error::{DisplayErrorContext, ProvideErrorMetadata, SdkError};
 use serde_json::Value;
 use std::error::Error as StdError;
 
-/// The state machine did not do what it was asked.
+/// A request to the state machine failed.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ExecutionError {
@@ -21,27 +21,27 @@ pub enum ExecutionError {
     Service {
         /// The request.
         operation: &'static str,
-        /// What the service says.
+        /// The service's error.
         problem: String,
     },
 }
 
-/// Starts executions and answers those that wait.
+/// Starts executions, and sends callbacks to those that wait.
 #[async_trait]
 pub trait Executions: Send + Sync {
-    /// Starts one under a name. A name that was used before starts nothing, so that a repeated request is harmless.
+    /// Starts an execution. If the name was used before, nothing starts, so a repeated request is harmless.
     ///
     /// # Errors
-    /// Where the service fails.
+    /// If the service fails.
     async fn start(&self, name: &str, input: &Value) -> Result<(), ExecutionError>;
 
-    /// Lets one that waits go on.
+    /// Resumes the execution that waits for this task token.
     ///
     /// # Errors
-    /// Where it does not wait, or the service fails.
+    /// If it is not waiting, or the service fails.
     async fn succeed(&self, task_token: &str) -> Result<(), ExecutionError>;
 
-    /// Has one that waits go on with an error, by its name in the definition.
+    /// Fails the task that waits for this token, with an error name from the definition.
     ///
     /// # Errors
     /// As [`Executions::succeed`].

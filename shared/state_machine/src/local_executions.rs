@@ -1,4 +1,4 @@
-//! Executions in this process, and what is kept of them on disk.
+//! Runs executions in this process, and stores their progress.
 
 use super::definition::{Definition, Resource};
 use super::execution::{
@@ -24,50 +24,51 @@ use std::time::Duration;
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
 
-/// How long the name of an execution that is over stays taken, in seconds: as long as in Step Functions.
+/// How long a finished execution's name stays reserved, in seconds. It matches Step Functions.
 const NAMES_STAY: i64 = 90 * 24 * 60 * 60;
-/// How long a sleep lasts at most before the clock is read again, which stands still while a laptop is shut, and the record, in
-/// which an answer may be of which whoever gave it could not tell us.
+/// The longest sleep before the clock and the record are read again. Timers stop while a laptop is suspended, and a
+/// callback may have been stored without waking us.
 const LONGEST_SLEEP: Duration = Duration::from_secs(5);
-/// How often a change is tried on a record that others change too.
+/// How many times an update is attempted if it conflicts with other writers.
 const ATTEMPTS: u32 = 16;
-/// What this program says of a function that panics, as functions that are deployed do.
+/// The error name for a function that panics, the same as in deployed functions.
 const PANICKED: &str = "Panicked";
 /// A map's list could not be read.
 const NO_LIST: &str = "States.ItemReaderFailed";
-/// How long reading one may take.
+/// The time limit for reading a map's list.
 const READING: Duration = Duration::from_secs(60);
-/// Known to no definition: nothing was tried.
+/// An internal error name for a task that never started. No definition uses it.
 const NOT_BEGUN: &str = "NotBegun";
 
-/// Something that the definition wants done.
+/// A task that the definition requests.
 #[derive(Clone, Debug, PartialEq)]
 pub enum TaskRequest {
-    /// A function or a long runner, by the name of its parameter in the definition: `PlanFunction`, `PlanLongRunner`.
+    /// Invokes a function or a CodeBuild project, by its parameter name in the definition: `PlanFunction`,
+    /// `PlanLongRunner`.
     Invoke {
         /// The name.
         function: String,
-        /// What it is invoked with.
+        /// The invocation's input.
         payload: Value,
     },
-    /// Events to tell of.
+    /// Publishes events.
     Announce {
-        /// As EventBridge takes them.
+        /// The entries, in EventBridge's format.
         entries: Value,
     },
-    /// The list of a map, a JSON array.
+    /// Reads a map's list, a JSON array.
     Read {
-        /// The key that it has in the bucket of the deployment.
+        /// Its key in the deployment's bucket.
         key: String,
     },
 }
 
-/// A task was not done; the name that the definition knows its error by.
+/// A failed task, with the error name that the definition retries or catches.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TaskError(pub String);
 
 impl TaskError {
-    /// It took longer than it may.
+    /// The task timed out.
     pub fn late() -> TaskError {
         TaskError(TIMEOUT.to_owned())
     }
@@ -77,36 +78,36 @@ impl TaskError {
         TaskError(NO_LIST.to_owned())
     }
 
-    /// It was not begun, since the process stops. It counts as no attempt.
+    /// The task did not start, because the process is stopping. This does not count as an attempt.
     pub fn not_begun() -> TaskError {
         TaskError(NOT_BEGUN.to_owned())
     }
 
-    /// Whoever did it panicked.
+    /// The task panicked.
     pub fn panicked() -> TaskError {
         TaskError(PANICKED.to_owned())
     }
 }
 
-/// Does what definitions want done.
+/// Performs the tasks that a definition requests.
 #[async_trait]
 pub trait Resources: Send + Sync {
-    /// Does a task within a time, of which waiting for room to begin is no part; the answer of the function.
+    /// Performs a task and returns its response. The limit `time` excludes any wait for capacity.
     ///
     /// # Errors
-    /// By the name that the definition repeats or catches; [`TaskError::late`] where the time is over, and
-    /// [`TaskError::not_begun`] where the process stops before there is room.
+    /// The error name that the definition retries or catches: [`TaskError::late`] on a timeout, and
+    /// [`TaskError::not_begun`] if the process stops before the task can start.
     async fn perform(&self, request: TaskRequest, time: Duration) -> Result<Value, TaskError>;
 
-    /// Whether a task may be left at any moment where the process ends, and done anew by the next one.
+    /// Whether a task can be abandoned at any point during shutdown, and repeated by the next process.
     fn may_be_left(&self, request: &TaskRequest) -> bool;
 }
 
-/// Is told how executions go on.
+/// Receives progress events from executions.
 pub trait ExecutionObserver: Send + Sync {
     /// An execution has entered a state.
     fn entered(&self, execution: &str, state: &str);
-    /// What is kept of it cannot be read or written. It is tried again.
+    /// An execution's record could not be read or written. The operation will be retried.
     fn troubled(&self, execution: &str, error: &StoreError);
 }
 
@@ -121,15 +122,14 @@ struct Inner {
     observer: Arc<dyn ExecutionObserver>,
     clock: Arc<dyn Clock>,
     random: Arc<dyn Random>,
-    /// Executions that are being worked off, and what wakes whoever does where an answer came.
+    /// The running executions, each with the signal that wakes its driver after a callback.
     at_work: Mutex<BTreeMap<String, Arc<Notify>>>,
     stopping: watch::Sender<bool>,
     drivers: Mutex<JoinSet<()>>,
 }
 
 impl LocalExecutions {
-    /// Executions whose records are in a store of their own. Nothing is begun before [`LocalExecutions::resume`] but what is
-    /// started.
+    /// `store` must hold only executions. Those already in it do not run until [`LocalExecutions::resume`] is called.
     pub fn new(
         definition: Definition,
         store: Arc<dyn RecordStore>,
@@ -151,15 +151,15 @@ impl LocalExecutions {
         }))
     }
 
-    /// Goes on with all that an earlier process left; how many they are. What it was at work on counts as tried once. One
-    /// process may do this at a time.
+    /// Resumes the executions that an earlier process left, and returns how many. An interrupted task counts as one
+    /// attempt. Only one process may do this at a time.
     ///
     /// # Errors
-    /// Where the records cannot be read or written.
+    /// If the records cannot be read or written.
     pub async fn resume(&self) -> Result<usize, StoreError> {
         let inner = &self.0;
         let mut left = Vec::new();
-        // All are read before one is begun: where one cannot be, nothing is at work that would be torn off.
+        // Read all records before starting any execution, so that an error interrupts none.
         for (key, record) in inner.store.get_all("").await? {
             let execution = inner.decoded(&key, &record.body)?;
             match execution.standing {
@@ -175,15 +175,15 @@ impl LocalExecutions {
         for (name, _) in &left {
             inner.change(name, |execution, step| execution.resume(step)).await?;
         }
-        // One that belongs to another is worked off by that.
+        // A child execution is resumed by its parent.
         left.retain(|(_, of)| of.is_none());
         let resumed = left.len();
         left.into_iter().for_each(|(name, _)| inner.spawn(name));
         Ok(resumed)
     }
 
-    /// Begins nothing more, leaves what may be left, and returns once the rest has ended. All of it is gone on with by
-    /// [`LocalExecutions::resume`].
+    /// Starts no more tasks, abandons those that allow it, and waits for the rest. [`LocalExecutions::resume`]
+    /// continues the executions later.
     pub async fn stop(&self) {
         self.0.stopping.send_replace(true);
         let mut drivers = std::mem::take(&mut *lock(&self.0.drivers));
@@ -192,7 +192,7 @@ impl LocalExecutions {
 }
 
 impl Inner {
-    /// Has an execution worked off, unless it is being.
+    /// Starts a driver task for the execution, unless one is running.
     fn spawn(self: &Arc<Inner>, name: String) {
         let Ok(at_work) = self.take(name) else { return };
         let mut drivers = lock(&self.drivers);
@@ -200,7 +200,7 @@ impl Inner {
         drivers.spawn(self.clone().drive(at_work));
     }
 
-    /// Takes an execution to work it off; what wakes whoever does already.
+    /// Reserves an execution for one driver. If it already has one, returns that driver's wake signal.
     fn take(self: &Arc<Inner>, name: String) -> Result<AtWork, Arc<Notify>> {
         match lock(&self.at_work).entry(name.clone()) {
             Entry::Occupied(other) => Err(other.get().clone()),
@@ -211,7 +211,7 @@ impl Inner {
         }
     }
 
-    /// Works an execution off.
+    /// Runs an execution until it ends or the process stops.
     async fn drive(self: Arc<Inner>, at_work: AtWork) {
         let (name, wake) = (&*at_work.name, &*at_work.wake);
         loop {
@@ -269,7 +269,7 @@ impl Inner {
                     match end {
                         Ok(ChildEnd::Well) => {}
                         Ok(ChildEnd::Badly) => failed += 1,
-                        // The others are at work, and are waited for.
+                        // Keep waiting for the other children, which are still running.
                         Ok(ChildEnd::Stopping) => left = left.and(Ok(Round::Over)),
                         Err(error) => left = Err(error),
                     }
@@ -310,7 +310,7 @@ impl Inner {
                     self.change(name, |execution, step| execution.put_back(step)).await?;
                     return Ok(Round::Further);
                 }
-                // What was done is written down, however long it takes: a lost answer would be done again.
+                // Retry until the result is stored, because otherwise the task would run again.
                 let note = |execution: &mut Execution, step: &Step<'_>| match &result {
                     Ok(answer) => execution.done(step, Ok(answer.clone())),
                     Err(TaskError(name)) => execution.done(step, Err(name)),
@@ -326,7 +326,7 @@ impl Inner {
         Ok(Round::Further)
     }
 
-    /// Works an execution off that belongs to another; from where it is, if there is one already. It ends with whoever waits for it.
+    /// Runs a child execution, resuming it if it already exists. Dropping the future stops the child's driver.
     fn child(
         self: Arc<Inner>,
         name: String,
@@ -343,7 +343,7 @@ impl Inner {
                     Ok(at_work) => break at_work,
                     Err(other) => other,
                 };
-                // Somebody has asked for the same by its name.
+                // Another driver is running an execution with this name.
                 if self.pause(LONGEST_SLEEP, &other).await == Pause::Stopping {
                     return Ok(ChildEnd::Stopping);
                 }
@@ -357,7 +357,7 @@ impl Inner {
         })
     }
 
-    /// Writes the record of an execution that begins; nothing where there is one.
+    /// Creates a new execution's record, unless it exists.
     async fn begin(&self, name: &str, of: Option<Parent>, input: &Value) -> Result<(), StoreError> {
         let entered = Mutex::new(Vec::new());
         let execution = {
@@ -388,7 +388,7 @@ impl Inner {
     }
 
     async fn asked_to_stop(&self) {
-        // Whoever asks is here as long as we are.
+        // This cannot fail, because `self` owns the sender.
         let _ = self.stopping.subscribe().wait_for(|stopping| *stopping).await;
     }
 
@@ -467,7 +467,8 @@ impl Executions for LocalExecutions {
     async fn start(&self, name: &str, input: &Value) -> Result<(), ExecutionError> {
         let begun = self.0.begin(name, None, input).await;
         begun.map_err(|error| failed("starting an execution", &error))?;
-        // Where there was one, it may have been written by a request that was not told so, after which nobody works it off.
+        // Spawn even if the record existed. An earlier request may have written it and lost the response, leaving it
+        // without a driver.
         self.0.spawn(name.to_owned());
         Ok(())
     }
@@ -487,20 +488,20 @@ enum Round {
     Over,
 }
 
-/// What became of an execution that belongs to another.
+/// The outcome of a child execution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ChildEnd {
     Well,
     Badly,
-    /// It has none yet, and the process stops.
+    /// The process is stopping before the child has ended.
     Stopping,
 }
 
-/// That an execution is being worked off, until this is dropped.
+/// Marks an execution as running, until this is dropped.
 struct AtWork {
     inner: Arc<Inner>,
     name: String,
-    /// What wakes whoever works it off.
+    /// Wakes the execution's driver.
     wake: Arc<Notify>,
 }
 
@@ -516,7 +517,7 @@ enum Pause {
     Stopping,
 }
 
-/// What a task of the definition asks for.
+/// Converts a task's resource and parameters to a request.
 fn request(resource: Resource, mut parameters: Value) -> TaskRequest {
     match resource {
         Resource::PutEvents => TaskRequest::Announce { entries: parameters["Entries"].take() },
@@ -549,6 +550,6 @@ fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
 }
 
 fn encoded(execution: &Execution) -> bytes::Bytes {
-    // A structure of texts and numbers always has a JSON form.
+    // Serializing strings and numbers cannot fail.
     serde_json::to_vec(execution).unwrap_or_default().into()
 }

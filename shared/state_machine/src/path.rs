@@ -1,4 +1,4 @@
-//! Paths into what a state is given, and templates that are filled by them.
+//! Paths into a state's input, and templates that use them.
 
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -35,13 +35,13 @@ impl TryFrom<String> for Path {
 }
 
 impl Path {
-    /// What it leads to.
+    /// The value at this path.
     pub(super) fn find<'v>(&self, data: &'v Value, context: &'v Value) -> Option<&'v Value> {
         let from = if self.context { context } else { data };
         self.fields.iter().try_fold(from, |at, field| at.get(field))
     }
 
-    /// `data` with `result` where it leads to.
+    /// Returns `data` with `result` stored at this path.
     pub(super) fn place(&self, data: &Value, result: Value) -> Value {
         let Some((last, above)) = self.fields.split_last() else { return result };
         let mut placed = data.clone();
@@ -54,16 +54,17 @@ impl Path {
     }
 }
 
-/// A field of an object, which takes the place of what is none.
+/// A field of an object. A value that is not an object is first replaced with an empty one.
 fn entry<'v>(at: &'v mut Value, field: &str) -> &'v mut Value {
     if !at.is_object() {
         *at = Value::Object(Map::new());
     }
-    // An index of an object makes what is missing.
+    // Indexing an object mutably creates a missing field.
     &mut at[field]
 }
 
-/// A template: values as they are, and fields whose names end in `.$` by their paths.
+/// A payload template. Fields whose names end in `.$` are filled from paths, and the rest are
+/// constant.
 #[derive(Clone, Debug)]
 pub(super) enum Template {
     Constant(Value),
@@ -109,7 +110,7 @@ impl Template {
         path(text).map(Template::At)
     }
 
-    /// The value; the path that leads nowhere, where one does.
+    /// Fills in the template. The error is a path that could not be resolved.
     pub(super) fn fill(&self, data: &Value, context: &Value) -> Result<Value, String> {
         Ok(match self {
             Template::Constant(value) => value.clone(),

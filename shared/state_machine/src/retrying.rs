@@ -1,9 +1,9 @@
-//! Which errors are tried again, and after how long.
+//! Retry rules: which errors are retried, and after what delay.
 
 use engine::environment::random::Random;
 use serde::Deserialize;
 
-/// Stands for every error.
+/// Matches every error.
 const EVERY: &str = "States.ALL";
 
 #[derive(Clone, Debug, Deserialize)]
@@ -36,7 +36,7 @@ impl Retrier {
         covers(&self.error_equals, error)
     }
 
-    /// Seconds to wait before an attempt is repeated, of which so many were repeated before.
+    /// The delay in seconds before a retry, given the number of earlier retries.
     pub(super) fn pause(&self, before: u32, random: &dyn Random) -> i64 {
         let exponent = i32::try_from(before).unwrap_or(i32::MAX);
         let grown = f64::from(self.interval_seconds) * self.backoff_rate.powi(exponent);
@@ -49,7 +49,7 @@ impl Retrier {
                 f64::from(byte[0]) / f64::from(u8::MAX)
             }
         };
-        // A number of seconds that is bounded by that of an u32.
+        // The value is at most `u32::MAX`, so the cast is safe.
         (grown.min(longest) * share).ceil() as i64
     }
 }

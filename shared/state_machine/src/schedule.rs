@@ -1,22 +1,22 @@
-//! When something is done again and again: `rate(...)` and `cron(...)`, as EventBridge has them. All times are UTC.
+//! Schedules in EventBridge's syntax: `rate(...)` and `cron(...)`. All times are UTC.
 
 use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp, ToSpan};
 
-/// How many days are looked at for the next time of a `cron(...)`: a leap year comes within eight.
+/// How many days to search for the next time of a `cron(...)`. Any eight years include a leap year.
 const LOOKED_AT: usize = 366 * 8;
 const MONTHS: [&str; 12] =
     ["JAN", "FEB", "MAR", "APR", "MAY", "JUN", "JUL", "AUG", "SEP", "OCT", "NOV", "DEC"];
 const DAYS: [&str; 7] = ["SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT"];
 
-/// A schedule.
+/// A parsed `rate(...)` or `cron(...)` expression.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Schedule(Kind);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Kind {
-    /// Seconds from one time to the next. Times are multiples of it since the epoch, whenever somebody began to look.
+    /// The interval in seconds. Times are multiples of it since the Unix epoch, whenever the process started.
     Rate(i64),
     Cron(Box<Cron>),
 }
@@ -25,15 +25,15 @@ enum Kind {
 struct Cron {
     minutes: Vec<i64>,
     hours: Vec<i64>,
-    /// Of the month; `None` for `?`.
+    /// Days of the month; `None` for `?`.
     days: Option<Vec<i64>>,
     months: Vec<i64>,
-    /// From Sunday, which is 1; `None` for `?`.
+    /// Days of the week, with Sunday as 1; `None` for `?`.
     weekdays: Option<Vec<i64>>,
     years: Vec<i64>,
 }
 
-/// A text is no schedule that is known here.
+/// A schedule is invalid or unsupported.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("invalid schedule {text:?}: {problem}; use a form like rate(1 day) or cron(0 6 * * ? *)")]
 pub struct ScheduleError {
@@ -42,10 +42,10 @@ pub struct ScheduleError {
 }
 
 impl Schedule {
-    /// Reads one.
+    /// Parses a schedule expression.
     ///
     /// # Errors
-    /// With what is wrong.
+    /// If the expression is invalid or unsupported.
     pub fn parse(text: &str) -> Result<Schedule, ScheduleError> {
         let wrong = |problem: String| ScheduleError { text: text.to_owned(), problem };
         let inner = |name: &str| text.strip_prefix(name)?.strip_prefix('(')?.strip_suffix(')');
@@ -57,7 +57,7 @@ impl Schedule {
         kind.map(Schedule).map_err(wrong)
     }
 
-    /// The first time after a moment; `None` where there is none any more.
+    /// The first scheduled time after `after`, or `None` if there are no more.
     pub fn next(&self, after: Timestamp) -> Option<Timestamp> {
         match &self.0 {
             Kind::Rate(seconds) => {
@@ -114,7 +114,7 @@ fn parse_cron(text: &str) -> Result<Cron, String> {
     })
 }
 
-/// The values that a field stands for. `names` are those of the range's numbers, in their order.
+/// Expands a cron field to its values. `names` are aliases for the range's numbers, in order.
 fn values(text: &str, range: (i64, i64), names: &[&str]) -> Result<Vec<i64>, String> {
     let (least, most) = range;
     let unknown = |part: &str| {
@@ -185,7 +185,7 @@ impl Cron {
             && within(&self.weekdays, weekday)
     }
 
-    /// The first time of a day that is not before another.
+    /// The first scheduled time of day at or after `earliest`.
     fn time(&self, earliest: Time) -> Option<Time> {
         let (hour, minute) = (i64::from(earliest.hour()), i64::from(earliest.minute()));
         let mut times = self.hours.iter().flat_map(|h| self.minutes.iter().map(move |m| (*h, *m)));
