@@ -7,12 +7,12 @@ use values::address::{ModuleInstance, ResourceInstance};
 
 use crate::source::{Sources, Span};
 
-/// How grave a diagnostic is.
+/// Whether a diagnostic is an error or a warning.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Severity {
     /// The operation cannot succeed.
     Error,
-    /// The operation goes on.
+    /// The operation continues.
     Warning,
 }
 
@@ -25,32 +25,32 @@ pub struct Diagnostic {
     pub summary: String,
     /// Whole sentences; paragraphs are separated by a newline. May be empty.
     pub detail: String,
-    /// What the diagnostic is about; underlined.
+    /// The source range that the diagnostic is about. It is underlined in the output.
     pub subject: Option<Span>,
-    /// The surroundings that are shown with the subject.
+    /// A wider source range that is shown around the subject.
     pub context: Option<Span>,
-    /// What was known when an expression failed.
+    /// The values and the function call involved, if an expression failed.
     pub expression: Option<ExpressionSnapshot>,
-    /// The resource instance concerned.
+    /// The address of the resource instance that the diagnostic is about.
     pub address: Option<String>,
-    /// Why the value was refused, where that changes how the diagnostic is reported.
+    /// Why a value was rejected, if that changes how the diagnostic is reported.
     pub cause: Option<Cause>,
-    /// The condition that does not hold, where the diagnostic is about one that a module's author wrote.
+    /// The custom condition that failed, such as a precondition or a variable validation.
     pub condition: Option<FailedCondition>,
 }
 
-/// A condition of a module's author that does not hold: tests may expect that.
+/// A custom condition that failed. A test can expect the failure with `expect_failures`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FailedCondition {
-    /// Where its object is declared.
+    /// The module instance that declares the object.
     pub module: ModuleInstance,
-    /// What it belongs to.
+    /// The object that the condition belongs to.
     pub object: Checkable,
-    /// What it was found to be before it became a warning.
+    /// The diagnostic's original severity, before any downgrade to a warning.
     pub found: Severity,
 }
 
-/// What conditions belong to.
+/// An object that can have custom conditions.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Checkable {
     /// `var.name`
@@ -74,10 +74,10 @@ pub enum Cause {
     Ephemeral,
 }
 
-/// The values that an expression saw when it failed, as prepared statements.
+/// The values that a failed expression referred to, already formatted for display.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ExpressionSnapshot {
-    /// `var.x` with `is "abc"`: the reference, and what is said about it.
+    /// Pairs of a reference and a statement about its value, such as `var.x` and `is "abc"`.
     pub values: Vec<(String, String)>,
     /// The function that was being called.
     pub function_call: Option<FunctionCallNote>,
@@ -88,17 +88,17 @@ pub struct ExpressionSnapshot {
 pub struct FunctionCallNote {
     /// The name as it was written.
     pub called_as: String,
-    /// What the function takes, if it exists.
+    /// The function's signature, if the function exists.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub signature: Option<FunctionSignature>,
 }
 
-/// What a function takes and returns. Types are in the JSON form of type constraints.
+/// The parameters and return type of a function. Types are in the JSON form of type constraints.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct FunctionSignature {
     /// The name without namespaces.
     pub name: String,
-    /// What it does.
+    /// A description of the function.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
     /// Positional parameters.
@@ -106,24 +106,24 @@ pub struct FunctionSignature {
     /// The parameter that takes all further arguments.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub variadic_param: Option<FunctionParameter>,
-    /// The type of its result.
+    /// The type of the result.
     pub return_type: serde_json::Value,
 }
 
 /// One parameter of a function.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct FunctionParameter {
-    /// Its name.
+    /// The parameter's name, as shown in error messages.
     pub name: String,
-    /// What it means.
+    /// A description of the parameter.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
-    /// Its type.
+    /// The type that the parameter accepts.
     #[serde(rename = "type")]
     pub type_constraint: serde_json::Value,
 }
 
-/// As tests name it.
+/// Formats the address as it is written in `expect_failures`.
 impl std::fmt::Display for Checkable {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
@@ -136,7 +136,7 @@ impl std::fmt::Display for Checkable {
 }
 
 impl Diagnostic {
-    /// A diagnostic without a place.
+    /// Creates a diagnostic without a source location.
     pub fn new(severity: Severity, summary: impl Into<String>, detail: impl Into<String>) -> Self {
         Self {
             severity,
@@ -151,59 +151,59 @@ impl Diagnostic {
         }
     }
 
-    /// An error without a place.
+    /// Creates an error without a source location.
     pub fn error(summary: impl Into<String>, detail: impl Into<String>) -> Self {
         Self::new(Severity::Error, summary, detail)
     }
 
-    /// A warning without a place.
+    /// Creates a warning without a source location.
     pub fn warning(summary: impl Into<String>, detail: impl Into<String>) -> Self {
         Self::new(Severity::Warning, summary, detail)
     }
 
-    /// Sets the subject.
+    /// Sets the source range that the diagnostic is about.
     #[must_use]
     pub fn at(mut self, subject: Span) -> Self {
         self.subject = Some(subject);
         self
     }
 
-    /// Sets the context.
+    /// Sets the wider source range that is shown around the subject.
     #[must_use]
     pub fn within(mut self, context: Span) -> Self {
         self.context = Some(context);
         self
     }
 
-    /// Sets the resource instance concerned.
+    /// Sets the address of the resource instance that the diagnostic is about.
     #[must_use]
     pub fn for_address(mut self, address: impl Into<String>) -> Self {
         self.address = Some(address.into());
         self
     }
 
-    /// Adds the values that the failing expression saw: reference and statement (`is "abc"`).
+    /// Adds the values that the failed expression referred to, as pairs such as `var.x` and `is "abc"`.
     #[must_use]
     pub fn with_values(mut self, values: Vec<(String, String)>) -> Self {
         self.expression.get_or_insert_default().values.extend(values);
         self
     }
 
-    /// Notes the function that was being called.
+    /// Records the function that was being called.
     #[must_use]
     pub fn in_function_call(mut self, note: FunctionCallNote) -> Self {
         self.expression.get_or_insert_default().function_call = Some(note);
         self
     }
 
-    /// Notes the property of a value that led to this.
+    /// Records the property of a value that caused the diagnostic.
     #[must_use]
     pub fn because(mut self, cause: Cause) -> Self {
         self.cause = Some(cause);
         self
     }
 
-    /// Notes the condition that does not hold; it counts as what the diagnostic is by now.
+    /// Marks the diagnostic as a failed custom condition of `object`, and records its current severity.
     #[must_use]
     pub fn of_condition(mut self, module: &ModuleInstance, object: Checkable) -> Self {
         let found = self.severity;
@@ -211,14 +211,14 @@ impl Diagnostic {
         self
     }
 
-    /// The same as an error.
+    /// Changes the severity to error.
     #[must_use]
     pub fn as_error(mut self) -> Self {
         self.severity = Severity::Error;
         self
     }
 
-    /// The same as a warning.
+    /// Changes the severity to warning.
     #[must_use]
     pub fn as_warning(mut self) -> Self {
         self.severity = Severity::Warning;
@@ -236,32 +236,33 @@ impl Diagnostic {
 pub struct Diagnostics(Vec<Diagnostic>);
 
 impl Diagnostics {
-    /// No diagnostics.
+    /// Creates an empty list.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Appends one.
+    /// Appends a diagnostic.
     pub fn push(&mut self, diagnostic: Diagnostic) {
         self.0.push(diagnostic);
     }
 
-    /// Whether any is an error.
+    /// Whether any diagnostic is an error.
     pub fn has_errors(&self) -> bool {
         self.0.iter().any(Diagnostic::is_error)
     }
 
-    /// Whether there are none.
+    /// Whether there are neither errors nor warnings.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// How many there are.
+    /// The number of errors and warnings.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Moves those from `from` on to before `to`, for a parser that finds the outer error last.
+    /// Moves the diagnostics from index `from` onwards to index `to`. The parser finds an outer error last but reports
+    /// it first.
     pub(crate) fn move_to(&mut self, from: usize, to: usize) {
         if to < from && from < self.0.len() {
             let length = self.0.len() - from;
@@ -269,18 +270,18 @@ impl Diagnostics {
         }
     }
 
-    /// In the order of discovery.
+    /// Iterates in the order in which the diagnostics were found.
     pub fn iter(&self) -> std::slice::Iter<'_, Diagnostic> {
         self.0.iter()
     }
 
-    /// In the order of discovery, to be completed with an address or values.
+    /// Iterates mutably in the same order, for example to add an address or values.
     pub fn iter_mut(&mut self) -> std::slice::IterMut<'_, Diagnostic> {
         self.0.iter_mut()
     }
 
-    /// In the order in which they are reported: warnings before errors, those without a place
-    /// first, then by the file's depth, its name and the place in it. Otherwise as they were found.
+    /// Sorts for display: warnings before errors, then those without a location first, then by the file's directory
+    /// depth, its name and the position in it. Ties keep their order.
     #[must_use]
     pub fn sorted(mut self, sources: &Sources) -> Self {
         self.0.sort_by_cached_key(|diagnostic| {

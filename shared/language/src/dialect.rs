@@ -50,7 +50,7 @@ impl Dialect {
         if has_tofu_file || locks_from_opentofu() { Dialect::OpenTofu } else { Dialect::Terraform }
     }
 
-    /// The host of provider and module addresses that name none.
+    /// The registry host for provider and module addresses that do not name one.
     pub fn registry(self) -> &'static str {
         match self {
             Dialect::Terraform => ProviderAddress::DEFAULT_HOST,

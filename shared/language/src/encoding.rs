@@ -1,7 +1,7 @@
 //! The character encodings that editors and shells save files in.
 //!
-//! UTF-8 and UTF-16 can be recognized from a file's first bytes. Single-byte encodings such as Windows-1252 cannot be told
-//! from each other, so they are rejected instead of guessed.
+//! UTF-8 and UTF-16 can be recognized from a file's first bytes. Single-byte encodings such as Windows-1252 cannot be
+//! distinguished from each other, so they are rejected instead of guessed.
 
 use crate::diagnostics::Diagnostic;
 use crate::source::{BYTE_ORDER_MARK, FileId, Sources, Span};
@@ -13,7 +13,7 @@ use std::path::Path;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum EncodingError {
-    /// It contains a byte that is not valid in UTF-8.
+    /// The file contains a byte that is not valid in UTF-8.
     #[error(
         "line {line} is not valid UTF-8; if the file is in Windows-1252 or another legacy encoding, save it as UTF-8"
     )]
@@ -21,10 +21,10 @@ pub enum EncodingError {
         /// The line of that byte, from 1.
         line: usize,
     },
-    /// It starts like UTF-16, but is truncated or has an unpaired surrogate.
+    /// The file starts like UTF-16, but is truncated or has an unpaired surrogate.
     #[error("it is not valid UTF-16, although it starts like it; save it as UTF-8")]
     InvalidUtf16,
-    /// It is UTF-32.
+    /// The file is in UTF-32.
     #[error("it is encoded in UTF-32; save it as UTF-8")]
     Utf32,
 }

@@ -1,4 +1,5 @@
-//! The files that configuration is made of, behind a trait: a disk, a bundle, or a test's memory.
+//! The file system that configuration is read from. It is a trait, so that files can come from a disk, a source archive
+//! or memory.
 
 mod confined;
 
@@ -10,58 +11,58 @@ use std::ffi::OsString;
 use std::io::{self, Read};
 use std::path::{Component, Path, PathBuf};
 
-/// How many bytes are read of a pipe or a device, which may never end.
+/// The most bytes to read from a pipe or a device, which may never end.
 const LONGEST_STREAM: u64 = 64 << 20;
 
-/// Where configuration, and the files that its functions name, are read from.
+/// Reads configuration files, and the files that functions such as `file` name.
 ///
-/// Relative paths are taken against a directory of the implementation's own.
+/// Each implementation has its own base directory for relative paths.
 pub trait FileSystem: Send + Sync {
-    /// The content of a file.
+    /// Reads a whole file.
     ///
     /// # Errors
-    /// As of `std::fs::read`; reading a directory is an error too.
+    /// The same as `std::fs::read`. Reading a directory is an error too.
     fn read(&self, path: &Path) -> io::Result<Vec<u8>>;
-    /// What a directory holds, sorted by name.
+    /// Lists a directory, sorted by name.
     ///
     /// # Errors
-    /// As of `std::fs::read_dir`.
+    /// The same as `std::fs::read_dir`.
     fn read_directory(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>>;
-    /// What a path leads to, through symbolic links.
+    /// The kind of file at a path, following symbolic links.
     ///
     /// # Errors
-    /// Kind `NotFound` where it leads nowhere.
+    /// `NotFound` if the path does not exist.
     fn kind(&self, path: &Path) -> io::Result<FileKind>;
 }
 
 /// One entry of a directory.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct DirectoryEntry {
-    /// Its name there.
+    /// The file name, without the directory.
     pub name: OsString,
-    /// What it is; a symbolic link is what it leads to, or [`FileKind::Other`] if that is nothing.
+    /// The kind of file. A symbolic link has the kind of its target, or [`FileKind::Other`] if it is broken.
     pub kind: FileKind,
 }
 
-/// What a path leads to.
+/// The kind of a file system entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FileKind {
     /// A regular file.
     File,
     /// A directory.
     Directory,
-    /// A device, socket, or other thing that is no configuration.
+    /// Anything else, such as a device or a socket.
     Other,
 }
 
-/// The machine's own file system.
+/// The real file system.
 #[derive(Debug, Clone)]
 pub struct Disk {
     directory: PathBuf,
 }
 
 impl Disk {
-    /// Takes relative paths against a directory.
+    /// Resolves relative paths against `directory`.
     pub fn new(directory: impl Into<PathBuf>) -> Disk {
         Disk { directory: directory.into() }
     }
@@ -113,17 +114,16 @@ impl FileSystem for Disk {
     }
 }
 
-/// Files held in memory: for tests, and for bundles that were unpacked there.
+/// An in-memory file system, for tests and for unpacked source archives.
 ///
-/// Paths are compared after `.` and `..` are resolved by name; directories exist where a file below
-/// them does.
+/// `.` and `..` are resolved lexically before paths are compared. A directory exists if there is a file below it.
 #[derive(Debug, Clone, Default)]
 pub struct Memory {
     files: BTreeMap<PathBuf, Vec<u8>>,
 }
 
 impl Memory {
-    /// No files.
+    /// Creates an empty file system.
     pub fn new() -> Memory {
         Memory::default()
     }

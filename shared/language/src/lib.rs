@@ -1,4 +1,4 @@
-//! The Terraform language: from files to syntax, modules and values.
+//! The Terraform language: parsing, modules, expressions, functions and diagnostics.
 
 pub mod decode;
 pub mod diagnostics;

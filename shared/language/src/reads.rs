@@ -1,4 +1,4 @@
-//! What an evaluation really looked at.
+//! Records which objects and attributes an evaluation actually read.
 
 use std::collections::{BTreeMap, HashSet};
 use std::fmt;
@@ -8,44 +8,43 @@ use crate::reference::Subject;
 use crate::source::Span;
 use crate::syntax::is_identifier;
 
-/// One object, or a part of it, that an evaluation looked at.
+/// An object, or a part of it, that an evaluation read.
 #[derive(Clone, Debug)]
 pub struct Read {
-    /// The object.
+    /// The referenced object.
     pub subject: Subject,
-    /// The part: attributes, and indexes as far as they were known. Empty for the whole. For a
-    /// resource or module call it begins with the instance key, where one was used.
+    /// The path to the part that was read: attributes, and indexes as far as they were known. Empty for the whole
+    /// object. For a resource or module call it starts with the instance key, if one was used.
     pub path: Vec<ReadStep>,
-    /// How much of that part.
+    /// Whether that part's value was read, or only its keys.
     pub extent: Extent,
-    /// Where the reference stands.
+    /// The span of the reference.
     pub span: Span,
 }
 
-/// How much of a value an evaluation looked at.
+/// How much of a value an evaluation read.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Extent {
-    /// All of it.
+    /// The whole value.
     #[default]
     Value,
-    /// Which elements it has. What is looked at of those is read on its own.
+    /// Only the keys of a collection. Reads of its elements are logged separately.
     Keys,
 }
 
 /// One step from an object to a part of it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum ReadStep {
-    /// An attribute, or an element by its string key: the two are one operation where the value is
-    /// an object.
+    /// An attribute, or an element by its string key. For an object, these are the same operation.
     Name(Arc<str>),
     /// An element by its position.
     Index(u64),
 }
 
-/// The objects that an evaluation looked at, in the order in which it did.
+/// The reads of an evaluation, in order.
 ///
-/// Of a conditional the branch taken alone is kept (both, where the condition is unknown). What `try` and `can` attempted is kept, since the
-/// failure of an attempt is a result too.
+/// For a conditional, only the reads of the branch taken are kept, or those of both if the condition is unknown. The
+/// reads of failed `try` and `can` attempts are kept, because the failure affects the result too.
 #[derive(Clone, Debug, Default)]
 pub struct ReadLog {
     reads: Vec<Read>,
@@ -56,32 +55,34 @@ pub struct ReadLog {
 /// argument that a schema calls sensitive or write-only. They need not be sensitive themselves.
 pub type SensitiveReads = HashSet<(Subject, Vec<ReadStep>)>;
 
-/// A place in a [`ReadLog`].
+/// A position in a [`ReadLog`].
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ReadMark(usize);
 
-/// A read that further steps may still narrow.
+/// The index of a logged read whose path a following attribute or index can still extend.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct OpenRead(usize);
 
-/// What an expression looked at, by the parts of its value: whoever takes a part alone has looked at no
-/// more than that part did.
+/// The reads of an expression, grouped by the part of its value that they affect. Code that uses only one attribute of
+/// the value then depends only on that attribute's reads and the common ones.
 #[derive(Clone, Debug, Default)]
 pub struct PartReads {
-    /// What every part looked at: of a constructed object its computed keys, of anything else all.
+    /// The reads that affect every part. For an object constructor, those of its computed keys; for any other
+    /// expression, all reads.
     pub common: PartLog,
-    /// What each attribute of a constructed object looked at beside that; `None` for anything else.
+    /// The additional reads of each attribute of an object constructor. `None` for any other expression.
     pub attributes: Option<BTreeMap<Arc<str>, PartLog>>,
     /// The reads, of any part, that went into something sensitive.
     pub sensitive: SensitiveReads,
 }
 
-/// What one part of a value looked at.
+/// The reads that affect one part of a value.
 #[derive(Clone, Debug, Default)]
 pub struct PartLog {
     /// The reads, in order.
     pub reads: Vec<Read>,
-    /// The read whose value this part is, unchanged: a part of this part is a part of that.
+    /// The index in `reads` of the read that this part is an unchanged copy of, if any. A path into this part is then
+    /// the same path into that read.
     pub alias: Option<usize>,
 }
 
@@ -92,7 +93,8 @@ impl PartReads {
         std::iter::once(&self.common).chain(attributes).flat_map(|part| &part.reads)
     }
 
-    /// For a value that was made of this one as a whole, so that its parts are no parts of this.
+    /// Moves all reads into `common`. Use it for a value that is derived from this one as a whole, so that their parts
+    /// no longer correspond.
     #[must_use]
     pub fn merged(self) -> PartReads {
         let mut reads = self.common.reads;
@@ -108,7 +110,7 @@ impl From<ReadLog> for PartReads {
     }
 }
 
-/// Where the reads of one attribute of a constructed object are in a log.
+/// The range of a log that belongs to one attribute of an object constructor.
 pub(crate) struct AttributeReads {
     pub(crate) name: Arc<str>,
     pub(crate) from: ReadMark,
@@ -122,22 +124,22 @@ impl ReadLog {
         Self::default()
     }
 
-    /// In the order of evaluation, with repetitions.
+    /// Iterates in the order of evaluation, including duplicates.
     pub fn iter(&self) -> std::slice::Iter<'_, Read> {
         self.reads.iter()
     }
 
-    /// How many reads there were.
+    /// The number of reads, including duplicates.
     pub fn len(&self) -> usize {
         self.reads.len()
     }
 
-    /// Whether nothing was looked at.
+    /// Whether nothing was read.
     pub fn is_empty(&self) -> bool {
         self.reads.is_empty()
     }
 
-    /// Each subject and path once, in the order of its first read.
+    /// Removes duplicates, keeping the first read of each subject, path and extent.
     #[must_use]
     pub fn distinct(mut self) -> Self {
         let mut seen = HashSet::with_capacity(self.reads.len());
@@ -145,7 +147,7 @@ impl ReadLog {
         self
     }
 
-    /// Appends what another evaluation looked at.
+    /// Appends the reads of another evaluation.
     pub fn append(&mut self, other: ReadLog) {
         self.reads.extend(other.reads);
         self.sensitive.extend(other.sensitive);
@@ -178,7 +180,7 @@ impl ReadLog {
         }
     }
 
-    /// Takes it that only the keys were looked at; what was read, for reads of the elements.
+    /// Reduces a read to the collection's keys. Returns it, so that the reads of elements can extend its path.
     pub(crate) fn keys_alone(&mut self, open: OpenRead) -> Option<&Read> {
         let read = self.reads.get_mut(open.0)?;
         read.extent = Extent::Keys;
@@ -189,8 +191,8 @@ impl ReadLog {
         ReadMark(self.reads.len())
     }
 
-    /// Drops repetitions after a mark, once there are more than `limit` reads, and gives the next
-    /// limit: twice of what is left, so that the work stays in proportion.
+    /// Removes duplicates after a mark if there are more than `limit` reads there. Returns the next limit, at least
+    /// twice the number that remain, which keeps the total work linear.
     pub(crate) fn distinct_since(&mut self, from: ReadMark, limit: usize) -> usize {
         if self.reads.len() <= from.0 + limit {
             return limit;
@@ -205,7 +207,7 @@ impl ReadLog {
         limit.max(2 * (self.reads.len() - from.0))
     }
 
-    /// Takes the log apart, by the attributes of an object that was constructed.
+    /// Groups the reads by the attributes of an object constructor. Without `attributes`, all reads are common.
     pub(crate) fn into_parts(
         self,
         attributes: Option<Vec<AttributeReads>>,
@@ -262,7 +264,7 @@ impl<'l> IntoIterator for &'l ReadLog {
     }
 }
 
-/// As it is written in configuration, string keys in brackets only where they are no names.
+/// Formats the read as it is written in configuration. A string key is in brackets only if it is not an identifier.
 impl fmt::Display for Read {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.extent == Extent::Keys {

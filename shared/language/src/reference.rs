@@ -1,4 +1,4 @@
-//! References: what a traversal in an expression names.
+//! Parses traversals into references to variables, resources and other objects.
 
 mod walk;
 
@@ -20,9 +20,9 @@ pub use walk::{references_in, traversals_in};
 /// Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Reference {
-    /// The object.
+    /// The referenced object.
     pub subject: Subject,
-    /// Where the part that names the subject stands, with an instance key if there is one.
+    /// The span of the part that names the subject, including any instance key.
     pub span: Span,
     traversal: Arc<Traversal>,
     consumed: usize,
@@ -73,15 +73,15 @@ pub enum PathAttribute {
 pub enum TerraformAttribute {
     /// The name of the workspace.
     Workspace,
-    /// Whether this is an apply; ephemeral.
+    /// Whether an apply is running. The value is ephemeral.
     Applying,
 }
 
 impl Reference {
-    /// What a traversal names.
+    /// Parses a traversal into a reference.
     ///
     /// # Errors
-    /// Where it names nothing that the language has, in Terraform's words.
+    /// If it is not a valid reference, in Terraform's wording.
     pub fn parse(traversal: &Arc<Traversal>) -> Result<Reference, Box<Diagnostic>> {
         let parser = Parser { traversal };
         match &*traversal.root {
@@ -195,10 +195,10 @@ impl Reference {
         }
     }
 
-    /// What a traversal names in a test, where there are also `output` and `run`.
+    /// Like [`Reference::parse`], for a test file, which can also refer to `output` and `run`.
     ///
     /// # Errors
-    /// As [`Reference::parse`].
+    /// If it is not a valid reference.
     pub fn parse_in_test(traversal: &Arc<Traversal>) -> Result<Reference, Box<Diagnostic>> {
         let parser = Parser { traversal };
         match &*traversal.root {
@@ -208,8 +208,8 @@ impl Reference {
         }
     }
 
-    /// What Terraform goes on with after it has refused `var`, `path` and their like without an attribute: the attribute
-    /// with the empty name, which is a second error.
+    /// After reporting `var`, `path` or similar without an attribute, Terraform continues with an empty attribute name,
+    /// which causes a second error. This parses that second reference.
     pub(crate) fn with_empty_name(traversal: &Traversal) -> Option<Parsed> {
         let has_attributes =
             matches!(&*traversal.root, "count" | "each" | "local" | "path" | "terraform" | "var");
@@ -223,8 +223,8 @@ impl Reference {
         Some(Reference::parse(&Arc::new(Traversal { steps, ..traversal.clone() })))
     }
 
-    /// The static steps after the subject. For a resource or module call they begin with the
-    /// instance key, where there is one.
+    /// The static steps after the subject. For a resource or module call they start with the instance key, if there is
+    /// one.
     pub fn remaining(&self) -> &[TraversalStep] {
         self.traversal.steps.get(self.consumed..).unwrap_or_default()
     }
@@ -313,7 +313,7 @@ impl Parser<'_> {
         }
     }
 
-    /// `at` is the step that names the resource, after its type.
+    /// `at` is the index of the step that holds the resource's name.
     fn resource(&self, mode: ResourceMode, ty: Arc<str>, at: usize) -> Parsed {
         let what = match mode {
             ResourceMode::Managed => "a resource type",
@@ -365,7 +365,7 @@ fn check_instance_key(key: &IndexKey, of: &str, span: Span) -> Result<(), Box<Di
 }
 
 impl PathAttribute {
-    /// As it is written after `path.`.
+    /// The name that follows `path.`.
     pub fn as_str(self) -> &'static str {
         match self {
             PathAttribute::Module => "module",
@@ -376,7 +376,7 @@ impl PathAttribute {
 }
 
 impl TerraformAttribute {
-    /// As it is written after `terraform.`.
+    /// The name that follows `terraform.`.
     pub fn as_str(self) -> &'static str {
         match self {
             TerraformAttribute::Workspace => "workspace",
@@ -385,7 +385,7 @@ impl TerraformAttribute {
     }
 }
 
-/// As it is written in configuration.
+/// Formats the subject as it is written in configuration.
 impl fmt::Display for Subject {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -405,7 +405,7 @@ impl fmt::Display for Subject {
     }
 }
 
-/// As it is written in configuration.
+/// Formats the reference as it is written in configuration.
 impl fmt::Display for Reference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.subject)?;
@@ -413,7 +413,7 @@ impl fmt::Display for Reference {
     }
 }
 
-/// ` Did you mean "…"?`, or nothing.
+/// Returns ` Did you mean "…"?` for a similar candidate, or an empty string.
 pub(crate) fn did_you_mean<'c>(
     given: &str,
     candidates: impl IntoIterator<Item = &'c str>,

@@ -1,4 +1,4 @@
-//! Diagnostics as people and tools read them.
+//! Renders diagnostics as text and JSON, and values as text.
 
 mod console;
 mod expression;
@@ -16,20 +16,19 @@ pub use expression::{arguments_text, expression_text, string_literal};
 pub use text::{Layout, render, render_text};
 pub use wrapping::wrap;
 
-/// A diagnostic with its place and source code, ready to be shown. Its serialized form is that of
-/// `validate -json`.
+/// A diagnostic with its location and source code, ready to be shown. It serializes to the format of `validate -json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct DiagnosticView {
     /// `error` or `warning`.
     pub severity: &'static str,
-    /// One line.
+    /// A one-line summary.
     pub summary: String,
-    /// Sentences; may be empty.
+    /// The explanation, in full sentences. It may be empty.
     pub detail: String,
-    /// The resource instance concerned.
+    /// The address of the resource instance that the diagnostic is about.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
-    /// Where the subject stands.
+    /// The location of the subject.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub range: Option<RangeView>,
     /// The source code around the subject.
@@ -42,13 +41,13 @@ pub struct DiagnosticView {
 pub struct RangeView {
     /// The file's name.
     pub filename: String,
-    /// The first byte.
+    /// The position of the first byte.
     pub start: PositionView,
-    /// After the last byte.
+    /// The position after the last byte.
     pub end: PositionView,
 }
 
-/// A place in a file.
+/// A position in a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct PositionView {
     /// Line, from 1.
@@ -74,27 +73,27 @@ pub struct SnippetView {
     pub code: String,
     /// The number of the first line.
     pub start_line: u32,
-    /// Where the subject begins, in bytes of `code`.
+    /// The byte offset in `code` where the subject starts.
     pub highlight_start_offset: usize,
-    /// Where the subject ends, in bytes of `code`.
+    /// The byte offset in `code` where the subject ends.
     pub highlight_end_offset: usize,
-    /// The values that the failing expression saw.
+    /// The values that the failed expression referred to.
     pub values: Vec<ValueView>,
     /// The function call that failed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub function_call: Option<FunctionCallNote>,
 }
 
-/// What is known of one reference in a failing expression.
+/// The description of one value that a failed expression referred to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct ValueView {
-    /// The reference, `var.x`.
+    /// The reference, such as `var.x`.
     pub traversal: String,
-    /// What is said about it, `is "abc"`.
+    /// A statement about its value, such as `is "abc"`.
     pub statement: String,
 }
 
-/// Looks up a diagnostic's place and source code.
+/// Looks up a diagnostic's location and source code.
 pub fn view(diagnostic: &Diagnostic, sources: &Sources) -> DiagnosticView {
     DiagnosticView {
         severity: match diagnostic.severity {
@@ -174,8 +173,8 @@ fn snippet(diagnostic: &Diagnostic, subject: Span, sources: &Sources) -> Option<
     })
 }
 
-/// The lines that `shown` covers, and the offset of the first of them. An empty line is left out:
-/// no range covers it.
+/// The offset of the first line that `shown` covers, and all such lines. Empty lines are left out, because no range
+/// overlaps them.
 fn lines_touching<'t>(
     text: &'t [u8],
     start_line: u32,

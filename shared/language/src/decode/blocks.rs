@@ -1,4 +1,4 @@
-//! Nested blocks.
+//! Decodes the nested blocks of a body.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -125,7 +125,7 @@ fn sequence(
     }
 }
 
-/// A set whose schema leaves the type of a part open needs one type all the same.
+/// Builds a set of blocks whose schema has a dynamic type. The elements must still convert to one common type.
 fn set_of_one_type(
     evaluator: &mut Evaluator<'_>,
     items: Vec<Value>,

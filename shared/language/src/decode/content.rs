@@ -1,4 +1,4 @@
-//! Whether a body has what its schema wants, and nothing else.
+//! Checks that a body has everything that its schema requires, and nothing that the schema lacks.
 
 use std::sync::Arc;
 
@@ -11,8 +11,8 @@ use crate::reference::did_you_mean;
 use crate::syntax::ast::{self, Body};
 use crate::syntax::suggest;
 
-/// Which attributes of a schema a body writes as blocks: lists and sets of objects may be written
-/// either way, since old provider libraries did not tell the two apart.
+/// The attributes that a body may be writing as blocks. A list or set of objects can be written either way, because the
+/// legacy provider SDK did not distinguish the two.
 pub(super) struct Forms<'s> {
     as_blocks: Vec<&'s Arc<str>>,
 }
@@ -26,7 +26,7 @@ impl<'s> Forms<'s> {
             .map(|(name, _)| name)
             .filter(|name| body.attribute(name).is_none())
             .collect();
-        // The whole schema is looked at only where there is something to decide.
+        // `is_modern` walks the whole schema, so call it only if there are candidates.
         match candidates.is_empty() || is_modern(schema) {
             true => Forms { as_blocks: Vec::new() },
             false => Forms { as_blocks: candidates },
@@ -52,7 +52,7 @@ fn is_ambiguous(ty: &AttributeType) -> bool {
     }
 }
 
-/// Whether a schema has a type that those libraries could not express.
+/// Whether a schema uses a type that the legacy provider SDK could not express.
 pub(super) fn is_modern(schema: &Block) -> bool {
     let modern = |ty: &Type| match ty {
         Type::Tuple(_) | Type::Object(_) => true,
@@ -68,7 +68,7 @@ pub(super) fn is_modern(schema: &Block) -> bool {
     }) || schema.blocks.values().any(|nested| is_modern(&nested.block))
 }
 
-/// Reports what is missing and what does not belong.
+/// Reports missing required arguments, unexpected arguments and blocks, and wrong numbers of labels.
 pub(super) fn check(evaluator: &mut Evaluator<'_>, body: &Body, schema: &Block, forms: &Forms<'_>) {
     for (name, attribute) in &schema.attributes {
         if attribute.required && !forms.as_blocks(name) && body.attribute(name).is_none() {
@@ -178,7 +178,7 @@ fn check_labels(evaluator: &mut Evaluator<'_>, block: &ast::Block, names: &[&str
     evaluator.diagnostics.push(error.within(context));
 }
 
-/// Whether a block has as many labels as it must; others are left out of the result.
+/// Whether a block has the expected number of labels. A block that does not is left out of the decoded value.
 pub(super) fn has_labels(block: &ast::Block, count: usize) -> bool {
     block.labels.len() == count
 }

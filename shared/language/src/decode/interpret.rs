@@ -1,4 +1,4 @@
-//! Tells arguments from blocks in bodies of the JSON syntax, by schema.
+//! Uses a schema to decide which properties of a JSON body are arguments and which are blocks.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -12,22 +12,22 @@ use crate::source::Sources;
 use crate::syntax::ast::{self, Attribute, Body, Composition, Syntax, with_stack};
 use crate::syntax::json::{duplicate_argument, extraneous_property, unpack};
 
-/// A body whose arguments and blocks are told apart at all levels, as those of the native syntax
-/// are; what does not fit the schema is left out.
+/// Splits the properties of a JSON body into arguments and blocks at every level, as in the native syntax. Properties
+/// that do not fit the schema are left out.
 pub fn interpreted<'b>(body: &'b Body, schema: &Block) -> Cow<'b, Body> {
     interpret(body, schema, &Sources::new(), &mut Misfits::default())
 }
 
-/// What does not fit the schema.
+/// Errors for JSON properties that do not fit the schema.
 #[derive(Default)]
 pub(super) struct Misfits {
-    /// Members that cannot be what their names say.
+    /// Properties that are duplicated or have the wrong shape for their name.
     pub(super) malformed: Diagnostics,
-    /// Members whose names the schema does not have.
+    /// Properties whose names are not in the schema.
     pub(super) extraneous: Diagnostics,
 }
 
-/// As [`interpreted`], with what does not fit reported.
+/// Like [`interpreted`], but adds an error to `misfits` for each property that does not fit.
 pub(super) fn interpret<'b>(
     body: &'b Body,
     schema: &Block,
@@ -96,7 +96,7 @@ impl Interpreter<'_> {
         ast::Block { body, ..block }
     }
 
-    /// A `dynamic` block: its own arguments, and content by the schema of what it generates.
+    /// Interprets a `dynamic` block. Its `content` follows the schema of the block type that it generates.
     fn generator(&mut self, block: ast::Block, schema: &Block) -> ast::Block {
         const ARGUMENTS: [&str; 3] = ["for_each", "iterator", "labels"];
         let label = block.labels.first().map(|label| label.text.clone());
@@ -109,7 +109,7 @@ impl Interpreter<'_> {
                 as_attribute = ty.element().map(element_schema).unwrap_or_default();
                 &as_attribute
             }
-            // That there is no such block is reported where the block is checked.
+            // `content::check` reports the unknown block type.
             _ => return block,
         };
         let mut attributes: Vec<Attribute> = Vec::new();
@@ -123,7 +123,7 @@ impl Interpreter<'_> {
             } else {
                 let unused = ARGUMENTS.into_iter().filter(|n| block.body.attribute(n).is_none());
                 let extraneous = extraneous_property(attribute, unused.chain(["content"]));
-                // Beside a collection it is likely the content, misspelt.
+                // If `for_each` is present, this is probably a misspelling of `content`.
                 match block.body.attribute("for_each") {
                     Some(_) => self.misfits.malformed.push(extraneous),
                     None => self.misfits.extraneous.push(extraneous),
@@ -135,7 +135,8 @@ impl Interpreter<'_> {
     }
 }
 
-/// Of each type, keeps the blocks of the last file that has any. Override files are read last, in their order.
+/// For each block type, keeps only the blocks of the last file that has any. This relies on override files being read
+/// last, in order.
 fn keep_overriding(blocks: &mut Vec<ast::Block>) {
     let mut last = HashMap::new();
     for block in blocks.iter() {

@@ -1,4 +1,4 @@
-//! Decodes bodies by schema, dynamic blocks expanded.
+//! Decodes a body into a value according to a schema, expanding `dynamic` blocks.
 
 mod attributes;
 mod blocks;
@@ -18,21 +18,22 @@ pub use content::accepts_blocks;
 pub use interpret::interpreted;
 pub use references::{references_in_body, traversals_in_body};
 
-/// Where in the expansion of dynamic blocks a body stands.
+/// The context that enclosing `dynamic` blocks give to a body.
 #[derive(Clone, Copy)]
 struct Place<'l> {
-    /// Iterators of the dynamic blocks around it.
+    /// The iterators of the enclosing `dynamic` blocks.
     locals: Locals<'l>,
-    /// Whether it stands for an unknown number of blocks, so that all in it is unknown.
+    /// Whether an enclosing `for_each` is unknown, which makes every argument of the body unknown.
     unknown: bool,
-    /// Marks of the collection that it was generated from.
+    /// The marks of the `for_each` collection that generated the body.
     marks: Marks,
     /// The schema of the outermost body.
     root: &'l Block,
 }
 
 impl Place<'_> {
-    /// The marks of a generated block as a whole. In a schema of the legacy SDK Terraform marks its arguments alone.
+    /// The marks for a generated block as a whole. With a legacy SDK schema, Terraform marks only the block's
+    /// arguments.
     fn block_marks(self) -> Marks {
         if self.marks.is_empty() || content::is_modern(self.root) {
             self.marks
@@ -41,7 +42,7 @@ impl Place<'_> {
         }
     }
 
-    /// The marks of the blocks within it, where nothing around them has these.
+    /// The marks that nested blocks inherit: none if this block already carries them as a whole.
     fn inner_marks(self) -> Marks {
         if self.unknown || self.block_marks().is_empty() { self.marks } else { Marks::NONE }
     }
@@ -51,7 +52,7 @@ impl Place<'_> {
     }
 }
 
-/// The object that a body gives; unknown where a reference in it is refused.
+/// Decodes a body into an object. The result is unknown if a reference in the body is invalid.
 pub(crate) fn body(evaluator: &mut Evaluator<'_>, body: &Body, schema: &Block) -> Value {
     let mut check = ReferenceCheck::new(evaluator.scope);
     for traversal in references::traversals(body, schema, references::Generated::Skipped) {
@@ -69,7 +70,7 @@ pub(crate) fn body(evaluator: &mut Evaluator<'_>, body: &Body, schema: &Block) -
     let place =
         Place { locals: Locals::Outermost, unknown: false, marks: Marks::NONE, root: schema };
     let value = block(evaluator, &body, schema, place);
-    // As in the native syntax, what is missing is told first.
+    // As in the native syntax, missing arguments are reported before unexpected ones.
     evaluator.diagnostics.extend(misfits.extraneous);
     if evaluator.refused.is_empty() { value } else { Value::unknown(schema.implied_type()) }
 }

@@ -1,4 +1,4 @@
-//! The references in a body, as far as its schema has a place for them.
+//! Finds the references in a body. Arguments and blocks that the schema lacks are skipped.
 
 use std::sync::Arc;
 
@@ -11,17 +11,17 @@ use crate::diagnostics::Diagnostic;
 use crate::reference::{Bound, Reference, Visit, visit_traversals};
 use crate::syntax::ast::{self, Body, Expression, Traversal, with_stack};
 
-/// Every reference in a body, dynamic blocks included, but for their iterators.
+/// Every reference in a body, including those in `dynamic` blocks. Uses of their iterators are left out.
 pub fn references_in_body(body: &Body, schema: &Block) -> Vec<Result<Reference, Box<Diagnostic>>> {
     traversals_in_body(body, schema).iter().map(Reference::parse).collect()
 }
 
-/// Every traversal in a body, dynamic blocks included, but for those from their iterators.
+/// Every traversal in a body, including those in `dynamic` blocks. Uses of their iterators are left out.
 pub fn traversals_in_body(body: &Body, schema: &Block) -> Vec<Arc<Traversal>> {
     traversals(body, schema, Generated::Included)
 }
 
-/// Whether the arguments in the content of `dynamic` blocks count.
+/// Whether to include the arguments in the `content` of `dynamic` blocks.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Generated {
     Included,

@@ -1,5 +1,5 @@
-//! How much one evaluation may make: loops within loops, and texts that double, would take all the
-//! memory there is long before they end.
+//! Limits the memory that one evaluation may use. Nested loops and strings that keep doubling would otherwise exhaust
+//! it long before they finish.
 
 use super::Evaluator;
 use crate::diagnostics::Diagnostic;
@@ -7,18 +7,18 @@ use crate::source::Span;
 use crate::syntax::ast::MAX_NESTING;
 use values::{Extent, Value};
 
-/// What all values that an evaluation makes on its way may take together, in bytes, roughly.
+/// The approximate limit on all intermediate values of one evaluation, in bytes.
 const MOST: usize = 512 << 20;
-/// The longest text that a template makes, in bytes: as long as functions make them.
+/// The longest string that a template may produce, in bytes. Functions have the same limit.
 pub(super) const LONGEST_TEXT: usize = 64 << 20;
-/// The most values that a value is made of, and the most types that its type is.
+/// The limit on the number of values nested in a value, and of types nested in its type.
 const MOST_PARTS: u32 = 1 << 25;
 const REPEATED: &str = "which exceeds the memory limit. A repeated value counts each time it appears: refer only to \
     the parts that you need.";
-/// What an element of a collection takes, roughly.
+/// The approximate size of one element of a collection, in bytes.
 const ELEMENT: usize = 64;
 
-/// What was made so far.
+/// How many bytes the evaluation has produced, and whether it has already reported exceeding a limit.
 #[derive(Debug, Default)]
 pub(super) struct Allowance {
     pub(super) spent: usize,
@@ -26,12 +26,13 @@ pub(super) struct Allowance {
 }
 
 impl Evaluator<'_> {
-    /// Accounts for one more element; whether there may be one.
+    /// Counts one more element. Reports an error and returns false if that exceeds the limit.
     pub(super) fn may_add_element(&mut self, place: Span) -> bool {
         self.spend(ELEMENT, place)
     }
 
-    /// Accounts for what a function made. What it shares with its arguments counts as well.
+    /// Counts a function's result, including parts that it shares with the arguments. Returns it, or an unknown value
+    /// if it exceeds the limit.
     pub(super) fn account_for(&mut self, value: Value, place: Span) -> Value {
         let elements = value.as_slice().map_or(0, <[Value]>::len);
         let text = value.as_str().map_or(0, str::len);
@@ -41,8 +42,10 @@ impl Evaluator<'_> {
         }
     }
 
-    /// Whether values, taken together, have few enough parts to be compared or converted. Whatever puts values together asks, so
-    /// that whatever walks them need not. Texts stay shared on such a walk, and do not count.
+    /// Checks that the values together are small and shallow enough to be compared or converted.
+    ///
+    /// Code that builds values calls this, so code that walks them needs no check. String lengths do not count, because
+    /// such a walk does not copy strings.
     pub(super) fn may_hold(&mut self, values: &[Value], place: Span) -> bool {
         let mut parts = 0u32;
         for extent in values.iter().map(Value::extent) {
@@ -60,7 +63,7 @@ impl Evaluator<'_> {
         true
     }
 
-    /// Whether values, taken together, are small enough to be written out.
+    /// Checks that the values together are small enough to be serialized.
     pub(super) fn may_write(&mut self, values: &[Value], place: Span) -> bool {
         let bytes = values.iter().map(|value| value.extent().bytes).fold(0, u32::saturating_add);
         let most = Extent::MOST_WRITTEN;
@@ -72,7 +75,8 @@ impl Evaluator<'_> {
         bytes <= most
     }
 
-    /// Accounts for a piece of a template; whether the text, of so many bytes, may go on.
+    /// Counts `piece` bytes that a template appends to its `text` bytes so far. Reports an error and returns false if
+    /// that exceeds a limit.
     pub(super) fn may_add_text(&mut self, text: usize, piece: usize, place: Span) -> bool {
         if text + piece <= LONGEST_TEXT {
             return self.spend(piece, place);
@@ -98,7 +102,8 @@ impl Evaluator<'_> {
         false
     }
 
-    /// Not an error that `try` may catch: what it would try next has no memory either.
+    /// Reports the first exceeded limit. `try` cannot catch the error, because its next argument would have no memory
+    /// left either.
     fn refuse_once(&mut self, detail: String, place: Span) {
         if !std::mem::replace(&mut self.allowance.told, true) {
             self.refused.push(Diagnostic::error("Result too large", detail).at(place));

@@ -149,7 +149,7 @@ fn result_type(then: &Value, otherwise: &Value) -> Option<Type> {
     }
 }
 
-/// What is known of a value that is one of two.
+/// The result of a conditional whose condition is unknown, refined with whatever holds for both branches.
 fn either(then: &Value, otherwise: &Value, ty: Type) -> Value {
     if then.is_null() && otherwise.is_null() {
         return Value::null(ty);
@@ -179,7 +179,7 @@ fn both<T>(a: Option<T>, b: Option<T>, merge: impl FnOnce(T, T) -> T) -> Option<
     a.zip(b).map(|(a, b)| merge(a, b))
 }
 
-/// The value of a refinement: known, where the refinement leaves one possibility.
+/// An unknown value with the given refinement, or a known value if the refinement leaves only one possibility.
 pub(super) fn refined(ty: Type, known: Refinement) -> Value {
     let mut refiner = Value::unknown(ty).refine();
     if known.not_null {
@@ -200,7 +200,7 @@ pub(super) fn refined(ty: Type, known: Refinement) -> Value {
     refiner.finish()
 }
 
-/// The bounds of a value, known or not.
+/// The numeric or length bounds of a known or unknown value.
 #[derive(Default)]
 pub(super) struct Range {
     min: Option<Bound>,
@@ -243,7 +243,7 @@ impl Range {
     }
 }
 
-/// Where two types differ, in words for the person who has to make them agree.
+/// Describes where the types of the two branches differ, for the error message.
 fn describe_mismatch(then: &Type, otherwise: &Type) -> String {
     match (then, otherwise) {
         (Type::Object(a), Type::Object(b)) => {

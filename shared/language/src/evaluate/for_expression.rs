@@ -13,7 +13,7 @@ use crate::reads::OpenRead;
 use crate::source::Span;
 use crate::syntax::ast::{Expression, ForObject, ForTuple};
 
-/// What the forms of `for` have in common.
+/// The parts that tuple, object and template `for` expressions share.
 pub(super) struct Loop<'e> {
     pub(super) key_variable: Option<&'e str>,
     pub(super) value_variable: &'e str,
@@ -22,16 +22,16 @@ pub(super) struct Loop<'e> {
     pub(super) span: Span,
 }
 
-/// What the beginning of a loop came to.
+/// The outcome of evaluating a loop's collection.
 enum Begun {
-    /// The result, without iterating.
+    /// The loop's result, if it cannot iterate because of an error or an unknown collection.
     Ended(Value),
     Elements(Vec<(Value, Value, Option<Origin>)>, Marks),
 }
 
-/// How many reads a loop may add before repetitions are dropped.
+/// How many reads a loop may log before duplicates are removed.
 const READS_KEPT: usize = 256;
-/// Of how many elements each is read on its own.
+/// The largest collection for which reads are logged per element.
 const ELEMENTS_READ: usize = 64;
 
 impl Evaluator<'_> {
@@ -238,8 +238,8 @@ impl Evaluator<'_> {
         }
     }
 
-    /// Where the elements of a collection come from, so that of each only what is used is read. Not of
-    /// many, which are read as a whole: logs stay small.
+    /// Pairs each element with its origin, so that only the parts that the loop uses are logged as read. Sets and large
+    /// collections are logged as one read of the whole, which keeps logs small.
     pub(super) fn with_origins(
         &mut self,
         elements: Vec<(Value, Value)>,
@@ -258,7 +258,8 @@ impl Evaluator<'_> {
             .collect()
     }
 
-    /// Finds a condition that cannot be one, once instead of for each element.
+    /// Evaluates the `if` clause with unknown loop variables, so that an invalid one is reported once instead of for
+    /// each element.
     fn check_condition(
         &mut self,
         head: &Loop<'_>,
@@ -351,7 +352,7 @@ impl<'e> Loop<'e> {
     }
 }
 
-/// Keys and values in order; `None` where they are not known.
+/// The keys and values of a collection in iteration order, or `None` if it is unknown, null or not a collection.
 pub(crate) fn elements(collection: &Value) -> Option<Vec<(Value, Value)>> {
     match collection.kind() {
         Kind::List(_, items) | Kind::Tuple(items) => Some(

@@ -1,4 +1,4 @@
-//! Attributes and elements of values.
+//! Attribute access and indexing.
 
 use values::convert::convert;
 use values::{Kind, Type, Value};

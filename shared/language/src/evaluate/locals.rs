@@ -1,4 +1,4 @@
-//! Names that exist within a part of an expression only.
+//! Names that are bound within part of an expression, such as the variables of a `for`. These are not `locals` blocks.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,53 +7,52 @@ use values::Value;
 
 use crate::reads::{Extent, Read, ReadStep};
 
-/// The names around an expression, innermost first.
+/// The bound names that are visible to an expression, innermost first.
 #[derive(Clone, Copy)]
 pub(crate) enum Locals<'l> {
-    /// None but those of the scope.
+    /// No names are bound, so all references go to the scope.
     Outermost,
-    /// One level, and those around it.
+    /// The innermost frame, which links to the enclosing ones.
     Within(&'l Frame<'l>),
 }
 
-/// One level of names.
+/// The names that one construct binds, and a link to the enclosing frames.
 pub(crate) struct Frame<'l> {
     binding: Binding<'l>,
     outer: Locals<'l>,
 }
 
-/// What one level binds.
+/// The names and values of one frame.
 pub(crate) enum Binding<'l> {
     /// The variables of a `for`.
     For {
-        /// The name for keys and its value.
+        /// The key variable's name and current value.
         key: Option<(&'l str, Value)>,
-        /// The name for values.
+        /// The value variable's name.
         name: &'l str,
-        /// Its value.
+        /// The current element.
         value: Value,
-        /// Where that comes from.
+        /// The element's origin, if its reads are logged separately.
         origin: Option<Origin>,
     },
     /// The iterator of a dynamic block.
     Iterator {
-        /// Its name.
         name: &'l str,
-        /// An object of `key` and `value`.
+        /// An object with the attributes `key` and `value`.
         value: Value,
     },
     /// The current item of a splat.
     Item(Value, Option<Origin>),
-    /// The variables of a template, which sees no names but these.
+    /// The variables of `templatefile` or `templatestring`. The template can see no other names.
     Closed(&'l BTreeMap<Arc<str>, Value>),
 }
 
-/// What an element is an element of: reads of it are reads of that.
+/// The path to a loop element in the referenced collection. A use of the element is logged as a read of that path.
 #[derive(Clone)]
 pub(crate) struct Origin(pub(super) Read);
 
 impl Origin {
-    /// Of the element by this key, in what was read.
+    /// The origin of the element at `key` in `collection`, or `None` if the key is neither a string nor an index.
     pub(super) fn element(collection: &Read, key: &Value) -> Option<Origin> {
         let step = match (key.as_str(), key.as_number()) {
             (Some(name), _) => ReadStep::Name(name.into()),
@@ -65,12 +64,12 @@ impl Origin {
     }
 }
 
-/// Where a name leads.
+/// The result of looking up a name.
 pub(crate) enum Found<'l> {
     Local(&'l Value, Option<&'l Origin>),
-    /// To the scope.
+    /// The name is not bound, so the scope resolves it.
     Outside,
-    /// Nowhere.
+    /// The name is not a variable of the enclosing template, which cannot see the scope.
     Nowhere,
 }
 

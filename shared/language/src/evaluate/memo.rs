@@ -39,7 +39,7 @@ struct Entries {
 enum State {
     /// Costly, but evaluated only once so far. Most expressions are never evaluated again.
     Seen,
-    /// It depends on the instance, on a loop variable, or on something other than its references.
+    /// Not reusable: it depends on the instance, on a loop variable, or on something other than its references.
     Varies,
     Kept(Arc<Kept>),
 }
@@ -210,7 +210,7 @@ fn inputs(
     is_decided.then_some(inputs)
 }
 
-/// Equality that never looks into a collection.
+/// A cheap equality test: collections are compared by pointer, not by content.
 fn is_identical(a: &Value, b: &Value) -> bool {
     a.marks() == b.marks()
         && match (a.kind(), b.kind()) {

@@ -1,7 +1,7 @@
 //! Evaluates expressions.
 //!
-//! [`Evaluation`] is the way in. Evaluation never stops at an error: what failed gives an unknown
-//! value of any type, so that one pass finds all that is wrong.
+//! [`Evaluation`] is the entry point. An error does not stop it: the failed part becomes an unknown value of unknown
+//! type, so that one pass finds all errors.
 
 mod allowance;
 mod call;
@@ -40,28 +40,28 @@ pub(crate) use reference_check::ReferenceCheck;
 pub use traversal::follow;
 pub use type_function::{ConsoleResult, type_text};
 
-/// A run of evaluations in one scope, and what it found.
+/// Evaluates expressions and bodies in one scope, and collects their reads and diagnostics.
 pub struct Evaluation<'a> {
     scope: &'a dyn Scope,
-    /// What was looked at.
+    /// The objects and attributes that the evaluations read.
     pub reads: ReadLog,
-    /// What went wrong.
+    /// The errors that the evaluations found.
     pub diagnostics: Diagnostics,
 }
 
 impl<'a> Evaluation<'a> {
-    /// Nothing evaluated yet.
+    /// Starts with no reads and no diagnostics.
     pub fn new(scope: &'a dyn Scope) -> Self {
         Self { scope, reads: ReadLog::new(), diagnostics: Diagnostics::new() }
     }
 
-    /// The value of an expression; unknown of any type after an error.
+    /// Evaluates an expression. The parts that fail become unknown.
     pub fn expression(&mut self, expression: &Expression) -> Value {
         self.expression_as(expression, &Type::Dynamic)
     }
 
-    /// The value of an expression converted to a type constraint; unknown of that type after an
-    /// error.
+    /// Evaluates an expression and converts it to a type constraint. The result is an unknown value of that type if a
+    /// reference is invalid or the conversion fails.
     pub fn expression_as(&mut self, expression: &Expression, ty: &Type) -> Value {
         let mut evaluator = Evaluator::new(Some(self.scope));
         evaluator.check_references(expression);
@@ -76,8 +76,8 @@ impl<'a> Evaluation<'a> {
         Value::unknown(ty.without_optional())
     }
 
-    /// The value of an expression, and what it looked at by the parts of the value; not in
-    /// [`Evaluation::reads`] then.
+    /// Evaluates an expression, and returns its reads grouped by the part of the value that they belong to. They are
+    /// not added to [`Evaluation::reads`].
     pub fn expression_in_parts(&mut self, expression: &Expression) -> (Value, PartReads) {
         let mut evaluator = Evaluator::new(Some(self.scope));
         evaluator.check_references(expression);
@@ -102,8 +102,8 @@ impl<'a> Evaluation<'a> {
         (if failed { Value::dynamic() } else { value }, reads)
     }
 
-    /// The object that a body gives by a schema, dynamic blocks expanded; unknown of the schema's
-    /// type where a reference in it is refused.
+    /// Decodes a body into an object according to a schema, expanding `dynamic` blocks. The result is an unknown value
+    /// of the schema's type if a reference in the body is invalid.
     pub fn body(&mut self, body: &Body, schema: &values::schema::Block) -> Value {
         let mut evaluator = Evaluator::new(Some(self.scope));
         let value = crate::decode::body(&mut evaluator, body, schema);
@@ -111,7 +111,7 @@ impl<'a> Evaluation<'a> {
         value
     }
 
-    /// What the console says of an expression: a value, or the text that `type` gives.
+    /// Evaluates a line of `plumb console`, where the function `type` is also available. Returns `None` after an error.
     pub fn console(&mut self, expression: &Expression) -> Option<ConsoleResult> {
         let mut evaluator = Evaluator::new(Some(self.scope));
         let result = type_function::console(&mut evaluator, expression);
@@ -119,13 +119,13 @@ impl<'a> Evaluation<'a> {
         result
     }
 
-    /// The values that an expression sees, as prepared statements for a diagnostic about it.
-    /// `cause` says which property of a value is at fault, so that it is worth mentioning.
+    /// Describes the values that an expression refers to, for a diagnostic about it. `cause` names the property of a
+    /// value that is at fault, such as being sensitive, which is otherwise not mentioned.
     pub fn describe(&self, expression: &Expression, cause: Option<Cause>) -> Vec<(String, String)> {
         snapshot::describe(Some(self.scope), expression, Locals::Outermost, cause)
     }
 
-    /// The scope.
+    /// The scope that resolves references and functions.
     pub fn scope(&self) -> &'a dyn Scope {
         self.scope
     }
@@ -136,7 +136,7 @@ impl<'a> Evaluation<'a> {
         if evaluator.refused.is_empty() {
             self.diagnostics.extend(evaluator.diagnostics);
         } else {
-            // What else failed may be a consequence.
+            // The other errors may only be consequences of these.
             self.diagnostics.extend(evaluator.refused);
         }
     }
@@ -153,11 +153,12 @@ pub fn constant(expression: &Expression) -> (Value, Diagnostics) {
 pub(crate) struct Evaluator<'a> {
     pub(crate) scope: Option<&'a dyn Scope>,
     pub(crate) reads: ReadLog,
-    /// All are errors, so that their number says whether something failed meanwhile.
+    /// Holds only errors, so comparing lengths shows whether something has failed in between.
     pub(crate) diagnostics: Vec<Diagnostic>,
-    /// Errors about references themselves: not caught by `try`, and hiding all others.
+    /// Invalid references and exceeded limits. `try` does not catch these errors, and they hide all others.
     pub(crate) refused: Vec<Diagnostic>,
-    /// Within how many calls of `try` and `can`: diagnostics are not worth describing there.
+    /// The number of enclosing `try`, `can` and template function calls. Errors inside them are not given a description
+    /// of the values, because it would never be shown.
     attempts: u32,
     template_depth: u32,
     allowance: allowance::Allowance,
@@ -167,7 +168,7 @@ pub(crate) struct Evaluator<'a> {
     elements_handled: usize,
 }
 
-/// A value, and the read that it came from where further steps may still narrow that.
+/// A value and the logged read that produced it, if a following attribute or index can still narrow that read.
 pub(crate) struct Tracked {
     value: Value,
     open: Option<OpenRead>,
@@ -195,7 +196,7 @@ impl<'a> Evaluator<'a> {
         }
     }
 
-    /// Refuses references that cannot be resolved, whichever way evaluation would go.
+    /// Reports every reference that cannot be resolved, even in branches that will not be taken.
     fn check_references(&mut self, expression: &Expression) {
         let mut check = ReferenceCheck::new(self.scope);
         visit_traversals(expression, None, &mut |visit| {
@@ -206,7 +207,7 @@ impl<'a> Evaluator<'a> {
         self.refused.extend(check.errors());
     }
 
-    /// The same for an argument of a generated block, where `locals` has the iterators.
+    /// Like `check_references`, for an argument of a block that `dynamic` generates. `locals` holds the iterators.
     pub(crate) fn check_generated(&mut self, expression: &Expression, locals: Locals<'_>) {
         let Some(scope) = self.scope else { return };
         let mut malformed = ReferenceCheck::new(self.scope);
@@ -241,7 +242,6 @@ impl<'a> Evaluator<'a> {
         })
     }
 
-    /// Evaluates an expression.
     pub(crate) fn evaluate(&mut self, expression: &Expression, locals: Locals<'_>) -> Value {
         self.evaluate_tracked(expression, locals).value
     }
@@ -268,7 +268,7 @@ impl<'a> Evaluator<'a> {
         result
     }
 
-    /// A name of the expression's own; a read, where it stands for a part of something.
+    /// Evaluates a bound name. If it has an origin, this logs a read of that path.
     fn local(&mut self, value: &Value, origin: Option<&Origin>) -> Tracked {
         self.bound_names.used += u64::from(origin.is_none());
         let open = origin.map(|origin| self.reads.open(origin.0.clone()));
@@ -314,7 +314,7 @@ impl<'a> Evaluator<'a> {
         }
     }
 
-    /// Where nothing but constants is admitted a string is taken as it is.
+    /// Evaluates a string of the JSON syntax as a template. If only constants are allowed, it is taken literally.
     fn json_string(&mut self, string: &JsonString, locals: Locals<'_>) -> Tracked {
         if self.scope.is_none() {
             return Value::string(&string.text).into();
@@ -326,7 +326,7 @@ impl<'a> Evaluator<'a> {
         self.evaluate_tracked(&string.template, locals)
     }
 
-    /// Reports an error about an expression, with the values that it saw.
+    /// Reports an error about an expression, with the values that the expression refers to.
     pub(crate) fn fail(&mut self, diagnostic: Diagnostic, about: &Expression, locals: Locals<'_>) {
         let diagnostic = long_messages::shorten(diagnostic);
         let diagnostic = match self.attempts {

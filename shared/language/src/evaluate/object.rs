@@ -16,8 +16,8 @@ impl Evaluator<'_> {
         self.object_in_parts(items, locals).0
     }
 
-    /// Beside the value, where the reads of each attribute are in the log; `None` where it is not known
-    /// which attributes there are.
+    /// Evaluates an object constructor. Also returns the range of the read log that belongs to each attribute, or
+    /// `None` if a key is unknown.
     pub(super) fn object_in_parts(
         &mut self,
         items: &[ObjectItem],
@@ -65,7 +65,7 @@ impl Evaluator<'_> {
         }
     }
 
-    /// Of two members with one name JSON takes neither.
+    /// Reports a duplicate key, which is an error only in the JSON syntax.
     fn refuse_duplicate(&mut self, name: &str, items: &[ObjectItem], item: &ObjectItem) {
         let first = items
             .iter()

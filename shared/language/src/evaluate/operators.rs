@@ -1,4 +1,4 @@
-//! Operators.
+//! Unary and binary operators.
 
 use values::convert::convert;
 use values::{OperationError, Type, Value};

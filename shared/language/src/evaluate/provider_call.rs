@@ -10,7 +10,7 @@ use crate::functions::{ArityError, CallError, check_arity};
 use crate::scope::{ProviderFunction, ProviderFunctionName, ProviderParameter};
 use crate::syntax::ast::{Expression, FunctionCall};
 
-/// What `provider::name::function` names; of a longer name, the last part is the function's.
+/// Parses `provider::name::function`. If there are more parts, the last one is taken as the function's name.
 pub(super) fn provider_function(name: &str) -> Option<ProviderFunctionName<'_>> {
     let (provider, rest) = name.strip_prefix("provider::")?.split_once("::")?;
     let function = rest.rsplit("::").next().unwrap_or(rest);
@@ -95,8 +95,8 @@ impl Evaluator<'_> {
     }
 }
 
-/// The arguments as the function sees them, their marks put aside; `None` where something that is not
-/// known makes the result unknown.
+/// Checks the arguments for nulls and moves their marks into `marks`. Returns `None` if an unknown argument makes the
+/// result unknown.
 fn take_arguments(
     offered: &ProviderFunction,
     mut values: Vec<Value>,

@@ -1,4 +1,4 @@
-//! References that cannot be resolved, whichever way evaluation would go.
+//! Finds references that cannot be resolved, even in branches that will not be taken.
 
 use std::sync::Arc;
 
@@ -7,7 +7,7 @@ use crate::reference::{Reference, Subject};
 use crate::scope::Scope;
 use crate::syntax::ast::Traversal;
 
-/// The check of all references in one expression or body.
+/// Collects the reference errors of one expression or body.
 pub(crate) struct ReferenceCheck<'a> {
     scope: Option<&'a dyn Scope>,
     errors: Vec<(Fault, Diagnostic)>,
@@ -15,9 +15,9 @@ pub(crate) struct ReferenceCheck<'a> {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Fault {
-    /// It is no reference.
+    /// The traversal is not a valid reference.
     Malformed,
-    /// There is no such resource or module, or it has no such part.
+    /// The resource or module does not exist, or has no such attribute.
     NoObject,
     /// There is no such variable, local value, `count` or `each`.
     NoValue,
@@ -38,7 +38,7 @@ impl<'a> ReferenceCheck<'a> {
         if let Some(second) = second {
             let before = self.errors.len();
             self.add_parsed(second);
-            // As in Terraform, a name that is not written has no place.
+            // As in Terraform, an error about an omitted name has no source location.
             self.errors.iter_mut().skip(before).for_each(|(_, error)| error.subject = None);
         }
     }
@@ -59,7 +59,7 @@ impl<'a> ReferenceCheck<'a> {
         }
     }
 
-    /// As in Terraform, values are looked for once all objects are found.
+    /// The errors to report. As in Terraform, `NoValue` errors are reported only if there is no `NoObject` error.
     pub(crate) fn errors(self) -> impl Iterator<Item = Diagnostic> {
         let objects_found = self.errors.iter().all(|(fault, _)| *fault != Fault::NoObject);
         self.errors

@@ -3,7 +3,7 @@
 use super::Evaluator;
 use crate::reads::ReadMark;
 
-/// Counts uses of names that stand for no read of their own: iterators of dynamic blocks, variables of templates, and
+/// Counts uses of bound names that log no read of their own: iterators of dynamic blocks, variables of templates, and
 /// the variables of a `for` over anything but a short, directly referenced collection.
 #[derive(Clone, Copy, Default)]
 pub(super) struct BoundNames {
@@ -21,7 +21,7 @@ impl BoundNames {
     }
 }
 
-/// A point in an evaluation.
+/// The position in the read log, and the counts of bound names, at one moment of an evaluation.
 #[derive(Clone, Copy)]
 pub(crate) struct Checkpoint {
     reads: ReadMark,

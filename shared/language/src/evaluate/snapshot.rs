@@ -1,4 +1,4 @@
-//! What an expression saw, in words for a diagnostic about it.
+//! Describes the values that an expression refers to, for a diagnostic about it.
 
 use std::fmt::Write as _;
 
@@ -12,8 +12,8 @@ use crate::scope::Scope;
 use crate::syntax::ast::{Expression, Traversal, TraversalStep};
 use crate::syntax::quote;
 
-/// References in the expression with statements about their values, sorted. Confidential values
-/// are named only where `cause` says that they are the point.
+/// Returns each reference in the expression with a statement about its value, sorted. A sensitive or ephemeral value is
+/// mentioned only if `cause` says that this property is the problem.
 pub(super) fn describe(
     scope: Option<&dyn Scope>,
     expression: &Expression,
@@ -35,7 +35,7 @@ pub(super) fn describe(
     statements
 }
 
-/// The value of as much of a traversal as has one.
+/// The text and value of the longest prefix of a traversal that can be evaluated.
 fn longest_prefix(
     scope: Option<&dyn Scope>,
     traversal: &std::sync::Arc<Traversal>,
@@ -112,8 +112,8 @@ fn statement(value: &Value, cause: Option<Cause>) -> Option<String> {
     })
 }
 
-/// One line about a known value. Never shows what a collection holds, since that may be sensitive
-/// on its own.
+/// Summarizes a known value in one line. It never shows a collection's elements, because they may be sensitive even if
+/// the collection is not.
 fn summary(value: &Value) -> String {
     let counted = |count: usize| {
         let name = value.ty().friendly_name();
@@ -145,7 +145,7 @@ fn summary(value: &Value) -> String {
     }
 }
 
-/// Ten significant digits at most.
+/// Formats a number with at most ten significant digits.
 fn short_number(number: &values::Number) -> String {
     let text = number.to_string();
     if text.bytes().filter(u8::is_ascii_digit).count() <= 10 {

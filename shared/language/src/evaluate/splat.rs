@@ -41,10 +41,9 @@ impl Evaluator<'_> {
             return Value::dynamic().with_marks(source.marks());
         }
         let marks = source.marks();
-        // One value alone counts as a sequence of one; if it may be null, it is not known of how
-        // many.
+        // A single value counts as a sequence of one element. If it may turn out to be null, the length is unknown.
         let maybe_absent = !is_sequence && !source.is_known() && !source.is_definitely_not_null();
-        // Of a value alone the steps after the sign go on where it was read.
+        // For a single value, the steps after `[*]` extend the path of the value's own read.
         let alone = open.filter(|_| !is_sequence && source.is_known());
         let alone = alone.and_then(|open| self.reads.keys_alone(open).cloned());
         let alone = alone.map(|read| Origin(Read { extent: Extent::Value, ..read }));
@@ -122,7 +121,7 @@ impl Evaluator<'_> {
         self.evaluate(&node.each, Locals::Within(&frame))
     }
 
-    /// The type of the result, from the type of the source alone.
+    /// Derives the type of the result from the type of the source.
     fn splat_type(&mut self, node: &Splat, source: &Type, locals: Locals<'_>) -> Type {
         match source {
             Type::List(element) | Type::Set(element) => {

@@ -8,7 +8,7 @@ use super::{Evaluator, Locals};
 use crate::diagnostics::Diagnostic;
 use crate::syntax::ast::{Expression, Template, TemplateFor, TemplatePart};
 
-/// The longest prefix that is kept of a text whose end is unknown.
+/// The longest known prefix, in bytes, that is kept as a refinement of an unknown string.
 const LONGEST_PREFIX: usize = 128;
 
 impl Evaluator<'_> {

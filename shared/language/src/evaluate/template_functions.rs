@@ -1,4 +1,4 @@
-//! `templatefile` and `templatestring`: templates that see given variables only.
+//! `templatefile` and `templatestring`, whose templates can see only the variables passed to them.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -171,7 +171,7 @@ impl Evaluator<'_> {
         }
         if self.has_failed_since(start) {
             let errors: Diagnostics = self.diagnostics.split_off(start).into_iter().collect();
-            // Only the outermost template adds its place, so that the message does not grow with the depth.
+            // Only the outermost template adds its location, so that the message does not grow with the depth.
             let inner =
                 errors.iter().find(|error| error.is_error()).filter(|_| self.template_depth > 0);
             return Err(other(match inner {
@@ -193,7 +193,7 @@ fn parse(
     if errors.has_errors() { Err(errors) } else { Ok(template) }
 }
 
-/// An error as text, as a function's error has to be.
+/// Formats the first error as one string, because a function's error can only be a message.
 fn first_error(scope: &dyn Scope, errors: &Diagnostics) -> String {
     let Some(first) = errors.iter().find(|error| error.is_error()) else {
         return "no diagnostics".into();
@@ -209,14 +209,14 @@ fn first_error(scope: &dyn Scope, errors: &Diagnostics) -> String {
     }
 }
 
-/// The cause in the error of a failed call.
+/// Strips `Call to function "name" failed: ` from an error's detail.
 fn without_call_prefix(detail: &str) -> &str {
     let cause =
         detail.strip_prefix("Call to function ").and_then(|rest| rest.split_once(" failed: "));
     cause.map_or(detail, |(_, cause)| cause).trim_end_matches('.')
 }
 
-/// Refuses what looks like a template written in place, which needs no function.
+/// Requires the first argument of `templatestring` to be a reference. A literal template does not need the function.
 fn check_template_argument(expression: &Expression) -> Result<()> {
     let detail = match &expression.kind {
         ExpressionKind::TemplateWrap(_) => {

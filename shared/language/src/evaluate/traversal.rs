@@ -1,4 +1,4 @@
-//! Static steps, from a name or from another expression.
+//! Evaluates traversals: attribute and constant index steps that start from a name or from another expression.
 
 use std::sync::Arc;
 
@@ -12,10 +12,10 @@ use crate::reference::did_you_mean;
 use crate::source::Span;
 use crate::syntax::ast::{Expression, IndexKey, RelativeTraversal, Traversal, TraversalStep};
 
-/// What static steps lead to from a value.
+/// Applies attribute and index steps to a value.
 ///
 /// # Errors
-/// Where a step leads nowhere.
+/// If an attribute or element does not exist, or a step is a splat.
 pub fn follow(value: &Value, steps: &[TraversalStep]) -> Result<Value, Box<Diagnostic>> {
     steps.iter().try_fold(value.clone(), |value, step| match step {
         TraversalStep::Attribute { name, span } => index::attribute(&value, name, *span),

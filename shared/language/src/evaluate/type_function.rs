@@ -1,4 +1,4 @@
-//! `type`, which the console alone has.
+//! The function `type`, which exists only in the console.
 
 use std::fmt::Write as _;
 
@@ -9,16 +9,16 @@ use super::{Evaluator, Locals};
 use crate::diagnostics::Diagnostic;
 use crate::syntax::ast::{Expression, ExpressionKind, FunctionCall, with_stack};
 
-/// What the console shows.
+/// The result of one line of the console.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ConsoleResult {
-    /// A value.
+    /// The value of an ordinary expression.
     Value(Value),
-    /// The text that `type` gives, shown without quotes.
+    /// The result of a call of `type`, which is shown without quotes.
     Type(String),
 }
 
-/// Evaluates a line of the console; `None` where it failed.
+/// Evaluates a line of the console. Returns `None` after an error.
 pub(super) fn console(
     evaluator: &mut Evaluator<'_>,
     expression: &Expression,
@@ -77,7 +77,7 @@ fn mentions_type(expression: &Expression) -> bool {
     found
 }
 
-/// A type over several lines, as the console shows it.
+/// Formats a type over several lines, as the console shows it.
 pub fn type_text(ty: &Type) -> String {
     let mut text = String::new();
     write_type(ty, 0, &mut text);

@@ -1,4 +1,4 @@
-//! A disk of which only some directories can be read.
+//! Restricts reading to certain directories.
 
 use super::{DirectoryEntry, Disk, FileKind, FileSystem};
 use std::io;

@@ -1,4 +1,4 @@
-//! Equals signs and comments of neighbouring lines stand below each other.
+//! Aligns the equals signs and trailing comments of consecutive lines.
 
 use super::lines::Line;
 use super::pieces::{Piece, columns};
@@ -10,8 +10,7 @@ pub(super) fn align(pieces: &mut [Piece<'_>], lines: &[Line]) {
     align_one(pieces, lines, |line| (line.lead.start..line.assign.end, line.comment.clone()));
 }
 
-/// Puts a cell one space behind the longest of what stands before it in a run of lines that all
-/// have it.
+/// Aligns one cell in each run of consecutive lines that have it, one space after the widest text before it.
 fn align_one(
     pieces: &mut [Piece<'_>],
     lines: &[Line],

@@ -1,4 +1,4 @@
-//! The spaces at the beginning of lines.
+//! Indents lines.
 
 use super::lines::{Line, change};
 use super::pieces::Piece;
@@ -6,8 +6,7 @@ use crate::syntax::token::TokenKind;
 
 const STEP: usize = 2;
 
-/// Indents by brackets. A line that opens several opens one level, which ends when as many are
-/// closed again.
+/// Indents by bracket depth. A line that opens several brackets adds one level, which ends when all of them are closed.
 pub(super) fn set(pieces: &mut [Piece<'_>], lines: &[Line]) {
     let mut levels: Vec<usize> = Vec::new();
     for line in lines {
@@ -16,7 +15,7 @@ pub(super) fn set(pieces: &mut [Piece<'_>], lines: &[Line]) {
             pieces[line.lead.start].spaces = 0;
             continue;
         }
-        // What a heredoc holds is not laid out.
+        // Brackets inside a heredoc do not affect indentation.
         let lead = &pieces[line.lead.clone()];
         let heredoc = lead.iter().position(|piece| piece.kind == TokenKind::OpenHeredoc);
         let net =

@@ -1,4 +1,4 @@
-//! Lines and their cells.
+//! Splits a file into lines, and each line into cells: the columns that are aligned.
 
 use super::pieces::Piece;
 use crate::syntax::token::TokenKind;
@@ -7,15 +7,15 @@ use std::ops::Range;
 /// A line, as ranges of pieces. A heredoc belongs to the line that it begins on.
 #[derive(Debug)]
 pub(super) struct Line {
-    /// All that belongs to no other cell.
+    /// Everything before the other two cells.
     pub(super) lead: Range<usize>,
-    /// From an equals sign on, where brackets that open behind it are closed on the same line.
+    /// The equals sign and the value. Empty if the value opens a bracket that is not closed on this line.
     pub(super) assign: Range<usize>,
-    /// A comment at the end of a line that has something before it.
+    /// A trailing comment. A comment that is alone on its line belongs to `lead`.
     pub(super) comment: Range<usize>,
 }
 
-/// The lines of a file; the end of the file belongs to none.
+/// Splits the pieces into lines, leaving out the end-of-file token.
 pub(super) fn of(pieces: &[Piece<'_>]) -> Vec<Line> {
     let end = match pieces.last() {
         Some(last) if last.kind == TokenKind::EndOfFile => pieces.len() - 1,
@@ -44,7 +44,7 @@ fn line(pieces: &[Piece<'_>], whole: Range<usize>) -> Line {
     Line { lead: whole.start..assign.start, assign, comment }
 }
 
-/// How many more brackets are open at the end than at the beginning.
+/// The number of brackets that the pieces open, minus the number that they close.
 pub(super) fn change(pieces: &[Piece<'_>]) -> isize {
     pieces.iter().map(Piece::bracket_change).sum()
 }

@@ -1,7 +1,7 @@
-//! The canonical layout of configuration files: what `plumb fmt` writes.
+//! Formats configuration files for `plumb fmt`.
 //!
-//! Layout changes blanks alone. Before it, a few old spellings are rewritten ([`rewriting`]):
-//! labels get quotes, `"${x}"` becomes `x`, and types such as `"list"` or `map` become whole ones.
+//! First, [`rewriting`] updates legacy syntax: labels get quotes, `"${x}"` becomes `x`, and types such as `"list"` or
+//! `map` get an element type. The layout after that changes only whitespace.
 
 mod cells;
 mod indentation;
@@ -15,13 +15,14 @@ use crate::source::{FileId, Sources, Span};
 use crate::syntax::{parse_body, tokens_with_comments};
 use pieces::Piece;
 
-/// The most spaces that layout writes: they grow with lines times levels, and with lines times the longest name.
+/// The limit on spaces in the output. Indentation grows with lines times depth, and alignment with lines times the
+/// longest name.
 const MOST_SPACES: usize = 256 << 20;
 
-/// The text of a file in canonical layout.
+/// Returns the file's text in canonical format.
 ///
 /// # Errors
-/// The file's syntax errors: what cannot be parsed is not touched. Or that the text would be far too long.
+/// If the file has syntax errors, or the result would be too large.
 pub fn format(sources: &Sources, file: FileId) -> Result<Vec<u8>, Diagnostics> {
     let text = sources.text(file);
     let (body, diagnostics) = parse_body(sources, file);
@@ -42,12 +43,12 @@ pub fn format(sources: &Sources, file: FileId) -> Result<Vec<u8>, Diagnostics> {
     let result = lay_out(rewritten)?;
     match parses(&result) {
         true => Ok(result),
-        // An interpolation over several lines may mean nothing without its quotes.
+        // A multi-line interpolation may no longer parse without its quotes.
         false => lay_out(pieces),
     }
 }
 
-/// A text that stands in no file, in canonical layout; no spelling is changed.
+/// Formats the whitespace of a text that is not in a file. Legacy syntax is not rewritten.
 pub(crate) fn lay_out_text(text: &[u8]) -> Vec<u8> {
     let file = Sources::new().add("", text);
     pieces::write(&spaced(pieces::of(text, &tokens_with_comments(text, file))))

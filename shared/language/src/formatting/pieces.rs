@@ -1,4 +1,4 @@
-//! Tokens with the blanks before them: what layout works on.
+//! The formatter's unit of work: a token and the spaces before it.
 
 use crate::source::graphemes;
 use crate::syntax::token::{Token, TokenKind};
@@ -17,7 +17,7 @@ impl<'t> Piece<'t> {
         Piece { kind, text: text.into(), spaces: 0 }
     }
 
-    /// Whether a line ends with it.
+    /// Whether this is a newline, or a comment that includes one.
     pub(super) fn ends_line(&self) -> bool {
         match self.kind {
             TokenKind::Newline => true,
@@ -26,7 +26,7 @@ impl<'t> Piece<'t> {
         }
     }
 
-    /// How many more brackets are open after it than before it.
+    /// 1 for an opening bracket, -1 for a closing one, and otherwise 0.
     pub(super) fn bracket_change(&self) -> isize {
         use TokenKind::*;
         match self.kind {
@@ -37,7 +37,7 @@ impl<'t> Piece<'t> {
     }
 }
 
-/// One piece for each token; what stands between two tokens, tabs too, counts as spaces.
+/// Makes one piece for each token. Every byte between two tokens, even a tab, counts as one space.
 pub(super) fn of<'t>(text: &'t [u8], tokens: &[Token]) -> Vec<Piece<'t>> {
     let mut before = 0;
     let piece = |token: &Token| {
@@ -50,7 +50,7 @@ pub(super) fn of<'t>(text: &'t [u8], tokens: &[Token]) -> Vec<Piece<'t>> {
     tokens.iter().map(piece).collect()
 }
 
-/// How wide pieces are on one line, with the spaces before them.
+/// The width of the pieces on one line, including the spaces before them.
 pub(super) fn columns(pieces: &[Piece<'_>]) -> usize {
     pieces.iter().map(|piece| piece.spaces + graphemes(&piece.text)).sum()
 }

@@ -1,4 +1,4 @@
-//! Old spellings and their replacements.
+//! Rewrites legacy syntax.
 
 use super::pieces::Piece;
 use crate::source::Span;
@@ -7,17 +7,17 @@ use crate::syntax::escape_literal;
 use crate::syntax::token::TokenKind;
 use std::sync::Arc;
 
-/// One part of a file that may be spelled anew.
+/// A part of a file that may need rewriting.
 #[derive(Debug)]
 pub(super) struct Rewrite {
-    /// The tokens that begin in it.
+    /// The rewrite applies to the tokens that start in this span.
     span: Span,
     to: Spelling,
 }
 
 #[derive(Debug)]
 enum Spelling {
-    /// Labels in quotes, without comments between them.
+    /// A block's labels. They are rewritten in quotes, and comments between them are dropped.
     Labels(Vec<Arc<str>>),
     /// The type of a variable.
     Type,
@@ -25,7 +25,7 @@ enum Spelling {
     Value,
 }
 
-/// What there may be to rewrite, in source order.
+/// Finds the candidates for rewriting, in source order.
 pub(super) fn of(body: &Body) -> Vec<Rewrite> {
     let mut rewrites = Vec::new();
     collect(body, &[], &mut rewrites);
@@ -33,7 +33,7 @@ pub(super) fn of(body: &Body) -> Vec<Rewrite> {
     rewrites
 }
 
-/// `within` are the types of the blocks around the body, as far as they matter.
+/// `within` holds the type of the enclosing block if that is at the top level. Deeper blocks get two empty names.
 fn collect(body: &Body, within: &[&str], rewrites: &mut Vec<Rewrite>) {
     for attribute in &body.attributes {
         let to = match within == ["variable"] && &*attribute.name == "type" {
@@ -59,9 +59,9 @@ fn labels(block: &Block) -> Option<Rewrite> {
     Some(Rewrite { span, to: Spelling::Labels(texts) })
 }
 
-/// The pieces with all rewrites done; `None` where there is nothing to do.
+/// Applies the rewrites. Returns `None` if none of them changes anything.
 pub(super) fn apply<'t>(pieces: &[Piece<'t>], rewrites: &[Rewrite]) -> Option<Vec<Piece<'t>>> {
-    // Pieces are contiguous but for the spaces before them, so that their places follow.
+    // Only spaces separate the pieces, so their source offsets can be computed from their lengths.
     let mut starts = Vec::with_capacity(pieces.len());
     let mut at = 0;
     for piece in pieces {
@@ -108,7 +108,8 @@ fn quoted_labels<'t>(old: &[Piece<'t>], texts: &[Arc<str>]) -> Option<Vec<Piece<
     (!same).then_some(new)
 }
 
-/// A type without its element type, or in quotes, as configuration of long ago has it.
+/// Updates a legacy type that is quoted or lacks its element type: `"list"` becomes `list(string)`, and `map` becomes
+/// `map(any)`.
 fn whole_type<'t>(old: &[Piece<'t>]) -> Option<Vec<Piece<'t>>> {
     use TokenKind::*;
     let (word, element) = match old {
@@ -133,7 +134,7 @@ fn whole_type<'t>(old: &[Piece<'t>]) -> Option<Vec<Piece<'t>>> {
     }
 }
 
-/// What `"${…}"` holds, where that is an expression alone.
+/// Unwraps `"${x}"` to `x`, if the string consists of exactly one interpolation.
 fn unwrapped<'t>(old: &[Piece<'t>]) -> Option<Vec<Piece<'t>>> {
     use TokenKind::*;
     let [open, start, inside @ .., end, close] = old else { return None };
@@ -159,8 +160,8 @@ fn unwrapped<'t>(old: &[Piece<'t>]) -> Option<Vec<Piece<'t>>> {
     Some(wrapped)
 }
 
-/// Whether what stands between the first opening and the last closing of a sequence belongs to
-/// one. Strings within may hold anything.
+/// Whether the pieces between the first `${` and the last `}` are one interpolation, unlike in `"${a}-${b}"`. Nested
+/// strings may contain anything.
 fn is_one_sequence(inside: &[Piece<'_>]) -> bool {
     let mut quotes = 0_isize;
     inside.iter().all(|piece| {

@@ -1,4 +1,4 @@
-//! The space between two tokens of a cell: one or none.
+//! Decides whether two neighbouring tokens in a cell have a space between them.
 
 use super::lines::Line;
 use super::pieces::Piece;
@@ -22,7 +22,7 @@ fn within(pieces: &mut [Piece<'_>], cell: Range<usize>) {
     }
 }
 
-/// Whether there is a space between `subject` and `after`; `before` is what stands before the two.
+/// Whether a space belongs between `subject` and `after`. `before` is the token before `subject`.
 fn is_wanted(before: Option<TokenKind>, subject: &Piece<'_>, after: &Piece<'_>) -> bool {
     use TokenKind::*;
     let is_text = |kind| matches!(kind, QuotedLiteral | StringLiteral);
@@ -34,10 +34,10 @@ fn is_wanted(before: Option<TokenKind>, subject: &Piece<'_>, after: &Piece<'_>) 
         (Dot, _) | (_, Dot) => false,
         (_, Comma | Ellipsis) => false,
         (Comma, _) => true,
-        // Templates are as they are.
+        // The text of templates is left unchanged.
         (OpenQuote | OpenHeredoc, _) | (_, CloseQuote | CloseHeredoc) => false,
         (subject, after) if is_text(subject) || is_text(after) => false,
-        // `for x in [a]`: not an index of something called "in".
+        // In `for x in [a]`, `in [a]` is not an index expression.
         (Identifier, _) if &*subject.text == b"in" && before == Some(Identifier) => true,
         (
             Identifier | Number | CloseBrace | CloseBracket | CloseParen | SequenceEnd,
@@ -54,7 +54,7 @@ fn is_wanted(before: Option<TokenKind>, subject: &Piece<'_>, after: &Piece<'_>) 
     }
 }
 
-/// Whether a number and a dot before it would become one number with it: `a.0. 1`, `a.0. e5`.
+/// Whether `text` would merge with a preceding number and dot into one number, as in `a.0. 1` or `a.0. e5`.
 fn continues_number(text: &[u8]) -> bool {
     matches!(
         text,
@@ -62,7 +62,7 @@ fn continues_number(text: &[u8]) -> bool {
     )
 }
 
-/// Whether a minus after it is a sign and not an operator.
+/// Whether a minus after this token is a sign rather than a subtraction.
 fn expects_operand(before: TokenKind) -> bool {
     use TokenKind::*;
     matches!(

@@ -1,28 +1,29 @@
-//! Typed access to arguments that have passed the calling rules, and the limits of results.
+//! Typed access to function arguments that have already been checked against the parameters, and size limits for
+//! results.
 
 use super::call::CallError;
 use values::quote::quoted;
 use values::{Marks, Number, Value};
 
-/// The longest string that a function makes, in bytes. Beyond it lies a mistake (a width, a
-/// repetition), and memory that the process does not have.
+/// The longest string that a function may return, in bytes. A longer one is almost certainly a mistake, such as a huge
+/// width, and could exhaust memory.
 pub(super) const LONGEST_STRING: usize = 64 << 20;
-/// The most elements that a function makes out of fewer.
+/// The most elements that a function may generate from smaller arguments.
 pub(super) const MOST_ELEMENTS: usize = 1 << 20;
 
-/// The string at a position; empty where the calling rules were not kept.
+/// The string argument at `index`. It is empty if the argument is not a known string, which the parameter checks
+/// normally rule out.
 pub(super) fn text(arguments: &[Value], index: usize) -> &str {
     arguments.get(index).and_then(Value::as_str).unwrap_or_default()
 }
 
-/// The number at a position.
 pub(super) fn number(arguments: &[Value], index: usize) -> Result<&Number, CallError> {
     let found = arguments.get(index).and_then(Value::as_number);
     found.ok_or_else(|| CallError::argument(index, "a number is required"))
 }
 
-/// The number at a position, as an integer of machine size. The error is of the call as a whole:
-/// `.at(index)` makes it the argument's.
+/// The argument at `index` as an `i64`. An out-of-range error is about the whole call; use `.at(index)` to attribute it
+/// to the argument.
 pub(super) fn integer(arguments: &[Value], index: usize) -> Result<i64, CallError> {
     number(arguments, index)?.to_i64().ok_or_else(|| {
         CallError::other(format!(
@@ -33,12 +34,12 @@ pub(super) fn integer(arguments: &[Value], index: usize) -> Result<i64, CallErro
     })
 }
 
-/// The elements of the list, set or tuple at a position; none where it is null or unknown.
+/// The elements of the list, set or tuple at `index`. Empty if it is null or unknown.
 pub(super) fn elements(arguments: &[Value], index: usize) -> &[Value] {
     arguments.get(index).and_then(Value::as_slice).unwrap_or_default()
 }
 
-/// Whether a result of so many bytes may be made.
+/// Fails if a string result of this length would exceed the limit.
 pub(super) fn check_length(bytes: usize) -> Result<(), CallError> {
     match bytes > LONGEST_STRING {
         true => Err(CallError::other(format!(
@@ -48,7 +49,7 @@ pub(super) fn check_length(bytes: usize) -> Result<(), CallError> {
     }
 }
 
-/// Whether a result of so many elements may be made.
+/// Fails if a result with this many elements would exceed the limit.
 pub(super) fn check_count(count: usize) -> Result<(), CallError> {
     match count > MOST_ELEMENTS {
         true => Err(CallError::other(format!(
@@ -58,12 +59,12 @@ pub(super) fn check_count(count: usize) -> Result<(), CallError> {
     }
 }
 
-/// A string in quotes, unless its marks forbid to show it.
+/// Quotes a string for an error message, or returns a placeholder if it is sensitive or ephemeral.
 pub(super) fn quoted_unless_marked(text: &str, marks: Marks) -> String {
     hidden(marks).map_or_else(|| quoted(text), str::to_owned)
 }
 
-/// What stands for a value that must not be shown; `None` where it may be.
+/// The placeholder for a sensitive or ephemeral value, or `None` if the value may be shown.
 pub(super) fn hidden(marks: Marks) -> Option<&'static str> {
     match (marks.is_ephemeral(), marks.is_sensitive()) {
         (true, true) => Some("(ephemeral sensitive value)"),
@@ -74,7 +75,7 @@ pub(super) fn hidden(marks: Marks) -> Option<&'static str> {
 }
 
 impl CallError {
-    /// The same error, of one argument.
+    /// Attributes an error about the whole call to the argument at `index`.
     pub(super) fn at(self, index: usize) -> CallError {
         match self {
             CallError::Other { message } => CallError::Argument { index, message },
@@ -83,7 +84,7 @@ impl CallError {
     }
 }
 
-/// Whether two values are equal as `==` sees it; `None` while that is not known.
+/// Compares two values as `==` does. Returns `None` if the result is unknown.
 pub(super) fn equal(a: &Value, b: &Value) -> Option<bool> {
     a.equals(b).as_bool()
 }

@@ -1,21 +1,21 @@
-//! What a function is, and how one is called: the rules that hold for all of them.
+//! The definition of a built-in function, and the calling rules that all of them share.
 
 use super::FunctionContext;
 use super::arguments::check_length;
 use values::convert::convert;
 use values::{Marks, Type, Value};
 
-/// A function of the language: its signature, and what it does.
+/// A built-in function: its signature and its implementation.
 pub struct Function {
-    /// Its name, without the `core::` prefix.
+    /// The name, without the `core::` prefix.
     pub name: &'static str,
-    /// What it does, for `metadata functions` and editors.
+    /// A description for `plumb metadata functions` and editors.
     pub description: &'static str,
-    /// The parameters that every call must fill.
+    /// The required parameters.
     pub parameters: &'static [Parameter],
-    /// The parameter that takes all further arguments, if there may be any.
+    /// The parameter that takes all further arguments, if the function is variadic.
     pub variadic: Option<&'static Parameter>,
-    /// The type of its result as far as it is fixed: what `metadata functions` shows.
+    /// The declared return type, which `plumb metadata functions` shows. A call may return a more specific type.
     pub returns: ParameterType,
     result_type: Option<ResultType>,
     maybe_null: bool,
@@ -23,27 +23,27 @@ pub struct Function {
     body: Body,
 }
 
-/// The type of a function's result, given its arguments.
+/// Computes the type of a function's result from its arguments.
 type ResultType = fn(&[Value]) -> Result<Type, CallError>;
 
 /// One parameter of a function.
 pub struct Parameter {
-    /// Its name, as messages have it.
+    /// The name, as shown in error messages.
     pub name: &'static str,
-    /// What arguments are converted to.
+    /// The type that arguments are converted to.
     pub ty: ParameterType,
-    /// Whether null is an argument like any other; otherwise it is refused.
+    /// Whether null is accepted. Otherwise it is an error.
     pub allow_null: bool,
-    /// Whether the function sees unknown arguments; otherwise they make the result unknown.
+    /// Whether the implementation receives unknown arguments. Otherwise they make the result unknown.
     pub allow_unknown: bool,
-    /// Whether the function sees arguments whose type is not known; otherwise they make the type of
-    /// the result unknown.
+    /// Whether the implementation receives arguments of unknown type. Otherwise they make the result's type unknown.
     pub allow_dynamic: bool,
-    /// Whether the function sees marks; otherwise they are taken off and put onto the result.
+    /// Whether the implementation receives marked arguments. Otherwise the marks are moved to the result.
     pub allow_marked: bool,
-    /// Whether the marks of an argument that the function would see are on an unknown result, too.
+    /// With `allow_marked`: whether the argument's marks are copied to the result if an unknown argument skips the
+    /// implementation.
     pub keep_marks: bool,
-    /// What it is for; empty where the name says it.
+    /// A description of the parameter. Empty if the name says enough.
     pub description: &'static str,
 }
 
@@ -78,7 +78,7 @@ pub enum ParameterType {
     MapOfListOfString,
 }
 
-/// Why a call failed, in Terraform's words and without the full stop: the caller puts them into a
+/// Why a call failed. The message uses Terraform's wording and has no full stop, because the caller puts it into a
 /// diagnostic.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
@@ -87,13 +87,13 @@ pub enum CallError {
     Argument {
         /// Position of the argument in the call.
         index: usize,
-        /// What is wrong with it.
+        /// Why the argument is invalid.
         message: String,
     },
     /// The call as a whole failed: "Call to function NAME failed: MESSAGE."
     #[error("{message}")]
     Other {
-        /// What went wrong.
+        /// Why the call failed.
         message: String,
     },
 }
@@ -101,17 +101,17 @@ pub enum CallError {
 /// A call has too few or too many arguments.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ArityError {
-    /// Parameters are left without an argument.
+    /// A required argument is missing.
     #[error(
         "Function {function:?} expects{} {required} argument(s). Missing value for {missing:?}.",
         if *.variadic { " at least" } else { "" }
     )]
     NotEnough {
-        /// The function, as the call names it.
+        /// The function's name, as written in the call.
         function: String,
-        /// How many it needs.
+        /// The number of required arguments.
         required: usize,
-        /// Whether it takes more than it needs.
+        /// Whether the function accepts further arguments.
         variadic: bool,
         /// The first parameter without an argument.
         missing: String,
@@ -119,9 +119,9 @@ pub enum ArityError {
     /// There are more arguments than parameters.
     #[error("Function {function:?} expects only {allowed} argument(s).")]
     TooMany {
-        /// The function, as the call names it.
+        /// The function's name, as written in the call.
         function: String,
-        /// How many it takes; also the position of the first argument that is too many.
+        /// The number of parameters, which is also the index of the first extra argument.
         allowed: usize,
     },
 }
@@ -130,7 +130,7 @@ pub(super) type Implementation =
     fn(&FunctionContext<'_>, &[Value], &Type) -> Result<Value, CallError>;
 
 enum Body {
-    /// Computes the result from arguments that obey the parameters, and the result's type.
+    /// Computes the result from the checked arguments and the result's type.
     Native(Implementation),
     /// Works on expressions rather than on values: see [`Function::is_special`].
     Special,
@@ -180,25 +180,25 @@ impl Function {
         self.variadic = Some(parameter);
         self
     }
-    /// The type of the result follows from the arguments (which may be unknown) as this says.
+    /// Computes the result's type from the arguments, which may be unknown.
     pub(super) const fn typed_by(mut self, result_type: ResultType) -> Function {
         self.result_type = Some(result_type);
         self
     }
-    /// The result may be null, so an unknown one is not refined.
+    /// Declares that the result may be null, so an unknown result is not refined as non-null.
     pub(super) const fn maybe_null(mut self) -> Function {
         self.maybe_null = true;
         self
     }
-    /// Gives another result at every call, and hence an unknown one while planning.
+    /// Declares that every call returns a different result, which is therefore unknown while planning.
     pub(super) const fn unpredictable(mut self) -> Function {
         self.unpredictable = true;
         self
     }
 
-    /// Whether the evaluator implements it, because it needs expressions, templates or references
-    /// rather than values: `try`, `can`, `templatefile`, `templatestring` and `type`. These have a
-    /// signature here, and [`Function::call`] refuses them.
+    /// Whether the evaluator implements the function, because it needs expressions, templates or references rather than
+    /// values: `try`, `can`, `convert`, `templatefile`, `templatestring` and `type`. These have only a signature here,
+    /// and [`Function::call`] returns an error for them.
     pub fn is_special(&self) -> bool {
         matches!(self.body, Body::Special)
     }
@@ -206,26 +206,25 @@ impl Function {
     pub(crate) fn is_repeatable(&self) -> bool {
         !self.unpredictable && !self.name.starts_with("file") && !self.name.starts_with("template")
     }
-    /// The parameter that the argument at a position fills; `None` beyond the last one.
+    /// The parameter for the argument at `index`, or `None` if the function does not take that many.
     pub fn parameter(&self, index: usize) -> Option<&'static Parameter> {
         self.parameters.get(index).or(self.variadic)
     }
-    /// Whether a call with so many arguments can be made; `called_as` is its name in the call.
+    /// Checks the number of arguments. `called_as` is the function's name as written in the call.
     ///
     /// # Errors
-    /// With Terraform's text where it cannot.
+    /// If there are too few or too many, with Terraform's message.
     pub fn check_arity(&self, called_as: &str, arguments: usize) -> Result<(), ArityError> {
         let names: Vec<&str> = self.parameters.iter().map(|parameter| parameter.name).collect();
         check_arity(called_as, arguments, &names, self.variadic.is_some())
     }
 
-    /// Calls the function. Arguments are converted to the types of the parameters; null is refused,
-    /// unknown arguments make the result unknown and marks travel to the result, but for parameters
-    /// that say otherwise.
+    /// Calls the function. Arguments are converted to the parameters' types. Unless a parameter says otherwise, null is
+    /// an error, an unknown argument makes the result unknown, and marks move to the result.
     ///
     /// # Errors
-    /// Where an argument is refused or the function fails. The number of arguments is the caller's
-    /// to check ([`Function::check_arity`]): a wrong one fails here too, less nicely.
+    /// If an argument is invalid or the function fails. A wrong number of arguments fails too, but
+    /// [`Function::check_arity`] gives a better error for that, so call it first.
     pub fn call(
         &self,
         context: &FunctionContext<'_>,
@@ -253,7 +252,7 @@ impl Function {
                 marks = marks | argument.deep_marks();
                 *argument = argument.unmark_deep();
             }
-            // After an argument of unknown type, nothing more is said about the others.
+            // After an argument of unknown type, later arguments are not checked for null.
             if !dynamic {
                 if argument.is_null() && !parameter.allow_null {
                     return Err(CallError::argument(index, "argument must not be null"));
@@ -287,7 +286,8 @@ impl Function {
         Ok(result.with_marks(marks))
     }
 
-    /// Refuses a long text that has grown: each encoding of an encoding is longer. A file is as long as it is.
+    /// Rejects a string result that is over the length limit and longer than the arguments, as repeated encoding can
+    /// produce. File functions are exempt, because a file may have any size.
     fn bounded(&self, result: Value, arguments: &[Value]) -> Result<Value, CallError> {
         let length = |value: &Value| value.as_str().map_or(0, str::len);
         if !self.name.starts_with("file") && length(&result) > arguments.iter().map(length).sum() {
@@ -297,7 +297,7 @@ impl Function {
     }
 }
 
-/// Whether a function with parameters of these names can be called with so many arguments.
+/// Checks the number of arguments against the names of the required parameters.
 pub(crate) fn check_arity(
     called_as: &str,
     arguments: usize,
@@ -360,7 +360,7 @@ impl Parameter {
         self.allow_marked = true;
         self
     }
-    /// As `marked`, and nothing is disclosed by not being known yet.
+    /// Like `marked`, but an unknown result also gets the argument's marks.
     pub(super) const fn marked_even_unknown(mut self) -> Parameter {
         self.keep_marks = true;
         self.marked()
@@ -368,7 +368,7 @@ impl Parameter {
 }
 
 impl ParameterType {
-    /// The type itself.
+    /// The corresponding type constraint.
     pub fn ty(self) -> Type {
         match self {
             ParameterType::Any => Type::Dynamic,
@@ -404,7 +404,7 @@ impl CallError {
 }
 
 impl ArityError {
-    /// The diagnostic's summary; the text of the error is its detail.
+    /// The summary for a diagnostic. The error's own text is the detail.
     pub fn summary(&self) -> &'static str {
         match self {
             ArityError::NotEnough { .. } => "Not enough function arguments",

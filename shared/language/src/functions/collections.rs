@@ -1,4 +1,4 @@
-//! Functions over collections of any kind: counting, searching, choosing.
+//! Functions that count, search or select in collections.
 
 use super::FunctionContext;
 use super::arguments::{elements, equal, integer, number, quoted_unless_marked, text};

@@ -1,4 +1,4 @@
-//! Explicit conversion to a type, and sensitivity.
+//! Functions that convert a value's type, or that deal with its sensitive and ephemeral marks.
 
 use super::call::{CallError, Function, Parameter, ParameterType};
 use values::convert::{Safety, conversion_exists, convert};
@@ -80,7 +80,7 @@ fn refusal(got: &Type, want: &Type) -> CallError {
     CallError::argument(0, format!("cannot convert {got} to {want}"))
 }
 
-/// The type of the result, if values of the argument's type convert at all.
+/// Returns `want` if the value's type has a conversion to it.
 fn convertible(value: &Value, want: Type) -> Result<Type, CallError> {
     let got = value.ty();
     match conversion_exists(&got, &want, Safety::Unsafe) {

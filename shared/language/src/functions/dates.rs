@@ -1,4 +1,4 @@
-//! Functions over points in time, which are strings as of RFC 3339.
+//! Date and time functions. Timestamps are RFC 3339 strings.
 
 use super::FunctionContext;
 use super::arguments::text;
@@ -63,7 +63,7 @@ struct Time {
     offset: i64,
 }
 
-/// A time by the calendar and the clock of its offset.
+/// The calendar date and clock time in a timestamp's own offset.
 struct Civil {
     year: i64,
     month: usize,
@@ -82,7 +82,7 @@ impl Time {
     fn civil(self) -> Civil {
         let seconds = (self.instant.div_euclid(NANOSECONDS)) as i64 + self.offset;
         let (days, second) = (seconds.div_euclid(86_400), seconds.rem_euclid(86_400));
-        // Eras of 400 years that start on 1 March.
+        // The calculation uses eras of 400 years that start on 1 March.
         let shifted = days + 719_468;
         let (era, of_era) = (shifted.div_euclid(146_097), shifted.rem_euclid(146_097));
         let year_of_era = (of_era - of_era / 1460 + of_era / 36_524 - of_era / 146_096) / 365;
@@ -99,7 +99,7 @@ impl Time {
             weekday: (days + 4).rem_euclid(7) as usize,
         }
     }
-    /// `+hhmm`, with a separator.
+    /// Formats the offset as `+hhmm`, with `separator` between hours and minutes.
     fn offset(self, separator: &str) -> String {
         let minutes = self.offset.abs() / 60;
         let sign = if self.offset < 0 { '-' } else { '+' };
@@ -110,7 +110,7 @@ impl Time {
     }
 }
 
-/// As of RFC 3339, without fractions of seconds.
+/// Formats the time as RFC 3339, without fractions of a second.
 impl fmt::Display for Time {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Civil { year, month, day, hour, minute, second, .. } = self.civil();
@@ -140,11 +140,11 @@ fn invalid(message: &str) -> CallError {
     CallError::other(format!("not a valid RFC3339 timestamp: {message}"))
 }
 
-/// What is left of a timestamp while it is read.
+/// The part of a timestamp that has not been parsed yet.
 struct Rest<'t>(&'t str);
 
 impl Rest<'_> {
-    /// The error of a part, at what is left.
+    /// The error for an invalid `part` at the current position.
     fn refuse(&self, part: &str) -> CallError {
         match (part, self.0) {
             (part, "") => invalid(&format!("end of string before {part}")),
@@ -161,8 +161,7 @@ impl Rest<'_> {
         let digits = self.0.get(..count)?;
         digits.bytes().all(|b| b.is_ascii_digit()).then(|| digits.parse().ok()).flatten()
     }
-    /// A number of two digits. One that is out of range is complained about after it, as Terraform
-    /// does.
+    /// Parses a two-digit number. As in Terraform, the error for one that is out of range describes the text after it.
     fn two(&mut self, part: &str, least: i64, most: i64) -> Result<i64, CallError> {
         let number = self.digits(2).ok_or_else(|| self.refuse(part))?;
         self.0 = self.0.get(2..).unwrap_or_default();
@@ -199,7 +198,7 @@ fn parse(text: &str) -> Result<Time, CallError> {
     rest.literal("-")?;
     let day = rest.two("day of month", 0, 99)?;
     rest.literal("T")?;
-    // Terraform tells an hour of one digit from other mistakes only when all the rest is right.
+    // Terraform reports a one-digit hour only if the rest of the timestamp is valid.
     let short_hour = rest.digits(2).is_none() && rest.digits(1).is_some();
     let hour = match short_hour {
         true => {
@@ -276,7 +275,7 @@ fn timecmp(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Call
     Ok(Value::number(first.instant.cmp(&second.instant) as i64))
 }
 
-/// Nanoseconds of a duration like `1h30m`.
+/// Parses a duration such as `1h30m` into nanoseconds.
 fn parse_duration(text: &str) -> Result<i128, CallError> {
     const LONGEST: i128 = 1 << 63;
     let invalid = || CallError::other(format!("time: invalid duration {}", quoted(text)));
@@ -389,7 +388,7 @@ fn formatdate(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, C
     Ok(Value::string(out))
 }
 
-/// How long a literal in quotes is; `None` if it has no end. Two quotes right away stand for one.
+/// The length of the quoted literal at the start of `text`, or `None` if it is unterminated. `''` is an escaped quote.
 fn quoted_length(text: &str) -> Option<usize> {
     if text.starts_with("''") {
         return Some(2);
@@ -443,7 +442,7 @@ fn date_verb(token: &str, verb: char, time: Time, civil: &Civil) -> Result<Strin
     }
 }
 
-/// A timestamp in its normal form, without fractions of seconds; `None` where it is none.
+/// Normalizes an RFC 3339 timestamp, dropping fractions of a second. Returns `None` if it is invalid.
 pub(super) fn normal(text: &str) -> Option<String> {
     Some(parse(text).ok()?.to_string())
 }

@@ -1,5 +1,5 @@
-//! Powers and logarithms, rounded as Terraform rounds them. Those of the machine differ in the last
-//! digit, which would be a difference in a plan.
+//! Powers and logarithms that round as Terraform's do. The platform's math library can differ in the last digit, which
+//! would show up as a change in a plan.
 
 use std::f64::consts::FRAC_1_SQRT_2;
 
@@ -33,8 +33,8 @@ pub(super) fn logarithm(number: f64) -> f64 {
     scale * LN_2_HIGH - ((half - (quotient * (half + remainder) + scale * LN_2_LOW)) - rest)
 }
 
-/// `base` to the power of `exponent`, rounded as Terraform rounds: the whole part of the exponent by
-/// repeated squaring, the rest by logarithms. The machine's own power differs in the last digit.
+/// `base` to the power of `exponent`, computed as Terraform does: the whole part of the exponent by repeated squaring,
+/// and the fraction by logarithms. `powf` can differ in the last digit.
 pub(super) fn power(base: f64, exponent: f64) -> f64 {
     const TOO_LARGE: f64 = 9.223_372_036_854_776e18;
     let plain = base == 0.0
@@ -87,7 +87,7 @@ pub(super) fn power(base: f64, exponent: f64) -> f64 {
     }
 }
 
-/// A finite number as a mantissa from 0.5 to 1 and a power of two.
+/// Splits a finite number into a mantissa from 0.5 to 1 and a power of two, like C's `frexp`.
 fn parts(number: f64) -> (f64, i64) {
     const EXPONENT: u64 = 0x7ff << 52;
     const HALF: u64 = 0x3fe << 52;
@@ -102,7 +102,7 @@ fn parts(number: f64) -> (f64, i64) {
 
 /// `number` times a power of two.
 fn scaled(number: f64, scale: i64) -> f64 {
-    // In steps, since the power alone may be out of range where the product is not.
+    // Scale in steps, because the power of two may be out of range even if the product is not.
     let step = scale.clamp(-1000, 1000);
     let product = number * 2_f64.powi(step as i32);
     match step == scale || product == 0.0 || product.is_infinite() {

@@ -1,4 +1,4 @@
-//! Functions over paths, and over the files that come with the configuration.
+//! Functions on paths and files.
 
 use super::arguments::{hidden, quoted_unless_marked, text};
 use super::call::{CallError, Function, Parameter, ParameterType};
@@ -109,7 +109,7 @@ fn path_value(path: &Path) -> Value {
     Value::string(path.to_string_lossy())
 }
 
-/// The shortest path that means the same by name; `.` where nothing is left.
+/// Resolves `.` and `..` lexically, like Go's `filepath.Clean`. An empty result becomes `.`.
 fn clean(path: &Path) -> PathBuf {
     let mut out = PathBuf::new();
     for component in path.components() {
@@ -134,7 +134,7 @@ fn base_name(path: &str) -> &str {
     }
 }
 
-/// The path behind a leading `~`, if there is one.
+/// Expands a leading `~`. Returns `None` if the path has none.
 fn expand_home(context: &FunctionContext<'_>, path: &str) -> Result<Option<PathBuf>, String> {
     let Some(below) = path.strip_prefix('~') else { return Ok(None) };
     if !below.is_empty() && !below.starts_with(['/', '\\']) {
@@ -146,7 +146,7 @@ fn expand_home(context: &FunctionContext<'_>, path: &str) -> Result<Option<PathB
     }
 }
 
-/// Where a path of the configuration leads: relative to its module.
+/// Expands `~` in a path argument, and resolves it against the base directory.
 fn expand(context: &FunctionContext<'_>, path: &str) -> Result<PathBuf, String> {
     let expanded = expand_home(context, path).map_err(|e| format!("failed to expand ~: {e}"))?;
     let path = expanded.unwrap_or_else(|| PathBuf::from(path));
@@ -163,7 +163,7 @@ fn reason(error: &io::Error) -> String {
     }
 }
 
-/// What went wrong with a file. A directory can be opened, and cannot be read.
+/// Formats an I/O error as Go does, where a directory can be opened and only the read fails.
 fn failure(path: &Path, error: &io::Error) -> String {
     let attempt = match error.kind() {
         io::ErrorKind::IsADirectory => "read",

@@ -1,4 +1,4 @@
-//! `format` and `formatlist`: verbs in a text, as of C's printf.
+//! `format` and `formatlist`, which use verbs like those of C's `printf`.
 
 use super::FunctionContext;
 use super::arguments::{LONGEST_STRING, check_length, text};
@@ -35,7 +35,7 @@ fn format_one(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, 
     if values.iter().all(Value::is_wholly_known) {
         return render(format, values).map(Value::string);
     }
-    // What stands before the first verb is known all the same.
+    // The text before the first verb is still known.
     let prefix = format.split('%').next().unwrap_or_default();
     if prefix.len() == format.len() {
         return Ok(Value::unknown(ty.clone()));
@@ -57,14 +57,14 @@ fn format_list(context: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<
         let one = format_one(context, a, &Type::String)?;
         return Ok(Value::list(Type::String, vec![one]));
     }
-    // The first sequence, by position and length, that the others must be as long as.
+    // The index and length of the first sequence argument. All others must have the same length.
     let mut chosen: Option<(usize, usize)> = None;
     let mut unknown = false;
     for (i, value) in values.iter().enumerate() {
         let of_type = value.ty();
         let length = match (&of_type, value.as_slice()) {
             _ if value.is_null() => continue,
-            // Neither the order of its elements is known, nor how many differ.
+            // In a set with unknown elements, both the order and the number of elements are unknown.
             (Type::Set(_), Some([_, _, ..])) if !value.is_wholly_known() => {
                 unknown = true;
                 continue;
@@ -122,8 +122,8 @@ fn format_list(context: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<
     Ok(Value::list(Type::String, results))
 }
 
-/// The part of a prefix that stays as it is whatever follows: a last character may be changed by
-/// combining characters, unless it is a delimiter.
+/// The part of a prefix that no following text can change. The last character is dropped, unless it is a delimiter,
+/// because combining characters could alter it.
 fn safe_prefix(prefix: &str) -> String {
     const DELIMITERS: &[char] = &[
         '-', '_', ':', ';', '/', '\\', ',', '.', '(', ')', '{', '}', '[', ']', '|', '?', '!', '~',
@@ -136,7 +136,7 @@ fn safe_prefix(prefix: &str) -> String {
     prefix.get(..last).unwrap_or_default().to_owned()
 }
 
-/// One verb of a format.
+/// A parsed verb, such as `%-5.2f`.
 struct Verb<'f> {
     raw: &'f str,
     offset: usize,
@@ -148,7 +148,7 @@ struct Verb<'f> {
     space: bool,
     width: Option<usize>,
     precision: Option<usize>,
-    /// Position of its value, from one.
+    /// The position of the value to format, counted from 1.
     argument: usize,
 }
 
@@ -338,7 +338,7 @@ fn write_verb(verb: &Verb<'_>, values: &[Value], out: &mut String) -> Result<(),
     Ok(())
 }
 
-/// Pads to the width, which counts characters.
+/// Pads to the verb's width, which is measured in grapheme clusters.
 fn pad(verb: &Verb<'_>, shown: &str, out: &mut String) {
     let have = verb.width.map_or(0, |_| shown.graphemes(true).count());
     let missing = verb.width.unwrap_or(0).saturating_sub(have);

@@ -1,5 +1,5 @@
-//! The patterns of `fileset`: `*` and `?` within a name, `[a-z]`, `{a,b}`, and `**` for any number of
-//! directories where it is a whole name. Names that start with a dot match like all others.
+//! The glob patterns of `fileset`: `*` and `?` within a name, `[a-z]`, `{a,b}`, and `**` as a whole segment for any
+//! number of directories. Names that start with a dot get no special treatment.
 
 use super::arguments::MOST_ELEMENTS;
 use crate::files::{FileKind, FileSystem, OutsideRoots};
@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
-/// How deep `**` goes: symbolic links may make a tree endless.
+/// The depth limit of `**`. Symbolic links can make a tree infinite.
 const DEEPEST: usize = 255;
-/// How many braces may stand in each other.
+/// The nesting limit of braces.
 const DEEPEST_CHOICE: usize = 32;
 
 #[derive(Debug, thiserror::Error)]
@@ -33,8 +33,7 @@ fn readable<T>(result: io::Result<T>) -> Result<Option<T>, OutsideRoots> {
     }
 }
 
-/// The files that match a pattern below a directory, as paths relative to it. What cannot be read is
-/// left out.
+/// The files that match a pattern below `base`, as paths relative to it. Unreadable paths are skipped.
 pub(super) fn files(
     files: &dyn FileSystem,
     base: &Path,
@@ -49,7 +48,8 @@ pub(super) fn files(
             ".." if segments.pop().is_some() => {}
             ".." => {
                 start = parent(&start);
-                // What the way up leads out of, a match may lead into again.
+                // A match may lead back into the directory that `..` left, so results are made relative to `base`
+                // afterwards.
                 prefix.push("..");
             }
             "**" => segments.push(Segment::Directories),
@@ -81,7 +81,7 @@ fn parent(path: &Path) -> PathBuf {
     }
 }
 
-/// A path as seen from a directory, by name alone.
+/// Makes `path` relative to `base`, without accessing the file system.
 fn relative(path: &Path, base: &Path) -> PathBuf {
     let normal = |p: &Path| -> Vec<PathBuf> {
         let kept = p.components().filter(|c| !matches!(c, Component::CurDir));
@@ -98,7 +98,7 @@ fn relative(path: &Path, base: &Path) -> PathBuf {
 enum Segment {
     /// `**`
     Directories,
-    /// A name without anything special in it.
+    /// A name without wildcards.
     Literal(String),
     Pattern(Vec<Item>),
 }
@@ -132,7 +132,7 @@ impl Segment {
     }
 }
 
-/// `depth` is within how many braces.
+/// `depth` is the number of enclosing braces.
 fn parse_items(chars: &[char], at: &mut usize, depth: usize) -> Result<Vec<Item>, GlobError> {
     let mut items = Vec::new();
     while let Some(&c) = chars.get(*at) {
@@ -205,7 +205,8 @@ fn parse_class(chars: &[char], at: &mut usize) -> Result<Item, GlobError> {
     }
 }
 
-/// Every length of the name's start that the items match after one of the lengths `ends`, which are in order.
+/// Matches the items against `name`, starting at each of the sorted positions `ends`. Returns every position where a
+/// match can end.
 fn match_lengths(items: &[Item], name: &[char], mut ends: Vec<usize>) -> Vec<usize> {
     for item in items {
         let Some(&shortest) = ends.first() else { break };
@@ -238,7 +239,8 @@ fn matches(items: &[Item], name: &str) -> bool {
 struct Walk<'a> {
     files: &'a dyn FileSystem,
     found: Vec<PathBuf>,
-    /// Directories, and how many segments were left to match there: several `**` lead to the same in many ways.
+    /// The directories already searched, each with the number of segments that were left. With several `**`, the same
+    /// search can be reached in many ways.
     searched: BTreeSet<(PathBuf, usize)>,
 }
 
@@ -275,7 +277,7 @@ impl Walk<'_> {
         let here = if here.as_os_str().is_empty() { Path::new(".") } else { &here };
         let Some(entries) = readable(self.files.read_directory(here))? else { return Ok(()) };
         if let Segment::Directories = first {
-            // No directory at all.
+            // `**` can also match zero directories.
             if !rest.is_empty() {
                 self.descend(start, below, rest, depth)?;
             }

@@ -1,4 +1,4 @@
-//! Digests, identifiers and the one decryption.
+//! Hash functions, UUIDs and `rsadecrypt`.
 
 use super::FunctionContext;
 use super::arguments::{integer, text};
@@ -78,7 +78,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
     Function::new("uuid", "A random UUID.", &[], ParameterType::String, |context, _, _| {
         let mut bytes = [0; 16];
         context.random.fill(&mut bytes);
-        // Not version 4: all bits are random, as Terraform has it.
+        // As in Terraform, all bits are random, so this is not a valid version 4 UUID.
         Ok(Value::string(Uuid::from_bytes(bytes).to_string()))
     })
     .unpredictable(),

@@ -1,4 +1,4 @@
-//! Functions over maps and objects.
+//! Functions on maps and objects.
 
 use super::FunctionContext;
 use super::arguments::elements;
@@ -202,7 +202,7 @@ fn zipmap(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Call
     }
     let mut zipped: BTreeMap<Arc<str>, Value> = BTreeMap::new();
     for (i, (name, item)) in names.iter().zip(items).enumerate() {
-        // Keys carry no marks of their own in the result.
+        // Keys cannot carry marks, so their marks move to the whole result.
         marks = marks | name.marks();
         zipped.insert(name.as_str().ok_or_else(|| null_key(i))?.into(), item.clone());
     }

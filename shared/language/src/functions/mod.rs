@@ -1,7 +1,7 @@
-//! The functions of the language: those of Terraform 1.15, by name.
+//! The built-in functions of Terraform 1.15.
 //!
-//! [`lookup`] finds one, [`Function::call`] calls it. Each area has a room of its own; what holds
-//! for all functions (conversion of arguments, null, unknown, marks) is in `call`.
+//! [`lookup`] finds one, and [`Function::call`] calls it. Each topic has its own module. The rules that all functions
+//! share (argument conversion, nulls, unknowns and marks) are in `call`.
 
 mod arguments;
 mod call;
@@ -56,7 +56,7 @@ static ALL: LazyLock<Vec<&'static Function>> = LazyLock::new(|| {
     all
 });
 
-/// The function of a name, which may be spelled `core::name`.
+/// Finds a function by name, with or without the prefix `core::`.
 pub fn lookup(name: &str) -> Option<&'static Function> {
     let name = name.strip_prefix("core::").unwrap_or(name);
     match ALL.binary_search_by_key(&name, |function| function.name) {
@@ -65,7 +65,7 @@ pub fn lookup(name: &str) -> Option<&'static Function> {
     }
 }
 
-/// All functions, sorted by name, without those that only say what to use in their place.
+/// All functions, sorted by name. The removed functions `list` and `map`, which only return an error, are left out.
 pub fn all() -> impl ExactSizeIterator<Item = &'static Function> {
     ALL.iter().copied()
 }

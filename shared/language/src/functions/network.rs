@@ -1,4 +1,4 @@
-//! Functions over IP address ranges in CIDR notation.
+//! Functions on IP address ranges in CIDR notation.
 
 use super::FunctionContext;
 use super::arguments::{integer, number, text};
@@ -54,7 +54,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
     ),
 ];
 
-/// An address range. The address of version 4 stands in the low 32 bits.
+/// An address range. An IPv4 address is stored in the low 32 bits.
 #[derive(Clone, Copy)]
 struct Network {
     address: u128,
@@ -64,8 +64,7 @@ struct Network {
 }
 
 impl Network {
-    /// Parses CIDR notation; host bits are cleared. Decimal octets may have leading zeros and are
-    /// decimal all the same, as they have always been in Terraform.
+    /// Parses CIDR notation and clears the host bits. As in Terraform, an octet with leading zeros is still decimal.
     fn parse(text: &str) -> Option<Network> {
         let (address, bits) = text.split_once('/')?;
         let plain = !bits.is_empty() && bits.bytes().all(|b| b.is_ascii_digit());
@@ -76,7 +75,7 @@ impl Network {
         };
         (bits <= width).then(|| Network { address, bits, width }.cleared())
     }
-    /// The mask of the host's bits.
+    /// The mask of the host bits.
     fn host_mask(self) -> u128 {
         let host = self.width - self.bits;
         u128::MAX.checked_shr(128 - host).unwrap_or(0)
@@ -87,12 +86,12 @@ impl Network {
     fn contains(self, address: u128) -> bool {
         address & !self.host_mask() == self.address
     }
-    /// Whether it is a range of version 4 in the notation of version 6 (`::ffff:10.0.0.0/112`).
+    /// Whether this is an IPv4 range in IPv6 notation, such as `::ffff:10.0.0.0/112`.
     fn is_mapped(self) -> bool {
         self.width == 128 && Ipv6Addr::from(self.address).to_ipv4_mapped().is_some()
     }
-    /// An address as the bits of a number, with what stands in front of it if the number is negative; none
-    /// where it is too long.
+    /// ORs `bits` into the address. A negative `bits` is treated as two's complement, and the absolute value of the
+    /// result is used. Returns `None` if that does not fit in an address.
     fn with_bits(self, bits: IBig) -> Option<u128> {
         let address = u128::try_from(&size(IBig::from(self.address) | bits)).ok()?;
         (self.width == 128 || address <= u128::from(u32::MAX)).then_some(address)
@@ -137,7 +136,7 @@ fn parse_v4(text: &str) -> Option<u32> {
     octets.next().is_none().then_some(address)
 }
 
-/// Without the dotted form that Rust gives to mapped addresses.
+/// Formats an IPv6 address. A mapped one is shown as plain IPv4, without the `::ffff:` that Rust would write.
 fn show_v6(address: Ipv6Addr) -> String {
     let Some(mapped) = address.to_ipv4_mapped() else { return address.to_string() };
     mapped.to_string()
@@ -149,7 +148,7 @@ fn parse(a: &[Value]) -> Result<Network, CallError> {
     })
 }
 
-/// An integer of any size.
+/// The argument at `index`, as an integer of any size.
 fn whole(a: &[Value], index: usize) -> Result<IBig, CallError> {
     let whole = number(a, index)?.to_integer();
     whole.ok_or_else(|| CallError::other("value must be a whole number"))
@@ -163,7 +162,7 @@ fn cidrhost(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Cal
     let given = whole(a, 1)?;
     let network = parse(a)?;
     let most = IBig::from(network.host_mask());
-    // From the end, -1 is the last host.
+    // A negative number counts from the end: -1 is the last host.
     let host = if given < IBig::ZERO { &most + IBig::ONE + given } else { given };
     if host < IBig::ZERO || host > most {
         return Err(CallError::other(format!(
@@ -171,7 +170,7 @@ fn cidrhost(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, Cal
             network.bits
         )));
     }
-    // The host of a mapped range is put where Terraform puts it: 96 bits too far left.
+    // For a mapped range, Terraform shifts the host number 96 bits too far left. This does the same.
     let host = if network.is_mapped() { host << 96 } else { host };
     let address = network.with_bits(host).ok_or_else(|| CallError::other("no such address"))?;
     Ok(Value::string(network.show(address)))
@@ -201,7 +200,7 @@ fn cidrsubnet(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, C
     };
     let added = bits.checked_sub(network.bits);
     let most = added.map_or(u128::MAX, |added| u128::MAX.checked_shr(128 - added).unwrap_or(0));
-    // A negative number counts by its size, and is put in as two's complement.
+    // A negative number is checked by its absolute value, and inserted as two's complement.
     let fits = u128::try_from(&size(subnet.clone())).is_ok_and(|size| size <= most);
     let shifted = || subnet.clone() << (network.width - bits) as usize;
     let Some(address) = fits.then(|| network.with_bits(shifted())).flatten() else {
@@ -215,7 +214,7 @@ fn cidrsubnet(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, C
 fn cidrsubnets(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
     let network = parse(a).map_err(|e| e.at(0))?;
     let end = network.address | network.host_mask();
-    // The first address that is not taken; none when the last one is.
+    // The first free address, or `None` if the range is full.
     let mut free = Some(network.address);
     let mut last: Option<Network> = None;
     let mut subnets = Vec::with_capacity(a.len());

@@ -1,4 +1,4 @@
-//! Functions over numbers.
+//! Numeric functions.
 
 use super::FunctionContext;
 use super::arguments::{hidden, integer, number, quoted_unless_marked};

@@ -1,4 +1,4 @@
-//! Functions that say by what they have been replaced.
+//! Removed functions. Calling one returns an error that names its replacement.
 
 use super::call::{CallError, Function, Parameter, ParameterType};
 

@@ -1,4 +1,4 @@
-//! Functions that make lists and tuples out of others.
+//! Functions that build lists and tuples.
 
 use super::FunctionContext;
 use super::arguments::{MOST_ELEMENTS, check_count, elements, equal, integer, number};
@@ -111,7 +111,7 @@ fn marks_of(a: &[Value], index: usize) -> Marks {
 fn element_type(ty: &Type) -> Type {
     ty.element().cloned().unwrap_or(Type::Dynamic)
 }
-/// A sequence of a type that is a list or a tuple.
+/// Builds a list if `ty` is a list type, and otherwise a tuple.
 fn sequence(ty: &Type, items: Vec<Value>) -> Value {
     match ty {
         Type::List(element) => Value::list((**element).clone(), items),
@@ -144,7 +144,7 @@ fn concat_type(a: &[Value]) -> Result<Type, CallError> {
     if types.is_empty() {
         return Err(CallError::other("at least one argument is required"));
     }
-    // The type of a tuple is as long as the tuple, even an unknown one, so the limit applies already.
+    // A tuple's type has an entry for each element, even if the tuple is unknown, so check the limit here already.
     let lengths = a.iter().zip(&types).map(|(value, ty)| match ty {
         Type::Tuple(members) => members.len(),
         _ => value.as_slice().map_or(0, <[Value]>::len),
@@ -186,7 +186,7 @@ fn concat(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Call
         items.extend_from_slice(converted.as_slice().unwrap_or_default());
     }
     let Type::List(element) = ty else { return Ok(Value::tuple(items).with_marks(marks)) };
-    // Beside an empty list of any type, the elements tell which it is.
+    // An empty list of unknown element type leaves the unified type open, so take it from the elements.
     let element = settle_elements(element, items.iter_mut())
         .ok_or_else(|| CallError::other("all elements must have the same type"))?;
     Ok(Value::list(element, items).with_marks(marks))
@@ -202,10 +202,10 @@ fn distinct(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Ca
     Ok(sequence(ty, kept))
 }
 
-/// What flattening came to so far.
+/// The intermediate result of `flatten`.
 struct Flattened {
     items: Vec<Value>,
-    /// How many items there are. Those beyond the limit are only counted.
+    /// The number of items, including those beyond the limit, which are not stored.
     count: usize,
     marks: Marks,
     known: bool,
@@ -298,7 +298,7 @@ fn matchkeys(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, C
                     break;
                 }
                 Some(false) => {}
-                // Terraform gives up here, with an empty list.
+                // Terraform returns an empty list if a comparison is unknown.
                 None => return Ok(sequence(ty, Vec::new())),
             }
         }
@@ -360,7 +360,7 @@ fn reverse(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, Cal
     Ok(sequence(ty, reversed).with_marks(marks_of(a, 0)))
 }
 
-/// Start and end as far as they are known, checked against each other and the length.
+/// The start and end index of `slice`, checked against each other and the length. An unknown one is `None`.
 fn bounds(a: &[Value]) -> Result<(Option<usize>, Option<usize>), CallError> {
     let length = match &(type_of(a, 0), a.first().and_then(Value::as_slice)) {
         (Type::Tuple(types), _) => Some(types.len()),

@@ -1,4 +1,4 @@
-//! Functions over sets.
+//! Functions on sets.
 
 use super::FunctionContext;
 use super::arguments::check_count;
@@ -54,7 +54,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
     .typed_by(common_type),
 ];
 
-/// The type of a set that holds the elements of all.
+/// The set type that can hold the elements of all arguments.
 fn common_type(a: &[Value]) -> Result<Type, CallError> {
     let mut types = Vec::new();
     for value in a {
@@ -163,7 +163,8 @@ fn setproduct(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, 
     Ok(of(products).with_marks(marks))
 }
 
-/// What is known of a product whose size is not; `None` where it is certainly empty.
+/// The unknown result of `setproduct` if an argument's length is unknown, with bounds on its length if possible.
+/// Returns `None` if the product is certainly empty.
 fn unknown_product(a: &[Value], ty: &Type) -> Option<Value> {
     const WORTH_KNOWING: u64 = 2048;
     let longest = |v: &Value| match &(v.ty(), v.as_slice()) {

@@ -1,4 +1,4 @@
-//! Functions that the evaluator implements: only their signatures stand here.
+//! The signatures of the functions that the evaluator implements itself.
 
 use super::call::{Function, Parameter, ParameterType};
 

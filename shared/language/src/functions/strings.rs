@@ -1,5 +1,4 @@
-//! Functions over strings. A character is a grapheme cluster where characters are counted, and a
-//! code point where case is mapped.
+//! String functions. Lengths and offsets count grapheme clusters, but case is mapped for each code point.
 
 use super::arguments::{check_count, check_length, integer, text};
 use super::call::{CallError, Function, Parameter, ParameterType};
@@ -239,7 +238,7 @@ fn startswith(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, 
 fn substr(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallError> {
     let s = text(a, 0);
     let (mut offset, length) = (integer(a, 1)?, integer(a, 2)?);
-    // From the end, a length of zero means the rest, as it always has.
+    // As in Terraform, a length of zero with a negative offset means the rest of the string.
     let rest = length < 0 || (length == 0 && offset < 0);
     if offset < 0 {
         offset = offset.saturating_add(s.graphemes(true).count() as i64).max(0);
@@ -250,7 +249,7 @@ fn substr(_: &FunctionContext<'_>, a: &[Value], _: &Type) -> Result<Value, CallE
     Ok(Value::string(tail.get(..end).unwrap_or_default()))
 }
 
-/// Where the character of a number starts: the end of the string where there is none.
+/// The byte offset of the grapheme cluster at index `character`, or the string's length if there is none.
 fn byte_of(s: &str, character: u64) -> usize {
     let character = usize::try_from(character).unwrap_or(usize::MAX);
     s.grapheme_indices(true).nth(character).map_or(s.len(), |(at, _)| at)
@@ -284,8 +283,8 @@ fn separates(c: char) -> bool {
     }
 }
 
-// Each code point is mapped to one code point, as Terraform does: where Unicode's full mapping gives
-// several, the simple mapping is used, which mostly is the letter itself.
+// As in Terraform, each code point maps to exactly one. If Unicode's full mapping gives several, the simple mapping is
+// used, which usually leaves the letter unchanged.
 
 fn upper(c: char) -> char {
     let mut mapped = c.to_uppercase();
@@ -314,7 +313,7 @@ fn title_case(c: char) -> char {
     }
 }
 
-/// Greek small letters with iota subscript have a capital of one code point too.
+/// The simple uppercase mapping of the Greek small letters with iota subscript.
 fn greek_with_iota(c: char) -> Option<char> {
     let offset = match c {
         '\u{1f80}'..='\u{1f87}' | '\u{1f90}'..='\u{1f97}' | '\u{1fa0}'..='\u{1fa7}' => 8,

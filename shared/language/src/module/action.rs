@@ -17,25 +17,25 @@ use crate::syntax::ast::{
     Attribute, Block, Body, Expression, ExpressionKind, IndexKey, Syntax, TraversalStep,
 };
 
-/// An action.
+/// An `action` block.
 #[derive(Clone, Debug)]
 pub struct ActionBlock {
-    /// Its address in the module.
+    /// The action's address within its module.
     pub address: Action,
-    /// The content of the `config` block; empty where there is none.
+    /// The body of the `config` block. Empty if there is none.
     pub config: Arc<Body>,
     /// `count` or `for_each`.
     pub repetition: Repetition,
-    /// `provider`, where it is given.
+    /// The `provider` argument, if it is set.
     pub provider: Option<ProviderReference>,
     /// The block's header.
     pub span: Span,
-    /// Where the type's label stands.
+    /// The span of the type label.
     pub type_span: Span,
 }
 
 impl ActionBlock {
-    /// The provider configuration that the block names or implies, in the module's own words.
+    /// The provider configuration that the block names or implies, by its local name in the module.
     pub fn provider_config(&self) -> LocalProviderConfig {
         match &self.provider {
             Some(reference) => reference.config.clone(),
@@ -46,7 +46,7 @@ impl ActionBlock {
         }
     }
 
-    /// Takes over what an override file says.
+    /// Applies the matching block of an override file.
     pub(super) fn merge(&mut self, mut overriding: ActionBlock) {
         if !matches!(overriding.repetition, Repetition::Single) {
             self.repetition = overriding.repetition;
@@ -58,16 +58,16 @@ impl ActionBlock {
     }
 }
 
-/// Something that happens to a resource instance, and invokes actions.
+/// A point in a resource instance's lifecycle that can invoke actions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum ActionEvent {
-    /// It is about to be created.
+    /// The instance is about to be created.
     BeforeCreate,
-    /// It was created.
+    /// The instance has been created.
     AfterCreate,
-    /// It is about to be updated in place.
+    /// The instance is about to be updated in place.
     BeforeUpdate,
-    /// It was updated in place.
+    /// The instance has been updated in place.
     AfterUpdate,
 }
 
@@ -79,7 +79,7 @@ impl ActionEvent {
         ActionEvent::AfterUpdate,
     ];
 
-    /// As the configuration has it: `before_create`.
+    /// The name in configuration, such as `before_create`.
     pub fn as_str(self) -> &'static str {
         match self {
             ActionEvent::BeforeCreate => "before_create",
@@ -89,7 +89,7 @@ impl ActionEvent {
         }
     }
 
-    /// As Terraform's JSON has it: `BeforeCreate`.
+    /// The name in Terraform's JSON output, such as `BeforeCreate`.
     pub fn as_json(self) -> &'static str {
         match self {
             ActionEvent::BeforeCreate => "BeforeCreate",
@@ -99,12 +99,12 @@ impl ActionEvent {
         }
     }
 
-    /// Whether the resource instance changes only afterwards.
+    /// Whether the event comes before the change to the instance.
     pub fn is_before(self) -> bool {
         matches!(self, ActionEvent::BeforeCreate | ActionEvent::BeforeUpdate)
     }
 
-    /// The event with a name.
+    /// Parses a name such as `before_create`.
     pub fn from_name(name: &str) -> Option<ActionEvent> {
         ActionEvent::ALL.into_iter().find(|event| event.as_str() == name)
     }
@@ -113,9 +113,9 @@ impl ActionEvent {
 /// An `action_trigger` block.
 #[derive(Clone, Debug)]
 pub struct ActionTrigger {
-    /// What invokes the actions.
+    /// The events that invoke the actions.
     pub events: Vec<ActionEvent>,
-    /// Whether it does: a boolean that is known while planning.
+    /// The actions are invoked only if this is true. It must be known while planning.
     pub condition: Option<Expression>,
     /// The actions, in the order in which they are invoked.
     pub actions: Vec<TriggeredAction>,
@@ -128,18 +128,18 @@ pub struct ActionTrigger {
 pub struct TriggeredAction {
     /// The action, in the same module.
     pub action: Action,
-    /// Which instance.
+    /// The instance of the action.
     pub key: TriggeredKey,
-    /// Where it is named.
+    /// The span of the element in `actions`.
     pub span: Span,
 }
 
 /// The instance key of an action that a trigger names.
 #[derive(Clone, Debug)]
 pub enum TriggeredKey {
-    /// Written out.
+    /// A literal key, or no key.
     Static(InstanceKey),
-    /// To be evaluated for each instance of the resource.
+    /// An expression that is evaluated for each instance of the resource.
     Computed(Box<Expression>),
 }
 
@@ -299,7 +299,7 @@ fn triggered_action(expression: &Expression, span: Span) -> Option<TriggeredActi
     Some(TriggeredAction { action, key, span })
 }
 
-/// What is wrong with the actions that a resource's triggers name in a module.
+/// Returns an error for each action that a resource's triggers name but the module does not declare.
 pub(super) fn undeclared(
     lifecycle: &Lifecycle,
     is_declared: impl Fn(&Action) -> bool,

@@ -1,4 +1,4 @@
-//! Addresses written as traversals: in `moved`, `removed` and `import` blocks.
+//! Parses the addresses in `moved`, `removed` and `import` blocks.
 
 use std::sync::Arc;
 
@@ -10,13 +10,13 @@ use crate::diagnostics::Diagnostic;
 use crate::source::Span;
 use crate::syntax::ast::{IndexKey, Traversal, TraversalStep};
 
-/// What a traversal leads to, relative to the module that it stands in.
+/// The module or resource that an address names, relative to the module that contains the block.
 pub(super) enum Target {
     Module(ModuleInstance),
     Resource(ResourceInstance),
 }
 
-/// A target, and the places of the instance keys of its modules in order.
+/// A target, and the spans of the module instance keys in its address, in order.
 pub(super) struct ParsedTarget {
     pub(super) target: Target,
     pub(super) module_keys: Vec<Span>,
@@ -36,12 +36,13 @@ enum Step {
     Other,
 }
 
-/// What an address is for.
+/// The kind of address to parse.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum AddressOf {
-    /// An object, as in `moved` and `import`: `resource.` may stand in front, words of the language not.
+    /// An object, as in `moved` and `import`. The prefix `resource.` is allowed, and a reserved word needs it to be a
+    /// type.
     Object,
-    /// A declaration, as in `removed`: after `data` or without it, whatever stands there is the resource type.
+    /// A declaration, as in `removed`. After an optional `data.`, any name is taken as the resource type.
     Declaration,
 }
 
@@ -158,7 +159,7 @@ fn parse_resource(
     Ok(ResourceInstance { module, resource, key })
 }
 
-/// Whether the language itself calls something else by a word, so that it begins no address of a resource.
+/// Whether a word is reserved, like `var` or `count`, and so cannot start a resource address.
 pub fn is_reserved(word: &str) -> bool {
     const RESERVED: [&str; 11] = [
         "count",
@@ -176,7 +177,7 @@ pub fn is_reserved(word: &str) -> bool {
     RESERVED.contains(&word)
 }
 
-/// Why such a word begins none.
+/// The error detail for a resource address that starts with a reserved word.
 pub fn reserved(word: &str) -> String {
     format!(
         "The keyword \"{word}\" is reserved and cannot be used to target a resource address. If you are targeting a resource type that uses a reserved keyword, please prefix your address with \"resource.\"."
@@ -191,7 +192,7 @@ enum WrongKey {
     OtherType,
 }
 
-/// A computed key ([`IndexKey::Invalid`]) counts as none.
+/// A computed key ([`IndexKey::Invalid`]) is treated as no key.
 fn instance_key(key: &IndexKey) -> Result<InstanceKey, WrongKey> {
     match key {
         IndexKey::String(text) => Ok(InstanceKey::String(text.clone())),

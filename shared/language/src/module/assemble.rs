@@ -1,4 +1,4 @@
-//! Files into a module: primary files are joined, override files merged into them.
+//! Assembles a module from its files: joins the primary files, then merges the override files into them.
 
 use std::collections::HashMap;
 use std::path::PathBuf;
@@ -17,7 +17,6 @@ use crate::Dialect;
 use crate::diagnostics::Diagnostics;
 use crate::source::{Sources, Span};
 
-/// Puts a module together, primary files first.
 pub(super) fn assemble(
     directory: PathBuf,
     files: Vec<ModuleFile>,
@@ -42,7 +41,7 @@ pub(super) fn assemble(
 struct Assembly<'s> {
     module: Module,
     decoder: Decoder<'s>,
-    /// Where each address is imported, so that many imports stay cheap.
+    /// The span of the `import` block for each address, so that finding duplicates is not quadratic.
     imported: HashMap<String, Span>,
 }
 
@@ -203,7 +202,7 @@ impl Assembly<'_> {
         }
     }
 
-    /// Whether the resource was not declared before.
+    /// Adds a resource. Reports an error and returns false if it is already declared.
     fn append_resource(&mut self, resource: ResourceBlock, scope: &str) -> bool {
         let Some(first) = self.module.resources.get(&resource.address) else {
             self.module.resources.insert(resource.address.clone(), resource);
@@ -256,7 +255,7 @@ impl Assembly<'_> {
             let address = config.address();
             match module.provider_configs.get_mut(&address) {
                 Some(base) => base.merge(config, decoder),
-                // Without a block a default configuration is an empty one.
+                // An undeclared default configuration counts as empty, so it can be overridden.
                 None if config.alias.is_none() => {
                     module.provider_configs.insert(address, config);
                 }
@@ -373,7 +372,7 @@ impl Assembly<'_> {
     }
 }
 
-/// Declares something by name; of two with one name the last stays, and the first is named.
+/// Adds a named declaration. A duplicate replaces the earlier one, with an error that gives the earlier one's location.
 fn declare<T>(
     decoder: &mut Decoder<'_>,
     declared: &mut IndexMap<Arc<str>, T>,

@@ -7,12 +7,12 @@ use crate::reference::{Subject, references_in, traversals_in};
 use crate::source::Span;
 use crate::syntax::ast::{Block, Expression, ExpressionKind};
 
-/// A condition that must hold, and what is said where it does not.
+/// A condition that must be true, and the error message to show if it is not.
 #[derive(Clone, Debug)]
 pub struct CheckRule {
     /// Must evaluate to true.
     pub condition: Expression,
-    /// What is said where the condition is false.
+    /// Evaluates to the message that is shown if the condition is false.
     pub error_message: Expression,
     /// The block's header.
     pub span: Span,
@@ -46,7 +46,7 @@ impl Decoder<'_> {
                 condition.span,
             );
         }
-        // Without one of them there is still something to check references in.
+        // If one argument is missing, keep the rule, so that the references in the other are still checked.
         let missing = || Expression { kind: ExpressionKind::Invalid, span };
         Some(CheckRule {
             condition: condition.unwrap_or_else(missing),
@@ -55,7 +55,7 @@ impl Decoder<'_> {
         })
     }
 
-    /// A `precondition` or `postcondition` of a resource, which must not name the resource.
+    /// Decodes a `precondition` or `postcondition` of a resource. It must not refer to the resource by its address.
     pub(super) fn resource_rule(&mut self, block: Block, address: &Resource) -> Option<CheckRule> {
         let kind = block.type_name.clone();
         let rule = self.check_rule(block)?;
@@ -74,7 +74,7 @@ impl Decoder<'_> {
         Some(rule)
     }
 
-    /// A `validation` of a variable, which must be about the variable.
+    /// Decodes a `validation` of a variable. Its condition must refer to the variable.
     pub(super) fn validation_rule(&mut self, block: Block, variable: &str) -> Option<CheckRule> {
         let rule = self.check_rule(block)?;
         let is_given = !matches!(rule.condition.kind, ExpressionKind::Invalid);

@@ -1,11 +1,11 @@
-//! An order for diagnostics that are found concurrently.
+//! Sorts diagnostics that were found concurrently into a stable order.
 
 use super::{Configuration, Module};
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::source::Span;
 
-/// Orders diagnostics by the declaration that they stand in; those of one declaration stay as they were found, and those
-/// without a place come last.
+/// Sorts diagnostics by the declaration that contains them. Those of one declaration keep their order, and those
+/// without a source location come last.
 pub fn in_declaration_order(configuration: &Configuration, found: Diagnostics) -> Diagnostics {
     if found.len() < 2 {
         return found;
@@ -22,7 +22,7 @@ pub fn in_declaration_order(configuration: &Configuration, found: Diagnostics) -
     found.into_iter().collect()
 }
 
-/// Where each thing begins that is evaluated on its own.
+/// The span of each declaration that is evaluated separately.
 fn declarations(module: &Module) -> impl Iterator<Item = Span> {
     let calls = module.module_calls.values();
     let arguments = calls.clone().flat_map(|call| &call.config.attributes);

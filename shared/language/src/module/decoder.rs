@@ -1,4 +1,4 @@
-//! What all decoding of blocks shares: where errors go, and how schemas and literals are read.
+//! Shared helpers for decoding blocks: collecting errors, applying block schemas and reading literals.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ const STATIC_REFERENCE: &str = "A single static variable reference is required: 
 /// Decodes the blocks of one file.
 pub(super) struct Decoder<'s> {
     pub(super) sources: &'s Sources,
-    /// Whether the file is an override file, in which less is required.
+    /// Whether this is an override file, which may omit required arguments.
     pub(super) overriding: bool,
     pub(super) dialect: Dialect,
     pub(super) diagnostics: Diagnostics,
@@ -61,10 +61,10 @@ pub(super) const fn labelled(name: &'static str, labels: &'static [&'static str]
     BlockType { name, labels }
 }
 
-/// What a schema found in a body.
+/// The arguments and blocks of a body that match a schema.
 pub(super) struct Content {
     attributes: Vec<Attribute>,
-    /// Blocks of the schema with the right number of labels.
+    /// The blocks whose type is in the schema and that have the right number of labels.
     pub(super) blocks: Vec<Block>,
 }
 
@@ -106,17 +106,17 @@ impl<'s> Decoder<'s> {
         self.diagnostics.push(Diagnostic::warning(summary, detail).at(at));
     }
 
-    /// A place as messages have it: `main.tf:3,1-8`.
+    /// Formats a span for a message, as in `main.tf:3,1-8`.
     pub(super) fn place(&self, span: Span) -> String {
         self.sources.range(span).to_string()
     }
 
-    /// Reads a body that must have nothing beside the schema.
+    /// Applies a schema to a body, and reports everything that the schema lacks.
     pub(super) fn content(&mut self, body: Body, schema: &BlockSchema) -> Content {
         self.whole_content(body, schema, false)
     }
 
-    /// As [`Decoder::content`], and nothing is required.
+    /// Like [`Decoder::content`], but required arguments may be missing.
     pub(super) fn relaxed_content(&mut self, body: Body, schema: &BlockSchema) -> Content {
         self.whole_content(body, schema, true)
     }
@@ -168,8 +168,8 @@ impl<'s> Decoder<'s> {
         content
     }
 
-    /// Takes what the schema describes out of a body and gives the rest. `relaxed` requires
-    /// nothing.
+    /// Splits a body into the content that matches the schema and the rest. With `relaxed`, required arguments may be
+    /// missing.
     pub(super) fn partial_content(
         &mut self,
         mut body: Body,
@@ -242,7 +242,7 @@ impl<'s> Decoder<'s> {
         false
     }
 
-    /// The attributes of a body that must have no blocks, and whether it had none.
+    /// Returns the attributes of a body that must not have blocks, and whether it was free of blocks.
     pub(super) fn only_attributes(&mut self, mut body: Body) -> (Vec<Attribute>, bool) {
         if let Some(block) = body.blocks.first() {
             self.error(
@@ -272,7 +272,7 @@ impl<'s> Decoder<'s> {
         (attributes, clean)
     }
 
-    /// Adds the content of an escaping block (`_`) to the rest of the body around it.
+    /// Merges the content of an escaping block (`_`) into the rest of the enclosing body.
     pub(super) fn merge_escaped(&mut self, rest: &mut Body, mut escaped: Body) {
         for attribute in std::mem::take(&mut escaped.attributes) {
             if let Some(first) = rest.attribute(&attribute.name) {
@@ -319,18 +319,18 @@ impl<'s> Decoder<'s> {
         None
     }
 
-    /// A boolean that is written out.
+    /// Evaluates a constant boolean. Returns `None` after an error.
     pub(super) fn literal_bool(&mut self, expression: &Expression) -> Option<bool> {
         self.literal(expression, &Type::Bool)?.as_bool()
     }
 
-    /// A string that is written out.
+    /// Evaluates a constant string. Returns `None` after an error.
     pub(super) fn literal_string(&mut self, expression: &Expression) -> Option<Arc<str>> {
         self.literal(expression, &Type::String)?.as_str().map(Arc::from)
     }
 
-    /// What an argument says that stands for itself: in the JSON syntax the expression in the
-    /// string. `None` after an error.
+    /// The expression of an argument that is read as syntax instead of being evaluated, such as an address. In the JSON
+    /// syntax it is parsed from the string. Returns `None` after an error.
     pub(super) fn unquoted(
         &mut self,
         expression: &Expression,
@@ -355,7 +355,7 @@ impl<'s> Decoder<'s> {
         }
     }
 
-    /// The elements of a list that is written out.
+    /// The elements of a list literal. Any other expression is an error.
     pub(super) fn list<'e>(&mut self, expression: &'e Expression) -> &'e [Expression] {
         match &expression.kind {
             ExpressionKind::Tuple(elements) => elements,
@@ -370,9 +370,9 @@ impl<'s> Decoder<'s> {
         }
     }
 
-    /// A reference that is written out.
+    /// The traversal of a static reference. Any other expression is an error.
     pub(super) fn traversal(&mut self, expression: &Expression) -> Option<Arc<Traversal>> {
-        // In JSON, `true` and `null` are no names.
+        // In JSON, `true` and `null` are values, not names.
         let is_value = matches!(expression.kind, ExpressionKind::Literal(_))
             && self.sources.name(expression.span.file).ends_with(".json");
         let traversal = static_traversal(expression).filter(|_| !is_value);
@@ -382,7 +382,7 @@ impl<'s> Decoder<'s> {
         traversal
     }
 
-    /// As [`Decoder::traversal`], but a reference in quotes is taken with a warning.
+    /// Like [`Decoder::traversal`], but also accepts a quoted reference, with a warning.
     pub(super) fn traversal_or_quoted(
         &mut self,
         expression: &Expression,
@@ -393,7 +393,8 @@ impl<'s> Decoder<'s> {
         }
     }
 
-    /// The traversal in a quoted string; the outer `None` where it is not one.
+    /// Parses a traversal in quotes, with a deprecation warning. Returns `None` if the expression is not a string
+    /// literal, and `Some(None)` if the string does not parse.
     pub(super) fn quoted_traversal(
         &mut self,
         expression: &Expression,
@@ -418,7 +419,7 @@ impl<'s> Decoder<'s> {
         Some(traversal.map(Arc::new))
     }
 
-    /// A word that is written out, quotes tolerated with a warning.
+    /// Reads a bare keyword. A quoted one is accepted with a warning.
     pub(super) fn keyword(&mut self, expression: &Expression) -> Option<Arc<str>> {
         if let Some(quoted) = self.quoted_traversal(expression, Quoted::Keyword) {
             return quoted.filter(|t| t.steps.is_empty()).map(|t| t.root.clone());
@@ -433,7 +434,7 @@ impl<'s> Decoder<'s> {
 }
 
 impl Decoder<'_> {
-    /// Reports `depends_on` of an override file.
+    /// Reports an error if an override file sets `depends_on`.
     pub(super) fn refuse_depends_on_override(&mut self, depends_on: &super::DependsOn) {
         if let Some(first) = depends_on.first() {
             self.error(
@@ -445,14 +446,14 @@ impl Decoder<'_> {
     }
 }
 
-/// What a quoted string should have been.
+/// The kind of thing that was written in quotes, for the warning.
 #[derive(Clone, Copy)]
 pub(super) enum Quoted {
     Reference,
     Keyword,
 }
 
-/// The traversal that an expression is, through relative traversals.
+/// The expression as a static traversal, if it is one. Relative traversals are joined to their source.
 pub(super) fn static_traversal(expression: &Expression) -> Option<Arc<Traversal>> {
     match &expression.kind {
         ExpressionKind::ScopeTraversal(traversal) => Some(traversal.clone()),
@@ -464,7 +465,7 @@ pub(super) fn static_traversal(expression: &Expression) -> Option<Arc<Traversal>
             Some(Arc::new(joined))
         }
         _ => expression.as_keyword().map(|word| {
-            // `true`, `false` and `null` are names to whoever asks for a traversal.
+            // In a traversal, `true`, `false` and `null` count as names.
             Arc::new(Traversal {
                 root: word.into(),
                 root_span: expression.span,
@@ -474,7 +475,7 @@ pub(super) fn static_traversal(expression: &Expression) -> Option<Arc<Traversal>
     }
 }
 
-/// A body that nobody else holds; what is left behind is empty.
+/// Takes the body out of an `Arc`, leaving an empty one. If the `Arc` is shared, it returns an empty body instead.
 pub(super) fn take_body(body: &mut Arc<Body>) -> Body {
     let empty = body.with_content(Vec::new(), Vec::new());
     match Arc::get_mut(body) {
@@ -483,12 +484,13 @@ pub(super) fn take_body(body: &mut Arc<Body>) -> Body {
     }
 }
 
-/// Replaces what an override file gives anew: arguments by name, blocks by type.
+/// Merges an overriding body into `base`. Arguments are replaced by name, and blocks by type.
 pub(super) fn merge_override(base: &mut Arc<Body>, mut overriding: Body) {
     let mut merged = base.with_content(base.attributes.clone(), Vec::new());
     merged.composition = Composition::Merged;
     let given = std::mem::take(&mut overriding.attributes);
-    // A member of JSON may occur many times, as blocks do: all replace all. What `dynamic` replaces is told by a schema.
+    // A JSON property may repeat, as blocks do, so an override replaces every occurrence. JSON `dynamic` properties are
+    // kept, because only a schema can show which blocks they generate.
     merged.attributes.retain(|known| {
         known.syntax == Syntax::Json && &*known.name == "dynamic"
             || !given.iter().any(|given| given.name == known.name)
@@ -496,11 +498,11 @@ pub(super) fn merge_override(base: &mut Arc<Body>, mut overriding: Body) {
     merged.attributes.extend(given);
     let replaced: Vec<Arc<str>> =
         overriding.blocks.iter().map(|block| block.produced_type().clone()).collect();
-    // A member of JSON may be such a block.
+    // A JSON property of the base may be a block of a replaced type.
     merged
         .attributes
         .retain(|known| known.syntax == Syntax::Native || !replaced.contains(&known.name));
-    // A base body is held by nobody else while a module is put together.
+    // The base body is not shared while a module is being assembled.
     if let Some(base) = Arc::get_mut(base) {
         merged.blocks = std::mem::take(&mut base.blocks);
     }

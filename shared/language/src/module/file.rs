@@ -1,4 +1,4 @@
-//! One file: its blocks, decoded but not yet put together with those of other files.
+//! Decodes the blocks of one file, before they are combined with those of the module's other files.
 
 use values::address::ResourceMode;
 
@@ -20,7 +20,7 @@ const SCHEMA: BlockSchema = BlockSchema {
     attributes: &[],
     blocks: &[
         block("terraform"),
-        // Not valid here; known so that the right place can be named.
+        // Not valid at the top level. It is listed so that the error can say where it belongs.
         block("required_providers"),
         labelled("provider", &["name"]),
         labelled("variable", &["name"]),
@@ -54,7 +54,7 @@ pub(super) struct ModuleFile {
     pub(super) imports: Vec<Import>,
     pub(super) checks: Vec<(Check, Option<ResourceBlock>)>,
     pub(super) actions: Vec<ActionBlock>,
-    /// `moved` and `import` blocks of an override file, which may have none.
+    /// The errors to report for `moved` and `import` blocks if this is an override file, which may not have them.
     pub(super) not_overridable: Vec<(&'static str, &'static str, Span)>,
 }
 

@@ -1,4 +1,4 @@
-//! Reading of a root module and all that it calls.
+//! Loads a root module and all the modules that it calls.
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -27,10 +27,10 @@ use crate::files::{FileKind, FileSystem};
 use crate::source::Sources;
 use crate::syntax::ast::with_stack;
 
-/// What loading may rely on.
+/// Options for loading a configuration.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct LoadOptions<'a> {
-    /// Which modules are installed.
+    /// How to find the directories of called modules.
     pub installed: InstalledModules<'a>,
     /// Whether the root module's query files are read too.
     pub queries: Queries,
@@ -39,28 +39,27 @@ pub struct LoadOptions<'a> {
 /// Whether query files are read.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Queries {
-    /// They are nobody's concern.
+    /// Query files are skipped.
     #[default]
     Ignored,
-    /// Their blocks are the root module's.
+    /// The blocks of query files are added to the root module.
     Read,
 }
 
-/// Which modules are installed.
+/// How the loader finds the directories of called modules.
 #[derive(Clone, Copy, Debug, Default)]
 pub enum InstalledModules<'a> {
-    /// Local paths are followed without asking: what `init` does.
+    /// Follows local paths without a manifest, as `init` does. Any other source counts as not installed.
     #[default]
     Local,
-    /// Only what the manifest lists, as every other command of Terraform has it.
+    /// Uses only the modules that the manifest lists, like every Terraform command other than `init`.
     Listed(&'a ModuleManifest),
 }
 
-/// Reads the module in a directory and all that it calls, and checks all that can be checked
-/// without a provider's schema, but for references
-/// ([`validate_references`](super::validate_references)).
+/// Loads the module in a directory and all the modules that it calls. It checks everything that needs no provider
+/// schema, except references (see [`validate_references`](super::validate_references)).
 ///
-/// With errors the configuration holds what could be understood, fit for looking at, not for use.
+/// After an error, the configuration is incomplete. It can be inspected, but must not be planned.
 pub fn load(
     files: &dyn FileSystem,
     directory: &Path,
@@ -96,7 +95,7 @@ pub fn load_with(
         }
     };
     loader.diagnostics.extend(diagnostics);
-    // What a broken module calls is not looked at.
+    // If the root module has errors, its calls are not loaded.
     let (module, children) = match loader.diagnostics.has_errors() {
         true => (module, IndexMap::new()),
         false => {
@@ -122,7 +121,7 @@ pub fn load_with(
     (configuration, diagnostics)
 }
 
-/// Reads the module in a directory, without what it calls.
+/// Reads the module in a directory, but not the modules that it calls.
 pub fn read_module(
     files: &dyn FileSystem,
     directory: &Path,
@@ -216,13 +215,13 @@ struct Loader<'a> {
     files: &'a dyn FileSystem,
     sources: &'a Sources,
     options: LoadOptions<'a>,
-    /// A directory that is called many times is read once.
+    /// The directories already read, so that a module that is called many times is read once.
     known: HashMap<PathBuf, (Arc<Module>, Diagnostics)>,
     diagnostics: Diagnostics,
 }
 
 impl Loader<'_> {
-    /// The module in a directory, with what is wrong in its files.
+    /// Reads the module in a directory, or takes it and its diagnostics from the cache.
     fn module(&mut self, directory: &Path) -> (Arc<Module>, Diagnostics) {
         if let Some(known) = self.known.get(directory) {
             return known.clone();
@@ -307,7 +306,7 @@ impl Loader<'_> {
         })
     }
 
-    /// Where a called module is; `None` after an error.
+    /// The directory of a called module, or `None` after an error.
     fn child_directory(
         &mut self,
         caller: &Module,
@@ -350,10 +349,10 @@ impl Loader<'_> {
     }
 }
 
-/// Where the module of a call is installed.
+/// The directory in which a call's module is installed.
 ///
 /// # Errors
-/// Where it is not, or not as the call asks for it.
+/// If it is not installed, or its source or version no longer matches the call.
 pub fn installed_directory(
     manifest: &ModuleManifest,
     path: &ModulePath,
@@ -375,7 +374,7 @@ fn not_installed(call: &ModuleCall) -> Diagnostic {
     .at(call.span)
 }
 
-/// Why what is installed is not what a call asks for; `None` where it is.
+/// An error if the installed module's source or version does not match the call.
 fn changed_since(
     record: &ModuleRecord,
     source: &ModuleSource,
@@ -407,7 +406,7 @@ fn changed_since(
     }
 }
 
-/// The working directory has a name only where one must be shown or opened.
+/// The working directory is represented by an empty path. This turns that into `.`, to show or open it.
 fn shown_directory(directory: &Path) -> &Path {
     match directory.as_os_str().is_empty() {
         true => Path::new("."),

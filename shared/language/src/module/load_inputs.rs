@@ -27,7 +27,7 @@ pub struct LoadInputs<'a> {
     pub working_directory: PathBuf,
     /// The directory that `~` stands for.
     pub home_directory: Option<PathBuf>,
-    /// Whether `required_version` goes unchecked.
+    /// Whether to skip the check of `required_version`.
     pub ignore_required_version: bool,
     /// The dialect, if a setting chooses it. Otherwise it is detected.
     pub dialect: Option<Dialect>,
@@ -38,7 +38,7 @@ pub struct LoadInputs<'a> {
 }
 
 impl<'a> LoadInputs<'a> {
-    /// Inputs with only the variable files that are found by their names.
+    /// Default inputs, in which variables come only from automatically loaded files such as `terraform.tfvars`.
     pub fn new(files: &'a dyn FileSystem) -> Self {
         LoadInputs {
             files,
@@ -71,10 +71,10 @@ pub(super) struct ComputedSource {
 }
 
 impl ComputedSources {
-    /// The name of the file that holds them in a saved plan.
+    /// The name of the file that holds the sources in a saved plan.
     pub const PATH: &str = ".terraform/modules/sources.json";
 
-    /// Collects them from a loaded configuration.
+    /// Collects the computed sources of a loaded configuration.
     pub fn of(configuration: &Configuration) -> ComputedSources {
         let sources = configuration.modules().flat_map(|node| {
             let calls = node.module.module_calls.values();

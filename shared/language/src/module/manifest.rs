@@ -18,37 +18,37 @@ pub struct ModuleManifest {
 /// One installed module call.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ModuleRecord {
-    /// Names of the calls that lead to the module, with dots between; empty for the root.
+    /// The names of the calls that lead to the module, joined by dots. Empty for the root module.
     #[serde(rename = "Key")]
     pub key: String,
     /// The source address that was installed.
     #[serde(rename = "Source")]
     pub source: String,
-    /// The version that was installed, for modules of a registry.
+    /// The installed version of a registry module.
     #[serde(rename = "Version", default, skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
-    /// Where the files are, relative to the root module.
+    /// The module's directory, relative to the root module.
     #[serde(rename = "Dir")]
     pub directory: PathBuf,
 }
 
-/// The manifest is not what Terraform writes.
+/// The manifest is not in Terraform's format.
 #[derive(Debug, thiserror::Error)]
 #[error("the manifest of installed modules cannot be read ({0}); run `plumb init` to re-create it")]
 pub struct ManifestError(#[from] serde_json::Error);
 
 impl ModuleManifest {
-    /// Where the manifest is, relative to the root module (or in a data directory of its own).
+    /// The manifest's default path, relative to the root module. A separate data directory changes it.
     pub const PATH: &str = ".terraform/modules/modules.json";
 
-    /// Reads a manifest.
+    /// Parses a manifest.
     ///
     /// # Errors
-    /// Where the text is not one.
+    /// If the text is not a valid manifest.
     pub fn parse(text: &[u8]) -> Result<Self, ManifestError> {
         let mut manifest: Self = serde_json::from_slice(text)?;
         for record in &mut manifest.records {
-            // Written by another version, it may not be in normal form.
+            // Another version may have written a source that is not normalized.
             if let Ok(source) = ModuleSource::parse(&record.source) {
                 record.source = source.to_string();
             }
@@ -57,7 +57,7 @@ impl ModuleManifest {
         Ok(manifest)
     }
 
-    /// As Terraform writes it.
+    /// Serializes the manifest as Terraform does, including Go's escapes for HTML characters.
     pub fn to_json(&self) -> String {
         let text = serde_json::to_string(self).unwrap_or_default();
         let mut escaped = String::with_capacity(text.len());
@@ -72,7 +72,7 @@ impl ModuleManifest {
         escaped
     }
 
-    /// Takes a record in, in place of an older one of the same call.
+    /// Adds a record, replacing any earlier one with the same key.
     pub fn insert(&mut self, record: ModuleRecord) {
         match self.position(&record.key) {
             Ok(at) => self.records[at] = record,
@@ -80,14 +80,14 @@ impl ModuleManifest {
         }
     }
 
-    /// Forgets a call, and all that is called from the module that it leads to.
+    /// Removes the record of a call and those of all modules below it.
     pub fn remove_with_descendants(&mut self, path: &ModulePath) {
         let key = module_key(path);
         let below = format!("{key}.");
         self.records.retain(|record| record.key != key && !record.key.starts_with(&below));
     }
 
-    /// What is called from the module at a path, as if that were the root module.
+    /// The records below `path`, with their keys made relative to it, as if it were the root module.
     #[must_use]
     pub fn below(&self, path: &ModulePath) -> ModuleManifest {
         let prefix = format!("{}.", module_key(path));
@@ -109,25 +109,25 @@ impl ModuleManifest {
         self.records.get(at)
     }
 
-    /// All records, by key.
+    /// All records, sorted by key.
     pub fn records(&self) -> &[ModuleRecord] {
         &self.records
     }
 }
 
 impl ModuleRecord {
-    /// The version that was installed; `None` where there is none or it is no version.
+    /// The installed version, or `None` if it is missing or invalid.
     pub fn installed_version(&self) -> Option<Version> {
         self.version.as_deref().and_then(|text| text.parse().ok())
     }
 }
 
-/// What a manifest calls a module: the names of the calls that lead to it, with dots between.
+/// A module's key in the manifest: the names of the calls that lead to it, joined by dots.
 pub fn module_key(path: &ModulePath) -> String {
     path.0.iter().map(|name| &**name).collect::<Vec<_>>().join(".")
 }
 
-/// A directory and a path from it, with `.` and `..` resolved by name.
+/// Joins a relative path to a directory, and resolves `.` and `..` lexically.
 pub(super) fn join(directory: &Path, relative: &str) -> PathBuf {
     use std::path::Component;
     let mut joined = PathBuf::new();

@@ -1,7 +1,7 @@
-//! Modules: from the files of a directory to a checked tree of configuration.
+//! Loads the files of a directory into a checked tree of modules.
 //!
-//! [`load`] reads a root module and everything that it calls. What it gives is decoded as far as
-//! no provider's schema is needed: the bodies of resources, providers and backends stay syntax.
+//! [`load`] reads a root module and everything that it calls. It decodes whatever needs no provider schema, so the
+//! bodies of resources, providers and backends remain syntax trees.
 
 mod action;
 mod address;
@@ -80,15 +80,15 @@ pub use variable::{TextForm, Variable};
 use crate::Dialect;
 use crate::syntax::ast::{Expression, Traversal};
 
-/// What must be done before, as references; checked to be references when decoded.
+/// The elements of a `depends_on` argument. Decoding has checked that each is a static traversal.
 pub type DependsOn = Vec<Arc<Traversal>>;
 
-/// The content of one directory: all declarations by name, in the order of files and lines.
+/// The declarations of one directory by name, in the order of files and lines.
 #[derive(Clone, Debug, Default)]
 pub struct Module {
-    /// Where the files are.
+    /// The directory that contains the module's files.
     pub directory: PathBuf,
-    /// The rules by which it was read.
+    /// The dialect that the module was read in.
     pub dialect: Dialect,
     /// `terraform` blocks.
     pub settings: Settings,
@@ -130,7 +130,7 @@ pub enum Repetition {
     /// One, without a key.
     #[default]
     Single,
-    /// `count`: so many, with numbers for keys.
+    /// `count`: that many instances, with integer keys.
     Count(Expression),
     /// `for_each`: one for each element.
     ForEach(Expression),
@@ -139,7 +139,7 @@ pub enum Repetition {
 }
 
 impl Repetition {
-    /// Takes over what an override file says. As in Terraform, `for_each` does not displace `count`.
+    /// Applies the setting of an override file. As in Terraform, `for_each` does not replace `count`.
     fn merge(&mut self, overriding: Repetition) {
         match (&self, &overriding) {
             (_, Repetition::Single) | (Repetition::Count(_), Repetition::ForEach(_)) => {}
@@ -147,7 +147,7 @@ impl Repetition {
         }
     }
 
-    /// The expression that decides which instances there are.
+    /// The expression that decides which instances exist.
     pub fn expression(&self) -> Option<&Expression> {
         match self {
             Repetition::Single => None,

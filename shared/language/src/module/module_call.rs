@@ -16,26 +16,27 @@ use crate::syntax::ast::{Attribute, Block, Body, Composition, Expression, Expres
 /// A call of a child module.
 #[derive(Clone, Debug)]
 pub struct ModuleCall {
-    /// Its name.
+    /// The call's name: the block's label.
     pub name: Arc<str>,
-    /// Where the child's files are; `None` where that was reported as wrong.
+    /// The parsed `source`, or `None` if it was reported as invalid.
     pub source: Option<ModuleSource>,
-    /// The `source` argument as it is written.
+    /// The text of `source`, before it was normalized.
     pub written_source: Option<Arc<str>>,
-    /// Where the `source` expression stands.
+    /// The span of the `source` expression.
     pub source_span: Option<Span>,
-    /// `version`, for modules of a registry.
+    /// The `version` constraint of a registry module.
     pub version: Option<VersionRequirement>,
-    /// The expressions behind `source` and `version`. If they are not literals, the three fields above are set only in a loaded
-    /// configuration, or by [`EarlyScope::resolve_calls`](super::EarlyScope::resolve_calls).
+    /// The expressions behind `source` and `version`. If they are not literals, the fields `source`, `written_source`
+    /// and `version` are set only in a loaded configuration, or by
+    /// [`EarlyScope::resolve_calls`](super::EarlyScope::resolve_calls).
     pub expressions: SourceExpressions,
     /// The arguments for the child's variables: the body without meta-arguments.
     pub config: Arc<Body>,
     /// `count` or `for_each`.
     pub repetition: Repetition,
-    /// `providers`: what the child's configurations are in the caller.
+    /// `providers`: the caller's provider configurations that are passed to the child.
     pub providers: Vec<PassedProvider>,
-    /// What must be done before anything in the child.
+    /// `depends_on`, which applies to everything in the child.
     pub depends_on: DependsOn,
     /// Whether warnings about deprecated values are suppressed in the child and its descendants.
     pub ignore_nested_deprecations: bool,
@@ -71,7 +72,7 @@ impl SourceExpressions {
 }
 
 impl ModuleCall {
-    /// A call that says where a module is, and no more.
+    /// Creates a call that has only a source.
     pub fn without_arguments(name: Arc<str>, source: ModuleSource, span: Span) -> ModuleCall {
         ModuleCall {
             name,
@@ -96,7 +97,7 @@ impl ModuleCall {
         }
     }
 
-    /// The expressions that decide which instances there are, and which provider instances each is passed.
+    /// The expressions that decide which instances exist, and which provider instances are passed to each.
     pub fn meta_expressions(&self) -> impl Iterator<Item = &Expression> {
         let keys = self.providers.iter().filter_map(|passed| passed.in_parent.key.as_ref());
         self.repetition.expression().into_iter().chain(keys)
@@ -116,9 +117,9 @@ impl ModuleCall {
 /// One entry of `providers`.
 #[derive(Clone, Debug)]
 pub struct PassedProvider {
-    /// The configuration as the child calls it.
+    /// The configuration's name in the child module.
     pub in_child: ProviderReference,
-    /// The configuration as the caller calls it.
+    /// The configuration's name in the calling module.
     pub in_parent: ProviderReference,
 }
 
@@ -284,7 +285,7 @@ impl Decoder<'_> {
 }
 
 impl ModuleCall {
-    /// Takes over what an override file says.
+    /// Applies the matching block of an override file.
     pub(super) fn merge(&mut self, mut overriding: ModuleCall, decoder: &mut Decoder<'_>) {
         if overriding.source_span.is_some() {
             self.source = overriding.source;

@@ -1,4 +1,4 @@
-//! Refuses, by name, the syntax that Terraform added after the release whose language is implemented.
+//! Gives specific errors for syntax that Terraform added after the release that Plumbline implements.
 
 use values::address::{Resource, ResourceMode};
 

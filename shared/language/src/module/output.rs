@@ -11,23 +11,23 @@ use crate::typeexpr::{TypeConstraint, type_constraint};
 /// An output value.
 #[derive(Clone, Debug)]
 pub struct Output {
-    /// Its name.
+    /// The output's name: the block's label.
     pub name: Arc<str>,
-    /// Its value.
+    /// The `value` argument.
     pub expression: Expression,
     /// The type that the value is converted to, if the block declares one.
     pub constraint: Option<TypeConstraint>,
-    /// The warning for modules that use it.
+    /// The warning for modules that use the output.
     pub deprecated: Option<Deprecation>,
-    /// Whether the value may be hidden.
+    /// Whether the output is declared `sensitive`.
     pub sensitive: bool,
-    /// Whether the value is never stored.
+    /// Whether the output is declared `ephemeral`, so that its value is never stored.
     pub ephemeral: bool,
-    /// What must be done before the value is taken.
+    /// The `depends_on` argument.
     pub depends_on: DependsOn,
-    /// Conditions that must hold before the value is taken.
+    /// Conditions that are checked before the value is evaluated.
     pub preconditions: Vec<CheckRule>,
-    /// Text for people.
+    /// The `description` argument.
     pub description: Option<Arc<str>>,
     /// The block's header.
     pub span: Span,
@@ -38,18 +38,18 @@ pub struct Output {
 pub struct Deprecation {
     /// The module author's message.
     pub message: Arc<str>,
-    /// The argument.
+    /// The span of the whole argument.
     pub span: Span,
 }
 
 /// A local value.
 #[derive(Clone, Debug)]
 pub struct Local {
-    /// Its name.
+    /// The name, without `local.`.
     pub name: Arc<str>,
-    /// Its value.
+    /// The expression that defines the value.
     pub expression: Expression,
-    /// From the name to the end of the value.
+    /// The span from the name to the end of the expression.
     pub span: Span,
 }
 
@@ -66,7 +66,7 @@ const SCHEMA: BlockSchema = BlockSchema {
     blocks: &[block("precondition"), block("postcondition")],
 };
 
-/// What one block says; an override file may leave out anything.
+/// One `output` block as written. In an override file, every argument is optional.
 pub(super) struct OutputBlock {
     pub(super) name: Arc<str>,
     expression: Option<Expression>,
@@ -177,7 +177,7 @@ impl From<OutputBlock> for Output {
 }
 
 impl Output {
-    /// Takes over what an override file says.
+    /// Applies the matching block of an override file.
     pub(super) fn merge(&mut self, overriding: OutputBlock, decoder: &mut Decoder<'_>) {
         if let Some(description) = overriding.description.filter(|text| !text.is_empty()) {
             self.description = Some(description);

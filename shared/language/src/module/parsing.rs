@@ -1,14 +1,14 @@
-//! The syntax of a module's file, whichever it is written in.
+//! Parses a module's file in the native or the JSON syntax.
 
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::source::{FileId, Sources};
 use crate::syntax::ast::{Block, Body};
 use crate::syntax::{parse_body, parse_json_body};
 
-/// How many blocks may stand in each other. No schema comes near it, and whatever reads blocks may recurse.
+/// The nesting limit for blocks. No schema comes near it, and it lets code that reads blocks recurse safely.
 const DEEPEST: usize = 100;
 
-/// Parses the file called `name`. One whose blocks are nested too deeply is an error, and empty.
+/// Parses the file called `name`. If its blocks are nested too deeply, it returns an error and an empty body.
 pub(super) fn parse_file(name: &str, sources: &Sources, file: FileId) -> (Body, Diagnostics) {
     let parse = if name.ends_with(".json") { parse_json_body } else { parse_body };
     let (body, mut diagnostics) = parse(sources, file);
@@ -19,7 +19,7 @@ pub(super) fn parse_file(name: &str, sources: &Sources, file: FileId) -> (Body, 
     (body.with_content(Vec::new(), Vec::new()), diagnostics)
 }
 
-/// The first block that stands within so many others.
+/// The first block that is nested inside `levels` other blocks.
 fn below(body: &Body, levels: usize) -> Option<&Block> {
     match levels {
         0 => body.blocks.first(),

@@ -16,12 +16,12 @@ use crate::source::Span;
 use crate::syntax::ast::{Block, Body, Expression, TraversalStep};
 use crate::syntax::is_identifier;
 
-/// A provider configuration in the words of one module: `aws`, `aws.west`.
+/// The name of a provider configuration within one module, such as `aws` or `aws.west`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct LocalProviderConfig {
     /// The provider's local name.
     pub local_name: Arc<str>,
-    /// The alias, for a configuration beside the default one.
+    /// The alias, or `None` for the default configuration.
     pub alias: Option<Arc<str>>,
 }
 
@@ -42,14 +42,14 @@ impl fmt::Display for LocalProviderConfig {
     }
 }
 
-/// A `provider` argument: names a configuration.
+/// A reference to a provider configuration, in a `provider` or `providers` argument.
 #[derive(Clone, Debug)]
 pub struct ProviderReference {
-    /// The configuration in the module's own words.
+    /// The configuration's name within the module.
     pub config: LocalProviderConfig,
-    /// Where the name stands.
+    /// The span of the provider's local name.
     pub name_span: Span,
-    /// Where the alias stands, with its dot.
+    /// The span of the alias, including its dot.
     pub alias_span: Option<Span>,
     /// Selects an instance of a block with `for_each`.
     pub key: Option<Expression>,
@@ -60,22 +60,22 @@ pub struct ProviderReference {
 pub struct ProviderConfig {
     /// The provider's local name.
     pub local_name: Arc<str>,
-    /// The alias.
+    /// The `alias` argument, or `None` for the default configuration.
     pub alias: Option<Arc<str>>,
-    /// What the provider's schema describes: the body without meta-arguments.
+    /// The body without meta-arguments, to be decoded with the provider's schema.
     pub config: Arc<Body>,
     /// The deprecated `version` argument.
     pub version: Option<VersionRequirement>,
     /// OpenTofu's `for_each`, which makes one instance of the provider for each element.
     pub for_each: Option<Expression>,
-    /// Where the local name stands.
+    /// The span of the block's label.
     pub name_span: Span,
     /// The block's header.
     pub span: Span,
 }
 
 impl ProviderConfig {
-    /// The configuration in the module's own words.
+    /// The configuration's name within the module.
     pub fn address(&self) -> LocalProviderConfig {
         LocalProviderConfig { local_name: self.local_name.clone(), alias: self.alias.clone() }
     }
@@ -171,7 +171,7 @@ impl Decoder<'_> {
         })
     }
 
-    /// Whether a local name is in its normal form; reported where it is not.
+    /// Checks that a provider's local name is valid and normalized. Reports an error and returns false if not.
     pub(super) fn check_provider_name(&mut self, name: &str, at: Span) -> bool {
         let detail = match normalize(name) {
             Ok(normal) if normal == name => return true,
@@ -184,7 +184,7 @@ impl Decoder<'_> {
         false
     }
 
-    /// The value of a `provider` argument, or a key or value of `providers`.
+    /// Decodes the value of a `provider` argument, or a key or value of `providers`.
     pub(super) fn provider_reference(
         &mut self,
         expression: &Expression,
@@ -230,7 +230,7 @@ impl Decoder<'_> {
         })
     }
 
-    /// The first escaping block (`_`) is merged into the body around it; there may be only one.
+    /// Merges an escaping block (`_`) into the enclosing body. A second one is an error.
     pub(super) fn escaping_block(
         &mut self,
         first: &mut Option<Span>,
@@ -267,7 +267,7 @@ impl Decoder<'_> {
 }
 
 impl ProviderConfig {
-    /// Takes over what an override file says.
+    /// Applies the matching block of an override file.
     pub(super) fn merge(&mut self, mut overriding: ProviderConfig, decoder: &mut Decoder<'_>) {
         if let Some(for_each) = overriding.for_each {
             decoder.error(

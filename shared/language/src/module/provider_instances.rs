@@ -80,7 +80,8 @@ impl Decoder<'_> {
     }
 }
 
-/// Checks that exactly the references to blocks with `for_each` have keys, and that the keys of such blocks are static.
+/// Checks that a provider reference has a key exactly if its block has `for_each`, and that each such `for_each` is
+/// static.
 pub(super) fn validate(configuration: &Configuration) -> Diagnostics {
     let mut diagnostics = Diagnostics::new();
     if configuration.dialect() != Dialect::OpenTofu {
@@ -130,7 +131,7 @@ struct Check<'a> {
 }
 
 impl Check<'_> {
-    /// Checks a reference in a block of a `kind`, whose own `for_each` is `repeated`.
+    /// Checks a provider reference in a block of the given `kind`. `repeated` is that block's own `for_each`.
     fn reference(
         &mut self,
         kind: &str,

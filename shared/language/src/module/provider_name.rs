@@ -1,4 +1,4 @@
-//! Names of providers: how they are normalised, and what a `source` argument means.
+//! Normalizes provider names, and parses a provider's `source` argument.
 
 use values::address::ProviderAddress;
 
@@ -8,10 +8,10 @@ use crate::diagnostics::Diagnostic;
 const BAD_CHARACTERS: &str =
     "must contain only letters, digits, and dashes, and may not use leading or trailing dashes";
 
-/// A namespace or type in its normal form: lower case.
+/// Normalizes a namespace or type to lower case.
 ///
 /// # Errors
-/// Why it is none.
+/// The reason why the name is invalid.
 pub(super) fn normalize(part: &str) -> Result<String, &'static str> {
     if part.is_empty() {
         return Err("must have at least one character");
@@ -29,10 +29,10 @@ pub(super) fn normalize(part: &str) -> Result<String, &'static str> {
     Ok(part.to_lowercase())
 }
 
-/// What a `source` argument means.
+/// Parses the `source` argument of a provider.
 ///
 /// # Errors
-/// In Terraform's words, without a place.
+/// A diagnostic in Terraform's wording. The caller adds its location.
 pub(super) fn parse_source(
     source: &str,
     dialect: Dialect,
@@ -59,7 +59,7 @@ pub(super) fn parse_source(
         normalize(ty).map_err(|reason| refused("Invalid provider type", "type", ty, reason))?;
     let namespace = match namespace {
         None => "hashicorp".to_owned(),
-        // The namespace of providers that were installed before there were namespaces.
+        // The legacy namespace, for providers that were installed before namespaces existed.
         Some("-") => "-".to_owned(),
         Some(namespace) => normalize(namespace)
             .map_err(|reason| refused("Invalid provider namespace", "namespace", "", reason))?,

@@ -1,4 +1,4 @@
-//! Whether every module gets the provider configurations that it expects, and no others.
+//! Checks that every module gets the provider configurations that it expects, and no others.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +20,8 @@ pub(super) fn validate(configuration: &Configuration) -> Diagnostics {
     diagnostics
 }
 
-/// Checks that modules have the provider configurations that they pass on. Loading cannot: tests add configurations.
+/// Checks that each module has the provider configurations that it passes to its children. This is not part of loading,
+/// because test files add configurations afterwards.
 pub fn validate_passed_providers(configuration: &Configuration) -> Diagnostics {
     let mut diagnostics = Diagnostics::new();
     let root = &configuration.root;
@@ -55,14 +56,15 @@ pub fn validate_passed_providers(configuration: &Configuration) -> Diagnostics {
     diagnostics
 }
 
-/// The call of a module, from the caller's side.
+/// A module call, and the module that contains it.
 #[derive(Clone, Copy)]
 struct Caller<'c> {
     node: &'c ModuleNode,
     call: &'c ModuleCall,
 }
 
-/// `no_configs` is where a call above uses what forbids configurations in the module.
+/// `no_configs` is the span of a `count`, `for_each`, `enabled` or `depends_on` in an enclosing call. Each of those
+/// forbids provider configurations in this module.
 fn validate_node(
     node: &ModuleNode,
     caller: Option<Caller<'_>>,
@@ -94,11 +96,11 @@ fn validate_node(
     }
 }
 
-/// What the names of provider configurations mean in one module.
+/// The provider configuration names of one module, grouped by how they are declared.
 struct Names<'m> {
-    /// Blocks with content.
+    /// `provider` blocks that are not empty.
     configured: IndexMap<LocalProviderConfig, Span>,
-    /// Blocks without content: how modules once said that they expect a configuration.
+    /// Empty `provider` blocks, the legacy way to declare that the caller must pass a configuration.
     empty: IndexMap<LocalProviderConfig, Span>,
     /// `configuration_aliases`.
     aliases: IndexMap<LocalProviderConfig, ProviderAddress>,
@@ -139,7 +141,8 @@ struct Check<'c, 'd> {
     diagnostics: &'d mut Diagnostics,
 }
 
-/// What a name means where nothing says so; unlike elsewhere, `terraform` is no exception.
+/// The provider for a local name that is not in `required_providers`. Unlike elsewhere, `terraform` does not mean the
+/// built-in provider.
 fn default_provider(dialect: Dialect, local_name: &str) -> ProviderAddress {
     ProviderAddress {
         host: dialect.registry().into(),
@@ -225,7 +228,7 @@ impl Check<'_, '_> {
         }
     }
 
-    /// A provider of an import block is for a configuration that is still to be written, or is the one that its resource names.
+    /// An `import` block may set `provider` only if its resource is still to be generated, or names the same provider.
     fn providers_of_imports(&mut self) {
         let module = &self.node.module;
         for import in module.imports.iter().filter(|import| import.target.module.is_root()) {
@@ -243,7 +246,7 @@ impl Check<'_, '_> {
         }
     }
 
-    /// What this module passes to those that it calls.
+    /// Checks the configurations that this module passes to its children.
     fn passed_down(&mut self, caller: Option<Caller<'_>>) {
         let node = self.node;
         let (own, parent) = (
@@ -252,7 +255,7 @@ impl Check<'_, '_> {
         );
         for passed in node.module.module_calls.values().flat_map(|call| &call.providers) {
             let in_parent = &passed.in_parent;
-            // Aliases are never inherited: they are checked where they arrive.
+            // Aliased configurations are never inherited. They are checked in the module that receives them.
             if in_parent.config.alias.is_some() {
                 continue;
             }

@@ -8,22 +8,22 @@ use crate::reference::traversals_in;
 use crate::source::Span;
 use crate::syntax::ast::{Block, Body, Composition, TraversalStep};
 
-/// A command that runs when a resource was created or is destroyed.
+/// A `provisioner` block, which runs after a resource is created or before it is destroyed.
 #[derive(Clone, Debug)]
 pub struct Provisioner {
-    /// The kind, for example `local-exec`.
+    /// The provisioner's type, such as `local-exec`.
     pub kind: Arc<str>,
-    /// Its arguments.
+    /// The body without meta-arguments.
     pub config: Arc<Body>,
-    /// Its own `connection` block.
+    /// The provisioner's own `connection` block.
     pub connection: Option<Connection>,
-    /// When it runs.
+    /// The `when` argument.
     pub when: ProvisionerWhen,
-    /// What a failure means.
+    /// The `on_failure` argument.
     pub on_failure: ProvisionerOnFailure,
     /// The block's header.
     pub span: Span,
-    /// Where the kind stands.
+    /// The span of the type label.
     pub kind_span: Span,
 }
 
@@ -37,18 +37,19 @@ pub enum ProvisionerWhen {
     Destroy,
 }
 
-/// What a provisioner's failure means.
+/// What happens if a provisioner fails.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ProvisionerOnFailure {
     /// The resource is tainted and the apply fails.
     #[default]
     Fail,
-    /// It is reported and ignored.
+    /// The failure is reported, and the apply continues.
     Continue,
 }
 
 impl Provisioner {
-    /// The arguments of its connection: its own, with those of the block around it where it has none.
+    /// The provisioner's connection arguments. Its own take precedence over those of `around`, the resource's
+    /// `connection` block.
     pub fn connection_within(&self, around: Option<&Connection>) -> Option<Arc<Body>> {
         let (own, around) = match (&self.connection, around) {
             (Some(own), Some(around)) => (&own.config, &around.config),
@@ -117,7 +118,7 @@ impl Decoder<'_> {
         for inner in content.blocks {
             let inner_span = inner.header_span();
             match &*inner.type_name {
-                // Terraform's own spelling, which tools may match.
+                // The typo is in Terraform's message too, and tools may match on it.
                 "_" => self.escaping_block(
                     &mut escape,
                     inner,
@@ -154,7 +155,8 @@ impl Decoder<'_> {
         })
     }
 
-    /// What runs while a resource is destroyed may look at nothing but the resource itself.
+    /// Checks that a destroy-time provisioner or its connection refers only to `self`, `count.index`, `each.key`,
+    /// `path` and `terraform`.
     pub(super) fn only_own_references(&mut self, body: &Body) {
         for attribute in &body.attributes {
             for traversal in traversals_in(&attribute.expression) {

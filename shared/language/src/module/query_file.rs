@@ -1,5 +1,5 @@
-//! Query files: `*.tfquery.hcl` and `*.tfquery.json`, whose `list` blocks say what is to be found in the world. They belong
-//! to the root module, and nothing but queries reads them.
+//! Query files, `*.tfquery.hcl` and `*.tfquery.json`, whose `list` blocks search for remote objects. They belong to the
+//! root module, and only queries read them.
 
 use std::sync::Arc;
 
@@ -36,20 +36,20 @@ const LIST: BlockSchema = BlockSchema {
 /// The arguments that only `list` blocks have.
 #[derive(Clone, Debug, Default)]
 pub struct ListArguments {
-    /// Whether the objects themselves are wanted, beside their identities.
+    /// Whether to return the full objects in addition to their identities.
     pub include_resource: Option<Expression>,
-    /// How many are wanted at most.
+    /// The maximum number of results.
     pub limit: Option<Expression>,
 }
 
 impl ListArguments {
-    /// All that are given.
+    /// The expressions of the arguments that are set.
     pub fn expressions(&self) -> impl Iterator<Item = &Expression> {
         self.include_resource.iter().chain(&self.limit)
     }
 }
 
-/// Whether a file is one by its name.
+/// Whether a file name is that of a query file. Hidden files and editor backups are not.
 pub fn is_query_file(name: &str) -> bool {
     let hidden = name.starts_with('.')
         || name.ends_with('~')

@@ -28,20 +28,20 @@ pub struct Moved {
     pub span: Span,
 }
 
-/// One end of a move. Without keys it means all instances or the one without key, which only the
-/// records tell apart.
+/// The `from` or `to` address of a `moved` block. An address without a key can mean all instances or the single keyless
+/// one; only the records show which.
 #[derive(Clone, Debug)]
 pub struct MoveEndpoint {
-    /// What is moved.
+    /// The module, resource or instance that the address names.
     pub subject: MoveSubject,
-    /// Where the address stands.
+    /// The span of the address.
     pub span: Span,
 }
 
-/// What is moved.
+/// The kind of object that a `moved` address names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MoveSubject {
-    /// A module call with or without key: the last step says which.
+    /// A module call, or one of its instances if the last step has a key.
     Module(ModuleInstance),
     /// A resource.
     Resource(AbsoluteResource),
@@ -52,24 +52,24 @@ pub enum MoveSubject {
 /// A `removed` block.
 #[derive(Clone, Debug)]
 pub struct Removed {
-    /// What is no longer declared, relative to the module of the block.
+    /// The resource or module that was removed, relative to the module of the block.
     pub from: RemovedSubject,
-    /// Where the address stands.
+    /// The span of the `from` address.
     pub from_span: Span,
-    /// Whether it is destroyed; if not, it is only forgotten.
+    /// Whether the objects are destroyed. Otherwise they are only forgotten.
     pub destroy: bool,
     /// Whether `destroy` is the dialect's default, because the block does not set it.
     pub destroy_is_default: bool,
-    /// Provisioners that run when it is destroyed.
+    /// The destroy-time provisioners.
     pub provisioners: Vec<Provisioner>,
     /// The block's header.
     pub span: Span,
 }
 
-/// What is no longer declared.
+/// The resource or module that a `removed` block names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RemovedSubject {
-    /// A module with all that it holds.
+    /// A module and everything in it.
     Module(ModulePath),
     /// A resource.
     Resource(ConfigResource),
@@ -78,17 +78,17 @@ pub enum RemovedSubject {
 /// An `import` block.
 #[derive(Clone, Debug)]
 pub struct Import {
-    /// The address that the object gets; may have computed keys.
+    /// The address to import to. Its instance keys may be computed.
     pub to: Expression,
     /// The resource that the address belongs to.
     pub target: ConfigResource,
-    /// How the provider calls the object.
+    /// The `id` or `identity` of the remote object.
     pub by: ImportBy,
     /// Imports one object for each element.
     pub for_each: Option<Expression>,
     /// `provider`, for objects whose configuration is still to be generated.
     pub provider: Option<ProviderReference>,
-    /// Where `provider` stands.
+    /// The span of the `provider` argument.
     pub(crate) provider_span: Option<Span>,
     /// The block's header.
     pub span: Span,
@@ -97,9 +97,9 @@ pub struct Import {
 /// The argument by which an `import` block names its object.
 #[derive(Clone, Debug)]
 pub enum ImportBy {
-    /// `id`: a text.
+    /// `id`: a string.
     Id(Expression),
-    /// `identity`, as of Terraform 1.12: an object of the resource type's identity schema.
+    /// `identity`, since Terraform 1.12: an object that follows the resource type's identity schema.
     Identity(Expression),
 }
 
@@ -114,11 +114,11 @@ impl ImportBy {
 /// A `check` block.
 #[derive(Clone, Debug)]
 pub struct Check {
-    /// Its name.
+    /// The check's name: the block's label.
     pub name: Arc<str>,
-    /// The data source inside; it is among the module's resources too.
+    /// The nested data source, which is also listed among the module's resources.
     pub data: Option<Resource>,
-    /// Its conditions.
+    /// The `assert` blocks.
     pub asserts: Vec<CheckRule>,
     /// The block's header.
     pub span: Span,
@@ -275,7 +275,7 @@ impl Decoder<'_> {
         None
     }
 
-    /// Checks a connection, which is for provisioners that are not supported.
+    /// Checks where a `connection` block of a `removed` block may appear. Its content is not kept.
     fn removed_connection(
         &mut self,
         block: &Block,
@@ -460,7 +460,7 @@ impl Decoder<'_> {
 }
 
 impl Import {
-    /// The address, where no key in it is computed.
+    /// The `to` address as text, or `None` if one of its keys is computed.
     pub(super) fn static_address(&self) -> Option<String> {
         let traversal = static_traversal(&self.to)?;
         match parse_target(&traversal, AddressOf::Object).ok()?.target {
@@ -470,7 +470,7 @@ impl Import {
     }
 }
 
-/// A traversal in which computed keys stand as [`IndexKey::Invalid`].
+/// Converts an address to a traversal, with [`IndexKey::Invalid`] in place of each computed key.
 fn with_computed_keys(expression: &Expression) -> Option<Traversal> {
     match &expression.kind {
         ExpressionKind::ScopeTraversal(traversal) => Some(Traversal::clone(traversal)),

@@ -1,4 +1,4 @@
-//! Whether references name what is declared, and what is available where they stand.
+//! Checks that references name objects that are declared, and available in their context.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use crate::syntax::ast::{Expression, Syntax, Traversal, TraversalStep};
 use crate::syntax::json::extraneous_property;
 use crate::syntax::suggest;
 
-/// What is available to an expression beside what its module declares.
+/// The special objects that an expression may use, in addition to the declarations of its module.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Available {
     /// `count.index`
@@ -29,10 +29,10 @@ pub struct Available {
 }
 
 impl Available {
-    /// Nothing more.
+    /// None of `count`, `each` and `self`.
     pub const NOTHING: Available = Available { count: false, each: false, self_object: false };
 
-    /// What the body of a block with this repetition may use.
+    /// The objects that are available in the body of a block with this repetition.
     pub fn within(repetition: &Repetition) -> Available {
         Available {
             count: repetition.count().is_some(),
@@ -41,17 +41,16 @@ impl Available {
         }
     }
 
-    /// With `self` in addition.
+    /// Also allows `self`.
     #[must_use]
     pub fn and_self(self) -> Available {
         Available { self_object: true, ..self }
     }
 }
 
-/// Checks the references of all expressions outside the bodies that a provider's schema describes:
-/// locals, outputs, validations, `count` and `for_each`, `depends_on`, conditions, and the
-/// arguments of module calls. Whoever knows the schema checks the others with
-/// [`ModuleNode::check_reference`].
+/// Checks the references in all expressions that need no provider schema: locals, outputs, validations, `count` and
+/// `for_each`, `depends_on`, conditions, and the arguments of module calls. Code that has the schemas checks the rest
+/// with [`ModuleNode::check_reference`].
 pub fn validate_references(configuration: &Configuration) -> Diagnostics {
     let mut diagnostics = Diagnostics::new();
     for node in configuration.modules() {
@@ -60,7 +59,7 @@ pub fn validate_references(configuration: &Configuration) -> Diagnostics {
     diagnostics
 }
 
-/// Checks that every module call gives the arguments that the module's variables ask for.
+/// Checks that every module call sets all required variables of its module, and nothing undeclared.
 pub fn validate_module_arguments(configuration: &Configuration) -> Diagnostics {
     let mut diagnostics = Diagnostics::new();
     for node in configuration.modules() {
@@ -117,8 +116,8 @@ fn check_arguments(call: &ModuleCall, child: &Module, diagnostics: &mut Diagnost
 }
 
 impl ModuleNode {
-    /// Why a reference names nothing here, or nothing that is available; `None` where all is well.
-    /// Attributes of resources and outputs of modules are left to evaluation.
+    /// Returns an error if a reference names something that is undeclared or unavailable here. Resource attributes and
+    /// module outputs are checked later, during evaluation.
     pub fn check_reference(
         &self,
         reference: &Reference,
@@ -135,7 +134,7 @@ impl ModuleNode {
                 "Reference to undeclared resource",
                 format!("Terraform has no \"tofu\" object. {HOW_TO_SELECT_OPENTOFU}"),
             ),
-            // Of the last two only tests know, which check them themselves.
+            // `output` and `run` exist only in test files, which check them separately.
             Subject::Path(_) | Subject::Terraform(_) | Subject::Output(_) | Subject::Run(_) => {
                 return None;
             }
@@ -162,8 +161,8 @@ impl ModuleNode {
         Some(Diagnostic::error(summary, detail).at(reference.span))
     }
 
-    /// Why a reference from a `check` block, or from elsewhere, must not reach what it names: the data source
-    /// inside a check is for that check alone.
+    /// Returns an error if a reference names the data source of a `check` block from outside that block. `check` is the
+    /// name of the block that contains the reference, if any.
     pub fn check_visibility(
         &self,
         reference: &Reference,
@@ -181,7 +180,7 @@ impl ModuleNode {
         Some(Diagnostic::error("Reference to scoped resource", detail).at(reference.span))
     }
 
-    /// What is wrong with the `depends_on` of a block in this module.
+    /// Checks the `depends_on` of a block in this module.
     pub fn check_depends_on(&self, depends_on: &[Arc<Traversal>]) -> Diagnostics {
         let mut diagnostics = Diagnostics::new();
         Validation { node: self, check: None, diagnostics: &mut diagnostics }
@@ -293,7 +292,7 @@ impl ModuleNode {
     }
 }
 
-/// Whether what follows a list resource, and a key, goes into what was found.
+/// Whether the steps after a list resource are valid: an attribute after the optional key must be `data`.
 fn leads_to_results(steps: &[TraversalStep]) -> bool {
     let first = match steps {
         [TraversalStep::Index { .. }, rest @ ..] => rest.first(),
@@ -313,7 +312,7 @@ fn missing_key(resource: &Resource, argument: &str, example: &str) -> (&'static 
 
 struct Validation<'c, 'd> {
     node: &'c ModuleNode,
-    /// The `check` block that is looked at.
+    /// The name of the `check` block that is being validated.
     check: Option<&'c str>,
     diagnostics: &'d mut Diagnostics,
 }
@@ -340,7 +339,7 @@ impl<'c> Validation<'c, '_> {
             for key in call.providers.iter().filter_map(|passed| passed.in_parent.key.as_ref()) {
                 self.expression(key, Available::within(&call.repetition));
             }
-            // Whether there is a count or for_each is asked only when instances are known.
+            // Whether the call has `count` or `for_each` is checked later, when its instances are known.
             let available = Available { count: true, each: true, self_object: false };
             for attribute in &call.config.attributes {
                 self.expression(&attribute.expression, available);
@@ -352,7 +351,7 @@ impl<'c> Validation<'c, '_> {
             self.rules(&output.preconditions, Available::NOTHING);
         }
         for import in &module.imports {
-            // The rest of a repeated block is checked for each element, of which there may be none.
+            // With `for_each`, the other arguments are checked later for each element, and there may be none.
             let expression = import.for_each.as_ref().unwrap_or(import.by.expression());
             self.expression(expression, Available::NOTHING);
         }
@@ -374,7 +373,7 @@ impl<'c> Validation<'c, '_> {
             self.expression(trigger, available);
         }
         for trigger in &resource.lifecycle.action_triggers {
-            // That it must not be about itself is said already.
+            // Decoding has already reported a use of `self`.
             if let Some(condition) = &trigger.condition {
                 self.expression(condition, available.and_self());
             }
@@ -416,7 +415,7 @@ impl<'c> Validation<'c, '_> {
         }
     }
 
-    /// After a first error only the form of the others is looked at.
+    /// After the first error, only the syntax of the remaining elements is checked.
     fn depends_on(&mut self, traversals: &[Arc<Traversal>]) {
         let before = self.diagnostics.len();
         for traversal in traversals {
@@ -445,8 +444,8 @@ impl<'c> Validation<'c, '_> {
     }
 }
 
-/// Where a reference goes on after the object that it names and its instance key. An output of a module is an object,
-/// too, also one that is not declared.
+/// The span of the steps that follow the referenced object and its instance key, if there are any. A module's output
+/// counts as an object, even if it is not declared.
 fn steps_beyond_object(reference: &Reference) -> Option<Span> {
     let is_call = matches!(reference.subject, Subject::ModuleCall(_));
     let takes_key = is_call || matches!(reference.subject, Subject::Resource(_));

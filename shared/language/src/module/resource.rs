@@ -16,18 +16,18 @@ use crate::reference::{Reference, Subject, traversals_in};
 use crate::source::Span;
 use crate::syntax::ast::{Attribute, Block, Body, Expression, TraversalStep};
 
-/// A resource, data source or ephemeral resource; in queries, also what is to be listed.
+/// A `resource`, `data` or `ephemeral` block, or a `list` block of a query file.
 #[derive(Clone, Debug)]
 pub struct ResourceBlock {
-    /// Its address in the module; the mode says which kind of block it is.
+    /// The address within the module. Its mode gives the kind of block.
     pub address: Resource,
-    /// What the provider's schema describes: the body without meta-arguments.
+    /// The body without meta-arguments, to be decoded with the provider's schema.
     pub config: Arc<Body>,
     /// `count` or `for_each`.
     pub repetition: Repetition,
-    /// `provider`, where it is given.
+    /// The `provider` argument, if it is set.
     pub provider: Option<ProviderReference>,
-    /// What must be done before.
+    /// The `depends_on` argument.
     pub depends_on: DependsOn,
     /// The `lifecycle` block.
     pub lifecycle: Lifecycle,
@@ -35,18 +35,19 @@ pub struct ResourceBlock {
     pub connection: Option<Connection>,
     /// The `provisioner` blocks.
     pub provisioners: Vec<Provisioner>,
-    /// The check block that a data source belongs to; its failure is a warning then.
+    /// The name of the `check` block that contains this data source, if any. A failure to read it is then only a
+    /// warning.
     pub check: Option<Arc<str>>,
-    /// What a `list` block has beside.
+    /// The extra arguments of a `list` block.
     pub list: Option<ListArguments>,
     /// The block's header.
     pub span: Span,
-    /// Where the type's label stands.
+    /// The span of the type label.
     pub type_span: Span,
 }
 
 impl ResourceBlock {
-    /// The provider configuration that the block names or implies, in the module's own words.
+    /// The provider configuration that the block names or implies, by its local name in the module.
     pub fn provider_config(&self) -> LocalProviderConfig {
         match &self.provider {
             Some(reference) => reference.config.clone(),
@@ -57,7 +58,7 @@ impl ResourceBlock {
         }
     }
 
-    /// The expressions that decide which instances there are, and which provider instance each uses.
+    /// The expressions that decide which instances exist, and which provider instance each uses.
     pub fn meta_expressions(&self) -> impl Iterator<Item = &Expression> {
         let key = self.provider.as_ref().and_then(|provider| provider.key.as_ref());
         self.repetition.expression().into_iter().chain(key)
@@ -77,31 +78,32 @@ impl ResourceBlock {
 /// The `lifecycle` block.
 #[derive(Clone, Debug, Default)]
 pub struct Lifecycle {
-    /// Whether a replacement is created first; unset, what depends on the resource decides.
+    /// Whether a replacement is created before the old object is destroyed. If unset, it is inherited from resources
+    /// that depend on this one.
     pub create_before_destroy: Option<bool>,
     /// Whether a plan that destroys the resource is refused.
     pub prevent_destroy: Option<bool>,
-    /// Differences that are not acted upon.
+    /// The `ignore_changes` argument.
     pub ignore_changes: IgnoreChanges,
     /// References whose change replaces the resource.
     pub replace_triggered_by: Vec<Expression>,
     /// Conditions that must hold before the resource is planned.
     pub preconditions: Vec<CheckRule>,
-    /// Conditions that must hold of the result.
+    /// Conditions that the planned or applied object must meet.
     pub postconditions: Vec<CheckRule>,
-    /// What invokes actions.
+    /// The `action_trigger` blocks.
     pub action_triggers: Vec<ActionTrigger>,
 }
 
-/// Differences that are not acted upon.
+/// The attributes whose changes a plan ignores.
 #[derive(Clone, Debug, Default)]
 pub enum IgnoreChanges {
-    /// All are acted upon.
+    /// No change is ignored.
     #[default]
     None,
-    /// None is acted upon.
+    /// `ignore_changes = all`
     All,
-    /// Those under these paths are not.
+    /// Changes at or below these paths are ignored.
     Paths(Vec<IgnoredPath>),
 }
 
@@ -110,14 +112,14 @@ pub enum IgnoreChanges {
 pub struct IgnoredPath {
     /// At least one step; the first is an attribute.
     pub steps: Vec<TraversalStep>,
-    /// Where the path stands.
+    /// The span of the path.
     pub span: Span,
 }
 
 /// A `connection` block.
 #[derive(Clone, Debug)]
 pub struct Connection {
-    /// Its arguments.
+    /// The block's body, not yet evaluated.
     pub config: Arc<Body>,
     /// The block's header.
     pub span: Span,
@@ -152,7 +154,7 @@ const LIFECYCLE: BlockSchema = BlockSchema {
     blocks: &[block("precondition"), block("postcondition"), block("action_trigger")],
 };
 
-/// What messages call the kinds of block.
+/// The wording of error messages for one kind of block.
 struct Words {
     type_name: &'static str,
     name: &'static str,
@@ -180,7 +182,7 @@ fn words(mode: ResourceMode) -> Words {
             kind: "ephemeral",
             plural: "ephemeral resources",
         },
-        // They are decoded elsewhere, and have no lifecycle.
+        // `list` blocks are decoded in `query_file`, and have no `lifecycle`.
         ResourceMode::List => Words {
             type_name: "Invalid list block name",
             name: "Invalid list block name",
@@ -296,7 +298,7 @@ impl Decoder<'_> {
         })
     }
 
-    /// `count` or `for_each`, of which a block may have one.
+    /// Decodes `count` or `for_each`. Setting both is an error.
     pub(super) fn repetition(&mut self, content: &mut Content) -> Repetition {
         let (count, for_each) = (content.take("count"), content.take("for_each"));
         match (count, for_each) {
@@ -405,7 +407,7 @@ impl Decoder<'_> {
                 continue;
             }
             paths.extend(self.traversal_or_quoted(element).map(|traversal| {
-                // Relative to the resource: the first name is a step like the others.
+                // The path is relative to the resource, so its root becomes the first step.
                 let first = TraversalStep::Attribute {
                     name: traversal.root.clone(),
                     span: traversal.root_span,
@@ -443,7 +445,8 @@ impl Decoder<'_> {
         elements
     }
 
-    /// Whether an element of `replace_triggered_by` names one resource, and nothing computed.
+    /// Checks that an element of `replace_triggered_by` refers to exactly one resource, and otherwise only to
+    /// `count.index` or `each.key`.
     fn check_trigger(&mut self, element: &Expression) -> bool {
         let mut resources = 0;
         let mut refused = Vec::new();
@@ -498,7 +501,7 @@ impl Connection {
 }
 
 impl ResourceBlock {
-    /// Takes over what an override file says.
+    /// Applies the matching block of an override file.
     pub(super) fn merge(&mut self, mut overriding: ResourceBlock, decoder: &mut Decoder<'_>) {
         self.repetition.merge(overriding.repetition);
         if let Some(provider) = overriding.provider {

@@ -1,4 +1,4 @@
-//! The `terraform` block: what a module asks of its surroundings.
+//! The `terraform` block: required versions and providers, and the backend.
 
 use std::sync::Arc;
 
@@ -21,13 +21,13 @@ use crate::version::{COMPATIBLE_TERRAFORM_VERSION, VersionConstraints};
 /// The merged content of a module's `terraform` blocks.
 #[derive(Clone, Debug, Default)]
 pub struct Settings {
-    /// `required_version`, one for each block that has it. Checked when the module was loaded.
+    /// `required_version`, one for each block that sets it. Loading the configuration checks them.
     pub required_version: Vec<VersionRequirement>,
     /// `required_providers`, by local name.
     pub required_providers: IndexMap<Arc<str>, RequiredProvider>,
-    /// Where `required_providers` stands, if there is one.
+    /// The span of the `required_providers` block, if there is one.
     pub required_providers_span: Option<Span>,
-    /// Where state is kept.
+    /// The `backend` or `cloud` block.
     pub storage: Option<Storage>,
     /// `provider_meta`, by local name.
     pub provider_metas: IndexMap<Arc<str>, ProviderMeta>,
@@ -51,7 +51,7 @@ impl Settings {
     }
 }
 
-/// Where state is kept: of the two blocks a module may have only one.
+/// Where Terraform keeps the state. A module may have only one of the two blocks.
 #[derive(Clone, Debug)]
 pub enum Storage {
     /// A `backend` block.
@@ -65,19 +65,19 @@ pub enum Storage {
 pub struct Backend {
     /// The kind of backend, for example `s3`.
     pub kind: Arc<str>,
-    /// Where the kind stands.
+    /// The span of the type label.
     pub kind_span: Span,
-    /// Its arguments.
+    /// The block's body, not yet evaluated.
     pub config: Arc<Body>,
     /// The block's header.
     pub span: Span,
 }
 
 impl Backend {
-    /// The arguments that the backend `local` has.
+    /// The arguments of the `local` backend.
     pub const LOCAL_ARGUMENTS: [&str; 2] = ["path", "workspace_dir"];
 
-    /// The kinds that Terraform has, in the version that is the measure of this one.
+    /// The backend types of the Terraform release that Plumbline implements.
     pub const KINDS: [&str; 12] = [
         "azurerm",
         "consul",
@@ -93,15 +93,16 @@ impl Backend {
         "s3",
     ];
 
-    /// What is wrong with its kind, which a module may name as it likes until its state is asked for.
+    /// Returns an error if the backend type does not exist. Loading accepts any type, which matters only once the state
+    /// is needed.
     pub fn unknown_kind(&self, summary: &str) -> Option<Diagnostic> {
         let detail = || format!("There is no backend type named \"{}\".", self.kind);
         let unknown = !Backend::KINDS.contains(&&*self.kind);
         unknown.then(|| Diagnostic::error(summary, detail()).at(self.kind_span))
     }
 
-    /// Arguments that are not constant, or that the `local` backend does not have. Passing over them would mean looking
-    /// for existing state in the wrong place.
+    /// Returns errors for arguments that are not constant, or that the `local` backend does not have. Ignoring them
+    /// would mean looking for existing state in the wrong place.
     pub fn invalid_arguments(&self) -> Diagnostics {
         let mut errors = Diagnostics::new();
         for Attribute { name, name_span, expression, .. } in &self.config.attributes {
@@ -119,7 +120,7 @@ impl Backend {
 /// A `cloud` block.
 #[derive(Clone, Debug)]
 pub struct Cloud {
-    /// Its arguments.
+    /// The block's body, not yet evaluated.
     pub config: Arc<Body>,
     /// The block's header.
     pub span: Span,
@@ -130,7 +131,7 @@ pub struct Cloud {
 pub struct ProviderMeta {
     /// The provider's local name.
     pub local_name: Arc<str>,
-    /// Its arguments.
+    /// The block's body, whose arguments are all constant.
     pub config: Arc<Body>,
     /// The block's header.
     pub span: Span,
@@ -143,24 +144,24 @@ pub struct RequiredProvider {
     pub local_name: Arc<str>,
     /// The `source` argument as written.
     pub source: Option<Arc<str>>,
-    /// The provider that is meant.
+    /// The provider's full address, from `source` or implied by the local name.
     pub provider: ProviderAddress,
     /// The `version` argument.
     pub version: Option<VersionRequirement>,
     /// Configurations that the module expects from its caller.
     pub configuration_aliases: Vec<LocalProviderConfig>,
-    /// Where the entry's value stands.
+    /// The span of the entry's value.
     pub span: Span,
 }
 
 /// A version constraint as written.
 #[derive(Clone, Debug)]
 pub struct VersionRequirement {
-    /// The text.
+    /// The constraint as written, such as `~> 1.2`.
     pub text: Arc<str>,
-    /// Its meaning.
+    /// The parsed constraint.
     pub constraints: VersionConstraints,
-    /// Where the argument stands, from its name.
+    /// The span of the whole argument, including its name.
     pub span: Span,
 }
 
@@ -175,7 +176,7 @@ const TERRAFORM: BlockSchema = BlockSchema {
     ],
 };
 
-/// What the `terraform` blocks of one file say.
+/// The content of the `terraform` blocks of one file.
 #[derive(Default)]
 pub(super) struct SettingsBlocks {
     pub(super) required_version: Vec<VersionRequirement>,
@@ -239,7 +240,8 @@ impl Decoder<'_> {
         }
     }
 
-    /// What a module says to a provider is known before anything else is.
+    /// Checks that a `provider_meta` block has only constant arguments, because they are needed before anything is
+    /// evaluated.
     fn only_constants(&mut self, body: &Body) {
         for attribute in &body.attributes {
             self.diagnostics.extend(constant(&attribute.expression).1);
@@ -271,7 +273,7 @@ impl Decoder<'_> {
         }
     }
 
-    /// A version constraint in an argument of its own; null is none.
+    /// Decodes an argument that holds a version constraint. Null means no constraint.
     pub(super) fn version_requirement(
         &mut self,
         attribute: &Attribute,
@@ -319,7 +321,7 @@ impl Decoder<'_> {
         let span = attribute.expression.span;
         let items = match &attribute.expression.kind {
             ExpressionKind::Object(items) => items,
-            // Before providers had sources, an entry was a version alone.
+            // In the legacy form, an entry is only a version constraint.
             _ if is_plain(&attribute.expression) => {
                 let version = self.version_requirement(attribute);
                 let provider = self.implied_provider(name, span)?;
@@ -438,7 +440,7 @@ impl Decoder<'_> {
         text
     }
 
-    /// A string that is written out; nothing is reported where it is none.
+    /// Evaluates a constant string. Returns `None` for anything else, without reporting an error.
     fn plain_string(&mut self, expression: &Expression) -> Option<Arc<str>> {
         let (value, diagnostics) = constant(expression);
         match diagnostics.has_errors() {

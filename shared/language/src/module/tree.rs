@@ -1,4 +1,4 @@
-//! The tree of modules, and which provider configuration each resource has.
+//! The tree of modules, and the resolution of each resource's provider configuration.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,19 +20,18 @@ use crate::syntax::ast::Expression;
 pub struct Configuration {
     /// The root module.
     pub root: Arc<ModuleNode>,
-    /// The texts that all spans count in.
+    /// The source files that all spans refer to.
     pub sources: Arc<Sources>,
 }
 
 /// One module of the tree.
 #[derive(Debug)]
 pub struct ModuleNode {
-    /// The names of the calls that lead here.
+    /// The names of the calls that lead from the root to this module.
     pub path: ModulePath,
-    /// Its declarations; shared by all calls of one directory.
+    /// The module's declarations. Calls of the same directory share them, unless module sources are computed.
     pub module: Arc<Module>,
-    /// The modules that it calls, by the name of the call. A call whose module could not be loaded
-    /// is absent here, and was reported.
+    /// The called modules, by the name of the call. One that could not be loaded is absent, and an error was reported.
     pub children: IndexMap<Arc<str>, Arc<ModuleNode>>,
     /// The source address of the call; `None` for the root.
     pub source: Option<ModuleSource>,
@@ -44,13 +43,13 @@ pub struct ModuleNode {
 pub type ProviderRequirements = BTreeMap<ProviderAddress, Vec<VersionRequirement>>;
 
 impl Configuration {
-    /// The rules by which it was read.
+    /// The dialect that the configuration was read in.
     pub fn dialect(&self) -> Dialect {
         self.root.module.dialect
     }
 
-    /// The provider that replaces one in a record or a lock file. A provider from the other dialect's registry is taken from
-    /// this dialect's, unless a module asks for it by its full address.
+    /// The provider to use for one that a record or a lock file names. A provider from the other dialect's registry is
+    /// taken from this dialect's instead, unless a module requires it by its full address.
     pub fn current_provider(&self, recorded: &ProviderAddress) -> ProviderAddress {
         let is_required = || {
             let mut required =
@@ -83,7 +82,7 @@ impl Configuration {
         path.0.iter().try_fold(&self.root, |node, name| node.children.get(name))
     }
 
-    /// All modules, a caller before what it calls.
+    /// All modules, depth first, with each parent before its children.
     pub fn modules(&self) -> impl Iterator<Item = &Arc<ModuleNode>> {
         let mut waiting = vec![&self.root];
         std::iter::from_fn(move || {
@@ -98,9 +97,9 @@ impl Configuration {
         self.get(&address.module)?.module.resources.get(&address.resource)
     }
 
-    /// The provider configuration of a declared resource: where it is declared, after following
-    /// `providers` maps and inheritance to the module that has it. Need not have a block: a
-    /// provider without one is configured with nothing. `None` for a resource not declared.
+    /// The provider configuration of a resource, found by following `providers` arguments and inheritance up to the
+    /// module that declares it. It need not have a block, in which case the configuration is empty. Returns `None` if
+    /// the resource is not declared.
     pub fn provider_for(&self, address: &ConfigResource) -> Option<ProviderConfigAddress> {
         let config = self.resource(address)?.provider_config();
         self.resolve_provider(&address.module, &config)
@@ -117,8 +116,9 @@ impl Configuration {
         self.resolve_provider(&address.module, &config)
     }
 
-    /// What stands for a configuration that a record names: itself, or what its module is passed in its place by now. What is
-    /// only inherited does not count, since nobody has said that it reaches the same objects.
+    /// The provider configuration to use for one that a record names: the one that its module is now passed under that
+    /// name, or else the same one. Implicit inheritance does not count, because nothing says that the inherited
+    /// configuration reaches the same objects.
     pub fn recorded_provider(&self, address: &ProviderConfigAddress) -> ProviderConfigAddress {
         let provider = self.current_provider(&address.provider);
         let address = &ProviderConfigAddress { provider, ..address.clone() };
@@ -139,7 +139,7 @@ impl Configuration {
             .unwrap_or_else(|| address.clone())
     }
 
-    /// What a module means by a provider configuration.
+    /// Resolves the name of a provider configuration in a module to the configuration's absolute address.
     pub fn resolve_provider(
         &self,
         module: &ModulePath,
@@ -179,7 +179,8 @@ impl Configuration {
             let passed = call.providers.iter().find(|passed| passed.in_child.config == config);
             let passed = passed
                 .or_else(|| call.providers.iter().find(|passed| is_meant(&passed.in_child.config)));
-            // A block for what is passed is an empty one, by which older modules say what they expect.
+            // The module's own block wins only if nothing is passed. Otherwise it is an empty block, the legacy way to
+            // declare an expected configuration.
             if passed.is_none() && node.module.provider_configs.keys().any(is_meant) {
                 return Some(ProviderConfigAddress {
                     module: node.path.clone(),
@@ -192,7 +193,7 @@ impl Configuration {
                     *key = passed.in_parent.key.as_ref();
                     passed.in_parent.config.clone()
                 }
-                // Only what has no alias is inherited.
+                // Only default configurations are inherited.
                 None if config.alias.is_some() => {
                     return Some(ProviderConfigAddress {
                         module: node.path.clone(),
@@ -220,7 +221,7 @@ impl Configuration {
         })
     }
 
-    /// Every provider configuration that has a block, a caller's before those of what it calls.
+    /// Every provider configuration that has a block, with those of a parent before those of its children.
     pub fn provider_configs(
         &self,
     ) -> impl Iterator<Item = (ProviderConfigAddress, &ProviderConfig)> {
@@ -247,7 +248,7 @@ impl Configuration {
 }
 
 impl Module {
-    /// What a local name means in this module.
+    /// The provider that a local name refers to in this module.
     pub fn provider_for_local_name(&self, local_name: &str) -> ProviderAddress {
         match self.settings.required_providers.get(local_name) {
             Some(required) => required.provider.clone(),
@@ -255,7 +256,7 @@ impl Module {
         }
     }
 
-    /// What this module calls a provider.
+    /// The local name of a provider in this module.
     pub fn local_name_for_provider(&self, provider: &ProviderAddress) -> Arc<str> {
         self.settings
             .required_providers
@@ -294,7 +295,7 @@ impl Module {
             let target = &import.target;
             let local_name = match &import.provider {
                 Some(reference) => &*reference.config.local_name,
-                // Its configuration is still to be generated.
+                // The resource's block is still to be generated, so only the import shows that the provider is needed.
                 None if target.module.is_root()
                     && !self.resources.contains_key(&target.resource) =>
                 {

@@ -14,41 +14,40 @@ use crate::typeexpr::{TypeConstraint, type_constraint};
 /// An input variable.
 #[derive(Clone, Debug)]
 pub struct Variable {
-    /// Its name.
+    /// The variable's name: the block's label.
     pub name: Arc<str>,
-    /// What values are converted to; `any` where the block has no `type`.
+    /// The type that values are converted to. It is `any` if the block has no `type`.
     pub constraint: TypeConstraint,
-    /// The value where none is given, converted to the constraint. Without it the variable is
-    /// required.
+    /// The default value, converted to the type. Without one, the variable is required.
     pub default: Option<Value>,
-    /// Whether null is a value. Where it is not, null stands for the default.
+    /// Whether the value may be null. If not, null selects the default.
     pub nullable: bool,
-    /// Whether the value is hidden.
+    /// Whether the variable is declared `sensitive`.
     pub sensitive: bool,
-    /// Whether the value is never stored.
+    /// Whether the variable is declared `ephemeral`, so that its value is never stored.
     pub ephemeral: bool,
     /// Whether it is declared `const`, so that module sources and versions may depend on it.
     pub constant: bool,
     /// The warning for callers that set it.
     pub deprecated: Option<Deprecation>,
-    /// Text for people.
+    /// The `description` argument.
     pub description: Option<Arc<str>>,
-    /// Conditions on the value.
+    /// The `validation` blocks.
     pub validations: Vec<CheckRule>,
-    /// How a value given as text (in the environment, on the command line) is read.
+    /// How to interpret a value from the environment or the command line.
     pub text_form: TextForm,
-    /// Where the `default` expression stands.
+    /// The span of the `default` expression.
     pub default_span: Option<Span>,
     /// The block's header.
     pub span: Span,
 }
 
-/// How text becomes a value.
+/// How the text of a variable in the environment or on the command line is interpreted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TextForm {
-    /// The text is the value, a string that is converted.
+    /// The text is taken as a string, and then converted to the variable's type.
     Literal,
-    /// The text is an expression.
+    /// The text is parsed as an expression.
     Expression,
 }
 
@@ -78,7 +77,7 @@ const SCHEMA: BlockSchema = BlockSchema {
     blocks: &[block("validation")],
 };
 
-/// Names that a `module` block gives a meaning of its own.
+/// Names that have a special meaning in a `module` block, and so cannot be used for variables.
 const RESERVED: [&str; 10] = [
     "source",
     "version",
@@ -92,7 +91,7 @@ const RESERVED: [&str; 10] = [
     "provider",
 ];
 
-/// What one block says; an override file may leave out anything.
+/// One `variable` block as written. In an override file, every argument is optional.
 pub(super) struct VariableBlock {
     pub(super) name: Arc<str>,
     constraint: Option<(TypeConstraint, TextForm)>,
@@ -236,7 +235,7 @@ impl Decoder<'_> {
             return (any(), TextForm::Literal);
         }
         let expression = &self.type_expression(expression);
-        // Before element types could be said, these meant elements of any one type.
+        // Bare `list` and `map` are legacy forms of `list(any)` and `map(any)`.
         match expression.as_keyword() {
             Some("list") => return (plain(Type::list(Type::Dynamic)), TextForm::Expression),
             Some("map") => return (plain(Type::map(Type::Dynamic)), TextForm::Expression),
@@ -263,7 +262,7 @@ fn plain(ty: Type) -> TypeConstraint {
     TypeConstraint { ty, defaults: None }
 }
 
-/// A conversion error as messages about configuration have it: `["b"].a: a number is required`.
+/// Formats a conversion error with its path, as in `["b"].a: a number is required`.
 pub(crate) fn conversion_text(error: &ConversionError) -> String {
     match error.path.is_root() {
         true => error.message.clone(),
@@ -294,7 +293,7 @@ impl From<VariableBlock> for Variable {
 }
 
 impl Variable {
-    /// Takes over what an override file says.
+    /// Applies the matching block of an override file.
     pub(super) fn merge(&mut self, overriding: VariableBlock, decoder: &mut Decoder<'_>) {
         if let Some(description) = overriding.description {
             self.description = Some(description);

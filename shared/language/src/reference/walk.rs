@@ -9,11 +9,11 @@ use crate::syntax::ast::{
     with_stack,
 };
 
-/// What a walk over an expression finds.
+/// An item that a walk over an expression finds.
 pub(crate) enum Visit<'e> {
     /// A traversal from a name that is not bound within the expression.
     Traversal(&'e Arc<Traversal>),
-    /// A call, before its arguments.
+    /// A function call. It is visited before its arguments.
     Call(&'e FunctionCall),
 }
 
@@ -45,8 +45,8 @@ impl<'n> Bound<'n> {
     }
 }
 
-/// Every reference in an expression, but for the names that it binds itself, in the order of
-/// evaluation; whether or not evaluation would look at it.
+/// Every reference in an expression, in the order of evaluation, including those in branches that may not be taken.
+/// Names that the expression binds itself are left out.
 pub fn references_in(expression: &Expression) -> Vec<Result<Reference, Box<Diagnostic>>> {
     traversals_in(expression).iter().map(Reference::parse).collect()
 }
@@ -62,7 +62,7 @@ pub fn traversals_in(expression: &Expression) -> Vec<Arc<Traversal>> {
     found
 }
 
-/// Calls `visit` for what stands in the expression, in the order of evaluation.
+/// Calls `visit` for each free traversal and each function call in an expression, in the order of evaluation.
 pub(crate) fn visit_traversals<'e>(
     expression: &'e Expression,
     bound: Option<&Bound<'_>>,

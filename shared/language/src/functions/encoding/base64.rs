@@ -1,7 +1,7 @@
-/// Decodes standard Base64 with padding; line breaks are skipped.
+/// Decodes standard Base64 with padding. Line breaks are skipped.
 ///
 /// # Errors
-/// With the offset of the first byte that is wrong.
+/// The offset of the first invalid byte.
 pub(in crate::functions) fn decode(text: &str) -> Result<Vec<u8>, usize> {
     let bytes = text.as_bytes();
     let mut out = Vec::with_capacity(bytes.len() / 4 * 3);

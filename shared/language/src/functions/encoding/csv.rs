@@ -5,13 +5,13 @@ use std::sync::Arc;
 use values::quote::quoted;
 use values::{Type, Value};
 
-/// The type of a row: an object of strings, named by the first line.
+/// The type of a row: an object with one string attribute for each column of the header line.
 pub(super) fn row_type(text: &str) -> Result<Type, CallError> {
     let mut reader = Reader { rest: text, line: 0 };
     Ok(Type::object(header(&mut reader)?.into_iter().map(|name| (name, Type::String))))
 }
 
-/// The rows of a table.
+/// Parses CSV into a list of objects.
 pub(super) fn rows(text: &str) -> Result<Value, CallError> {
     let mut reader = Reader { rest: text, line: 0 };
     let names = header(&mut reader)?;
@@ -50,7 +50,7 @@ struct Reader<'t> {
 }
 
 impl<'t> Reader<'t> {
-    /// The next line and its end, which is `\n` for any line break and empty at the end of the text.
+    /// The next line and its terminator: `\n` for any line break, or empty at the end of the text.
     fn line(&mut self) -> Option<(&'t str, &'static str)> {
         if self.rest.is_empty() {
             return None;

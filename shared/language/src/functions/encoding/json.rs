@@ -1,4 +1,4 @@
-//! Reading JSON texts: values of the types that they imply, numbers digit for digit.
+//! The parser of `jsondecode`. Types are inferred from the JSON, and numbers do not pass through floating point.
 
 use super::super::call::CallError;
 use std::collections::BTreeMap;
@@ -6,10 +6,10 @@ use std::sync::Arc;
 use values::quote::quoted_char;
 use values::{Number, Type, Value};
 
-/// How deep texts may nest.
+/// The nesting limit.
 const DEEPEST: usize = 10_000;
 
-/// What an unknown text will hold, as far as its known prefix tells.
+/// Infers the result type for an unknown string from its known prefix.
 pub(super) fn type_of_prefix(text: &Value) -> Result<Type, CallError> {
     let prefix = text.refinement().and_then(|r| r.string_prefix.as_deref()).unwrap_or_default();
     match prefix.trim().chars().next() {
@@ -25,7 +25,6 @@ pub(super) fn type_of_prefix(text: &Value) -> Result<Type, CallError> {
     }
 }
 
-/// Reads a text.
 pub(super) fn decode(text: &str) -> Result<Value, CallError> {
     let mut reader = Reader { text, at: 0 };
     let value = reader.value(0).map_err(CallError::other)?;
@@ -49,7 +48,7 @@ impl Reader<'_> {
         self.at += c.len_utf8();
         Some(c)
     }
-    /// The first character of the next token; the place is at it.
+    /// Skips whitespace, and returns the next character without consuming it.
     fn token(&mut self) -> Option<char> {
         while let Some(' ' | '\t' | '\n' | '\r') = self.peek() {
             self.at += 1;
@@ -237,7 +236,7 @@ impl Reader<'_> {
         Ok(code)
     }
 
-    /// Halves of surrogate pairs without the other half become the replacement character.
+    /// Parses the digits after `\u`. An unpaired surrogate becomes the replacement character.
     fn unicode_escape(&mut self) -> Result<char, String> {
         let first = self.hex()?;
         if !(0xd800..0xdc00).contains(&first) {

@@ -58,7 +58,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
     .maybe_null()
     .typed_by(|a| match a.first() {
         Some(s) if !s.is_known() => json::type_of_prefix(s),
-        // What a known text holds is read once, by the function itself.
+        // The type of a known string is left open here, so that it is parsed only once.
         _ => Ok(Type::Dynamic),
     }),
     Function::new(
@@ -128,7 +128,7 @@ fn jsonencode(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value, 
         let json = values::json::to_json(value, &value.ty());
         return json.map(Value::string).map_err(|e| CallError::other(e.to_string()));
     }
-    // The type tells the first character, unless the value may be null.
+    // The type determines the first character, unless the value may be null.
     let first = match value.ty() {
         _ if !value.is_definitely_not_null() => None,
         Type::String => Some("\""),

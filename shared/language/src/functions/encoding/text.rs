@@ -2,7 +2,6 @@
 
 use encoding_rs as web;
 
-/// A character encoding.
 #[derive(Clone, Copy)]
 pub(super) struct Encoding {
     name: &'static str,
@@ -11,11 +10,11 @@ pub(super) struct Encoding {
 
 #[derive(Clone, Copy)]
 enum Kind {
-    /// The web's encoding of that name is the same one.
+    /// The WHATWG encoding of the same name is identical, so the library's implementation is used.
     Web(&'static web::Encoding),
-    /// The code points below a limit, one byte each (the web takes these names for larger sets).
+    /// One byte for each code point below the limit. WHATWG maps these names to larger character sets.
     Bytes(u32),
-    /// Latin 1 with six Turkish letters.
+    /// Latin-1 with six letters replaced by Turkish ones.
     Turkish,
     Utf16 {
         big_endian: bool,
@@ -26,7 +25,7 @@ enum Kind {
 const TURKISH: [(u8, char); 6] =
     [(0xd0, 'Ğ'), (0xdd, 'İ'), (0xde, 'Ş'), (0xf0, 'ğ'), (0xfd, 'ı'), (0xfe, 'ş')];
 
-/// Canonical name, further names, encoding. Names are compared without case.
+/// The canonical name, aliases and implementation of each encoding. Names are case-insensitive.
 static ENCODINGS: &[(&str, &[&str], Kind)] = &[
     ("UTF-8", &["csUTF8"], Kind::Web(web::UTF_8)),
     ("UTF-16", &["csUTF16"], Kind::Utf16 { big_endian: true, mark: true }),
@@ -156,7 +155,7 @@ impl Encoding {
         self.name
     }
 
-    /// `None` where a character cannot be represented.
+    /// Returns `None` if the encoding cannot represent a character.
     pub(super) fn encode(self, text: &str) -> Option<Vec<u8>> {
         match self.kind {
             Kind::Web(encoding) => {
@@ -182,7 +181,7 @@ impl Encoding {
         }
     }
 
-    /// `None` where bytes stand for no character.
+    /// Returns `None` if the bytes are not valid in this encoding.
     pub(super) fn decode(self, bytes: &[u8]) -> Option<String> {
         let text = match self.kind {
             Kind::Web(encoding) => {
@@ -213,8 +212,8 @@ impl Encoding {
                 char::decode_utf16(pairs.iter().map(unit)).collect::<Result<String, _>>().ok()?
             }
         };
-        // Some encodings give undefined bytes to control characters; the replacement character never
-        // stands for itself here.
+        // The Windows encodings decode undefined bytes to control characters. A replacement character always counts as
+        // undefined.
         let undefined = text.contains('\u{fffd}')
             || (matches!(self.kind, Kind::Web(_))
                 && self.name.starts_with("windows")

@@ -1,4 +1,4 @@
-//! Functions over regular expressions in RE2's syntax.
+//! Functions that use regular expressions, in RE2's syntax.
 
 mod re2;
 
@@ -43,13 +43,12 @@ struct Pattern {
 
 enum PatternError {
     Syntax(re2::SyntaxError),
-    /// The syntax is right; the machine that would match it is too large.
+    /// The syntax is valid, but the compiled expression would be too large.
     Compile(String),
     MixedGroups,
 }
 
-/// Patterns are mostly literals that loops use again and again, and compiling costs far more than
-/// matching.
+/// A cache of compiled patterns. Loops mostly reuse the same literals, and compiling costs far more than matching.
 static COMPILED: LazyLock<Mutex<HashMap<String, Arc<Pattern>>>> = LazyLock::new(Mutex::default);
 const COMPILED_LIMIT: usize = 256;
 
@@ -85,7 +84,8 @@ impl Pattern {
         }
     }
 
-    /// `copied` is how many bytes the results of one call have so far: each group is a copy.
+    /// The value for one match. `copied` counts the bytes of all results of the call so far, because every group is
+    /// copied.
     fn result(&self, captures: &Captures<'_>, copied: &mut usize) -> Result<Value, CallError> {
         let groups = captures.iter().skip(self.groups.len().min(1)).flatten();
         *copied += groups.map(|found| found.len()).sum::<usize>();
@@ -136,8 +136,7 @@ fn all_matches(_: &FunctionContext<'_>, a: &[Value], ty: &Type) -> Result<Value,
     Ok(Value::list(ty.element().cloned().unwrap_or(Type::Dynamic), matches))
 }
 
-/// The text with each match of a pattern replaced by a template, in which `$1` and `${name}` stand
-/// for groups.
+/// Replaces each match of a pattern with a template, in which `$1` and `${name}` refer to groups.
 pub(super) fn replace_all(pattern: &str, text: &str, template: &str) -> Result<String, CallError> {
     let pattern = Pattern::of(pattern).map_err(|e| match e {
         PatternError::Syntax(e) => {

@@ -1,24 +1,24 @@
-//! RE2's syntax, brought into that of the regex crate.
+//! Translates RE2's syntax into that of the regex crate.
 //!
-//! The two differ in meaning, not only in what they accept: `\w`, `\d`, `\s` and `\b` are ASCII in
-//! RE2, `&&`, `--` and `~~` mean nothing in its classes, a brace that starts no repetition stands for
-//! itself. So each pattern is parsed by RE2's rules and written again. Errors are RE2's own.
+//! The two give some patterns different meanings. In RE2, `\w`, `\d`, `\s` and `\b` are ASCII only, `&&`, `--` and `~~`
+//! are not operators in a class, and a brace that starts no repetition is a literal. Each pattern is therefore parsed
+//! by RE2's rules and rewritten. Error messages match RE2's.
 
 use std::fmt::Write;
 
-/// A pattern in the regex crate's syntax, and the names of its groups in order (none is named in the
-/// pattern: RE2 allows a name twice).
+/// A pattern in the regex crate's syntax, and the names of its groups in order. The names are kept out of the pattern,
+/// because only RE2 allows duplicates.
 #[derive(Debug)]
 pub(super) struct Translation {
     pub(super) pattern: String,
     pub(super) groups: Vec<Option<String>>,
 }
 
-/// A pattern that RE2 refuses.
+/// The reason why RE2 would reject a pattern.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct SyntaxError {
     pub(super) reason: &'static str,
-    /// The part of the pattern.
+    /// The offending part of the pattern.
     pub(super) part: String,
 }
 
@@ -33,7 +33,6 @@ fn error<T>(reason: &'static str, part: impl Into<String>) -> Result<T, SyntaxEr
     Err(SyntaxError { reason, part: part.into() })
 }
 
-/// Translates a pattern.
 pub(super) fn translate(pattern: &str) -> Result<Translation, SyntaxError> {
     let mut parser = Parser {
         whole: pattern,
@@ -52,13 +51,12 @@ struct Parser<'p> {
     groups: Vec<Option<String>>,
 }
 
-/// What is known of a group while it is open.
+/// The parser's state for one open group.
 #[derive(Default)]
 struct Level {
-    /// Whether there is something that a repetition could repeat, and how often that repeats what is
-    /// inside it already.
+    /// `None` if there is no preceding item to repeat. Otherwise the product of the repeat counts already in that item.
     repeatable: Option<u32>,
-    /// The largest product of repetitions inside so far.
+    /// The largest product of repeat counts in the group so far.
     repeats: u32,
 }
 
@@ -87,7 +85,7 @@ impl<'p> Parser<'p> {
 
     fn run(&mut self) -> Result<(), SyntaxError> {
         let mut levels = vec![Level::default()];
-        // Where the repetition just before started, if there was one.
+        // The start of the previous token, if that was a repetition operator.
         let mut last_repeat: Option<usize> = None;
         while let Some(c) = self.peek() {
             let start = self.at;
@@ -183,7 +181,7 @@ impl<'p> Parser<'p> {
         }
     }
 
-    /// `{n}`, `{n,}` or `{n,m}` if the brace starts one; the place is behind it then.
+    /// Consumes `{n}`, `{n,}` or `{n,m}`. Returns `None` and consumes nothing if the brace starts none of them.
     fn counted(&mut self) -> Result<Option<(u32, Option<u32>)>, SyntaxError> {
         let Some((inside, _)) = self.rest().get(1..).and_then(|r| r.split_once('}')) else {
             return Ok(None);
@@ -205,7 +203,7 @@ impl<'p> Parser<'p> {
         Ok(counts)
     }
 
-    /// What starts with a parenthesis; whether it is a group that must be closed.
+    /// Translates the opening of a group, or flags such as `(?i)`. Returns whether it opened a group.
     fn open(&mut self) -> Result<bool, SyntaxError> {
         let start = self.at;
         if !self.eat("(?") {
@@ -238,7 +236,7 @@ impl<'p> Parser<'p> {
                 }
                 ':' | ')' if any || !negative => {
                     let flags = self.since(start);
-                    // The regex crate knows no empty list of flags.
+                    // The regex crate rejects an empty list of flags.
                     if flags != "(?)" {
                         self.out.push_str(flags);
                     }
@@ -250,7 +248,7 @@ impl<'p> Parser<'p> {
         error("missing closing )", self.whole)
     }
 
-    /// What starts with a backslash, outside a class.
+    /// Translates an escape sequence outside a class.
     fn escape(&mut self) -> Result<(), SyntaxError> {
         if self.eat("\\Q") {
             let rest = self.rest();
@@ -280,7 +278,7 @@ impl<'p> Parser<'p> {
         Ok(())
     }
 
-    /// `\d` and its like, as the inside of a class.
+    /// Consumes a class such as `\d`, and returns its equivalent without the brackets.
     fn perl_class(&mut self) -> Option<&'static str> {
         let classes = [
             ("\\d", "0-9"),
@@ -331,7 +329,7 @@ impl<'p> Parser<'p> {
         }
     }
 
-    /// The one character that an escape stands for.
+    /// Consumes an escape sequence for a single character.
     fn escaped_char(&mut self) -> Result<char, SyntaxError> {
         let start = self.at;
         self.at += 1;

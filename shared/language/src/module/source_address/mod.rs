@@ -1,7 +1,6 @@
 //! Parses the `source` argument of a module call.
 //!
-//! Nothing is asked of any network or file system here: an address is text, and its normal form is what the manifest of
-//! installed modules carries.
+//! Parsing uses neither the network nor the file system. The manifest of installed modules stores the normalized form.
 
 mod registry;
 mod remote;
@@ -13,30 +12,30 @@ use std::sync::Arc;
 pub use registry::{DEFAULT_REGISTRY, RegistryModule};
 pub use remote::RemoteModule;
 
-/// Where a child module's files are.
+/// The parsed `source` of a module call.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ModuleSource {
     /// A path relative to the calling module, normalised: `./child`, `../other`.
     Local(Arc<str>),
-    /// A module of a registry.
+    /// A module in a registry.
     Registry(RegistryModule),
-    /// Anything that is fetched from elsewhere.
+    /// A package at a URL, such as a Git repository or an archive.
     Remote(RemoteModule),
 }
 
 /// Why a source address was refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SourceError {
-    /// It looks like a local path without the `./` in front.
+    /// The address looks like a local path that lacks the leading `./`.
     #[error("no installation method supports {package:?}")]
     MaybeRelative {
         /// The address without its subdirectory.
         package: String,
     },
-    /// It is no address of any kind.
+    /// The address is invalid for another reason.
     #[error("{0}")]
     Other(String),
-    /// With `version` it must be an address in a registry, and is not.
+    /// The call sets `version`, but the address is not a registry address.
     #[error("{0}")]
     NotRegistry(String),
 }
@@ -44,10 +43,10 @@ pub enum SourceError {
 const LOCAL_PREFIXES: [&str; 4] = ["./", "../", ".\\", "..\\"];
 
 impl ModuleSource {
-    /// What an address without a `version` beside it means.
+    /// Parses the source of a call that has no `version`.
     ///
     /// # Errors
-    /// Where it means nothing.
+    /// If the text is not a valid local, registry or remote address.
     pub fn parse(text: &str) -> Result<ModuleSource, SourceError> {
         if is_local(text) {
             return Ok(ModuleSource::Local(local(text).into()));
@@ -55,14 +54,14 @@ impl ModuleSource {
         if text.trim().is_empty() {
             return Err(SourceError::Other("invalid source address: ".to_owned()));
         }
-        // What is no address in a registry may still be one of another kind.
+        // Anything that is not a registry address may still be a remote one.
         match RegistryModule::parse(text) {
             Ok(module) => Ok(ModuleSource::Registry(module)),
             Err(_) => RemoteModule::parse(text).map(ModuleSource::Remote),
         }
     }
 
-    /// What an address means beside a `version`, which only modules of a registry have.
+    /// Parses the source of a call that has a `version`, which requires a registry address.
     pub(super) fn parse_versioned(text: &str) -> Result<ModuleSource, SourceError> {
         if is_local(text) {
             return Err(SourceError::NotRegistry(format!(
@@ -73,7 +72,7 @@ impl ModuleSource {
     }
 }
 
-/// The normal form, which manifests carry.
+/// Formats the normalized address, as manifests store it.
 impl fmt::Display for ModuleSource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -88,7 +87,7 @@ fn is_local(text: &str) -> bool {
     LOCAL_PREFIXES.iter().any(|prefix| text.starts_with(prefix))
 }
 
-/// A relative path in normal form, with `./` or `../` in front.
+/// Normalizes a relative path, so that it starts with `./` or `../`.
 fn local(text: &str) -> String {
     let clean = clean(&text.replace('\\', "/"));
     match clean.starts_with("../") {
@@ -97,7 +96,7 @@ fn local(text: &str) -> String {
     }
 }
 
-/// A path without `.`, without `..` that something stands before, and without doubled slashes; `.` where nothing is left.
+/// Resolves `.`, `..` and repeated slashes lexically, like Go's `path.Clean`. An empty result becomes `.`.
 fn clean(path: &str) -> String {
     let rooted = path.starts_with('/');
     let mut parts: Vec<&str> = Vec::new();
@@ -119,7 +118,7 @@ fn clean(path: &str) -> String {
     }
 }
 
-/// The address of a package, with its query, and the path after `//` inside it; empty where there is none.
+/// Splits an address into the package, including its query, and the subdirectory after `//`, which may be empty.
 fn split_subdirectory(text: &str) -> (String, String) {
     let (address, query) = match text.find('?') {
         Some(at) => text.split_at(at),
@@ -137,7 +136,7 @@ fn split_subdirectory(text: &str) -> (String, String) {
     }
 }
 
-/// The path inside a package in normal form.
+/// Normalizes a subdirectory, and rejects one that leads out of the package.
 fn subdirectory(path: &str) -> Result<String, SourceError> {
     if path.is_empty() {
         return Ok(String::new());

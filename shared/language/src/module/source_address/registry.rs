@@ -10,26 +10,26 @@ pub const DEFAULT_REGISTRY: &str = "registry.terraform.io";
 
 const HOSTS_OF_REPOSITORIES: [&str; 2] = ["github.com", "bitbucket.org"];
 
-/// A module of a registry.
+/// The address of a module in a registry.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct RegistryModule {
-    /// The registry's host, with its port where it is not 443.
+    /// The registry's host, with its port unless that is 443.
     pub host: Arc<str>,
-    /// Whose module it is.
+    /// The user or organization that publishes the module.
     pub namespace: Arc<str>,
-    /// Its name.
+    /// The module's name within the namespace.
     pub name: Arc<str>,
-    /// The system that it is for.
+    /// The target system, such as `aws`.
     pub system: Arc<str>,
-    /// The path inside the package; empty for its top.
+    /// The path inside the package. Empty for its root.
     pub subdirectory: Arc<str>,
 }
 
 impl RegistryModule {
-    /// Reads an address.
+    /// Parses a registry address.
     ///
     /// # Errors
-    /// Why it is none.
+    /// The reason why the text is not one.
     pub(super) fn parse(text: &str) -> Result<RegistryModule, String> {
         let (address, inside) = split_subdirectory(text);
         let inside = subdirectory(&inside).map_err(|error| error.to_string())?;
@@ -89,7 +89,7 @@ impl RegistryModule {
         }
     }
 
-    /// The address without host and subdirectory, as the registry's protocol has it.
+    /// The address without host and subdirectory, as the registry protocol uses it.
     pub fn path(&self) -> String {
         format!("{}/{}/{}", self.namespace, self.name, self.system)
     }
@@ -110,7 +110,7 @@ impl fmt::Display for RegistryModule {
     }
 }
 
-/// A host in its form for comparison.
+/// Validates and normalizes a host: lower case, and without the port 443.
 fn registry_host(given: &str) -> Result<String, String> {
     let (name, port) = match given.split_once(':') {
         Some((name, port)) => (name, Some(port)),

@@ -1,4 +1,4 @@
-//! Addresses of packages that are fetched from elsewhere, and the short forms of some.
+//! Addresses of remote module packages, including shorthands such as `github.com/user/repository`.
 
 use std::fmt;
 use std::sync::Arc;
@@ -6,26 +6,26 @@ use std::sync::Arc;
 use super::url::{self, escape_path, sorted_query};
 use super::{SourceError, clean, split_subdirectory, subdirectory};
 
-/// A module in a package that is fetched from elsewhere.
+/// A module in a remote package, such as a Git repository or an archive.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct RemoteModule {
-    /// The package's address in normal form: a URL, before which `git::` or another way of fetching it may stand.
+    /// The package's normalized address: a URL, optionally prefixed with a fetch method such as `git::`.
     pub package: Arc<str>,
-    /// The path inside the package, which may be a pattern; empty for its top.
+    /// The path inside the package, which may be a glob pattern. Empty for its root.
     pub subdirectory: Arc<str>,
 }
 
-/// What a short form stands for.
+/// The expansion of a shorthand address.
 struct Detected {
     package: String,
     subdirectory: String,
 }
 
 impl RemoteModule {
-    /// Reads an address, and writes out short forms.
+    /// Parses an address, expanding shorthands.
     ///
     /// # Errors
-    /// Where no way of fetching it is known, or its subdirectory leads out of the package.
+    /// If no fetch method matches the address, or its subdirectory leads out of the package.
     pub fn parse(text: &str) -> Result<RemoteModule, SourceError> {
         let (package, inside) = split_subdirectory(text);
         let inside = subdirectory(&inside)?;
@@ -46,17 +46,17 @@ impl RemoteModule {
         })
     }
 
-    /// The same module, or one below it.
+    /// The module at `path` relative to this one, in the same package.
     ///
     /// # Errors
-    /// Where the path leads out of the package.
+    /// If the path leads out of the package.
     pub fn below(&self, path: &str) -> Result<RemoteModule, SourceError> {
         let subdirectory = joined(&self.subdirectory, path)?.into();
         Ok(RemoteModule { package: self.package.clone(), subdirectory })
     }
 }
 
-/// The path stands before the query.
+/// The subdirectory is written before the query.
 impl fmt::Display for RemoteModule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.subdirectory.is_empty() {
@@ -77,7 +77,7 @@ fn joined(outer: &str, inner: &str) -> Result<String, SourceError> {
     }
 }
 
-/// `git::https://…`: how to fetch, and what.
+/// Splits `git::https://…` into the forced fetch method, if any, and the address.
 fn split_forced(text: &str) -> (Option<&str>, &str) {
     match text.split_once("::") {
         Some((forced, rest))
@@ -91,7 +91,7 @@ fn split_forced(text: &str) -> (Option<&str>, &str) {
     }
 }
 
-/// What a short form stands for; `None` where it is none.
+/// Expands a shorthand address. Returns `None` if the text is not one.
 fn detect(text: &str) -> Result<Option<Detected>, SourceError> {
     let (address, query) = match text.split_once('?') {
         Some((address, query)) => (address, format!("?{query}")),
@@ -119,7 +119,7 @@ fn whole(package: String) -> Detected {
     Detected { package, subdirectory: String::new() }
 }
 
-/// `github.com/user/repository/path`: what follows the repository is a path inside it.
+/// Expands `github.com/user/repository/path`. Whatever follows the repository is the subdirectory.
 fn github(address: &str, query: &str) -> Result<Detected, SourceError> {
     let mut parts = address.splitn(4, '/');
     let (Some(host), Some(user), Some(repository)) = (parts.next(), parts.next(), parts.next())
@@ -136,7 +136,7 @@ fn github(address: &str, query: &str) -> Result<Detected, SourceError> {
     })
 }
 
-/// The host has kept nothing but git repositories for years, so that it need not be asked.
+/// Bitbucket has hosted only Git repositories for years, so there is no need to ask its API for the type.
 fn bitbucket(address: &str, query: &str) -> String {
     format!("git::https://{}{}{query}", escape_path(address), git_ending(address))
 }
@@ -148,7 +148,7 @@ fn git_ending(path: &str) -> &'static str {
     }
 }
 
-/// `git@host:path`, as `scp` has it.
+/// Expands the scp-style address `git@host:path`.
 fn scp(text: &str) -> Option<String> {
     let (user, rest) = text.split_once('@')?;
     let (host, path) = rest.split_once(':')?;
@@ -173,7 +173,7 @@ fn google_storage(text: &str) -> Result<Detected, SourceError> {
     }
 }
 
-/// `bucket.s3.amazonaws.com/key` and the other spellings, written with the bucket in the path.
+/// Expands `bucket.s3.amazonaws.com/key` and similar forms to a path-style URL.
 fn s3(text: &str) -> Result<Detected, SourceError> {
     let invalid = || SourceError::Other("URL is not a valid S3 URL".to_owned());
     let (host, path) = text.split_once('/').ok_or_else(invalid)?;

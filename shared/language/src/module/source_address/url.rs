@@ -1,4 +1,4 @@
-//! As much of URLs as tells one from a short form, with the escapes that short forms are written out with.
+//! Just enough URL handling to distinguish a URL from a shorthand, and to escape expanded shorthands.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use values::quote::{has_valid_escapes, query_decoded, query_encoded};
@@ -17,7 +17,7 @@ pub(super) fn is_url(text: &str) -> bool {
     }
     let address = rest.split('?').next().unwrap_or_default();
     let Some(hierarchical) = address.strip_prefix("//") else {
-        // What stands behind a scheme without a slash is opaque.
+        // If no slash follows the scheme, the rest is opaque and is not checked.
         return !address.starts_with('/') || has_valid_escapes(address);
     };
     let (authority, path) = match hierarchical.find('/') {
@@ -43,7 +43,7 @@ fn valid_authority(authority: &str) -> bool {
     valid_port && !host.contains([' ', '<', '>', '"']) && has_valid_escapes(authority)
 }
 
-/// A path as URLs have it.
+/// Percent-encodes a path for a URL.
 pub(super) fn escape_path(path: &str) -> String {
     const ESCAPED: AsciiSet = {
         let (mut set, mut kept) = (NON_ALPHANUMERIC.remove(b'-'), b"_.~$&+,/:;=@".as_slice());
@@ -55,7 +55,7 @@ pub(super) fn escape_path(path: &str) -> String {
     utf8_percent_encode(path, &ESCAPED).to_string()
 }
 
-/// A query with its parameters in the order of their names, escaped anew.
+/// Sorts the parameters of a query by name, and encodes them again.
 pub(super) fn sorted_query(query: &str) -> String {
     let mut parameters: Vec<(String, String)> = query
         .split('&')

@@ -1,4 +1,4 @@
-//! What a run's options and expectations name.
+//! Parses the addresses in a run's `plan_options` and `expect_failures`.
 
 use std::sync::Arc;
 
@@ -11,10 +11,10 @@ use crate::reference::{Reference, Subject};
 use crate::source::Span;
 use crate::syntax::ast::{IndexKey, Traversal, TraversalStep};
 
-/// What an element of `target` names.
+/// Parses an element of `target`.
 ///
 /// # Errors
-/// Where it is no address.
+/// If it is not the address of a module or a resource.
 pub fn parse_targeted(traversal: &Traversal) -> Result<OverrideTarget, Box<Diagnostic>> {
     Ok(match parse_target(traversal, AddressOf::Object)?.target {
         Target::Module(module) => OverrideTarget::Module(module),
@@ -22,10 +22,10 @@ pub fn parse_targeted(traversal: &Traversal) -> Result<OverrideTarget, Box<Diagn
     })
 }
 
-/// What an element of `replace` names.
+/// Parses an element of `replace`.
 ///
 /// # Errors
-/// Where it is no address of a managed resource's instance.
+/// If it is not the address of a managed resource instance.
 pub fn parse_replaced(traversal: &Traversal) -> Result<ResourceInstance, Box<Diagnostic>> {
     let refused = |summary: &str, detail: String| {
         Err(Box::new(Diagnostic::error(summary, detail).at(traversal.span())))
@@ -44,11 +44,11 @@ pub fn parse_replaced(traversal: &Traversal) -> Result<ResourceInstance, Box<Dia
     }
 }
 
-/// What an element of `expect_failures` names, and where: an instance of a resource, or all of them where it has no
-/// key.
+/// Parses an element of `expect_failures`, and returns it with its span. A resource address without a key means all
+/// instances.
 ///
 /// # Errors
-/// Where nothing can be expected to fail there.
+/// If it does not name an object that can have custom conditions.
 pub fn parse_expected_failure(
     traversal: &Arc<Traversal>,
 ) -> Result<(Checkable, Span), Box<Diagnostic>> {

@@ -1,4 +1,4 @@
-//! The blocks of a test file.
+//! Decodes the blocks of a test file.
 
 use std::sync::Arc;
 
@@ -52,14 +52,14 @@ const SETTINGS: BlockSchema = BlockSchema { attributes: &[optional("parallel")],
 const MODULE: BlockSchema =
     BlockSchema { attributes: &[optional("source"), optional("version")], blocks: &[] };
 
-/// A file as far as it can be decoded without reading another.
+/// A test file before the mock data files that it names have been read.
 pub(super) struct Decoded {
     pub(super) file: TestFile,
-    /// Mocks of which more is to be read, by their place among the providers.
+    /// The `mock_provider` blocks that have a `source` still to be read.
     pub(super) sources: Vec<MockSource>,
 }
 
-/// More of a mock is in a directory.
+/// The `source` of a `mock_provider` block: a directory with more mock data.
 pub(super) struct MockSource {
     pub(super) provider: super::LocalProviderConfig,
     pub(super) directory: Arc<str>,
@@ -172,7 +172,7 @@ impl Decoder<'_> {
         }
     }
 
-    /// Whether there was none of the name.
+    /// Adds a provider. Reports an error and returns false if its name is already used.
     fn add_provider(&mut self, file: &mut TestFile, provider: TestProvider) -> bool {
         let address = provider.config.address();
         if let Some(first) = file.providers.get(&address) {
@@ -275,7 +275,7 @@ impl Decoder<'_> {
         );
     }
 
-    /// The expressions of a `variables` block, of which there may be one.
+    /// Decodes a `variables` block. A second one is an error.
     fn variables_block(
         &mut self,
         block: Block,
@@ -292,7 +292,7 @@ impl Decoder<'_> {
         Some(attributes.into_iter().map(|a| (a.name.clone(), a.expression)).collect())
     }
 
-    /// The module of a run, as a call that has the name of the run.
+    /// Decodes the `module` block of a run as a module call that is named after the run.
     fn run_module(&mut self, name: Arc<str>, block: Block) -> Option<ModuleCall> {
         let span = block.header_span();
         let mut content = self.content(block.body, &MODULE);

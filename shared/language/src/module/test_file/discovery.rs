@@ -16,11 +16,11 @@ use crate::module::parsing::parse_file;
 use crate::source::{FileId, Sources};
 use crate::syntax::ast::Body;
 
-/// Where test files are, beside those in the root module's directory.
+/// The default directory for test files. Those in the root module's directory are always read too.
 pub const DEFAULT_DIRECTORY: &str = "tests";
 
-/// Reads the test files in the root module's directory and in `directory`, a path relative to it, in the order of their
-/// names. Warns where there is no such directory, unless it is the one that nobody has to name.
+/// Reads the test files in the root module's directory and in `directory`, which is relative to it, sorted by name.
+/// Warns if `directory` does not exist, unless it is the default.
 pub fn load(
     files: &dyn FileSystem,
     directory: &str,
@@ -115,7 +115,7 @@ fn parse(
     Some((file, body))
 }
 
-/// Adds what the files in a directory mock; what the block itself says counts.
+/// Adds the mock data files of a `source` directory to a mock provider. The block's own content takes precedence.
 fn add_mock_data(
     files: &dyn FileSystem,
     decoder: &mut Decoder<'_>,

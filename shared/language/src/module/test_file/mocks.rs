@@ -20,7 +20,7 @@ const PROVIDER: BlockSchema = BlockSchema {
     blocks: MOCKS,
 };
 
-/// A file of mock data.
+/// The schema of a mock data file.
 const FILE: BlockSchema = BlockSchema { attributes: &[], blocks: MOCKS };
 
 const MOCKS: &[super::super::decoder::BlockType] = &[
@@ -43,14 +43,14 @@ const MODULE: BlockSchema = BlockSchema {
     blocks: &[],
 };
 
-/// A mock, and the directory that more of it is read from.
+/// A decoded `mock_provider` block, and its `source` directory.
 pub(super) struct MockBlock {
     pub(super) provider: TestProvider,
     pub(super) source: Option<Arc<str>>,
     pub(super) known_in_plan: bool,
 }
 
-/// What an override block may replace.
+/// The type of an `override_…` block.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     Resource,
@@ -96,7 +96,7 @@ impl Kind {
     }
 }
 
-/// What a file of mock data holds.
+/// The content of a mock data file.
 #[derive(Default)]
 pub(super) struct MockData {
     pub(super) mock: Mock,
@@ -139,7 +139,6 @@ impl Decoder<'_> {
         Some(MockBlock { provider, source, known_in_plan })
     }
 
-    /// The content of a file of mock data.
     pub(super) fn mock_file(&mut self, body: Body, known_in_plan: bool) -> MockData {
         let content = self.content(body, &FILE);
         MockData { mock: self.mocks(content.blocks, known_in_plan) }
@@ -184,7 +183,7 @@ impl Decoder<'_> {
         mock
     }
 
-    /// One override; `None` after an error.
+    /// Decodes an `override_…` block. Returns `None` after an error.
     pub(super) fn override_block(
         &mut self,
         block: Block,
@@ -247,7 +246,7 @@ impl Decoder<'_> {
         Some((target, attribute.span))
     }
 
-    /// Adds an override, of which there may be one for each target.
+    /// Adds an override. A second one for the same target is an error.
     pub(super) fn add_override(
         &mut self,
         overrides: &mut Vec<Override>,
@@ -307,7 +306,7 @@ impl Decoder<'_> {
         Some(Values { value, span: attribute.span, ..empty })
     }
 
-    /// Whether values are known while planning already; `None` where nothing is said.
+    /// Decodes `override_during`: true for `plan`, false for `apply`, and `None` if it is absent or invalid.
     fn override_during(&mut self, attribute: Option<Attribute>) -> Option<bool> {
         let attribute = attribute?;
         match attribute.expression.as_keyword() {

@@ -1,7 +1,7 @@
 //! Parses `*.tftest.hcl` and `*.tftest.json` files.
 //!
-//! [`load`] finds and reads them. [`UnderTest`] is the module as a run sees it: with the file's providers in place of
-//! its own, and without the modules that are overridden.
+//! [`load`] finds and reads them. [`UnderTest`] builds the configuration for one run: the file's providers replace the
+//! module's own, and overridden modules are reduced to their outputs.
 
 mod address;
 mod decode;
@@ -30,59 +30,60 @@ pub use under_test::UnderTest;
 /// One test file.
 #[derive(Clone, Debug, Default)]
 pub struct TestFile {
-    /// Its path, relative to the root module, with forward slashes.
+    /// The file's path relative to the root module, with forward slashes.
     pub name: Arc<str>,
-    /// The runs, in their order.
+    /// The `run` blocks, in source order.
     pub runs: Vec<Run>,
-    /// Values for variables of all runs.
+    /// The file's `variables` block, which applies to all runs.
     pub variables: IndexMap<Arc<str>, Expression>,
     /// `variable` blocks, which declare values that the file takes from outside.
     pub declared_variables: IndexMap<Arc<str>, Variable>,
     /// Providers for all runs.
     pub providers: IndexMap<LocalProviderConfig, TestProvider>,
-    /// What stands in for resources, data sources and modules in all runs.
+    /// The file's `override_…` blocks, which apply to all runs.
     pub overrides: Vec<Override>,
 }
 
 /// One `run` block.
 #[derive(Clone, Debug)]
 pub struct Run {
-    /// Its name.
+    /// The run's name: the block's label.
     pub name: Arc<str>,
-    /// What is done.
+    /// Whether the run applies or only plans.
     pub command: Command,
-    /// How it is planned.
+    /// The `plan_options` block.
     pub options: PlanOptions,
-    /// Values for variables.
+    /// The run's `variables` block.
     pub variables: IndexMap<Arc<str>, Expression>,
-    /// Providers of the file in place of those of the module; where there are none, all of the file's count.
+    /// The `providers` argument, which passes providers of the test file to the module. If it is empty, the module gets
+    /// all that it needs.
     pub providers: Vec<PassedProvider>,
-    /// What must hold afterwards.
+    /// The `assert` blocks.
     pub asserts: Vec<CheckRule>,
-    /// What is expected to fail.
+    /// The `expect_failures` argument: objects whose custom conditions must fail.
     pub expect_failures: Vec<Arc<Traversal>>,
-    /// The module that is run in place of the one under test.
+    /// The `module` block, which names a module to run instead of the one under test.
     pub module: Option<ModuleCall>,
-    /// Which state is used in place of the module's own.
+    /// The `state_key` argument, which selects a state other than the module's own.
     pub state_key: Option<Arc<str>>,
-    /// What stands in for resources, data sources and modules.
+    /// The run's `override_…` blocks.
     pub overrides: Vec<Override>,
     /// The block's header.
     pub span: Span,
 }
 
-/// What a run does.
+/// The `command` argument of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Command {
-    /// It plans and applies.
+    /// Plans and applies.
     #[default]
     Apply,
-    /// It plans alone.
+    /// Only plans.
     Plan,
 }
 
 impl TestFile {
-    /// The values of all its mocks and overrides.
+    /// The values of all mocks and overrides in the file.
     pub fn mock_values_mut(&mut self) -> impl Iterator<Item = &mut Values> {
         let mocks = self.providers.values_mut().filter_map(|provider| provider.mock.as_mut());
         let of_mocks = mocks.flat_map(|mock| {
@@ -93,7 +94,8 @@ impl TestFile {
         of_mocks.chain(self.overrides.iter_mut().chain(of_runs).map(|found| &mut found.values))
     }
 
-    /// Below which path the modules of its runs are noted in a manifest: `test.tests.main` for `tests/main.tftest.hcl`.
+    /// The path under which the module manifest lists the modules of this file's runs: `test.tests.main` for
+    /// `tests/main.tftest.hcl`.
     pub fn manifest_path(&self) -> ModulePath {
         let stem = self
             .name
@@ -104,56 +106,56 @@ impl TestFile {
     }
 }
 
-/// A provider of a test file.
+/// A `provider` or `mock_provider` block of a test file.
 #[derive(Clone, Debug)]
 pub struct TestProvider {
-    /// The block; of a mock without any arguments.
+    /// The provider configuration. A mock's has an empty body.
     pub config: ProviderConfig,
-    /// What stands in for the provider, if it is mocked.
+    /// The mock data, if this is a `mock_provider`.
     pub mock: Option<Mock>,
 }
 
-/// What stands in for a provider.
+/// The data of a mock provider.
 #[derive(Clone, Debug, Default)]
 pub struct Mock {
     /// Values of computed attributes, by type of managed resource.
     pub resources: IndexMap<Arc<str>, Values>,
-    /// The same, by type of data source.
+    /// Values of computed attributes, by type of data source.
     pub data: IndexMap<Arc<str>, Values>,
-    /// What stands in for certain resources of it.
+    /// Overrides for individual resources and data sources of this provider.
     pub overrides: Vec<Override>,
 }
 
-/// Values in place of what a provider would compute.
+/// Values that replace those that a provider would compute.
 #[derive(Clone, Debug)]
 pub struct Values {
-    /// An object; attributes that it lacks are made up.
+    /// An object. Values are generated for computed attributes that it lacks.
     pub value: Value,
     /// The expression for `value`, if it calls functions. It is evaluated when the file's runs start.
     pub expression: Option<Expression>,
-    /// Whether they are known while planning already.
+    /// Whether the values are already known while planning (`override_during = plan`).
     pub known_in_plan: bool,
-    /// Where they are written.
+    /// The span of the argument or block that gives the values.
     pub span: Span,
 }
 
 /// An `override_resource`, `override_data` or `override_module` block.
 #[derive(Clone, Debug)]
 pub struct Override {
-    /// What is replaced.
+    /// The resource, data source or module to override.
     pub target: OverrideTarget,
-    /// With what: attributes, or outputs.
+    /// The attributes of the resource, or the outputs of the module.
     pub values: Values,
-    /// Where the target is written.
+    /// The span of the `target` argument.
     pub target_span: Span,
 }
 
-/// What an override replaces.
+/// The `target` of an override.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum OverrideTarget {
-    /// An instance of a resource or data source, or all its instances where it has no key.
+    /// An instance of a resource or data source. Without a key, all of its instances.
     Resource(ResourceInstance),
-    /// A module, in all instances where it has no key.
+    /// An instance of a module. Without a key, all of its instances.
     Module(ModuleInstance),
 }
 
@@ -167,7 +169,7 @@ impl std::fmt::Display for OverrideTarget {
 }
 
 impl OverrideTarget {
-    /// The module, where all of its instances are meant.
+    /// The module's path, if the target is a module and its address has no instance keys.
     pub fn whole_module(&self) -> Option<ModulePath> {
         let OverrideTarget::Module(module) = self else { return None };
         module.0.iter().all(|step| step.key == InstanceKey::None).then(|| module.path())

@@ -1,4 +1,4 @@
-//! `plan_options`.
+//! The `plan_options` block of a run.
 
 use std::sync::Arc;
 
@@ -9,25 +9,25 @@ use crate::syntax::ast::{Block, Traversal};
 /// How a run is planned.
 #[derive(Clone, Debug)]
 pub struct PlanOptions {
-    /// What kind of plan.
+    /// The `mode` argument.
     pub mode: PlanMode,
-    /// Whether the world is read first.
+    /// Whether remote objects are refreshed before planning.
     pub refresh: bool,
-    /// Instances that are replaced in any case, not parsed yet.
+    /// The `replace` argument. Its elements are not yet parsed as addresses.
     pub replace: Vec<Arc<Traversal>>,
-    /// What alone is planned, not parsed yet.
+    /// The `target` argument. Its elements are not yet parsed as addresses.
     pub target: Vec<Arc<Traversal>>,
-    /// The block's header, where there is a block.
+    /// The block's header, or `None` if the run has no such block.
     pub span: Option<Span>,
 }
 
-/// What kind of plan a run makes.
+/// The kind of plan that a run makes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum PlanMode {
-    /// As `plan` does.
+    /// Like `plumb plan`.
     #[default]
     Normal,
-    /// As `plan -refresh-only` does.
+    /// Like `plumb plan -refresh-only`.
     RefreshOnly,
 }
 

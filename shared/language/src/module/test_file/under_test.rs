@@ -1,4 +1,4 @@
-//! The configuration that a run works on.
+//! Builds the configuration that one run of a test file plans.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use crate::module::{
 use crate::source::Span;
 use crate::syntax::ast::{Attribute, Block, Body, Expression, Syntax, with_stack};
 
-/// A module as a run sees it.
+/// A configuration, and the providers that a run's test file supplies to it.
 #[derive(Debug)]
 pub struct UnderTest<'a> {
     base: &'a Configuration,
@@ -22,10 +22,10 @@ pub struct UnderTest<'a> {
 }
 
 impl<'a> UnderTest<'a> {
-    /// The providers that a run of a file has in place of those of a module.
+    /// Selects the providers of the test file that replace the module's own in a run.
     ///
     /// # Errors
-    /// Where the run names one that the file does not have.
+    /// If the run names a provider that the file does not declare.
     pub fn of(
         base: &'a Configuration,
         file: &'a TestFile,
@@ -50,7 +50,7 @@ impl<'a> UnderTest<'a> {
             }
         }
         if run.providers.is_empty() {
-            // What the module does not need is not started for its sake.
+            // Skip the providers that the module does not need, so that they are not started.
             let needed = base.provider_requirements();
             let module = &base.root.module;
             providers.extend(
@@ -68,13 +68,14 @@ impl<'a> UnderTest<'a> {
         }
     }
 
-    /// The providers, by what the module calls them.
+    /// The selected providers, by their names in the module.
     pub fn providers(&self) -> impl Iterator<Item = (&LocalProviderConfig, &'a TestProvider)> {
         self.providers.iter().map(|(local, provider)| (local, *provider))
     }
 
-    /// The configuration: providers have values in place of their expressions, and overridden modules nothing but
-    /// their outputs. `evaluate` gives a value of the test, or nothing where that failed.
+    /// Builds the run's configuration. Provider arguments are replaced by their values, and overridden modules are
+    /// reduced to their outputs. `evaluate` evaluates an expression of the test file, and returns `None` after an
+    /// error.
     pub fn configuration<'o>(
         &self,
         overrides: impl Iterator<Item = &'o Override>,
@@ -137,12 +138,13 @@ fn without(children: &Children, overridden: &[(ModulePath, &Override)]) -> Child
     children.iter().map(|(name, node)| (name.clone(), replaced(node))).collect()
 }
 
-/// A module that takes its arguments, and gives what it is told to. Outputs of which nothing is said are null.
+/// A stub of a module that accepts the same variables and returns the override's outputs. Outputs that the override
+/// does not set are null.
 fn outputs_alone(module: &Module, found: &Override) -> Module {
     let null = values::Value::dynamic_null();
     let output = |(name, output): (&Arc<str>, &Output)| {
         let value = found.values.value.attribute(name).unwrap_or_else(|| null.clone());
-        // What is written in a test file is known.
+        // The values of a test file are always known, so this does not fail.
         let expression = written(&value, output.expression.span);
         let expression = expression.unwrap_or_else(|| output.expression.clone());
         let replaced = Output {
@@ -167,8 +169,8 @@ fn outputs_alone(module: &Module, found: &Override) -> Module {
     }
 }
 
-/// A body with values in place of expressions. In the JSON syntax, where an argument may be a block, expressions stay
-/// as they are.
+/// Replaces the expressions of a body by their values. A JSON body is left unchanged, because its arguments may really
+/// be blocks.
 fn evaluated(body: &Body, evaluate: &mut dyn FnMut(&Expression) -> Option<values::Value>) -> Body {
     if body.syntax == Syntax::Json {
         return body.clone();

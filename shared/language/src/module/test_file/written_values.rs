@@ -1,4 +1,4 @@
-//! Values as expressions: what stands in a configuration in place of what a test has evaluated.
+//! Converts values back to expressions, so that evaluated values can be put into a configuration.
 
 use std::sync::Arc;
 
@@ -9,8 +9,8 @@ use crate::syntax::ast::{
     Expression, ExpressionKind, Literal, ObjectItem, ObjectKey, Template, TemplatePart, with_stack,
 };
 
-/// An expression that gives the value, at a place. Types are those of literals: lists become tuples, maps objects.
-/// `None` where the value is not wholly known.
+/// A literal expression for a value, located at `span`. Lists and sets become tuples, and maps become objects. Returns
+/// `None` if the value is not wholly known.
 pub(in crate::module) fn written(value: &Value, span: Span) -> Option<Expression> {
     let kind = with_stack(|| kind(value, span))?;
     Some(Expression { kind, span })

@@ -1,6 +1,6 @@
-//! Output by the bit.
+//! Writes output bit by bit.
 
-/// Bytes that are filled from their least significant bit.
+/// A buffer whose bytes are filled starting at their least significant bit.
 #[derive(Default)]
 pub(super) struct Bits {
     bytes: Vec<u8>,
@@ -9,7 +9,7 @@ pub(super) struct Bits {
 }
 
 impl Bits {
-    /// The lowest `width` bits of a number, the least significant first.
+    /// Writes the lowest `width` bits of a number, the least significant first.
     pub(super) fn number(&mut self, value: usize, width: usize) {
         for bit in 0..width {
             if self.free == 0 {
@@ -23,7 +23,7 @@ impl Bits {
         }
     }
 
-    /// Whole bytes, from the next boundary on.
+    /// Writes whole bytes, starting at the next byte boundary.
     pub(super) fn bytes(&mut self, bytes: &[u8]) {
         self.bytes.extend(bytes);
         self.free = 0;

@@ -1,4 +1,4 @@
-//! Blocks of a deflated stream (RFC 1951, sections 3.2.3 to 3.2.7).
+//! Writes the blocks of a DEFLATE stream (RFC 1951, sections 3.2.3 to 3.2.7).
 
 use super::bits::Bits;
 use super::huffman::{Code, Symbol};
@@ -12,19 +12,19 @@ const DYNAMIC: usize = 0b100;
 const END_OF_BLOCK: usize = 256;
 const FIRST_LENGTH: usize = 257;
 const LONGEST_LENGTH: usize = 285;
-/// How many literals and lengths in a row have words of how many bits in the fixed code.
+/// The fixed Huffman code for literals and lengths, as runs of (number of symbols, bits per code word).
 const FIXED_LENGTHS: [(usize, usize); 4] = [(144, 8), (112, 9), (24, 7), (8, 8)];
 const ORDER_OF_CODE_LENGTHS: [usize; 19] =
     [16, 17, 18, 0, 8, 7, 9, 6, 10, 5, 11, 4, 12, 3, 13, 2, 14, 1, 15];
 
-/// Writes the tokens of a text in the smallest of the three forms; of equal ones fixed, then dynamic.
+/// Writes a block in the smallest of the three forms. On a tie, fixed is preferred to dynamic, and dynamic to stored.
 pub(super) fn write(out: &mut Bits, tokens: &[Token], text: &[u8]) {
     let end = (Symbol::plain(END_OF_BLOCK), None);
     let symbols: Vec<_> = tokens.iter().map(symbols).chain([end]).collect();
     let literals: Vec<Symbol> = symbols.iter().map(|(literal, _)| *literal).collect();
     let mut distances: Vec<Symbol> = symbols.iter().filter_map(|(_, distance)| *distance).collect();
     if distances.is_empty() {
-        // Terraform describes one all the same, and counts it.
+        // Terraform writes a distance code even if there are no matches, and counts it in the size.
         distances.push(Symbol::plain(0));
     }
     let fixed = FIXED_LENGTHS.into_iter().flat_map(|(count, bits)| repeat_n(bits, count));
@@ -53,7 +53,7 @@ pub(super) fn write(out: &mut Bits, tokens: &[Token], text: &[u8]) {
     }
 }
 
-/// Writes a text of less than 64 KiB as it is.
+/// Writes an uncompressed block. The text must be shorter than 64 KiB.
 pub(super) fn write_stored(out: &mut Bits, text: &[u8]) {
     let length = text.len() as u16;
     out.number(STORED, 3);
@@ -62,7 +62,7 @@ pub(super) fn write_stored(out: &mut Bits, text: &[u8]) {
     out.bytes(text);
 }
 
-/// A token's literal or length, and its distance.
+/// The literal or length symbol of a token, and the distance symbol if it is a match.
 fn symbols(token: &Token) -> (Symbol, Option<Symbol>) {
     match *token {
         Token::Literal(byte) => (Symbol::plain(byte.into()), None),
@@ -76,16 +76,17 @@ fn symbols(token: &Token) -> (Symbol, Option<Symbol>) {
     }
 }
 
-/// The tables of lengths and distances: a symbol stands for a number's magnitude and the `precision` bits after its leading one.
+/// Computes RFC 1951's tables of lengths and distances. A symbol encodes a number's magnitude and the `precision` bits
+/// after its leading one; the remaining bits are extra bits.
 fn logarithmic(first: usize, number: usize, precision: u32) -> Symbol {
     let extra_width = number.max(1).ilog2().saturating_sub(precision) as usize;
     let index = first + (extra_width << precision) + (number >> extra_width);
     Symbol { index, extra: number % (1 << extra_width), extra_width }
 }
 
-/// How a dynamic block says what its two codes are.
+/// The header of a dynamic block, which describes its two Huffman codes.
 struct Description {
-    /// Numbers with their widths: the sizes of the alphabets, and the lengths of `code`.
+    /// Pairs of a value and its width in bits: the sizes of the alphabets, then the code lengths of `code`.
     fields: Vec<(usize, usize)>,
     code: Code,
     runs: Vec<Symbol>,
@@ -119,7 +120,7 @@ impl Description {
     }
 }
 
-/// One length so many times, each symbol standing for as many as it can.
+/// Run-length encodes a code length that repeats `times` times. Each symbol covers as many repeats as it can.
 fn repeated(length: usize, mut times: usize) -> Vec<Symbol> {
     let mut symbols = Vec::new();
     while times > 0 {

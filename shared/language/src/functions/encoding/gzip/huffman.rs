@@ -16,14 +16,14 @@ impl Symbol {
     }
 }
 
-/// A code for an alphabet.
+/// A Huffman code for an alphabet.
 pub(super) struct Code {
-    /// Bits of each symbol's word, 0 where it has none. The last symbol has one.
+    /// The length in bits of each symbol's code word, or 0 if the symbol is unused. The last symbol is always used.
     pub(super) lengths: Vec<usize>,
     words: Vec<usize>,
 }
 
-/// What package-merge chooses among. Of equal weights a package goes first, as in Terraform.
+/// An item of the package-merge algorithm. At equal weight a package sorts first, as in Terraform.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Item {
     Package,
@@ -51,7 +51,7 @@ impl Code {
         let mut rarest_first: Vec<usize> =
             (0..alphabet).filter(|index| counts[*index] > 0).collect();
         rarest_first.sort_by_key(|index| counts[*index]);
-        // A lone symbol takes a bit, as if it had a sibling.
+        // A single symbol still needs one bit, as if it had a sibling.
         let forks = rarest_first.len().max(2) - 1;
 
         let mut rows: Vec<Vec<(usize, Item)>> = Vec::new();
@@ -72,13 +72,13 @@ impl Code {
         Code::with_lengths(lengths)
     }
 
-    /// Bits that these symbols take.
+    /// The number of bits needed to write these symbols.
     pub(super) fn cost(&self, symbols: &[Symbol]) -> usize {
         symbols.iter().map(|symbol| self.lengths[symbol.index] + symbol.extra_width).sum()
     }
 
     pub(super) fn write(&self, out: &mut Bits, symbol: Symbol) {
-        // Words alone begin with their most significant bit.
+        // Unlike all other fields, code words are written with the most significant bit first.
         for bit in (0..self.lengths[symbol.index]).rev() {
             out.number(self.words[symbol.index] >> bit, 1);
         }

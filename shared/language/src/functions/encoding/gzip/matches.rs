@@ -1,20 +1,21 @@
-//! Repetitions in a text: hash chains with lazy matching (RFC 1951, section 4). Every constant here decides which bytes come out.
+//! Finds repeated text with hash chains and lazy matching (RFC 1951, section 4). Every constant here affects the
+//! output, which must equal Terraform's.
 
 const WINDOW: usize = 1 << 15;
 const SHORTEST: usize = 4;
 pub(super) const LONGEST: usize = 258;
-/// The shortest matches are taken only from this near.
+/// A match of the minimum length is used only within this distance.
 const NEAR: usize = 4096;
-/// A match this long is taken without looking at the next position.
+/// A match this long is used without checking for a longer one at the next position.
 const GOOD: usize = 16;
 /// A match this long ends the search.
 const EXCELLENT: usize = 128;
-/// Positions of one hash that are looked at.
+/// The most positions to try in one hash chain.
 const CANDIDATES: usize = 128;
 const HASH_BITS: u32 = 17;
 const HASH_FACTOR: u32 = 0x1e35_a7bd;
 
-/// A piece of a text.
+/// A literal byte, or a back-reference to earlier text.
 #[derive(Clone, Copy)]
 pub(super) enum Token {
     Literal(u8),
@@ -22,7 +23,7 @@ pub(super) enum Token {
 }
 
 impl Token {
-    /// Bytes of the text that it stands for.
+    /// The number of input bytes that the token covers.
     pub(super) fn length(&self) -> usize {
         match self {
             Token::Literal(_) => 1,
@@ -31,15 +32,15 @@ impl Token {
     }
 }
 
-/// The tokens of a text.
+/// An iterator over the tokens of a text.
 pub(super) struct Tokens<'a> {
     text: &'a [u8],
     position: usize,
-    /// Positions before this one are in the chains.
+    /// All positions before this one have been added to the hash chains.
     chained: usize,
-    /// By hash, the newest position plus one; 0 for none.
+    /// For each hash, the newest position plus one, or 0 if there is none.
     newest: Vec<usize>,
-    /// By position within the window, the one before it with its hash, likewise.
+    /// For each position in the window, the previous position with the same hash plus one, or 0.
     older: Vec<usize>,
 }
 
@@ -65,7 +66,7 @@ impl Tokens<'_> {
         Tokens { text, position: 0, chained: 0, newest, older }
     }
 
-    /// The nearest of the longest.
+    /// The longest match at `at`. Of equally long ones, the nearest wins.
     fn longest_match(&mut self, at: usize) -> Option<Token> {
         let hash = self.hash(at)?;
         for position in self.chained..at {
@@ -92,15 +93,15 @@ impl Tokens<'_> {
         best
     }
 
-    /// The oldest position that a match may come from. Terraform holds two windows of text, and drops the first as soon as it
-    /// needs more to look ahead: a little before that is out of reach.
+    /// The oldest position that a match may refer to. Terraform buffers two windows of text, and drops the first as
+    /// soon as it needs more lookahead. Just after that, it can reach back slightly less than a full window.
     fn horizon(&self, at: usize) -> usize {
         let last_needed = (at + SHORTEST + LONGEST).min(self.text.len()) - 1;
         let dropped = (last_needed / WINDOW).saturating_sub(1) * WINDOW;
         dropped.max(at.saturating_sub(WINDOW))
     }
 
-    /// `None` where too little is left for a match.
+    /// Hashes the four bytes at `at`. Returns `None` if fewer are left.
     fn hash(&self, at: usize) -> Option<usize> {
         let word = u32::from_be_bytes(*self.text.get(at..)?.first_chunk()?);
         Some((word.wrapping_mul(HASH_FACTOR) >> (u32::BITS - HASH_BITS)) as usize)

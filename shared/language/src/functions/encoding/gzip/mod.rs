@@ -1,7 +1,8 @@
 //! A gzip encoder (RFC 1952, RFC 1951) whose output is identical to Terraform's.
 //!
-//! The format leaves an encoder many choices, and no library makes those of Go's. They matter here: the result is stored, as user
-//! data above all, where other bytes for the same text would restart or replace machines that Terraform has made.
+//! The format leaves an encoder many choices, and no library makes the same ones as Go's. They matter because the
+//! result is stored, mostly as user data. Different bytes for the same text would restart or replace machines that
+//! Terraform created.
 
 mod bits;
 mod block;
@@ -11,10 +12,10 @@ mod matches;
 use bits::Bits;
 use matches::{Token, Tokens};
 
-/// Deflated, and no name, time or operating system.
+/// A header for DEFLATE data without a file name, time or operating system.
 const HEADER: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff];
 const TOKENS_OF_BLOCK: usize = 1 << 14;
-/// The last block: stored, and empty.
+/// The final block, which is uncompressed and empty.
 const LAST_BLOCK: [u8; 5] = [1, 0, 0, 0xff, 0xff];
 
 /// Compresses as `base64gzip` does.
@@ -28,7 +29,7 @@ pub(super) fn compress(input: &[u8]) -> Vec<u8> {
         block::write(&mut out, &tokens, covered);
         rest = after;
     }
-    // Terraform flushes before it closes.
+    // Terraform flushes before it closes the stream, which writes an empty block.
     block::write_stored(&mut out, &[]);
     out.bytes(&LAST_BLOCK);
     let mut checksum = flate2::Crc::new();

@@ -1,5 +1,5 @@
-//! Reading: plain scalars are typed by their form, as of YAML 1.1 for booleans; anchors and merge
-//! keys work.
+//! `yamldecode`. The type of an unquoted scalar follows from its text, with YAML 1.1's booleans. Anchors and merge keys
+//! are supported.
 
 use super::super::super::arguments::MOST_ELEMENTS;
 use super::super::super::call::CallError;
@@ -10,13 +10,13 @@ use std::sync::Arc;
 use values::quote::quoted;
 use values::{Number, Type, Value};
 
-/// How deep documents may nest.
+/// The nesting limit.
 const DEEPEST: usize = 10_000;
 
-/// How many bytes are read anew because of tabs that the parser does not take.
+/// The limit on the total bytes that are parsed again after replacing tabs that the parser rejects.
 const MOST_REREAD: usize = 1 << 28;
 
-/// Reads the only document of a text.
+/// Parses a text that contains exactly one YAML document.
 pub(in super::super) fn decode(text: &str) -> Result<Value, CallError> {
     let mut text = Cow::Borrowed(text.strip_prefix('\u{feff}').unwrap_or(text));
     if names_other_version(&text) {
@@ -41,7 +41,7 @@ pub(in super::super) fn decode(text: &str) -> Result<Value, CallError> {
     }
 }
 
-/// Reads it once; else why not, and where the parser stopped.
+/// Makes one attempt to parse. An error comes with the position where the parser stopped, if it is a syntax error.
 fn read(text: &str) -> Result<Value, (CallError, Option<usize>)> {
     let mut reader = Reader {
         events: Parser::new_from_str(text),
@@ -54,8 +54,8 @@ fn read(text: &str) -> Result<Value, (CallError, Option<usize>)> {
     reader.document().map_err(|error| (error, reader.stopped))
 }
 
-/// Where between a colon and the place where the parser stopped, given in characters, a tab stands and nothing else:
-/// YAML 1.1 takes it for a space there.
+/// The byte offset of the first tab, if only tabs are between a colon and the character position `stopped`. YAML 1.1
+/// accepts them as spaces there, but the parser does not.
 fn tab_after_colon(text: &str, stopped: usize) -> Option<usize> {
     let end = text.char_indices().nth(stopped).map_or(text.len(), |(at, _)| at);
     let before = text.get(..end)?;
@@ -63,7 +63,7 @@ fn tab_after_colon(text: &str, stopped: usize) -> Option<usize> {
     (key.len() < before.len() && key.ends_with(':')).then_some(key.len())
 }
 
-/// Whether a directive in front of the document asks for another version than 1.1.
+/// Whether a `%YAML` directive names a version other than 1.1.
 fn names_other_version(text: &str) -> bool {
     let before = |line: &&str| line.starts_with(['%', '#']) || line.trim().is_empty();
     let mut directives = text.lines().take_while(before);
@@ -76,9 +76,9 @@ fn names_other_version(text: &str) -> bool {
 struct Reader<'t> {
     events: Parser<'t, saphyr_parser::StrInput<'t>>,
     lines: Vec<&'t str>,
-    /// What anchors stand for; nothing while their definition is being read.
+    /// The value of each anchor, or `None` while its definition is still being parsed.
     anchors: HashMap<usize, Option<Value>>,
-    /// How many aliased elements may still be copied in: aliases multiply.
+    /// How many more elements aliases may copy. Nested aliases can grow a document exponentially.
     budget: usize,
     /// How many brackets and braces are open.
     flow: usize,
@@ -96,10 +96,10 @@ fn scan_error(error: &ScanError) -> CallError {
     ))
 }
 
-/// Where the names of YAML's own tags begin.
+/// The prefix of YAML's standard tags.
 const CORE: &str = "tag:yaml.org,2002:";
 
-/// The name of one of YAML's own tags, which may be written out.
+/// The short name of a standard tag, whether it is written as `!!str` or in full.
 fn core_name(tag: &Tag) -> Option<&str> {
     match tag.is_yaml_core_schema() {
         true => Some(&tag.suffix),
@@ -161,7 +161,7 @@ impl<'t> Reader<'t> {
         }
     }
 
-    /// Refuses tabs where a block's indentation is looked at, as YAML 1.1 does.
+    /// Rejects tabs in the indentation of a block node, as YAML 1.1 does.
     fn check_indentation(&self, span: &Span) -> Result<(), CallError> {
         let number = span.start.line();
         let line = self.lines.get(number.saturating_sub(1)).copied().unwrap_or_default();
@@ -301,7 +301,7 @@ fn scalar(text: &str, style: ScalarStyle, tag: Option<&Tag>) -> Result<Value, Ca
     let Some(tag) = tag else {
         return match style {
             ScalarStyle::Plain => plain(text),
-            // A block that holds nothing is null.
+            // An empty block scalar is null.
             ScalarStyle::Literal | ScalarStyle::Folded if text.is_empty() => {
                 Ok(Value::null(Type::String))
             }
@@ -392,7 +392,7 @@ fn number(text: &str) -> Option<Number> {
     Number::parse(&format!("{sign}{whole}.{fraction}e{exponent}"))
 }
 
-/// A date or a time in YAML's forms, as of RFC 3339 without fractions of seconds.
+/// Converts a YAML date or timestamp to RFC 3339, without fractions of a second.
 fn timestamp(text: &str) -> Option<String> {
     let (date, time) = match text.find(['T', 't', ' ']) {
         Some(at) => (text.get(..at)?, Some(text.get(at..)?)),
@@ -419,7 +419,7 @@ fn timestamp(text: &str) -> Option<String> {
     ))
 }
 
-/// Three numbers with a separator between them; all but the first have at most two digits.
+/// Splits a text into three numbers. The second and third may have at most two digits.
 fn numbers(text: &str, separator: char) -> Option<[&str; 3]> {
     let mut parts = text.split(separator);
     let found = [parts.next()?, parts.next()?, parts.next()?];

@@ -1,5 +1,5 @@
-//! Block style with all strings in quotes, or literal where they have several lines. The form is that
-//! of Terraform byte for byte, since resources compare it.
+//! `yamlencode`. It writes block style, with strings in quotes or, if they have several lines, as literal blocks. The
+//! output must equal Terraform's byte for byte, or resources that store it would show a change.
 
 use super::super::super::call::CallError;
 use values::{Kind, Value};
@@ -9,16 +9,15 @@ const WIDTH: usize = 80;
 /// The longest key that is written on one line with its colon, in bytes.
 const LONGEST_SIMPLE_KEY: usize = 128;
 
-/// Writes a document.
 pub(in super::super) fn encode(value: &Value) -> Result<String, CallError> {
     let mut writer = Writer { out: String::new() };
     writer.node(value, 0, Place::Root)?;
     writer.out.push('\n');
-    // A plain scalar has no end of its own.
+    // A bare scalar needs the end-of-document marker.
     if matches!(value.kind(), Kind::Null(_) | Kind::Bool(_) | Kind::Number(_)) {
         writer.out.push_str("...\n");
     }
-    // Literal strings that keep their line breaks end with one already.
+    // A literal block that keeps its trailing line breaks already ends with a newline.
     while writer.out.ends_with("\n\n\n")
         || (writer.out.ends_with("\n\n") && value.as_str().is_none_or(|s| !s.ends_with('\n')))
     {
@@ -43,7 +42,7 @@ struct Writer {
     out: String,
 }
 
-/// What a node is part of.
+/// The position of a node in its parent.
 #[derive(Clone, Copy, PartialEq)]
 enum Place {
     Root,
@@ -54,7 +53,7 @@ enum Place {
 }
 
 impl Writer {
-    /// Starts a line, unless one was started already.
+    /// Writes the indentation, after a newline unless the output is already at the start of a line.
     fn line(&mut self, indent: usize) {
         if !self.out.is_empty() && !self.out.ends_with('\n') {
             self.out.push('\n');
@@ -62,8 +61,8 @@ impl Writer {
         self.out.push_str(&" ".repeat(indent));
     }
 
-    /// Writes a node whose collection is indented so far; where an item follows `- ` its first line
-    /// is started already.
+    /// Writes a node. `indent` is the indentation of its parent. After `- `, the node's first line has already been
+    /// started.
     fn node(&mut self, value: &Value, indent: usize, place: Place) -> Result<(), CallError> {
         let space = if place == Place::Value { " " } else { "" };
         match value.kind() {
@@ -231,7 +230,7 @@ impl Writer {
     }
 }
 
-/// Whether a character may stand for itself.
+/// Whether a character can be written without an escape.
 fn is_printable(c: char) -> bool {
     matches!(c, ' '..='~' | '\u{a0}'..='\u{2027}' | '\u{202a}'..='\u{d7ff}' | '\u{e000}'..='\u{fefe}' | '\u{ff00}'..='\u{fffd}')
 }
