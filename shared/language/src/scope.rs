@@ -1,4 +1,4 @@
-//! What an evaluation needs from its surroundings.
+//! The interface through which an evaluation gets values and functions.
 
 use std::sync::Arc;
 
@@ -13,40 +13,40 @@ use crate::reference::Reference;
 use crate::source::Sources;
 use crate::syntax::ast::Traversal;
 
-/// Gives values to references and functions to calls. Implemented by whoever evaluates: the engine
-/// for a module instance, a map of constants in tests.
+/// Resolves references and function calls. The engine implements it for a module instance, and tests for a map of
+/// constants.
 pub trait Scope {
-    /// What a traversal names here.
+    /// Parses a traversal into a reference in this scope.
     ///
     /// # Errors
-    /// Where it names nothing that there is.
+    /// If it is not a valid reference.
     fn parse(&self, traversal: &Arc<Traversal>) -> Result<Reference, Box<Diagnostic>> {
         Reference::parse(traversal)
     }
 
-    /// Checks a reference before anything is evaluated, whether or not evaluation will look at it:
-    /// whether its subject is declared, available here, and may have these attributes.
+    /// Checks that a reference's subject is declared, is available here and may have these attributes. It is called
+    /// before evaluation, even for branches that will not be taken.
     fn check(&self, reference: &Reference) -> Diagnostics {
         let _ = reference;
         Diagnostics::new()
     }
 
-    /// As [`Scope::check`], in the content of a `dynamic` block. That is checked only when blocks are generated from it, so
-    /// no earlier evaluation need have seen it.
+    /// Like [`Scope::check`], for the content of a `dynamic` block. That content is checked only when blocks are
+    /// generated from it, so this may be the first check of the reference.
     fn check_generated(&self, reference: &Reference) -> Diagnostics {
         self.check(reference)
     }
 
-    /// Whether the content of a `dynamic` block is checked where its collection is unknown.
+    /// Whether the content of a `dynamic` block is checked even if its collection is unknown.
     fn checks_unknown_blocks(&self) -> bool {
         true
     }
 
-    /// The value of the reference's subject as a whole (all instances of a resource or module
-    /// call); the evaluator applies the remaining steps.
+    /// The whole value of the reference's subject, including all instances of a resource or module call. The evaluator
+    /// applies the remaining steps.
     ///
     /// # Errors
-    /// Where there is no such object here. Such errors are reported even inside `try` and `can`.
+    /// If there is no such object here. Such errors are reported even inside `try` and `can`.
     fn value(&self, reference: &Reference) -> Result<Value, Diagnostics>;
 
     /// The context for one call of the named function.
@@ -66,10 +66,10 @@ pub trait Scope {
         None
     }
 
-    /// What `provider::local_name::function` takes and gives.
+    /// The signature of `provider::local_name::function`.
     ///
     /// # Errors
-    /// Where there is no such function; without its place, which the evaluator adds.
+    /// If there is no such function. The evaluator adds the location.
     fn provider_function(
         &self,
         name: &ProviderFunctionName<'_>,
@@ -80,12 +80,11 @@ pub trait Scope {
         )))
     }
 
-    /// Calls a function that [`Scope::provider_function`] has described. Arguments are of the
-    /// parameters' types and carry no marks; null and unknown ones are among them only where their
-    /// parameters take them.
+    /// Calls a function that [`Scope::provider_function`] has described. The arguments have the parameters' types and
+    /// no marks. They are null or unknown only if the parameter allows it.
     ///
     /// # Errors
-    /// Where the function refuses them, or its provider cannot be asked.
+    /// If the function rejects the arguments, or its provider cannot be reached.
     fn call_provider_function(
         &self,
         name: &ProviderFunctionName<'_>,
@@ -120,7 +119,7 @@ pub struct ProviderFunctionName<'c> {
 }
 
 impl ProviderFunctionName<'_> {
-    /// That no provider with this name offers such a function in this module.
+    /// The error for a function that no provider of this module offers.
     pub fn unknown(&self) -> Diagnostic {
         Diagnostic::error(
             "Unknown provider function",
@@ -132,12 +131,12 @@ impl ProviderFunctionName<'_> {
     }
 }
 
-/// What a provider's function takes and gives.
+/// The signature of a provider's function.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ProviderFunction {
-    /// The parameters that every call must fill.
+    /// The required parameters.
     pub parameters: Vec<ProviderParameter>,
-    /// The parameter that takes all further arguments, if there may be any.
+    /// The parameter that takes all further arguments, if the function is variadic.
     pub variadic: Option<ProviderParameter>,
     /// The type of the result.
     pub returns: Type,
@@ -146,19 +145,18 @@ pub struct ProviderFunction {
 /// One parameter of a provider's function.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ProviderParameter {
-    /// Its name, as messages have it.
+    /// The name, as shown in error messages.
     pub name: Arc<str>,
-    /// What arguments are converted to.
+    /// The type that arguments are converted to.
     pub ty: Type,
-    /// Whether null is an argument like any other; otherwise it is refused.
+    /// Whether null is accepted. Otherwise it is an error.
     pub allow_null: bool,
-    /// Whether the function sees arguments that are not wholly known; otherwise they make the result
-    /// unknown.
+    /// Whether the function receives arguments that are not wholly known. Otherwise they make the result unknown.
     pub allow_unknown: bool,
 }
 
 impl ProviderFunction {
-    /// The parameter that the argument at a position fills; `None` beyond the last one.
+    /// The parameter for the argument at `index`, or `None` if the function does not take that many.
     pub fn parameter(&self, index: usize) -> Option<&ProviderParameter> {
         self.parameters.get(index).or(self.variadic.as_ref())
     }

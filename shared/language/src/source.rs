@@ -1,7 +1,6 @@
-//! Source texts and places in them.
+//! Source files and positions in them.
 //!
-//! A [`Span`] is a pair of byte offsets; lines and columns are worked out only when a person or a
-//! tool has to be told about them.
+//! A [`Span`] is a pair of byte offsets. Lines and columns are computed only when they are displayed.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock};
@@ -15,7 +14,7 @@ pub struct FileId(pub u32);
 /// A range of bytes in one file; `end` is exclusive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Span {
-    /// The file that the offsets count in.
+    /// The file that the offsets refer to.
     pub file: FileId,
     /// Offset of the first byte.
     pub start: u32,
@@ -53,7 +52,7 @@ impl Span {
     }
 }
 
-/// A place as people count it.
+/// A position as a line and a column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Position {
     /// Line, from 1.
@@ -88,7 +87,7 @@ impl std::fmt::Display for Range {
     }
 }
 
-/// A block header that encloses a range of a file: what a diagnostic calls its context.
+/// A block and its header, which a diagnostic inside it shows as context.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OutlineEntry {
     /// Offset of the block's first byte.
@@ -129,9 +128,9 @@ impl SourceFile {
         }
         let end = (byte as usize).min(self.text.len());
         let before = self.text.get(start..end).unwrap_or_default();
-        // A place beyond the end (a range relative to escaped text) still gets a plausible column.
+        // An offset past the end, which a span relative to escaped text can have, still gets a plausible column.
         let beyond = (byte as usize).saturating_sub(self.text.len());
-        // Terraform counts a tab of a JSON file, where it only indents, as two columns.
+        // In a JSON file, Terraform counts a tab as two columns. Tabs can only be whitespace there.
         let tabs = match self.name.ends_with(".json") {
             true => before.iter().filter(|byte| **byte == b'\t').count(),
             false => 0,
@@ -203,7 +202,7 @@ impl Sources {
         self.registry.write().unwrap_or_else(PoisonError::into_inner).withheld.insert(span);
     }
 
-    /// The same for a whole text.
+    /// Declares that a whole file holds secrets.
     pub(crate) fn withhold_file(&self, id: FileId) {
         self.withhold(Span::new(id, 0, u32::MAX));
     }
@@ -234,7 +233,7 @@ impl Sources {
         self.file(id).map_or_else(|| Arc::from([]), |file| file.text.clone())
     }
 
-    /// Whether the id is one of this registry.
+    /// Whether this registry has a file with the id.
     pub fn contains(&self, id: FileId) -> bool {
         self.file(id).is_some()
     }
@@ -268,7 +267,7 @@ impl Sources {
         String::from_utf8_lossy(text.get(span.start as usize..end).unwrap_or_default()).into_owned()
     }
 
-    /// The file's outermost block headers in source order, worked out by `compute` on first use.
+    /// The file's outermost block headers in source order. `compute` is called on first use, and its result is cached.
     pub fn outline(
         &self,
         id: FileId,

@@ -1,7 +1,7 @@
-//! The native syntax and JSON: lexers, parsers and the abstract syntax of both.
+//! Lexers, parsers and the syntax tree, for both the native syntax and JSON.
 //!
-//! A parser never gives up: it reports what it finds, mends what it can and returns a tree in which
-//! [`ast::ExpressionKind::Invalid`] stands where an expression is missing.
+//! A parser always returns a tree. It reports errors, recovers if it can, and puts [`ast::ExpressionKind::Invalid`] in
+//! place of an expression that it cannot parse.
 
 pub mod ast;
 mod display;

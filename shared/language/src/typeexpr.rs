@@ -19,7 +19,7 @@ pub use defaults::Defaults;
 pub struct TypeConstraint {
     /// The type, with optional attributes and `any`.
     pub ty: Type,
-    /// What absent attributes become; `None` if there are no defaults.
+    /// The defaults of optional attributes, if there are any.
     pub defaults: Option<Arc<Defaults>>,
 }
 
@@ -29,10 +29,10 @@ impl TypeConstraint {
         Self { ty: Type::Dynamic, defaults: None }
     }
 
-    /// Fills in defaults and converts.
+    /// Fills in defaults, then converts the value to the type.
     ///
     /// # Errors
-    /// Where the value does not fit the type.
+    /// If the value cannot be converted.
     pub fn apply(&self, value: &Value) -> Result<Value, values::convert::ConversionError> {
         match &self.defaults {
             Some(defaults) if !value.is_null() => convert(&defaults.apply(value), &self.ty),
@@ -41,7 +41,7 @@ impl TypeConstraint {
     }
 }
 
-/// Reads a type constraint. After an error the type is `any` in that place.
+/// Parses a type constraint. A part that has an error becomes `any`.
 pub fn type_constraint(expression: &Expression) -> (TypeConstraint, Diagnostics) {
     let mut reader = Reader { errors: Diagnostics::new(), depth: 0 };
     let (ty, defaults) = reader.constraint(expression);
@@ -50,16 +50,16 @@ pub fn type_constraint(expression: &Expression) -> (TypeConstraint, Diagnostics)
 
 struct Reader {
     errors: Diagnostics,
-    /// Within how many constructors.
+    /// The number of enclosing type constructors.
     depth: usize,
 }
 
 type Read = (Type, Option<Defaults>);
 
-/// How many constructors may stand in each other: defaults are converted once for each of them.
+/// The nesting limit for type constructors. Defaults are converted once for each level.
 const DEEPEST: usize = 256;
 
-/// How many values a default is made of, once those within it are filled in.
+/// The most values that a default may contain, after its nested defaults are filled in.
 const LARGEST_DEFAULT: u32 = 1 << 16;
 
 const PRIMITIVES: [&str; 3] = ["bool", "string", "number"];
@@ -269,7 +269,7 @@ impl Reader {
         }
     }
 
-    /// Takes `optional(…)` apart.
+    /// Splits `optional(…)` into the type and the default.
     fn modifier<'e>(&mut self, item: &'e ObjectItem) -> Option<Modifier<'e>> {
         let plain = Modifier { ty: &item.value, optional: false, default: None };
         let ExpressionKind::FunctionCall(call) = &item.value.without_parentheses().kind else {

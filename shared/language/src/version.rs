@@ -1,4 +1,4 @@
-//! Versions and version constraints, as `required_version` and `required_providers` have them.
+//! Versions, and the version constraints of `required_version` and `required_providers`.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -29,9 +29,9 @@ pub(crate) fn compatible_releases() -> impl Iterator<Item = Version> {
 pub struct Version {
     /// The numbers as written, at least one.
     pub segments: Vec<u64>,
-    /// What stands after `-`; empty for a release.
+    /// The part after `-`. Empty for a release.
     pub prerelease: String,
-    /// What stands after `+`.
+    /// The part after `+`.
     pub metadata: String,
 }
 
@@ -39,14 +39,14 @@ pub struct Version {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{text:?} is not a {expected}")]
 pub struct VersionError {
-    /// The text.
+    /// The invalid text.
     pub text: String,
     /// `version` or `version constraint`.
     pub expected: &'static str,
 }
 
 impl Version {
-    /// Which is newer; build metadata has no say in that.
+    /// Compares two versions, ignoring build metadata.
     pub fn precedence(&self, other: &Version) -> Ordering {
         self.compare_segments(other)
             .then_with(|| compare_prereleases(&self.prerelease, &other.prerelease))
@@ -117,8 +117,8 @@ impl Ord for Version {
     }
 }
 
-/// The order of what stands after `-` in two versions: by identifiers, numbers before words, and a release, which has
-/// none, last.
+/// Compares two pre-release parts identifier by identifier, with numbers before words. An empty part is a release, and
+/// sorts last.
 pub fn compare_prereleases(left: &str, right: &str) -> Ordering {
     match (left.is_empty(), right.is_empty()) {
         (true, true) => return Ordering::Equal,
@@ -197,13 +197,13 @@ const OPERATORS: [(&str, Operator); 7] = [
 ];
 
 impl VersionConstraints {
-    /// Whether a version satisfies all constraints. A pre-release satisfies only a constraint that
+    /// Whether a version satisfies all constraints. Except with `!=`, a pre-release satisfies only a constraint that
     /// names a pre-release of the same numbers.
     pub fn matches(&self, version: &Version) -> bool {
         self.0.iter().all(|constraint| constraint.matches(version))
     }
 
-    /// The constraints of such a text that name a pre-release, as they stand there.
+    /// The parts of a constraint string that name a pre-release, as written.
     pub fn prereleases(text: &str) -> impl Iterator<Item = &str> {
         text.split(',').filter(|part| {
             let parsed: Result<VersionConstraints, VersionError> = part.parse();
@@ -211,7 +211,7 @@ impl VersionConstraints {
         })
     }
 
-    /// The one version that will do, where it is named and nothing else is said.
+    /// The version, if there is only one constraint and it requires an exact match.
     pub fn exactly(&self) -> Option<&Version> {
         match self.0.as_slice() {
             [VersionConstraint { operator: Operator::Equal, version }] => Some(version),

@@ -145,7 +145,7 @@ impl Evaluator<'_> {
         }
     }
 
-    /// The arguments in order, the last one expanded; `None` where that failed or has to wait.
+    /// The arguments in order, with a final `...` expanded. Returns `None` if the expansion fails or is unknown.
     pub(super) fn arguments<'e>(
         &mut self,
         call: &'e FunctionCall,
@@ -317,7 +317,7 @@ impl Evaluator<'_> {
             self.attempts -= 1;
             if !self.has_failed_since(before) {
                 self.diagnostics.truncate(start);
-                // What is unknown may still turn out to fail, and then another argument counts.
+                // An unknown value may still fail later, in which case `try` would return another argument.
                 return Ok(if value.is_wholly_known() { value } else { Value::dynamic() });
             }
         }

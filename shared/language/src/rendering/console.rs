@@ -1,5 +1,4 @@
-//! Values as the console shows them: what could be written in a configuration, with conversions
-//! where a type would not show otherwise.
+//! Formats values for the console, as expressions. Conversions such as `tolist` show types that literals cannot.
 
 use crate::evaluate::ConsoleResult;
 use crate::syntax::ast::with_stack;
@@ -97,7 +96,7 @@ fn write_null(ty: &Type, out: &mut String) {
     let _ = write!(out, "{conversion} /* of {of} */");
 }
 
-/// In quotes; several lines as a heredoc.
+/// Writes a string in quotes, or as a heredoc if it has several lines.
 fn write_string(text: &str, indent: usize, out: &mut String) {
     if !text.contains('\n') {
         return out.push_str(&quote(text));

@@ -1,4 +1,4 @@
-//! Values as expressions of the native syntax that evaluate to something like them.
+//! Formats values as expressions in the native syntax.
 
 use std::sync::Arc;
 
@@ -8,15 +8,15 @@ use crate::formatting::lay_out_text;
 use crate::syntax::ast::with_stack;
 use crate::syntax::{escape_literal, is_identifier};
 
-/// An expression, laid out, whose value is the given one but for its exact type: a list is written as a tuple, a map
-/// as an object. What is not known is written as null; marks are ignored.
+/// A formatted expression for a value. Lists and sets become tuples, maps become objects, and unknown values become
+/// null. Marks are ignored.
 pub fn expression_text(value: &Value) -> String {
     let mut text = String::new();
     write(value, &mut text);
     laid_out(&text)
 }
 
-/// Arguments, one a line, each with its value. Names must be identifiers.
+/// Formats `name = value` arguments, one on each line. The names must be identifiers.
 pub fn arguments_text<'v>(arguments: impl IntoIterator<Item = (&'v str, &'v Value)>) -> String {
     let mut text = String::new();
     for (name, value) in arguments {
@@ -28,7 +28,7 @@ pub fn arguments_text<'v>(arguments: impl IntoIterator<Item = (&'v str, &'v Valu
     laid_out(&text)
 }
 
-/// A text in quotes, with nothing in it that could be taken for a template.
+/// Quotes a string, escaping anything that would start a template sequence.
 pub fn string_literal(text: &str) -> String {
     format!("\"{}\"", escape_literal(text))
 }

@@ -11,11 +11,11 @@ use crate::source::Sources;
 /// How a diagnostic is set apart from what is around it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Layout {
-    /// Paragraphs alone.
+    /// No border and no colours.
     Plain,
-    /// A rule on the left.
+    /// A vertical line on the left.
     Ruled,
-    /// A rule on the left, with colours as terminal escape sequences.
+    /// A vertical line on the left, and terminal colours.
     Coloured,
 }
 
@@ -138,11 +138,11 @@ fn code(text: &mut String, snippet: &SnippetView, paint: Paint) {
     }
 }
 
-/// Source lines are shown up to so many bytes before, in and after what is underlined: a file that is no
-/// configuration may have lines of megabytes.
+/// The most bytes of a source line to show before, in and after the underlined part. A file that is not configuration
+/// may have lines of several megabytes.
 const LONGEST: usize = 2_000;
 
-/// A text whose last line is cut at its start, if it is too long.
+/// Cuts off the start of the last line if it is too long.
 fn last_of_line(text: &str) -> Cow<'_, str> {
     let line = text.rfind('\n').map_or(0, |at| at + 1);
     match text.len() - line > LONGEST {
@@ -154,7 +154,7 @@ fn last_of_line(text: &str) -> Cow<'_, str> {
     }
 }
 
-/// A text whose lines are cut at their ends, if they are too long.
+/// Cuts off the end of each line that is too long.
 fn starts_of_lines(text: &str) -> Cow<'_, str> {
     if text.split('\n').all(|line| line.len() <= LONGEST) {
         return text.into();
@@ -200,7 +200,7 @@ fn parameter_names(signature: &FunctionSignature) -> String {
     positional.chain(variadic).collect::<Vec<_>>().join(", ")
 }
 
-/// Control characters as their pictures, so that a file's content cannot steer the terminal.
+/// Replaces control characters with Unicode's symbols for them, so that a file's content cannot control the terminal.
 fn visible(text: &str) -> String {
     text.chars()
         .map(|character| match character {

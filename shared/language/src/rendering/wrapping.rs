@@ -1,7 +1,7 @@
-//! Wrapping of paragraphs at blanks.
+//! Wraps paragraphs at whitespace.
 
-/// Breaks a text's lines so that none is longer than `width` bytes, unless a single word is. A
-/// break takes the place of the blanks there.
+/// Wraps lines to at most `width` bytes. A longer word is not split. A line break replaces the whitespace at that
+/// point.
 pub fn wrap(text: &str, width: usize) -> String {
     let mut wrapped = String::with_capacity(text.len() + text.len() / width.max(1));
     for (at, line) in text.split('\n').enumerate() {

@@ -10,7 +10,7 @@ use crate::diagnostics::Diagnostic;
 use crate::source::{BYTE_ORDER_MARK, FileId};
 use refusals::ErrorCounts;
 
-/// What a text is taken for.
+/// The mode that the lexer starts in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Start {
     /// Configuration or an expression.
@@ -36,7 +36,7 @@ pub(super) struct Lexer<'t> {
     file: FileId,
     base: u32,
     at: usize,
-    /// The whole text is UTF-8, so that non-ASCII bytes need no further look.
+    /// Whether the whole text is valid UTF-8, so that non-ASCII bytes need no further check.
     valid: bool,
     /// There is no `*/` at or after this offset.
     no_comment_end_from: usize,
@@ -80,7 +80,7 @@ impl<'t> Lexer<'t> {
         Self { keep_comments: true, ..Self::new(text, file, 0, Start::Normal) }
     }
 
-    /// Goes to the end: every further token is the end of the file.
+    /// Skips the rest of the input, so that every further token is the end of the file.
     pub(super) fn abandon(&mut self) {
         self.at = self.text.len();
         self.pending = None;
@@ -164,7 +164,7 @@ impl<'t> Lexer<'t> {
         }
     }
 
-    /// Skips a comment to the end of its line, which it stands for.
+    /// Scans a line comment. Unless comments are kept, it becomes a newline token.
     fn line_comment(&mut self, start: usize) -> Option<Token> {
         let kind = match self.keep_comments {
             true => TokenKind::Comment,
@@ -295,8 +295,8 @@ impl<'t> Lexer<'t> {
         begins.then(|| self.identifier_end(start))
     }
 
-    /// Digits, dots and exponents in any order, as long as a dot is not the last: whether they
-    /// are a number is for the parser to say.
+    /// The end of a number token: digits, dots and exponents in any order, but no trailing dot. The parser validates
+    /// it.
     fn number_end(&self, start: usize) -> usize {
         let mut at = start + 1;
         let mut end = at;
@@ -348,8 +348,8 @@ impl<'t> Lexer<'t> {
         self.token(kind, start, start + 2 + trim)
     }
 
-    /// The length of a literal that begins with `$` or `%`: `$${` is an escape, a sign without
-    /// brace stands for itself. `None` if the text ends before that is decided.
+    /// The length of a literal that starts with `$` or `%`. `$${` is an escape, and a sign without a brace is plain
+    /// text. Returns `None` if the sign is the last byte.
     fn sign_length(&self, start: usize) -> Option<usize> {
         let sign = self.byte(start);
         if start + 1 >= self.text.len() {
@@ -451,7 +451,7 @@ impl<'t> Lexer<'t> {
         }
         let end = at + newline;
         if end == start {
-            // A carriage return alone, or a byte that is not UTF-8.
+            // A carriage return without a newline, or a byte that is not UTF-8.
             return if first == b'\r' {
                 self.literal_rest(bare, start)
             } else {
@@ -474,7 +474,8 @@ impl<'t> Lexer<'t> {
         self.token(TokenKind::StringLiteral, start, end)
     }
 
-    /// A carriage return alone or a sign at the end: in a bare template all that follows is text.
+    /// Handles a lone carriage return, or a `$` or `%` at the end. In a bare template the rest is literal text;
+    /// elsewhere it is an error.
     fn literal_rest(&mut self, bare: bool, start: usize) -> Token {
         if bare && self.modes.len() == 1 {
             let rest = self.text.get(start..).unwrap_or_default();

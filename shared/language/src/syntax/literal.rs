@@ -32,7 +32,7 @@ pub fn quote(text: &str) -> String {
     quoted
 }
 
-/// A text as it stands between quotes in the native syntax.
+/// Escapes a text for use between quotes in the native syntax.
 pub(crate) fn escape_literal(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     let mut characters = text.chars().peekable();
@@ -110,7 +110,7 @@ pub(super) fn is_number(text: &str) -> bool {
     }
 }
 
-/// A flaw in the escapes of a literal; offsets count in the literal.
+/// An invalid escape sequence. The offsets are relative to the literal.
 pub(super) struct EscapeError {
     pub(super) detail: String,
     pub(super) start: usize,

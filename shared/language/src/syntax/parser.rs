@@ -1,7 +1,6 @@
-//! The parser: recursive descent with recovery.
+//! A recursive-descent parser with error recovery.
 //!
-//! After an error the parser seeks a place to go on from and holds back errors that are likely to
-//! follow from the first one (`recovering`).
+//! After an error it skips to a point where it can resume, and sets `recovering` to suppress likely follow-on errors.
 
 mod body;
 mod expression;
@@ -32,7 +31,7 @@ pub fn parse_body(sources: &Sources, file: FileId) -> (Body, Diagnostics) {
     (body, diagnostics)
 }
 
-/// Parses an expression that stands at offset `base` of `file`. Newlines are blanks in it.
+/// Parses an expression that starts at offset `base` of `file`. Newlines count as whitespace.
 pub fn parse_expression(
     sources: &Sources,
     file: FileId,
@@ -53,8 +52,7 @@ pub fn parse_expression(
     (expression, parser.finish())
 }
 
-/// Parses a template without quotes, such as a template file, that stands at offset `base` of
-/// `file`.
+/// Parses an unquoted template, such as a template file, that starts at offset `base` of `file`.
 pub fn parse_template(
     sources: &Sources,
     file: FileId,
@@ -66,8 +64,8 @@ pub fn parse_template(
     (expression, parser.finish())
 }
 
-/// Parses a static traversal that stands at offset `base` of `file`. `None` if it does not begin
-/// with a name; else what could be read.
+/// Parses a static traversal that starts at offset `base` of `file`. Returns `None` if it does not start with a name,
+/// and otherwise the steps up to the first error.
 pub fn parse_traversal(
     sources: &Sources,
     file: FileId,
@@ -91,8 +89,7 @@ pub fn parse_partial_traversal(
     (traversal, parser.finish())
 }
 
-/// Whether more lines may make an expression of a text that is none yet: brackets, a template or a heredoc are open at
-/// its end.
+/// Whether a text ends inside brackets, a template sequence or a heredoc, so that more lines could complete it.
 pub fn is_unfinished(text: &str) -> bool {
     let mut lexer = Lexer::new(text.as_bytes(), FileId(0), 0, Start::Normal);
     let mut open = 0_isize;
@@ -153,12 +150,12 @@ struct Parser<'t> {
     lexer: Lexer<'t>,
     lookahead: VecDeque<Token>,
     previous: Option<Token>,
-    /// Whether newlines count, for each open bracket; the last entry holds.
+    /// For each open bracket, whether newlines are significant. The last entry applies.
     newlines: Vec<bool>,
     recovering: bool,
     depth: u32,
     diagnostics: Diagnostics,
-    /// Texts that occur again and again.
+    /// Interned strings, for names that occur many times.
     names: HashSet<Arc<str>, BuildHasherDefault<NameHasher>>,
 }
 
@@ -265,7 +262,7 @@ impl<'t> Parser<'t> {
         self.with_newlines(false, parse)
     }
 
-    // Text and places
+    // Text and spans
 
     fn bytes(&self, token: Token) -> &'t [u8] {
         self.text.get(token.start as usize..token.end as usize).unwrap_or_default()
@@ -370,7 +367,7 @@ impl<'t> Parser<'t> {
 
     // Recovery
 
-    /// Seeks the end of the current bracket, over nested ones, and reads it.
+    /// Skips to the closing token `end`, past nested brackets, and consumes it.
     fn recover(&mut self, end: TokenKind) -> Token {
         let start = end.opposite();
         self.recovering = true;
@@ -394,7 +391,7 @@ impl<'t> Parser<'t> {
         }
     }
 
-    /// Seeks the next bracket of that kind and reads to its end.
+    /// Skips to the next opening bracket of this kind, and then past its closing bracket.
     fn recover_over(&mut self, start: TokenKind) {
         loop {
             let token = self.read();
@@ -407,7 +404,7 @@ impl<'t> Parser<'t> {
         }
     }
 
-    /// Seeks the end of the line, over brackets that open on it, and reads it.
+    /// Skips past the end of the line, including any brackets that open on it.
     fn recover_after_item(&mut self) {
         use TokenKind::*;
         self.recovering = true;

@@ -1,6 +1,6 @@
-//! Tokens: kinds and places, never text.
+//! Tokens, which hold a kind and offsets but no text.
 
-/// One token; offsets count in the lexer's text.
+/// One token. The offsets are relative to the lexer's text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Token {
     pub(crate) kind: TokenKind,
@@ -56,15 +56,15 @@ pub(crate) enum TokenKind {
     Colon,
     /// A newline, or the comment that ends with one.
     Newline,
-    /// A comment, only where the lexer was told to keep them; one to the end of its line has the newline in it.
+    /// A comment, if the lexer keeps them. A line comment includes its newline.
     Comment,
     EndOfFile,
-    /// What the lexer has reported already.
+    /// Invalid input that the lexer has already reported.
     Refused,
 }
 
 impl TokenKind {
-    /// The other end of a bracketing pair. A sequence's end answers its interpolation.
+    /// The other token of a bracket pair. `SequenceEnd` maps to `Interpolation`.
     pub(super) fn opposite(self) -> Option<TokenKind> {
         use TokenKind::*;
         Some(match self {

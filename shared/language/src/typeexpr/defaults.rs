@@ -8,14 +8,14 @@ use values::{Kind, Type, Value};
 
 use crate::syntax::ast::with_stack;
 
-/// What absent attributes become, at any depth of a type constraint.
+/// The defaults of the optional attributes at every depth of a type constraint.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Defaults {
-    /// Of each element of a list, set or map.
+    /// The defaults within each element of a list, set or map.
     Elements(Box<Defaults>),
-    /// Of some elements of a tuple.
+    /// The defaults within the elements of a tuple, by index.
     Tuple(BTreeMap<usize, Defaults>),
-    /// Of an object.
+    /// The defaults of an object.
     Object {
         /// Values of its own attributes, converted to their types.
         values: BTreeMap<Arc<str>, Value>,
@@ -25,8 +25,8 @@ pub enum Defaults {
 }
 
 impl Defaults {
-    /// The value with defaults in the place of attributes that are absent or null. The result may
-    /// be of another type than the value and still has to be converted.
+    /// Replaces absent or null attributes with their defaults. This may change the value's type, so the result still
+    /// has to be converted.
     #[must_use]
     pub fn apply(&self, value: &Value) -> Value {
         with_stack(|| self.apply_known(value))
@@ -112,7 +112,7 @@ impl Defaults {
     }
 }
 
-/// The values in one type, if there is one for all.
+/// Converts the values to one common type, if there is one.
 fn together(values: &[Value]) -> Option<(Type, Vec<Value>)> {
     let types: Vec<Type> = values.iter().map(Value::ty).collect();
     let ty = unify(&types)?;

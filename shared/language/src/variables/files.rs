@@ -1,4 +1,4 @@
-//! Gathers what is said about variables: environment, files, command line.
+//! Collects variable values from the environment, files and the command line.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,10 +13,9 @@ use crate::syntax::{parse_body, parse_json_arguments};
 
 const PREFIX: &str = "TF_VAR_";
 
-/// Gathers all values that are given for the root module in `directory`. Later ones replace
-/// earlier ones: the environment, `terraform.tfvars`, `terraform.tfvars.json`, `*.auto.tfvars` and
-/// `*.auto.tfvars.json` in the order of their names, files that the caller reads by itself, then the command line from
-/// left to right.
+/// Collects all values for the root module in `directory`. Later ones replace earlier ones: the environment,
+/// `terraform.tfvars`, `terraform.tfvars.json`, `*.auto.tfvars` and `*.auto.tfvars.json` sorted by name,
+/// `inputs.files`, then the command line from left to right.
 pub fn given_values(
     files: &dyn FileSystem,
     directory: &Path,
@@ -161,7 +160,7 @@ impl Gathering<'_> {
             false => self.native_arguments(file, &shown),
         };
         if self.diagnostics.len() > before {
-            // In a malformed file it is not known where a value ends.
+            // In a malformed file the end of a secret value is unknown, so withhold the whole file.
             let text = self.sources.text(file);
             let text = String::from_utf8_lossy(&text);
             if self.secret.iter().any(|name| text.contains(name)) {

@@ -1,8 +1,8 @@
 //! Collects, converts and validates the values of root module variables.
 //!
-//! [`given_values`] gathers what the environment, files and the command line say; the last to say
-//! something wins. [`RootValues::resolve`] reads it for the variables that a module declares, and
-//! [`final_value`] brings one value into the form that the module sees.
+//! [`given_values`] collects them from the environment, files and the command line; the last one wins.
+//! [`RootValues::resolve`] parses them for the variables that a module declares, and [`final_value`] applies a
+//! variable's default, type and marks.
 
 mod files;
 mod resolve;
@@ -27,12 +27,12 @@ pub use rules::{
 };
 pub use text::{ValuesTextError, text_of_values, values_from_text};
 
-/// What the caller of a command says about variables.
+/// The sources of variable values for one command.
 #[derive(Clone, Debug, Default)]
 pub struct VariableInputs {
     /// The environment; only names that start with `TF_VAR_` count.
     pub environment: BTreeMap<String, String>,
-    /// Files that are read after those that are found by their names.
+    /// Extra files, which are read after the automatically loaded ones.
     pub files: Vec<PathBuf>,
     /// `-var` and `-var-file`, in the order of the command line.
     pub arguments: Vec<VariableArgument>,
@@ -47,7 +47,7 @@ pub enum VariableArgument {
     File(PathBuf),
 }
 
-/// What was given, by the variable's name; not yet read.
+/// The given values by variable name, not yet parsed or evaluated.
 #[derive(Clone, Debug, Default)]
 pub struct RootValues(pub(crate) BTreeMap<Arc<str>, GivenValue>);
 
@@ -71,15 +71,15 @@ pub(crate) enum Content {
 pub enum ValueSource {
     /// `TF_VAR_name`
     Environment,
-    /// A file that is read by itself, at the place of the value.
+    /// A file that is loaded without `-var-file`, with the span of the value.
     File(Span),
-    /// `-var-file`, at the place of the value.
+    /// `-var-file`, with the span of the value.
     NamedFile(Span),
-    /// A test file, at the place of the value.
+    /// A test file, with the span of the value.
     Test(Span),
     /// `-var`
     CommandLine,
-    /// A person was asked.
+    /// An interactive prompt.
     Prompt,
     /// The program itself, for example from a saved plan.
     Caller,
@@ -90,6 +90,6 @@ pub enum ValueSource {
 pub struct InputValue {
     /// The value.
     pub value: Value,
-    /// Where it comes from.
+    /// The value's source, for error messages.
     pub source: ValueSource,
 }

@@ -1,4 +1,4 @@
-//! What was given, read for the variables that a module declares.
+//! Parses the given values for the variables that a module declares.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,26 +12,25 @@ use crate::module::{Module, TextForm, Variable};
 use crate::source::Sources;
 use crate::syntax::parse_expression;
 
-/// The values for a module's variables as far as they were given.
+/// The values that were given for a module's variables.
 #[derive(Clone, Debug, Default)]
 pub struct Resolved {
-    /// By name; variables that are not here have their default.
+    /// The values by name. Variables that are absent use their default.
     pub values: BTreeMap<Arc<str>, InputValue>,
-    /// Required variables for which nothing usable was given: to be asked for, or refused with
-    /// [`Resolved::refuse_missing`].
+    /// Required variables without a usable value. Prompt for them, or report them with [`Resolved::refuse_missing`].
     pub missing: Vec<Arc<str>>,
 }
 
-/// Values for undeclared variables are reported one by one up to so many.
+/// How many values for undeclared variables get their own warning.
 const SHOWN_UNDECLARED: usize = 2;
 
 impl RootValues {
-    /// Adds a value, as a person or the program itself gives it.
+    /// Adds a value as text, such as the response to a prompt.
     pub fn insert_text(&mut self, name: impl Into<Arc<str>>, text: String, source: ValueSource) {
         self.0.insert(name.into(), GivenValue { content: Content::Text(text), source });
     }
 
-    /// These, and those of `others` in their place where there are such.
+    /// Merges two sets of values. Those of `others` take precedence.
     #[must_use]
     pub fn overlaid(&self, others: &RootValues) -> RootValues {
         let mut all = self.clone();
@@ -39,8 +38,8 @@ impl RootValues {
         all
     }
 
-    /// Reads what was given for the variables of a module, and apart from that what was given for others, of which
-    /// nothing tells the type.
+    /// Parses the values for a module's variables. Values for undeclared variables are returned separately, parsed
+    /// without a type.
     pub fn divide(
         &self,
         module: &Module,
@@ -85,7 +84,7 @@ impl RootValues {
         Ok(Some(InputValue { value, source: given.source.clone() }))
     }
 
-    /// Reads what was given for the variables of a module.
+    /// Parses the values for a module's variables, and reports those for undeclared ones.
     pub fn resolve(&self, module: &Module, sources: &Sources) -> (Resolved, Diagnostics) {
         let mut resolved = Resolved::default();
         let mut diagnostics = Diagnostics::new();
@@ -122,7 +121,7 @@ impl RootValues {
 }
 
 impl Resolved {
-    /// Says of each missing variable that it is.
+    /// Returns an error for each missing variable.
     pub fn refuse_missing(&self, module: &Module) -> Diagnostics {
         let missing = self.missing.iter().filter_map(|name| module.variables.get(name));
         missing
@@ -191,7 +190,7 @@ fn refuse_undeclared(
 ) {
     const SUMMARY: &str = "Value for undeclared variable";
     match &given.source {
-        // One environment serves many configurations.
+        // Not an error: the same environment is used for many configurations.
         ValueSource::Environment
         | ValueSource::Prompt
         | ValueSource::Caller
@@ -217,11 +216,11 @@ fn refuse_undeclared(
     }
 }
 
-/// The value that a root module sees: the default where none is given (or null, where null is no
-/// value), converted, with the marks that the variable asks for.
+/// The value of a root variable, converted and with its sensitive or ephemeral mark. The default is used if no value is
+/// given, or if the value is null and the variable is not nullable.
 ///
 /// # Errors
-/// Where the value does not fit the variable.
+/// If the value does not fit the variable.
 pub fn final_value(
     variable: &Variable,
     given: Option<&InputValue>,

@@ -1,4 +1,4 @@
-//! What `validate` finds in conditions. How far Terraform looks depends on the block that they stand in.
+//! Checks custom conditions for `validate`. How much Terraform checks depends on the block that contains them.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use crate::reference::{Subject, references_in, traversals_in};
 use crate::scope::Scope;
 use crate::syntax::ast::{Expression, Traversal};
 
-/// Names that every scope has, whatever is referred to.
+/// Names that every scope defines, regardless of the references.
 const ALWAYS_BOUND: [&str; 10] = [
     "count",
     "data",
@@ -24,7 +24,7 @@ const ALWAYS_BOUND: [&str; 10] = [
     "var",
 ];
 
-/// A condition of a resource: both expressions are evaluated, and what they come to is left to planning.
+/// Validates a resource's condition. Both expressions are evaluated, but their results are checked only when planning.
 pub fn validate_resource_rule(evaluation: &mut Evaluation<'_>, rule: &CheckRule) {
     for expression in [&rule.condition, &rule.error_message] {
         evaluation.expression(expression);
@@ -33,7 +33,7 @@ pub fn validate_resource_rule(evaluation: &mut Evaluation<'_>, rule: &CheckRule)
     }
 }
 
-/// A precondition of an output, in addition to what evaluating it as in a plan finds.
+/// The extra checks for an output's precondition, in addition to evaluating it as a plan does.
 pub fn validate_output_rule(evaluation: &mut Evaluation<'_>, rule: &CheckRule) {
     let both = [&rule.condition, &rule.error_message];
     for expression in both {
@@ -41,7 +41,7 @@ pub fn validate_output_rule(evaluation: &mut Evaluation<'_>, rule: &CheckRule) {
     }
 }
 
-/// An assertion of a `check` block: its message, and the references of its condition.
+/// Validates an assertion of a `check` block: its message, and the references in its condition.
 pub fn validate_check_rule(evaluation: &mut Evaluation<'_>, rule: &CheckRule) {
     let scope = evaluation.scope();
     let mut check = ReferenceCheck::new(Some(scope));
@@ -55,8 +55,9 @@ pub fn validate_check_rule(evaluation: &mut Evaluation<'_>, rule: &CheckRule) {
     evaluation.diagnostics.extend(unbound_names(scope, &both, &rule.error_message));
 }
 
-/// Terraform evaluates a condition although its references were refused, and so says of names that they are unknown: of
-/// one that is no reference, and of all where a resource, a module or `self` is misnamed in one of `together`.
+/// Terraform evaluates a condition even if its references are invalid, which adds "Unknown variable" errors. It reports
+/// each name that is not a valid reference, or all names if an expression in `together` has an invalid reference to a
+/// resource, a module or `self`.
 fn unbound_names(
     scope: &dyn Scope,
     together: &[&Expression],

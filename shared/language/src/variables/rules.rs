@@ -1,4 +1,4 @@
-//! Conditions, evaluated: whether they hold, and what is said where they do not.
+//! Evaluates custom conditions and their error messages.
 
 use crate::reads::ReadLog;
 use values::address::ModuleInstance;
@@ -11,7 +11,7 @@ use crate::module::{CheckRule, Variable};
 use crate::scope::Scope;
 use crate::source::Span;
 
-/// How messages call the result of a condition.
+/// The kind of condition, which selects the wording of errors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RuleWords {
     /// A `validation` of a variable.
@@ -22,20 +22,20 @@ pub enum RuleWords {
     Assertion,
 }
 
-/// What a condition came to.
+/// The result of evaluating a condition.
 #[derive(Clone, Debug, PartialEq)]
 pub enum RuleOutcome {
-    /// It holds.
+    /// The condition is true.
     Pass,
-    /// It does not hold; with the message, which is empty where there is none to be shown.
+    /// The condition is false. The message is empty if none can be shown.
     Fail(String),
-    /// It is not known yet.
+    /// The result is not known yet.
     Unknown,
-    /// It could not be evaluated; the evaluation has the diagnostics.
+    /// The condition or its message is invalid. The evaluation has the diagnostics.
     Error,
 }
 
-/// Evaluates a condition and its error message, whose mistakes are told even where the condition holds.
+/// Evaluates a condition and its error message. Errors in the message are reported even if the condition is true.
 pub fn evaluate_rule(
     evaluation: &mut Evaluation<'_>,
     rule: &CheckRule,
@@ -56,7 +56,7 @@ pub fn evaluate_rule(
     }
 }
 
-/// Looks for mistakes in a message that is not shown. No plan rests on what it reads.
+/// Checks an error message that will not be shown. Its reads are dropped, so that no plan depends on them.
 pub(super) fn has_valid_message(
     evaluation: &mut Evaluation<'_>,
     rule: &CheckRule,
@@ -89,7 +89,7 @@ pub fn evaluate_assertion(evaluation: &mut Evaluation<'_>, rule: &CheckRule) -> 
     }
 }
 
-/// Whether a condition that came to a value holds; where it does not, without a message.
+/// Converts a condition's value to an outcome. A failure has no message yet.
 fn truth(
     evaluation: &mut Evaluation<'_>,
     rule: &CheckRule,
@@ -131,7 +131,7 @@ fn truth(
     RuleOutcome::Fail(String::new())
 }
 
-/// What is said of a condition that does not hold: its message, or that it has none.
+/// The detail for a failed condition: its message, or a fallback if that is empty.
 pub fn condition_detail(message: &str) -> &str {
     match message {
         "" => {
@@ -142,7 +142,7 @@ pub fn condition_detail(message: &str) -> &str {
 }
 
 impl RuleWords {
-    /// What is said where the error message has nothing to say.
+    /// The text to use if the error message is empty or unknown.
     fn without_message(self) -> String {
         match self {
             RuleWords::Validation => "Failed to evaluate condition error message.",
@@ -151,12 +151,13 @@ impl RuleWords {
         .into()
     }
 
-    /// What is said where the error message is wrong: a validation that fails says so in any case.
+    /// The text to use if the error message is invalid. Only a validation still reports its failure then.
     fn invalid_message(self) -> Option<String> {
         (self == RuleWords::Validation).then(|| self.without_message())
     }
 
-    /// That an error message would disclose a value. Of a condition, the message alone is lost.
+    /// The diagnostic for an error message that would disclose a value. It is an error for a validation, and otherwise
+    /// a warning.
     fn hidden(self, cause: Cause) -> Diagnostic {
         let kind = if cause == Cause::Sensitive { "sensitive" } else { "ephemeral" };
         let (not_shown, remedy) = match (self, cause) {
@@ -185,7 +186,7 @@ impl RuleWords {
     }
 }
 
-/// What is said where a condition does not hold; `None` where that is an error of its own.
+/// Evaluates the message for a failed condition. Returns `None` if only the message's own error should be reported.
 fn error_message(
     evaluation: &mut Evaluation<'_>,
     rule: &CheckRule,
@@ -199,7 +200,7 @@ fn error_message(
     }
 }
 
-/// The same of the value that the error message came to.
+/// Like `error_message`, for a message that is already evaluated.
 fn message_of(
     evaluation: &mut Evaluation<'_>,
     rule: &CheckRule,
@@ -253,9 +254,9 @@ fn message_of(
     }
 }
 
-/// Evaluates the validations of a variable of `module` in a scope in which the variable has its final value.
-/// `subject` is where the value was given, or the variable's declaration in a root module. What each came to, in their
-/// order, what they looked at, and what is to be reported.
+/// Evaluates the validations of a variable of `module`, in a scope that has the variable's final value. `subject` is
+/// the span where the value was given, or the variable's declaration in a root module. Returns the outcomes in order,
+/// the reads and the diagnostics.
 pub fn check_variable(
     scope: &dyn Scope,
     module: &ModuleInstance,

@@ -1,4 +1,4 @@
-//! Values of variables as text that stands in no file: what `.tfvars` files have.
+//! Converts between variable values and text in the `.tfvars` format.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,21 +11,21 @@ use crate::rendering::arguments_text;
 use crate::source::Sources;
 use crate::syntax::{is_identifier, parse_body};
 
-/// Why a text has no values, or values no text.
+/// Why `.tfvars` text could not be parsed or written.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ValuesTextError {
     /// The text cannot be parsed.
     #[error("invalid tfvars syntax: {0}")]
     Syntax(String),
-    /// The text has something else than arguments.
+    /// The text contains a block.
     #[error("invalid tfvars content: {0}")]
     Content(String),
-    /// An argument is more than a constant.
+    /// An argument is not a valid constant.
     #[error("invalid expression for variable {name:?}: {problem}")]
     Expression {
-        /// The argument.
+        /// The argument's name.
         name: Arc<str>,
-        /// What is wrong with it.
+        /// The first error, on one line.
         problem: String,
     },
     /// No variable can have this name.
@@ -35,10 +35,10 @@ pub enum ValuesTextError {
     Name(Arc<str>),
 }
 
-/// The values that a text gives to variables, as it would in a `.tfvars` file; `name` stands for the file in messages.
+/// Parses text in the `.tfvars` format. `name` is the file name for messages.
 ///
 /// # Errors
-/// What is wrong with the text.
+/// If the text has a syntax error, a block or an argument that is not constant.
 pub fn values_from_text(
     name: &str,
     text: &str,
@@ -69,10 +69,10 @@ pub fn values_from_text(
     Ok(values)
 }
 
-/// The content of a `.tfvars` file that gives these values.
+/// Formats values as a `.tfvars` file.
 ///
 /// # Errors
-/// Where a name is none that a variable can have.
+/// If a name is not a valid identifier.
 pub fn text_of_values(values: &BTreeMap<Arc<str>, Value>) -> Result<String, ValuesTextError> {
     if let Some(name) = values.keys().find(|name| !is_identifier(name)) {
         return Err(ValuesTextError::Name(name.clone()));

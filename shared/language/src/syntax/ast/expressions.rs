@@ -1,4 +1,4 @@
-//! Expressions but for templates and traversals.
+//! Expression nodes, other than templates and traversals.
 
 use super::{RelativeTraversal, Template, TemplatePart, Traversal, with_stack};
 use crate::source::Span;
@@ -6,12 +6,12 @@ use crate::syntax::json::JsonString;
 use crate::syntax::parser::is_identifier;
 use std::sync::Arc;
 
-/// An expression with its place.
+/// An expression and its span.
 #[derive(Clone, Debug)]
 pub struct Expression {
-    /// What it is.
+    /// The kind of expression, with its operands.
     pub kind: ExpressionKind,
-    /// Where it stands.
+    /// The source range of the whole expression.
     pub span: Span,
 }
 
@@ -24,7 +24,7 @@ pub enum ExpressionKind {
     Template(Template),
     /// A string of the JSON syntax.
     JsonString(Arc<JsonString>),
-    /// A template that is one interpolation alone, `"${x}"`: the value keeps its type.
+    /// A template that consists of one interpolation, `"${x}"`. The value keeps its type.
     TemplateWrap(Arc<Expression>),
     /// `root.step[0]`
     ScopeTraversal(Arc<Traversal>),
@@ -54,7 +54,7 @@ pub enum ExpressionKind {
     ForObject(Arc<ForObject>),
     /// `(a)`
     Parentheses(Arc<Expression>),
-    /// Stands where a syntax error was reported. Its value is unknown, of any type.
+    /// A placeholder after a syntax error. It evaluates to an unknown value of unknown type.
     Invalid,
 }
 
@@ -76,8 +76,7 @@ impl Expression {
         }
     }
 
-    /// The text of a string that is written out, in either syntax. In the JSON syntax a template is
-    /// taken as text.
+    /// The text of a string literal in either syntax. A JSON string is returned even if it contains template sequences.
     pub fn as_text(&self) -> Option<&Arc<str>> {
         match &self.kind {
             ExpressionKind::JsonString(string) => Some(&string.text),
@@ -93,8 +92,7 @@ impl Expression {
         }
     }
 
-    /// The word, if the expression is one alone: a root name such as `string` or `all`, or `true`,
-    /// `false` or `null`.
+    /// The word, if the expression is a single one: a name such as `string` or `all`, or `true`, `false` or `null`.
     pub fn as_keyword(&self) -> Option<&str> {
         match &self.kind {
             ExpressionKind::ScopeTraversal(traversal) if traversal.steps.is_empty() => {
@@ -108,8 +106,7 @@ impl Expression {
         }
     }
 
-    /// The part of the expression that evaluation errors about its operation point to: what the
-    /// reference implementation calls the start range.
+    /// The part of the expression that errors about its operation point to. HCL calls this the start range.
     pub fn start_span(&self) -> Span {
         with_stack(|| match &self.kind {
             ExpressionKind::Index(index) => index.open_span,
@@ -165,7 +162,7 @@ impl ExpressionKind {
     }
 }
 
-/// A value written out.
+/// A literal value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Literal {
     /// The digits as written; the number is exact, whatever its size.
@@ -179,7 +176,7 @@ pub enum Literal {
 /// `collection[key]`
 #[derive(Debug)]
 pub struct Index {
-    /// What is indexed.
+    /// The expression that is indexed.
     pub collection: Expression,
     /// The key.
     pub key: Expression,
@@ -192,7 +189,7 @@ pub struct Index {
 /// `source[*]…` or `source.*…`
 #[derive(Debug)]
 pub struct Splat {
-    /// What is iterated over.
+    /// The expression to iterate over.
     pub source: Expression,
     /// Evaluated for each item, which [`ExpressionKind::SplatItem`] stands for.
     pub each: Expression,
@@ -216,9 +213,9 @@ pub enum SplatForm {
 pub struct Conditional {
     /// The condition.
     pub condition: Expression,
-    /// The result where it holds.
+    /// The result if the condition is true.
     pub then: Expression,
-    /// The result where it does not.
+    /// The result if the condition is false.
     pub otherwise: Expression,
 }
 
@@ -231,7 +228,7 @@ pub struct Binary {
     pub left: Expression,
     /// The right operand.
     pub right: Expression,
-    /// Where the operator stands.
+    /// The span of the operator.
     pub operator_span: Span,
 }
 
@@ -267,7 +264,7 @@ pub enum BinaryOperator {
 }
 
 impl BinaryOperator {
-    /// As it is written.
+    /// The operator's symbol, such as `&&`.
     pub fn symbol(self) -> &'static str {
         match self {
             BinaryOperator::Or => "||",
@@ -294,7 +291,7 @@ pub struct Unary {
     pub operator: UnaryOperator,
     /// The operand.
     pub operand: Expression,
-    /// Where the operator stands.
+    /// The span of the operator.
     pub symbol_span: Span,
 }
 
@@ -312,7 +309,7 @@ pub enum UnaryOperator {
 pub struct FunctionCall {
     /// The name with its namespaces: `provider::aws::arn_parse`.
     pub name: Arc<str>,
-    /// Where the whole name stands.
+    /// The span of the whole name.
     pub name_span: Span,
     /// Arguments in order.
     pub arguments: Vec<Expression>,
@@ -333,7 +330,7 @@ pub struct ObjectItem {
     pub value: Expression,
 }
 
-/// The key of an object's item. A name alone is a string, not a reference.
+/// The key of an object's item. A bare name is a string, not a reference.
 #[derive(Debug)]
 pub struct ObjectKey {
     /// The key as it was parsed.
@@ -343,7 +340,7 @@ pub struct ObjectKey {
 }
 
 impl ObjectKey {
-    /// The name, where the key is one.
+    /// The key's text, if it is a bare name.
     pub fn literal_name(&self) -> Option<&str> {
         if self.force_expression { None } else { self.expression.as_keyword() }
     }
@@ -352,15 +349,15 @@ impl ObjectKey {
 /// `[for … : value]`
 #[derive(Debug)]
 pub struct ForTuple {
-    /// The name for keys.
+    /// The name of the key variable.
     pub key_variable: Option<Arc<str>>,
-    /// The name for values.
+    /// The name of the value variable.
     pub value_variable: Arc<str>,
-    /// What is iterated over.
+    /// The expression to iterate over.
     pub collection: Expression,
     /// Evaluated for each element.
     pub value: Expression,
-    /// Leaves an element out where it does not hold.
+    /// The `if` clause. Elements for which it is false are skipped.
     pub condition: Option<Expression>,
     /// The opening bracket.
     pub open_span: Span,
@@ -371,17 +368,17 @@ pub struct ForTuple {
 /// `{for … : key => value}`
 #[derive(Debug)]
 pub struct ForObject {
-    /// The name for keys.
+    /// The name of the key variable.
     pub key_variable: Option<Arc<str>>,
-    /// The name for values.
+    /// The name of the value variable.
     pub value_variable: Arc<str>,
-    /// What is iterated over.
+    /// The expression to iterate over.
     pub collection: Expression,
     /// The key for each element.
     pub key: Expression,
     /// The value for each element.
     pub value: Expression,
-    /// Leaves an element out where it does not hold.
+    /// The `if` clause. Elements for which it is false are skipped.
     pub condition: Option<Expression>,
     /// Whether values with the same key are gathered into a list (`...`).
     pub grouping: bool,

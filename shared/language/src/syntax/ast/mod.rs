@@ -1,10 +1,11 @@
-//! Abstract syntax.
+//! The abstract syntax tree.
 //!
-//! Spans are those that diagnostics show, so they follow the reference parser: a template includes
-//! its quotes, a binary operation runs from its left to its right operand. Expressions are cheap to
-//! clone (children are shared). Trees may be deep: the parser admits [`MAX_NESTING`] levels, and
-//! chains of operators or indexes nest to the left without limit, so whoever walks a tree
-//! recursively grows the stack with [`with_stack`].
+//! Diagnostics show these spans, so they match those of Terraform's parser: a template includes its quotes, and a
+//! binary operation runs from its left to its right operand. Expressions are cheap to clone, because children are
+//! shared.
+//!
+//! Trees may be deep. The parser allows [`MAX_NESTING`] levels, and chains of operators or indexes nest to the left
+//! without limit. Code that walks a tree recursively must therefore grow the stack with [`with_stack`].
 
 mod expressions;
 mod statements;

@@ -7,42 +7,42 @@ use std::sync::Arc;
 
 /// The content of a file or block.
 ///
-/// In the JSON syntax blocks look like arguments: they are among the attributes until
-/// [`interpreted`](crate::decode::interpreted) by a schema.
+/// In the JSON syntax, blocks look like arguments. They stay among the attributes until the body is
+/// [`interpreted`](crate::decode::interpreted) with a schema.
 #[derive(Debug)]
 pub struct Body {
-    /// In source order; of two with the same name the first.
+    /// The attributes in source order. The native parser keeps only the first of two with the same name.
     pub attributes: Vec<Attribute>,
-    /// In source order.
+    /// The nested blocks in source order.
     pub blocks: Vec<Block>,
-    /// What it is written in.
+    /// The syntax that the body is written in.
     pub syntax: Syntax,
     /// From the opening to the closing brace, or the whole file.
     pub span: Span,
     /// The empty range at the end; in JSON the closing brace.
     pub end_span: Span,
-    /// Whether it was put together from several.
+    /// Whether the body was merged from several blocks.
     pub composition: Composition,
 }
 
-/// How a body came about.
+/// Whether a body was written as one block or merged from several.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Composition {
-    /// It is one block or file.
+    /// The body of a single block or file.
     Written,
-    /// One block overrides another.
+    /// The result of one block overriding another.
     Merged,
 }
 
 impl Body {
-    /// The same place with other content.
+    /// A body with the same spans, syntax and composition, but other content.
     pub fn with_content(&self, attributes: Vec<Attribute>, blocks: Vec<Block>) -> Body {
         let Body { syntax, span, end_span, composition, .. } = *self;
         Body { attributes, blocks, syntax, span, end_span, composition }
     }
 
-    /// How an argument or block that does not belong here is reported. Terraform ignores those of a merged body, so
-    /// working configurations have them.
+    /// Downgrades the error for an unexpected argument or block to a warning if the body is merged. Terraform ignores
+    /// them there, so working configurations contain them.
     pub(crate) fn extraneous(&self, mut error: Diagnostic) -> Diagnostic {
         match self.composition {
             Composition::Written => error,
@@ -58,7 +58,7 @@ impl Body {
         self.attributes.iter().find(|attribute| &*attribute.name == name)
     }
 
-    /// Where it is reported that something is missing.
+    /// The span for an error about a missing argument or block.
     pub fn missing_item_span(&self) -> Span {
         match self.syntax {
             Syntax::Native => self.span.start_point(),
@@ -87,13 +87,13 @@ impl Drop for Body {
 pub struct Attribute {
     /// The name.
     pub name: Arc<str>,
-    /// Where the name stands.
+    /// The span of the name.
     pub name_span: Span,
-    /// Where the equals sign stands.
+    /// The span of the equals sign.
     pub equals_span: Span,
     /// The value.
     pub expression: Expression,
-    /// What it is written in. In JSON it may be a block, or many.
+    /// The syntax that the attribute is written in. In JSON, it may really be one or more blocks.
     pub syntax: Syntax,
     /// From the name to the end of the value.
     pub span: Span,
@@ -104,20 +104,20 @@ pub struct Attribute {
 pub struct Block {
     /// The block type.
     pub type_name: Arc<str>,
-    /// Where the type stands.
+    /// The span of the block type.
     pub type_span: Span,
     /// Labels in source order.
     pub labels: Vec<Label>,
-    /// Where the opening brace stands; the type's place if there is none.
+    /// The span of the opening brace, or of the type if the brace is missing.
     pub open_brace_span: Span,
-    /// Where the closing brace stands; the type's place if there is none.
+    /// The span of the closing brace, or of the type if the brace is missing.
     pub close_brace_span: Span,
     /// The content.
     pub body: Body,
 }
 
 impl Block {
-    /// The type of block that it is, or makes if it is a dynamic one.
+    /// The block's type, or for a `dynamic` block the type that it generates.
     pub(crate) fn produced_type(&self) -> &Arc<str> {
         match (&*self.type_name, self.labels.first()) {
             ("dynamic", Some(label)) => &label.text,
@@ -125,8 +125,7 @@ impl Block {
         }
     }
 
-    /// The header: type and labels; in JSON, where they may stand far apart, the opening brace or
-    /// bracket.
+    /// The span of the type and labels. In JSON they may be far apart, so it is the opening brace or bracket instead.
     pub fn header_span(&self) -> Span {
         if self.body.syntax == Syntax::Json {
             return self.open_brace_span;
@@ -143,10 +142,10 @@ impl Block {
 /// One label of a block.
 #[derive(Clone, Debug)]
 pub struct Label {
-    /// Its text, escapes resolved.
+    /// The label's text, with escapes resolved.
     pub text: Arc<str>,
-    /// Where it stands, with quotes.
+    /// The span, including any quotes.
     pub span: Span,
-    /// Whether it is quoted.
+    /// Whether the label is written in quotes.
     pub quoted: bool,
 }

@@ -4,11 +4,10 @@ use super::Expression;
 use crate::source::Span;
 use std::sync::Arc;
 
-/// Literal text, interpolations and directives. The common indentation of a flush heredoc is gone
-/// from its literals already.
+/// Literal text, interpolations and directives. For a `<<-` heredoc, the common indentation has already been removed.
 #[derive(Clone, Debug)]
 pub struct Template {
-    /// At least one part; the empty string is one empty literal. Adjacent literals are one.
+    /// At least one part: the empty string is one empty literal. Adjacent literals are merged.
     pub parts: Arc<[TemplatePart]>,
 }
 
@@ -29,7 +28,7 @@ pub enum TemplatePart {
     Literal {
         /// The text.
         text: Arc<str>,
-        /// Where it stands.
+        /// The source range of the text.
         span: Span,
     },
     /// `${expression}`
@@ -41,7 +40,7 @@ pub enum TemplatePart {
 }
 
 impl TemplatePart {
-    /// Where it stands; for an interpolation the expression alone.
+    /// The part's span. For an interpolation it covers only the expression.
     pub fn span(&self) -> Span {
         match self {
             TemplatePart::Literal { span, .. } => *span,
@@ -68,11 +67,11 @@ pub struct TemplateIf {
 /// `%{for}…%{endfor}`
 #[derive(Debug)]
 pub struct TemplateFor {
-    /// The name for keys.
+    /// The name of the key variable.
     pub key_variable: Option<Arc<str>>,
-    /// The name for values.
+    /// The name of the value variable.
     pub value_variable: Arc<str>,
-    /// What is iterated over.
+    /// The expression to iterate over.
     pub collection: Expression,
     /// A [`Template`], evaluated for each element.
     pub body: Expression,

@@ -1,4 +1,4 @@
-//! Names with static steps.
+//! Traversals: a name followed by attributes and constant indexes.
 
 use super::Expression;
 use crate::source::Span;
@@ -9,7 +9,7 @@ use std::sync::Arc;
 pub struct Traversal {
     /// The root name.
     pub root: Arc<str>,
-    /// Where the root name stands.
+    /// The span of the root name.
     pub root_span: Span,
     /// Steps in order.
     pub steps: Vec<TraversalStep>,
@@ -29,25 +29,25 @@ pub enum TraversalStep {
     Attribute {
         /// The name.
         name: Arc<str>,
-        /// With the dot.
+        /// The span, including the dot.
         span: Span,
     },
     /// `[0]`, `["key"]`, `.0`
     Index {
         /// The key.
         key: IndexKey,
-        /// With the brackets or dot.
+        /// The span, including the brackets or the dot.
         span: Span,
     },
     /// `[*]`, only in traversals that are not evaluated.
     Splat {
-        /// With the brackets.
+        /// The span, including the brackets.
         span: Span,
     },
 }
 
 impl TraversalStep {
-    /// Where it stands.
+    /// The source range of the step.
     pub fn span(&self) -> Span {
         match self {
             TraversalStep::Attribute { span, .. }
@@ -64,18 +64,18 @@ pub enum IndexKey {
     Number(Arc<str>),
     /// The text, escapes resolved.
     String(Arc<str>),
-    /// Refused when evaluated, as the reference does.
+    /// `true` or `false`. It parses, and is checked only during evaluation, as in Terraform.
     Bool(bool),
-    /// Refused when evaluated.
+    /// `null`, which is an error during evaluation.
     Null,
-    /// Stands where a syntax error was reported; unknown.
+    /// A placeholder after a syntax error. It evaluates to an unknown value.
     Invalid,
 }
 
 /// Static steps from another expression.
 #[derive(Debug)]
 pub struct RelativeTraversal {
-    /// Where the steps start from.
+    /// The expression that the steps are applied to.
     pub source: Expression,
     /// Steps in order.
     pub steps: Vec<TraversalStep>,

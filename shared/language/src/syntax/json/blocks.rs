@@ -1,4 +1,4 @@
-//! Bodies and blocks out of JSON values.
+//! Builds bodies and blocks from JSON values.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ pub(crate) struct Member<'v> {
     pub(crate) value: &'v Expression,
 }
 
-/// The members of an object of the JSON syntax, in source order; nothing where it is none.
+/// The members of a JSON object, in source order. Empty for any other value.
 pub(crate) fn members(value: &Expression) -> impl Iterator<Item = Member<'_>> {
     let items = match &value.kind {
         ExpressionKind::Object(items) => &**items,
@@ -33,8 +33,8 @@ pub(crate) fn members(value: &Expression) -> impl Iterator<Item = Member<'_>> {
     })
 }
 
-/// The members of an object, or of all objects in an array. `label` names the block label that the
-/// names of the members are.
+/// The members of an object, or of all objects in an array. If their names are block labels, `label` says which, for
+/// error messages.
 fn deep_members<'v>(
     value: &'v Expression,
     label: Option<&str>,
@@ -73,7 +73,7 @@ fn deep_members<'v>(
     }
 }
 
-/// What a member says; nothing where it is a comment.
+/// Converts a member to an attribute. Returns `None` for a comment, which is a member named `//`.
 fn attribute(member: Member<'_>) -> Option<Attribute> {
     (&**member.name != "//").then(|| Attribute {
         name: member.name.clone(),
@@ -85,7 +85,7 @@ fn attribute(member: Member<'_>) -> Option<Attribute> {
     })
 }
 
-/// The members of an object that has arguments alone; of two with the same name the first.
+/// Converts all members of an object to arguments. A duplicate name is an error, and the first is kept.
 pub(super) fn arguments_of(
     value: &Expression,
     sources: &Sources,
@@ -110,7 +110,7 @@ pub(super) fn arguments_of(
     arguments
 }
 
-/// The body that a value is, its members not yet told apart.
+/// Converts a value to a body. All members become attributes, until a schema identifies the blocks.
 pub(super) fn body_of(value: &Expression, diagnostics: &mut Diagnostics) -> Body {
     let attributes =
         deep_members(value, None, diagnostics).into_iter().filter_map(attribute).collect();
@@ -133,8 +133,8 @@ fn last_byte(span: Span) -> Span {
     Span { start: span.end.saturating_sub(1).max(span.start), ..span }
 }
 
-/// The blocks that a member gives, of the type that its name is: objects nested by `labels`, then
-/// one object, or an array of them.
+/// Converts a member to blocks whose type is the member's name. The value has one level of objects for each of
+/// `labels`, then an object or an array of objects.
 pub(crate) fn unpack(
     member: &Attribute,
     labels: &[&str],
@@ -203,7 +203,7 @@ impl Unpacking<'_> {
     }
 }
 
-/// A member that is neither an argument nor a block type; `candidates` are the names of both.
+/// The error for a member that is neither an argument nor a block type. `candidates` are the valid names.
 pub(crate) fn extraneous_property<'c>(
     member: &Attribute,
     candidates: impl IntoIterator<Item = &'c str>,
@@ -218,7 +218,7 @@ pub(crate) fn extraneous_property<'c>(
     .at(member.name_span)
 }
 
-/// A second member with the name of an argument.
+/// The error for an argument that is set twice.
 pub(crate) fn duplicate_argument(
     member: &Attribute,
     first: &Attribute,

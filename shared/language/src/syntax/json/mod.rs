@@ -1,9 +1,8 @@
-//! The JSON syntax: the same trees as the native syntax gives.
+//! Parses the JSON syntax into the same trees as the native syntax.
 //!
-//! In JSON nothing tells an argument from a nested block, so a body's members stand in it as
-//! attributes whose [`Syntax`] is JSON until a schema decides: [`unpack`] makes blocks of one.
-//! A string is both a text and a template, and the place where it stands decides too: see
-//! [`JsonString`].
+//! JSON does not distinguish arguments from nested blocks. All members of a body are therefore attributes whose
+//! [`Syntax`] is JSON, until a schema decides and [`unpack`] converts some to blocks. The meaning of a string also
+//! depends on its context: see [`JsonString`].
 
 mod blocks;
 mod parser;
@@ -38,7 +37,7 @@ pub fn parse_json_body(sources: &Sources, file: FileId) -> (Body, Diagnostics) {
     (body, diagnostics)
 }
 
-/// Parses a file that has arguments alone: one object.
+/// Parses a file that consists of one object with only arguments, such as a variable file.
 pub(crate) fn parse_json_arguments(
     sources: &Sources,
     file: FileId,
@@ -79,7 +78,7 @@ fn not_a_body(value: &Expression) -> Diagnostic {
     .at(value.start_span())
 }
 
-/// How deep the outline of a file goes; what is nested deeper is shown by what it is in.
+/// The depth limit of a file's outline. Anything deeper is shown under the path of its enclosing value.
 const OUTLINE_DEPTH: usize = 16;
 
 /// The objects and arrays of a file, outer ones first, by the path that leads to them.

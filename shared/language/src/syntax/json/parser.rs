@@ -1,6 +1,6 @@
-//! The parser: recursive descent with recovery.
+//! A recursive-descent JSON parser with error recovery.
 //!
-//! Where a value is wrong, [`ExpressionKind::Invalid`] stands in its place.
+//! An invalid value is replaced by [`ExpressionKind::Invalid`].
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use crate::syntax::suggest;
 const START_OF_VALUE: &str =
     "A JSON value must start with a brace, a bracket, a number, a string, or a keyword.";
 
-/// The value that a text is.
+/// Parses a text as one JSON value.
 pub(super) fn parse(sources: &Sources, file: FileId, text: &[u8]) -> (Expression, Diagnostics) {
     let limit = u32::MAX as usize;
     let mut scanner = Scanner::new(&text[..text.len().min(limit)], file);
@@ -42,7 +42,7 @@ struct Parser<'t> {
     diagnostics: Diagnostics,
 }
 
-/// A value cannot be read; what is wrong was reported.
+/// A value could not be parsed. The error has already been reported.
 struct Refused;
 
 impl Parser<'_> {
@@ -94,7 +94,7 @@ impl Parser<'_> {
     ) -> Result<Expression, Refused> {
         if self.depth >= MAX_NESTING {
             let at = self.next.span;
-            // What is left makes no sense without its beginning.
+            // Skip the rest of the input, which cannot be parsed without its beginning.
             while self.read().kind != TokenKind::End {}
             return self.refuse(
                 "Configuration nested too deeply",
@@ -229,7 +229,7 @@ impl Parser<'_> {
         Ok(Expression { kind: ExpressionKind::Tuple(items.into()), span: open.to(close) })
     }
 
-    /// Reads on to what seems to be the end of the value.
+    /// Skips tokens up to the probable end of the value.
     fn recover(&mut self, mut token: Token, opening: TokenKind, closing: TokenKind) {
         let mut open = 1;
         loop {
@@ -271,7 +271,7 @@ impl Parser<'_> {
             }
             Err(at) => {
                 let at = token.span.start.saturating_add(u32::try_from(at).unwrap_or(u32::MAX));
-                // A string that the end of its line ends is wrong at that place, which is empty.
+                // If the line ends inside the string, the error has an empty span at that point.
                 let end = at.saturating_add(1).min(token.span.end.max(at));
                 let place = Span { start: at, end, ..token.span };
                 let detail = "There is a syntax error in the given JSON string.";
@@ -304,7 +304,7 @@ impl Parser<'_> {
     }
 }
 
-/// Whether the characters of a number stand in the order that JSON has for them.
+/// Whether a number token follows JSON's grammar.
 fn is_number(text: &str) -> bool {
     let digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let unsigned = text.strip_prefix('-').unwrap_or(text);
@@ -323,8 +323,8 @@ fn is_number(text: &str) -> bool {
         && exponent.is_none_or(digits)
 }
 
-/// The text of a string token. Bytes that are not UTF-8 and halves of surrogate pairs are replaced.
-/// An error is the number of bytes up to the one that is wrong, that one included.
+/// Decodes a string token, replacing invalid UTF-8 and unpaired surrogates. An error is the offset just after the first
+/// invalid byte.
 fn decode_string(token: &[u8]) -> Result<String, usize> {
     let mut bytes = Vec::with_capacity(token.len());
     let mut at = 1;

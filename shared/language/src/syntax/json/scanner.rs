@@ -1,4 +1,4 @@
-//! Tokens. The scanner finds where they end; whether a number or string is right is for the parser.
+//! The JSON scanner. It only finds the end of each token; the parser validates numbers and strings.
 
 use crate::source::{BYTE_ORDER_MARK, FileId, Span};
 
@@ -10,7 +10,7 @@ pub(super) enum TokenKind {
     CloseBracket,
     Comma,
     Colon,
-    /// No token of JSON, but a likely mistake.
+    /// Not valid JSON, but a common mistake.
     Equals,
     Keyword,
     String,
@@ -75,7 +75,7 @@ impl<'t> Scanner<'t> {
                 TokenKind::Keyword
             }
             _ => {
-                // Nothing after it would make sense.
+                // End the input here, because the rest cannot be parsed.
                 self.one(TokenKind::Invalid);
                 self.text = &self.text[..self.at];
                 TokenKind::Invalid
@@ -94,7 +94,7 @@ impl<'t> Scanner<'t> {
         }
     }
 
-    /// To the closing quote, or to the first control character.
+    /// Scans a string up to its closing quote or the first control character.
     fn string(&mut self) -> TokenKind {
         self.at += 1;
         while let Some(byte) = self.text.get(self.at) {

@@ -1,4 +1,4 @@
-//! Strings.
+//! JSON strings, whose meaning depends on their context.
 
 use std::sync::Arc;
 
@@ -8,23 +8,23 @@ use super::super::parser::{parse_expression, parse_template, parse_traversal};
 use crate::diagnostics::Diagnostics;
 use crate::source::{Sources, Span};
 
-/// A string of the JSON syntax. Where values are expected it is a template; where a constant is, it
-/// is taken as it is; where a reference, keyword or type is, it holds one in the native syntax.
+/// A string of the JSON syntax. It is a template if a value is expected, and literal text if a constant is expected. If
+/// a reference, keyword or type is expected, it contains one in the native syntax.
 #[derive(Clone, Debug)]
 pub struct JsonString {
     /// The text, escapes resolved.
     pub text: Arc<str>,
     /// The text as a template.
     pub template: Expression,
-    /// What is wrong with it as a template: reported where it is used as one.
+    /// The errors from parsing the text as a template. They are reported only if it is used as one.
     pub errors: Diagnostics,
     span: Span,
 }
 
 impl JsonString {
-    /// A text that stands, in its quotes, at `span`.
+    /// `span` covers the string including its quotes.
     pub(super) fn new(sources: &Sources, text: Arc<str>, span: Span) -> Self {
-        // Places within the text are those that it has without escapes.
+        // Spans within the text are computed as if it had no escapes.
         let base = span.start + 1;
         if text.contains("${") || text.contains("%{") {
             let (template, errors) = parse_template(sources, span.file, text.as_bytes(), base);
@@ -37,16 +37,16 @@ impl JsonString {
         Self { text, template, errors: Diagnostics::new(), span }
     }
 
-    /// The reference that the text is in the native syntax.
+    /// Parses the text as a traversal in the native syntax. Returns `None` if it is not one.
     pub fn traversal(&self) -> Option<Arc<Traversal>> {
         let Span { file, start, .. } = self.span;
-        // What is wrong with it is not told: to whoever asks it is not a reference then.
+        // Errors are dropped: to the caller, the string is then simply not a reference.
         let (traversal, errors) =
             parse_traversal(&Sources::new(), file, self.text.as_bytes(), start);
         traversal.filter(|_| !errors.has_errors()).map(Arc::new)
     }
 
-    /// The expression that the text is in the native syntax.
+    /// Parses the text as an expression in the native syntax.
     pub(crate) fn expression(&self, sources: &Sources) -> (Expression, Diagnostics) {
         let Span { file, start, .. } = self.span;
         parse_expression(sources, file, self.text.as_bytes(), start)

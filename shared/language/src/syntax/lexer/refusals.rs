@@ -1,11 +1,11 @@
-//! What the lexer refuses: bytes that make no token of the language.
+//! Errors for bytes that form no valid token.
 
 use super::Lexer;
 use crate::diagnostics::Diagnostic;
 use crate::source::Span;
 use crate::syntax::token::{Token, TokenKind};
 
-/// How often each kind of lexical error was reported; repetition helps nobody.
+/// How often each kind of lexical error was seen, to limit repeated reports.
 #[derive(Default)]
 pub(super) struct ErrorCounts {
     bitwise: u8,
@@ -31,7 +31,7 @@ impl Lexer<'_> {
         self.diagnostics.push(Diagnostic::error(summary, detail).at(span));
     }
 
-    /// What is no part of the language outside strings and comments.
+    /// Handles a byte outside strings and comments that starts no ASCII token: a non-ASCII identifier, or an error.
     pub(super) fn foreign(&mut self, first: u8, start: usize) -> Token {
         let end = start + 1;
         let bitwise = "Bitwise operators are not supported.";
@@ -47,7 +47,7 @@ impl Lexer<'_> {
             }
             b'^' => self.refuse_bitwise(bitwise.to_owned(), start),
             b'`' => {
-                // Every other one: the second of a pair closes what the first opened.
+                // Report only the opening backtick of a pair.
                 if self.told.backtick.is_multiple_of(2) {
                     self.refuse(
                         "Invalid character",
@@ -97,7 +97,7 @@ impl Lexer<'_> {
         }
     }
 
-    /// One character that has no meaning where it stands, or one byte that is not UTF-8.
+    /// Reports one unexpected character, or one byte that is not UTF-8.
     pub(super) fn invalid(&mut self, start: usize) -> Token {
         let Some(character) = self.char_at(start) else {
             return self.bad_encoding(start);
@@ -125,7 +125,7 @@ impl Lexer<'_> {
         self.token(TokenKind::Refused, start, start + 1)
     }
 
-    /// The rest of the text makes no token.
+    /// Reports the rest of the text as invalid.
     pub(super) fn invalid_rest(&mut self, start: usize) -> Token {
         let end = self.text.len();
         self.refuse(

@@ -318,7 +318,7 @@ impl Parser<'_> {
         }
     }
 
-    /// The first label is mostly a type that many blocks share.
+    /// With `shared`, the text is interned. The first label is usually a type that many blocks have.
     fn quoted_label(&mut self, shared: bool) -> Label {
         let open = self.peek();
         let (text, last) = self.quoted_string();

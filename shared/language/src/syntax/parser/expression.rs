@@ -523,7 +523,7 @@ impl Parser<'_> {
         }
     }
 
-    /// `value in` or `key, value in`. An error is one of the given details and its place.
+    /// Parses `value in` or `key, value in`. An error is one of the given details, with the offending token.
     pub(super) fn for_variables(
         &mut self,
         no_name: &'static str,
@@ -553,7 +553,7 @@ const FOR_SUMMARY: &str = "Invalid 'for' expression";
 
 /// A `for` expression that cannot be parsed further.
 struct ForError {
-    /// What is still to be reported, unless an earlier error is being recovered from.
+    /// The error still to report, unless the parser is already recovering from an earlier one.
     reported: Option<(&'static str, Token)>,
 }
 

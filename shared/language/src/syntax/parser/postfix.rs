@@ -1,4 +1,4 @@
-//! What follows a term: attributes, indexes and splats.
+//! Parses the attributes, indexes and splats that follow a term.
 
 use std::sync::Arc;
 
@@ -151,7 +151,7 @@ impl Parser<'_> {
         Expression { kind: ExpressionKind::Index(Arc::new(index)), span }
     }
 
-    /// Reads a closing bracket or seeks it. The error points to the one that was found.
+    /// Consumes a closing bracket. If something else comes first, it skips to the bracket and reports an error there.
     fn close_bracket(&mut self, summary: &str, detail: &str) -> Token {
         let close = self.read();
         if close.kind == TokenKind::CloseBracket || self.recovering {
@@ -187,7 +187,7 @@ fn splat(
     Expression { kind: ExpressionKind::Splat(Arc::new(splat)), span }
 }
 
-/// The key of a step, where an index is literal enough to be part of a traversal.
+/// The key, if an index is a literal and so can be a step of a traversal.
 fn literal_key(key: &Expression) -> Option<IndexKey> {
     Some(match &key.kind {
         ExpressionKind::Literal(Literal::Number(text)) => IndexKey::Number(text.clone()),

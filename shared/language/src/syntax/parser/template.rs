@@ -44,7 +44,7 @@ impl End {
     }
 }
 
-/// What a template is being read from.
+/// The flat list of a template's pieces, before directives are matched.
 struct Pieces {
     list: Vec<Piece>,
     span: Span,
@@ -439,7 +439,7 @@ struct Builder {
     end: Span,
 }
 
-/// The content of a directive; an empty one stands at `place`.
+/// The content of a directive as a template. An empty one gets the span `place`.
 fn branch(mut parts: Vec<TemplatePart>, place: Span) -> Expression {
     if parts.is_empty() {
         parts.push(TemplatePart::Literal { text: Arc::from(""), span: place });
@@ -462,8 +462,8 @@ fn meld(pieces: &mut Vec<Piece>) {
     });
 }
 
-/// Takes the smallest indentation of all lines from each of them. A line of blanks alone does not
-/// count, an interpolation at the beginning of a line counts as no indentation.
+/// Removes the common indentation of a `<<-` heredoc. Blank lines are ignored, and an interpolation at the start of a
+/// line counts as no indentation.
 fn flush(pieces: &mut [Piece]) {
     let mut smallest = usize::MAX;
     let mut indented: Vec<usize> = Vec::new();

@@ -1,4 +1,4 @@
-//! Static traversals on their own.
+//! Parses a static traversal outside an expression.
 
 use std::borrow::Cow;
 
