@@ -366,11 +366,13 @@ fn is_gone(process: Pid) -> bool {
 }
 
 #[test]
-fn an_interrupt_ends_the_command_and_all_that_it_started() {
+fn a_second_interrupt_ends_the_command_and_all_that_it_started() {
     let scene = scene(ENDLESS);
     let plumb = scene.command(&["apply", "-auto-approve"]).spawn().unwrap();
     eventually("the command runs", || child(&scene).is_some());
+    // Two signals of one kind may arrive as one.
     kill_process(Pid::from_child(&plumb), Signal::INT).unwrap();
+    kill_process(Pid::from_child(&plumb), Signal::TERM).unwrap();
     let ran = plumb.wait_with_output().unwrap();
     assert_eq!(ran.status.code(), Some(1));
     let said = flat(&String::from_utf8_lossy(&ran.stderr));

@@ -162,7 +162,7 @@ async fn a_transaction_that_ends_without_a_result_counts_them_as_failed() {
 }
 
 #[tokio::test]
-async fn an_object_in_doubt_is_adopted_as_tainted_where_provisioners_were_to_run() {
+async fn an_object_in_doubt_is_not_tainted_by_its_adoption_although_provisioners_were_to_run() {
     let scene = scene().await;
     scene.begin().await;
     let estate = scene.estate.clone();
@@ -172,5 +172,5 @@ async fn an_object_in_doubt_is_adopted_as_tainted_where_provisioners_were_to_run
     assert!(reading.records[&a].doubt.as_ref().unwrap().unprovisioned);
     let by = Principal::from_stored("ada");
     estate.adopt_object(&a, "i-1", &object("i-1"), &by).await.unwrap();
-    assert_eq!(status(&estate.read().await.unwrap()), Some(ObjectStatus::Tainted));
+    assert_eq!(status(&estate.read().await.unwrap()), Some(ObjectStatus::Ready));
 }

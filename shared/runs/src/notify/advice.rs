@@ -31,8 +31,18 @@ pub(crate) fn for_run(text: &str, state: &RunState) -> String {
     for (phrase, replacement) in replacements::all(&submit, &as_new) {
         text = text.replace(phrase, &replacement);
     }
-    let text = text.replace("plumb submit ", &format!("{COMMAND} submit {REMOTE} "));
+    let text =
+        with_id_options(&text).replace("plumb submit ", &format!("{COMMAND} submit {REMOTE} "));
     with_global_options(&text, &estate_option(state))
+}
+
+/// Turns the ID that follows the address in `plumb adopt` into the option of `plumb submit`.
+fn with_id_options(text: &str) -> String {
+    let with_option = |span: &str| match span.starts_with("plumb submit -adopt='") {
+        true => span.replacen("' '", "' -id='", 1),
+        false => span.to_owned(),
+    };
+    text.split('`').map(with_option).collect::<Vec<_>>().join("`")
 }
 
 /// Fills in the address of the API, if it is known.

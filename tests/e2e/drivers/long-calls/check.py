@@ -211,11 +211,13 @@ def all_in_flight(estate, targets=()):
     return process, creates(estate.gateway)
 
 
-def assert_only_the_database_is_tainted(estate, made, status, output):
-    assert status == 1 and "aws_db_instance.app ended without a result" in flat(output), output
+def assert_only_the_database_is_in_doubt(estate, made, status, output):
+    command = re.search(r"plumb adopt 'aws_db_instance.app' '([^']+)'", flat(output))
+    assert status == 7 and command, output
     assert creates(estate.gateway) == made, (made, estate.gateway.changes)
+    estate.must("adopt", "aws_db_instance.app", command[1])
     pending = estate.pending()
-    assert pending == {"aws_db_instance.app": "replace"}, f"{pending}\n{output}"
+    assert pending in ({}, {"aws_db_instance.app": "update"}), f"{pending}\n{output}"
     assert_complete()
 
 
@@ -226,7 +228,7 @@ def the_same_plan_finds_what_a_killed_apply_made(estate):
     estate.gateway.release()
     status, output = estate.run("apply", "-parallelism=40", "-verdict-exitcode", "plan.bin")
     assert output.count("Error:") == 1, output
-    assert_only_the_database_is_tainted(estate, made, status, output)
+    assert_only_the_database_is_in_doubt(estate, made, status, output)
 
 
 def the_apply_finds_what_its_dead_provider_made(estate):
@@ -238,7 +240,7 @@ def the_apply_finds_what_its_dead_provider_made(estate):
     estate.gateway.release()
     status, output = finish(process)
     assert output.count("Plugin did not respond") == 1, output
-    assert_only_the_database_is_tainted(estate, made, status, output)
+    assert_only_the_database_is_in_doubt(estate, made, status, output)
 
 
 def another_plan_finds_what_a_killed_apply_made(estate):
@@ -248,13 +250,9 @@ def another_plan_finds_what_a_killed_apply_made(estate):
     estate.gateway.release()
     estate.must("plan", "-out=other.bin", *estate.targets)
     status, output = estate.run("apply", "-verdict-exitcode", "other.bin")
-    assert status == 3, f"the plan is stale once the objects are recorded:\n{output}"
-    assert creates(estate.gateway) == made, (made, estate.gateway.changes)
-    pending = estate.pending()
-    assert "create" not in pending.values(), pending
-    # A group that still has its default rule is tainted: no plan would revoke that.
-    replaced = sorted(address for address, action in pending.items() if action == "replace")
-    assert replaced == ["aws_db_instance.app", "aws_security_group.closed"], pending
+    # The records of the adopted objects also make the plan stale.
+    assert status in (3, 7), output
+    assert_only_the_database_is_in_doubt(estate, made, 7, output)
 
 
 def killed_at_random(estate, trials):

@@ -13,8 +13,12 @@ use values::{Path, Type, Value};
 use wire::list_resource::Event;
 
 pub(crate) fn schema() -> Schema {
+    let prefix = match std::env::var_os("TEST_PROVIDER_LISTS_EVERYTHING") {
+        Some(_) => plain(Type::String).optional(),
+        None => plain(Type::String).required(),
+    };
     let attributes = attributes([
-        ("prefix", plain(Type::String).required()),
+        ("prefix", prefix),
         ("credential", Attribute { sensitive: true, ..plain(Type::String).optional() }),
         ("fail_on", plain(Type::String).optional()),
     ]);

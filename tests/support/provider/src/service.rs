@@ -417,8 +417,8 @@ impl Provider for Service {
             _ => None,
         };
         let imported = wire::import_resource_state::ImportedResource {
+            state: encode(&thing::as_readable(&object, None), ty)?,
             type_name: request.type_name,
-            state: encode(&object, ty)?,
             private: Vec::new(),
             identity,
         };

@@ -23,7 +23,8 @@ pub(crate) const TYPE: &str = "test_thing";
 /// - `ripe_ms` makes a thing whole only that long after its creation, whoever waits: until then it has no tags.
 ///   A create waits for it, and where it is asked to stop gives the thing as it is.
 /// - `fail_on` is `create`, `update`, `delete` or `read`: that call fails; with `partial`, a create
-///   or update fails after the object was written, and says so.
+///   or update fails after the object was written, and says so. With `response`, a create makes the object, fails, and does not
+///   return it.
 pub(crate) fn schema() -> Schema {
     let attributes = attributes([
         ("id", plain(Type::String).computed()),
@@ -170,7 +171,9 @@ pub(crate) async fn create(
         Some(token) => world.id_of_token(token, &new)?,
         None => new,
     };
-    let existing = match world.read(TYPE, &id, ty)? {
+    let repeated = world.read(TYPE, &id, ty)?;
+    let is_repeated = repeated.is_some();
+    let existing = match repeated {
         Some(existing) => Some(existing),
         None => existing(world, planned, ty)?,
     };
@@ -198,7 +201,24 @@ pub(crate) async fn create(
         let words = "The create was stopped before the object was whole";
         return Err(Failure::with(words, unripe(&object)));
     }
+    if fails(&object, "response") {
+        let _ = dawdle(&object, stop).await;
+        return Err(Failure::nothing("The response was lost"));
+    }
+    // The first request with this token has taken the time.
+    if is_repeated && !fails(&object, "create") {
+        return Ok(object);
+    }
     settle(&object, "create", stop).await
+}
+
+/// The thing as a provider sees it that cannot read `kind`, if `TEST_PROVIDER_CANNOT_READ_KIND` is set: `kind` stays as `known`.
+pub(crate) fn as_readable(object: &Value, known: Option<&Value>) -> Value {
+    let kind = known.and_then(|known| known.attribute("kind"));
+    match std::env::var_os("TEST_PROVIDER_CANNOT_READ_KIND") {
+        Some(_) => with(object, [("kind", kind.unwrap_or_else(|| Value::null(Type::String)))]),
+        None => object.clone(),
+    }
 }
 
 /// The object that was created with the same token.
@@ -262,6 +282,7 @@ pub(crate) fn read(world: &World, current: &Value, ty: &Type) -> Result<Value, F
     }
     let id = text(current, "id").unwrap_or_default();
     let Some(object) = world.read(TYPE, &id, ty)? else { return Ok(Value::null(ty.clone())) };
+    let object = as_readable(&object, Some(current));
     match world.until_ripe(&id)?.is_zero() {
         true => Ok(object),
         false => Ok(unripe(&object)),

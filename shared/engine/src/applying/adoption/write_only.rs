@@ -98,3 +98,40 @@ impl Concealment {
         value.map_children(&mut |step, child| self.apply(config, &path.child(step), child))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::applying::adoption::PlannedObject;
+    use values::schema::{Attribute, Block, Schema};
+
+    #[test]
+    fn a_write_only_value_is_in_no_claim_and_no_found_object() {
+        let text = || Attribute::plain(Type::String).optional();
+        let attributes = [
+            ("value_wo", Attribute { write_only: true, ..text() }),
+            ("value", text().computed()),
+            ("url", text().computed()),
+            ("has_value_wo", Attribute::plain(Type::Bool).computed()),
+        ];
+        let attributes = attributes.into_iter().map(|(name, a)| (name.into(), a)).collect();
+        let block = Block { attributes, ..Block::default() };
+        let schema = TypedSchema::from(Schema { version: 0, block });
+        let object = |texts: [Option<&str>; 3], flag: Value| {
+            let texts = texts.map(|text| text.map_or(Value::null(Type::String), Value::string));
+            let texts = ["value_wo", "value", "url"].into_iter().zip(texts);
+            Value::object(texts.chain([("has_value_wo", flag)]))
+        };
+        let unset = || Value::null(Type::Bool);
+        let config = object([Some("planted-7f"), None, None], unset());
+        let found = object([None, Some("planted-7f"), Some("db://planted-7f@host")], unset());
+        assert_eq!(conceal(&config, &found, &schema), object([None; 3], Value::from(true)));
+        assert!(contradictions(&config, &found, &schema).is_empty());
+        let foreign = object([None, Some("theirs"), None], unset());
+        assert_eq!(contradictions(&config, &foreign, &schema), ["value_wo".into()]);
+
+        let stored = PlannedObject::store(&schema, &config, &object([None; 3], unset())).unwrap();
+        let loaded = PlannedObject::load(&schema, &stored).unwrap();
+        assert_eq!(loaded.config, object([None; 3], unset()));
+    }
+}

@@ -3,6 +3,7 @@
 use crate::estate::{Estate, Ran, THING, eventually};
 use rustix::process::{Pid, Signal, kill_process};
 use std::collections::BTreeSet;
+use std::io::Read;
 use std::process::Child;
 
 /// A thing that is done at once, a slow one, and one that needs the slow one.
@@ -38,6 +39,22 @@ fn interrupt(child: &Child) {
     kill_process(Pid::from_child(child), Signal::INT).unwrap();
 }
 
+/// Interrupts an apply, and reads its output until it has noticed: two signals in quick succession may arrive as one.
+fn interrupt_once(child: &mut Child) {
+    interrupt(child);
+    let (stdout, mut said) = (child.stdout.as_mut().unwrap(), Vec::new());
+    while !said.ends_with(b"Gracefully shutting down") {
+        let mut byte = [0];
+        stdout.read_exact(&mut byte).unwrap();
+        said.extend(byte);
+    }
+}
+
+pub(crate) fn interrupt_twice(child: &mut Child) {
+    interrupt_once(child);
+    interrupt(child);
+}
+
 /// An apply that is in the middle of creating the slow thing.
 fn under_way(estate: &Estate) -> Child {
     let child = estate.start(&["apply", "plan.bin"]);
@@ -50,16 +67,49 @@ fn addresses<const N: usize>(names: [&str; N]) -> BTreeSet<String> {
 }
 
 #[test]
-fn the_first_interrupt_ends_what_is_in_flight_and_begins_nothing() {
+fn the_first_interrupt_lets_calls_and_provisioners_finish_and_starts_nothing() {
+    let estate = Estate::new(
+        r#"
+resource "test_thing" "slow" {
+  name = "slow"
+  provisioner "local-exec" { command = "touch begun; while [ ! -e go ]; do sleep 0.05; done" }
+}
+resource "test_thing" "later" {
+  name = "after-${test_thing.slow.name}"
+}
+"#,
+    );
+    let mut child = estate.start(&["apply", "-auto-approve"]);
+    eventually("the provisioner runs", || estate.path().join("begun").exists());
+    interrupt_once(&mut child);
+    estate.write("go", "");
+    assert_eq!(Ran::of(child).status.code(), Some(1));
+    assert!(!asked_to_stop(&estate));
+    assert_eq!(estate.recorded(), addresses(["slow"]));
+    assert!(estate.tainted().is_empty());
+}
+
+#[test]
+fn a_cancelled_create_with_a_key_is_settled_by_the_next_apply() {
+    let identity = [("TEST_PROVIDER_NAME_IDENTITY", "1")];
+    let estate = Estate::new(
+        "resource \"test_thing\" \"a\" {\n name = \"a\"\n slow_ms = 600000\n fail_on = \"response\"\n}",
+    );
+    let mut child = estate.command(&["apply", "-auto-approve"]).envs(identity).spawn().unwrap();
+    eventually("the thing is there", || !estate.names().is_empty());
+    interrupt_twice(&mut child);
+    Ran::of(child).assert_failed(&["Some changes may still take effect"]);
+    let ran = estate.run_with(&["apply", "-auto-approve"], &identity);
+    assert!(ran.status.success(), "{}", ran.said());
+    assert_eq!((estate.recorded(), estate.started("create")), (addresses(["a"]), 1));
+}
+
+#[test]
+fn the_second_interrupt_cancels_what_is_in_flight() {
     let estate = estate(false);
-    let child = under_way(&estate);
-    interrupt(&child);
-    let ran = Ran::of(child);
-    ran.assert_failed(&[
-        "Interrupt received",
-        "Gracefully shutting down",
-        "no new ones will start",
-    ]);
+    let mut child = under_way(&estate);
+    interrupt_twice(&mut child);
+    Ran::of(child).assert_failed(&["Two interrupts received"]);
     estate.assert_no_process_is_left();
     assert!(asked_to_stop(&estate));
     assert_eq!(estate.position("create", "later", "started"), None);
@@ -79,13 +129,10 @@ fn asked_to_stop(estate: &Estate) -> bool {
 }
 
 #[test]
-fn a_second_interrupt_waits_for_nothing() {
+fn a_provider_that_does_not_cancel_is_abandoned() {
     let estate = estate(true);
-    let child = under_way(&estate);
-    interrupt(&child);
-    // The provider was told, and goes on all the same.
-    eventually("the provider is asked to stop", || asked_to_stop(&estate));
-    interrupt(&child);
+    let mut child = under_way(&estate);
+    interrupt_twice(&mut child);
     let ran = Ran::of(child);
     ran.assert_failed(&["Two interrupts received"]);
     estate.assert_no_process_is_left();

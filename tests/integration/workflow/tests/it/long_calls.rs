@@ -1,6 +1,5 @@
 //! Provider calls that outlast an invocation: they are not started, or they fail, and are never counted as done.
 
-use crate::deaths::die_after_a_create;
 use crate::estate::{Estate, FAST_THINGS, Ran, eventually};
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -123,28 +122,6 @@ fn an_update_that_overruns_fails_and_is_not_sent_again() {
     }
 }
 
-#[test]
-fn the_object_of_a_killed_slow_create_is_found_and_tainted() {
-    let killed =
-        die_after_a_create(&planned(&(thing("one", "") + DEPENDENT), &[IDENTITY]), &[IDENTITY]);
-    let environment = [IDENTITY, SLOW_THINGS];
-
-    let resumed = killed.copy();
-    resumed.run_with(&["apply", "plan.bin"], &environment).assert_failed(&["recorded as tainted"]);
-    assert_eq!(resumed.names(), ["one"], "the dependent is skipped");
-
-    let taken_over = killed.copy();
-    plan(&taken_over, &thing("one", ""), &environment);
-    taken_over.run_with(&["apply", "plan.bin"], &environment).assert_failed(&["test_thing.one"]);
-
-    for estate in [resumed, taken_over] {
-        let planned = estate.run_with(&["plan"], &environment).flat();
-        assert!(planned.contains("test_thing.one is tainted"), "{planned}");
-        assert!(estate.in_doubt().is_empty());
-        assert_eq!(estate.started("create"), 1);
-    }
-}
-
 /// Applies the plan, and kills the provider once it has made the object.
 fn lose_provider(estate: &Estate, environment: &[(&str, &str)]) -> Ran {
     let mut command = estate.command(&["apply", "-verdict-exitcode", "plan.bin"]);
@@ -157,17 +134,21 @@ fn lose_provider(estate: &Estate, environment: &[(&str, &str)]) -> Ran {
 
 #[test]
 fn the_object_is_found_when_the_provider_dies_during_its_create() {
-    for (speed, next) in
-        [(FAST_THINGS, "1 to add, 0 to change, 0 to destroy"), (SLOW_THINGS, "is tainted")]
-    {
+    for (speed, is_adopted) in [(FAST_THINGS, true), (SLOW_THINGS, false)] {
         let environment = [IDENTITY, speed];
         let estate = planned(&(thing("one", "slow_ms = 600000") + DEPENDENT), &environment);
-        lose_provider(&estate, &environment).assert_failed(&["Plugin did not respond"]);
-        assert_eq!(estate.recorded(), ["test_thing.one".to_owned()].into());
-        assert!(estate.in_doubt().is_empty() && estate.in_flight().is_empty());
+        let ran = lose_provider(&estate, &environment);
+        assert_eq!(
+            ran.status.code(),
+            Some(if is_adopted { 1 } else { IN_DOUBT }),
+            "{}",
+            ran.said()
+        );
+        assert!(ran.flat().contains("Plugin did not respond"), "{}", ran.said());
+        assert_eq!(estate.recorded().contains("test_thing.one"), is_adopted);
+        assert_eq!(estate.in_doubt().is_empty(), is_adopted);
+        assert!(estate.in_flight().is_empty());
         assert_eq!(estate.started("create"), 1);
-        let planned = estate.run_with(&["plan"], &environment).flat();
-        assert!(planned.contains(next), "{planned}");
     }
 }
 

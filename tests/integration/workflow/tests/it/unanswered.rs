@@ -1,6 +1,7 @@
 //! Updates and deletes whose provider, or `plumb` itself, ends without an answer: what was asked may still come to pass.
 
 use crate::estate::{Estate, Ran, eventually};
+use crate::interrupted::interrupt_twice;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -44,14 +45,6 @@ fn kill_provider(estate: &Estate, name: &str) {
     let pid = estate.calls().into_iter().rfind(|call| call.call == name).unwrap().pid;
     let pid = Pid::from_raw(i32::try_from(pid).unwrap()).unwrap();
     kill_process(pid, Signal::KILL).unwrap();
-}
-
-/// Interrupts it twice, the second time once the provider was told.
-fn interrupt_twice(estate: &Estate, child: &Child) {
-    kill_process(Pid::from_child(child), Signal::INT).unwrap();
-    let asked_to_stop = || estate.calls().iter().any(|call| call.call == "stop");
-    eventually("the provider is asked to stop", asked_to_stop);
-    kill_process(Pid::from_child(child), Signal::INT).unwrap();
 }
 
 fn one() -> BTreeSet<String> {
@@ -99,8 +92,8 @@ fn a_delete_that_a_lost_provider_was_asked_for_is_waited_for_too() {
 #[test]
 fn a_second_interrupt_does_not_wait_and_leaves_the_plan_to_be_gone_on_with() {
     let estate = estate();
-    let child = updating(&estate, &["apply", "plan.bin"], "10m");
-    interrupt_twice(&estate, &child);
+    let mut child = updating(&estate, &["apply", "plan.bin"], "10m");
+    interrupt_twice(&mut child);
     let ran = Ran::of(child);
     ran.assert_failed(&[
         "Some changes may still take effect",
@@ -117,8 +110,8 @@ fn a_second_interrupt_does_not_wait_and_leaves_the_plan_to_be_gone_on_with() {
 #[test]
 fn what_an_apply_without_a_plan_file_left_is_settled_by_the_next_one() {
     let estate = estate();
-    let child = updating(&estate, &["apply", "-auto-approve"], "10m");
-    interrupt_twice(&estate, &child);
+    let mut child = updating(&estate, &["apply", "-auto-approve"], "10m");
+    interrupt_twice(&mut child);
     let ran = Ran::of(child);
     ran.assert_failed(&["Some changes may still take effect", "Run the apply again"]);
     assert_eq!(estate.in_flight(), one());

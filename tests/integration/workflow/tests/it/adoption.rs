@@ -1,0 +1,201 @@
+//! An object that is found after an unanswered create is adopted only if it fits the call. Otherwise it is left alone.
+
+use crate::deaths::die_after_a_create;
+use crate::estate::{Estate, FAST_THINGS, Ran, eventually};
+use serde_json::{Value, json};
+use std::path::{Path, PathBuf};
+
+const IDENTITY: (&str, &str) = ("TEST_PROVIDER_NAME_IDENTITY", "1");
+const RESUME: &[&str] = &["apply", "plan.bin"];
+const TAKE_OVER: &[&str] = &["apply", "-auto-approve"];
+const TAGS: &str = "tags = { team = \"search\" }";
+
+fn thing(arguments: &str) -> String {
+    format!("resource \"test_thing\" \"a\" {{\n  name = \"new\"\n  {arguments}\n}}\n")
+}
+
+/// An estate whose apply was killed when the thing existed, before it was recorded.
+fn killed(arguments: &str, environment: &[(&str, &str)]) -> Estate {
+    let estate = Estate::new(&thing(arguments));
+    assert!(estate.run_with(&["plan", "-out=plan.bin"], environment).status.success());
+    die_after_a_create(&estate, environment)
+}
+
+fn record_file(estate: &Estate) -> PathBuf {
+    estate.path().join(".plumb/records/default/r/i/test_5fthing.a.record")
+}
+
+fn read_json(file: &Path) -> Value {
+    serde_json::from_slice(&std::fs::read(file).unwrap()).unwrap()
+}
+
+fn edit_record(estate: &Estate, edit: impl FnOnce(&mut Value)) {
+    let mut record = read_json(&record_file(estate));
+    edit(&mut record);
+    std::fs::write(record_file(estate), record.to_string()).unwrap();
+}
+
+fn id(estate: &Estate) -> String {
+    estate.thing("new")["id"].as_str().unwrap().to_owned()
+}
+
+/// Checks that this apply and the next one name the thing and the reason, and leave the thing as it is.
+#[track_caller]
+fn assert_doubted(killed: &Estate, apply: &[&str], environment: &[(&str, &str)], reason: &str) {
+    let estate = killed.copy();
+    let command = format!("plumb adopt 'test_thing.a' '{}'", id(&estate));
+    for apply in [apply, TAKE_OVER] {
+        estate.run_with(apply, environment).assert_failed(&[reason, &command]);
+    }
+    assert_eq!(estate.things(), killed.things());
+    assert!(estate.recorded().is_empty() && estate.in_doubt().len() == 1);
+}
+
+#[test]
+fn an_object_that_does_not_fit_the_call_is_a_candidate() {
+    let killed = killed(TAGS, &[IDENTITY]);
+    let (foreign, late) = (killed.copy(), killed.copy());
+    foreign.drift("new", "tags", json!({"team": "search", "owner": "payments"}));
+    edit_record(&late, |record| {
+        record["claim"]["started"] = json!(record["claim"]["started"].as_i64().unwrap() - 3601);
+    });
+    for apply in [RESUME, TAKE_OVER] {
+        assert_doubted(&foreign, apply, &[IDENTITY], "differs from the plan in tags");
+        assert_doubted(&late, apply, &[IDENTITY], "more than an hour ago");
+        assert_doubted(&killed, apply, &[IDENTITY, (FAST_THINGS.0, "40m")], "slow to create");
+    }
+}
+
+#[test]
+fn adoption_finishes_the_create() {
+    let killed = killed(TAGS, &[IDENTITY]);
+    killed.drift("new", "tags", Value::Null);
+    // The takeover has no configuration for the thing but the one in the claim.
+    let (resumed, taken_over) = (killed.copy(), killed.copy());
+    assert!(resumed.run_with(RESUME, &[IDENTITY]).status.success());
+    taken_over.configure(&thing("size = 2"));
+    taken_over.run_with(&["plan", "-out=other.bin"], &[IDENTITY]);
+    taken_over.run_with(&["apply", "other.bin"], &[IDENTITY]).assert_failed(&["exists now"]);
+    for estate in [resumed, taken_over] {
+        assert_eq!(estate.thing("new")["tags"], json!({"team": "search"}));
+        assert_eq!((estate.started("create"), estate.started("update")), (1, 1));
+        let record = read_json(&record_file(&estate));
+        assert_eq!(record["object"]["status"], "ready");
+        assert!(record["doubt"].is_null() && record["doubt_details"].is_null(), "{record}");
+    }
+}
+
+#[test]
+fn a_crash_while_the_create_is_finished_neither_records_nor_loses_the_object() {
+    let kill_during = |estate: &Estate, apply: &[&str], is_under_way: &dyn Fn() -> bool| {
+        let mut child = estate.command(apply).envs([IDENTITY]).spawn().unwrap();
+        eventually("the call has taken effect", is_under_way);
+        child.kill().unwrap();
+        Ran::of(child);
+    };
+    let killed = Estate::new(&thing(&format!("{TAGS}\n slow_ms = 600000")));
+    killed.run_with(&["plan", "-out=plan.bin"], &[IDENTITY]);
+    kill_during(&killed, RESUME, &|| !killed.names().is_empty());
+    killed.drift("new", "tags", Value::Null);
+    let (resumed, taken_over) = (killed.copy(), killed.copy());
+    for (estate, apply) in [(&resumed, RESUME), (&taken_over, TAKE_OVER)] {
+        kill_during(estate, apply, &|| !estate.thing("new")["tags"].is_null());
+        assert!(estate.recorded().is_empty());
+    }
+    assert!(resumed.run_with(RESUME, &[IDENTITY]).status.success());
+    // Only one takeover may send the update.
+    assert_doubted(&taken_over, TAKE_OVER, &[IDENTITY], "has not completed");
+}
+
+#[test]
+fn an_object_without_its_provisioners_is_in_doubt_and_is_not_tainted_by_adopt() {
+    let killed = killed("provisioner \"local-exec\" { command = \"true\" }", &[IDENTITY]);
+    assert_doubted(&killed, RESUME, &[IDENTITY], "provisioners have not run");
+    killed.run_with(TAKE_OVER, &[IDENTITY]).assert_failed(&["provisioners have not run"]);
+    let ran = killed.run_with(&["adopt", "test_thing.a", &id(&killed)], &[IDENTITY]);
+    assert!(ran.flat().contains("Provisioners were not run"), "{}", ran.said());
+    assert_eq!(read_json(&record_file(&killed))["object"]["status"], "ready");
+}
+
+#[test]
+fn only_the_original_plan_adopts_an_object_with_a_write_only_argument() {
+    let killed = killed("password = \"planted\"", &[IDENTITY]);
+    let stored = &read_json(&record_file(&killed))["claim"]["import_identity"]["$create"];
+    assert_eq!(stored["values"]["write_only"], json!(["password"]));
+    assert_doubted(&killed, TAKE_OVER, &[IDENTITY], "only the original plan");
+    assert!(killed.run_with(RESUME, &[IDENTITY]).status.success());
+}
+
+#[test]
+fn an_argument_that_cannot_be_read_keeps_its_configured_value() {
+    let environment = [IDENTITY, ("TEST_PROVIDER_CANNOT_READ_KIND", "1")];
+    let killed = killed("kind = \"large\"", &environment);
+    let (resumed, taken_over, adopted) = (killed.copy(), killed.copy(), killed);
+    resumed.run_with(RESUME, &environment);
+    taken_over.run_with(TAKE_OVER, &environment);
+    adopted.run_with(RESUME, &[IDENTITY, environment[1], (FAST_THINGS.0, "40m")]);
+    let ran = adopted.run_with(&["adopt", "test_thing.a", &id(&adopted)], &environment);
+    assert!(ran.flat().contains("recorded as configured: kind"), "{}", ran.said());
+    for estate in [resumed, taken_over, adopted] {
+        let planned = estate.run_with(&["plan", "-detailed-exitcode"], &environment);
+        assert!(planned.status.success(), "{}", planned.said());
+        assert_eq!(estate.started("create"), 1);
+    }
+}
+
+#[test]
+fn a_create_that_fails_is_in_doubt_only_if_its_key_is_taken() {
+    let refused = Estate::new(&thing("fail_on = \"create\""));
+    refused.run_with(TAKE_OVER, &[IDENTITY]).assert_failed(&["refuses to create"]);
+    assert!(refused.in_doubt().is_empty() && refused.in_flight().is_empty());
+
+    let lost = Estate::new(&thing("fail_on = \"response\""));
+    let ran = lost.run_with(TAKE_OVER, &[IDENTITY]);
+    ran.assert_failed(&["response was lost", "the create reported an error", &id(&lost)]);
+    assert!(lost.recorded().is_empty() && lost.in_doubt().len() == 1);
+}
+
+#[test]
+fn the_doubt_of_an_object_without_a_key_lists_similar_objects() {
+    let environment = [("TEST_PROVIDER_LISTS_EVERYTHING", "1")];
+    let estate = Estate::new(&thing("").replace("new", "other"));
+    assert!(estate.run_with(TAKE_OVER, &environment).status.success());
+    estate.succeed(&["state", "rm", "test_thing.a"]);
+    estate.configure(&thing(TAGS));
+    estate.run_with(&["plan", "-out=plan.bin"], &environment);
+    let killed = die_after_a_create(&estate, &environment);
+    assert_doubted(&killed, TAKE_OVER, &environment, "only its values resemble");
+    let ran = killed.run_with(RESUME, &environment);
+    ran.assert_failed(&[&id(&killed)]);
+    assert!(!ran.flat().contains(killed.thing("other")["id"].as_str().unwrap()), "{}", ran.said());
+}
+
+/// A copy of `killed` with the claim and the object of a record that release bdb9b435 wrote for the same configuration.
+fn as_released(killed: &Estate, fixture: &str) -> Estate {
+    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/claims-bdb9b435");
+    let (estate, mut released) = (killed.copy(), read_json(&fixtures.join(fixture)));
+    if let Some(object) = released.get_mut("object") {
+        object["values"]["id"] = json!(id(&estate));
+    }
+    edit_record(&estate, |record| {
+        for own in ["transaction", "attempt", "started"] {
+            released["claim"][own] = record["claim"][own].clone();
+        }
+        *record = released;
+    });
+    estate
+}
+
+#[test]
+fn claims_of_the_last_release_fall_under_the_same_rule() {
+    let killed = killed(TAGS, &[IDENTITY]);
+    let applying = as_released(&killed, "applying.json");
+    assert_doubted(&applying, TAKE_OVER, &[IDENTITY], "does not have the planned values");
+    assert!(applying.run_with(RESUME, &[IDENTITY]).status.success());
+    for fixture in ["unfinished.json", "updating.json"] {
+        for apply in [RESUME, TAKE_OVER] {
+            let tainted = as_released(&killed, fixture);
+            assert_doubted(&tainted, apply, &[IDENTITY], "an earlier release");
+        }
+    }
+}
