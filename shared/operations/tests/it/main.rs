@@ -5,6 +5,7 @@
 mod handlers;
 mod key_file;
 mod large_results;
+mod pausing;
 mod project;
 mod requests;
 mod usual_requests;

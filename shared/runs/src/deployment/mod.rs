@@ -2,7 +2,7 @@
 //!
 //! They are the account's, not a repository's: whoever may push a commit must not be able to say who approves it. So
 //! functions take the stores, the key and the policies from here and from their own environment, and from the
-//! `plumb.toml` of a commit only where its estates are.
+//! `plumb.toml` of a commit only the directories, dependencies, refresh mode and dialect of its estates.
 
 mod chat;
 mod drift;

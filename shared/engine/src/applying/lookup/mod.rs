@@ -155,9 +155,12 @@ impl Settling<'_> {
         if replaced.as_ref() == Some(locator) {
             return false;
         }
-        // Some providers report a missing object by failing the import.
-        let Ok(Some(imported)) = self.import_by(locator).await else { return true };
-        matches!(self.is_readable(&imported).await, Ok(false))
+        match self.import_by(locator).await {
+            Ok(Some(imported)) => matches!(self.is_readable(&imported).await, Ok(false)),
+            // Some providers report a missing object by failing the import.
+            Ok(None) | Err(CallFailure::Refused(_)) => true,
+            Err(_) => false,
+        }
     }
 
     async fn locator_by(&self, method: Method, new: &NewObject<'_>) -> Option<Locator> {

@@ -48,7 +48,7 @@ fn a_call_that_cannot_finish_is_not_started_and_the_plan_stays_usable() {
         "test_thing.one may take 40m to create (set in [durations])",
         "-deadline=42m",
     ]);
-    assert_eq!(estate.recorded(), ["terraform_data.quick".to_owned()].into());
+    assert!(!estate.path().join(".plumb/records/default/r").exists(), "a record was written");
     assert!(estate.names().is_empty());
     let ran = estate.run_with(&["apply", "-deadline=42m", "plan.bin"], &[SLOW_THINGS]);
     assert!(ran.status.success(), "{}", ran.said());

@@ -299,7 +299,7 @@ resource "test_thing" "late" {
 }
 
 #[test]
-fn an_interrupted_replacement_goes_on_from_its_middle() {
+fn a_replacement_that_overruns_its_estimate_goes_on_from_its_middle() {
     let configuration = |kind: &str, slow: &str| {
         format!(
             r#"
@@ -320,11 +320,12 @@ resource "test_thing" "create_first" {{
 "#
         )
     };
-    let estate = Estate::new(&configuration("old", PAST_THE_FIRST_THIRD));
+    // No call starts in the second half of such a short deadline, not even that of a replacement that has begun.
+    let estate = Estate::new(&configuration("old", "4100"));
     estate.succeed(&["apply", "-auto-approve"]);
-    estate.configure(&configuration("new", PAST_THE_FIRST_THIRD));
+    estate.configure(&configuration("new", "4100"));
     estate.succeed(&["plan", "-out=plan.bin"]);
-    let slices = in_slices_of(LONG_SLICE, &estate, &[]);
+    let slices = in_slices_of("-deadline=8s", &estate, &[]);
     assert!(slices.len() > 1);
     assert_eq!(slices.last().unwrap().status.code(), Some(0), "{}", slices.last().unwrap().said());
     assert_eq!(estate.names(), ["create_first", "delete_first"]);

@@ -1,0 +1,202 @@
+//! An apply that pauses has the same result as one that runs through.
+
+mod cloud;
+mod property;
+
+use crate::usual_requests::{to_apply, to_plan};
+use cloud::{Cloud, World};
+use engine::environment::clock::Clock;
+use engine::environment::random::Random;
+use engine::estate::{Estate, TransactionConfig};
+use engine::record::key::EstateName;
+use engine::saved_plan::HmacKey;
+use engine::{Deadline, Environment, Stop};
+use language::files::Memory;
+use operations::OperationContext;
+use operations::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply, apply_timed};
+use operations::source::{self, Modules};
+use records::{MemoryStore, RecordStore};
+use std::collections::BTreeMap;
+use std::sync::{Arc, MutexGuard};
+use std::time::Duration;
+use test_environment::{Counter, SetClock};
+
+/// The length of an invocation, and a call that ends after the third of it in which new work starts.
+const INVOCATION: i64 = 900;
+const PAST_THE_FIRST_THIRD: i64 = 310;
+
+struct Scene {
+    context: OperationContext,
+    store: Arc<MemoryStore>,
+    cloud: Cloud,
+    key: HmacKey,
+    /// The estimate of every call, in seconds.
+    estimate: u64,
+    handover: Duration,
+}
+
+impl Scene {
+    fn new(parallelism: usize) -> Scene {
+        let (store, clock) = (Arc::new(MemoryStore::new()), Arc::new(SetClock::at(1_000_000)));
+        let random: Arc<dyn Random> = Arc::new(Counter::default());
+        let name = EstateName::new("default").unwrap();
+        let cloud = Cloud { world: Arc::default(), clock: clock.clone() };
+        let context = OperationContext {
+            estate: Estate::open(store.clone(), "", name, clock.clone(), random.clone()).unwrap(),
+            contract: None,
+            environment: Environment {
+                files: Arc::new(Memory::default()),
+                working_directory: "/".into(),
+                home_directory: None,
+                clock,
+                random,
+                providers: Arc::new(cloud.clone()),
+                hooks: Vec::new(),
+                parallelism,
+                workspace: "default".into(),
+            },
+            stop: Stop::new(),
+            terms: TransactionConfig::default(),
+            locked: BTreeMap::new(),
+        };
+        let key = HmacKey::new([7; 32]);
+        Scene { context, store, cloud, key, estimate: 1, handover: Duration::ZERO }
+    }
+
+    fn world(&self) -> MutexGuard<'_, World> {
+        self.cloud.world.lock().unwrap()
+    }
+
+    async fn plan(&mut self, configuration: &str) -> Vec<u8> {
+        let files = Arc::new([("main.tf", configuration)].into_iter().collect::<Memory>());
+        let (source, diagnostics) = source::from_directory(&*files, Modules::All);
+        assert!(diagnostics.is_empty(), "{diagnostics:?}\n{configuration}");
+        self.context.environment.files = files;
+        let planned = operations::plan::plan(&self.context, to_plan(source)).await.unwrap();
+        assert!(!planned.diagnostics.has_errors(), "{:?}\n{configuration}", planned.diagnostics);
+        planned.saved.encode(&self.key).await.unwrap().bytes.to_vec()
+    }
+
+    /// One invocation, on a new machine, whose first call takes so many seconds.
+    async fn invoke(&self, plan: &[u8], first_call: i64) -> ApplyOutcome {
+        self.world().disk.clear();
+        self.world().next_call = first_call;
+        let started = self.cloud.clock.now();
+        let end = started + jiff::SignedDuration::from_secs(INVOCATION);
+        let plan = PlanToApply::Saved { bytes: plan, verifier: &self.key };
+        let request = ApplyRequest { deadline: Some(Deadline::at(end)), ..to_apply(plan, "run") };
+        let estimate = Duration::from_secs(self.estimate);
+        let settings = ["cloud_thing", "local_file"].map(|ty| (ty.to_owned(), estimate));
+        let settings = settings.into_iter().collect();
+        let timing = CallTiming { started, settings, handover: self.handover };
+        Box::pin(apply_timed(&self.context, request, timing)).await.unwrap()
+    }
+
+    async fn apply(&mut self, configuration: &str) {
+        let plan = self.plan(configuration).await;
+        let outcome = self.invoke(&plan, 1).await;
+        assert!(!outcome.is_to_be_continued() && errors(&outcome).is_empty(), "{outcome:?}");
+    }
+}
+
+fn errors(outcome: &ApplyOutcome) -> String {
+    let errors = outcome.diagnostics.iter().filter(|it| it.is_error());
+    let rejects = outcome.verdicts.iter().filter(|it| it.is_reject()).map(|it| it.message.clone());
+    errors.map(|it| format!("{}: {}", it.summary, it.detail)).chain(rejects).collect()
+}
+
+/// `count` things, each of which waits for the one before.
+fn chain(count: usize, arguments: &str) -> String {
+    let thing = |n: usize| {
+        let after = n.checked_sub(1).map(|it| format!("parent = cloud_thing.t{it}.id"));
+        let after = after.unwrap_or_default();
+        format!("resource \"cloud_thing\" \"t{n}\" {{\nname = \"t{n}\"\n{after}\n{arguments}\n}}\n")
+    };
+    (0..count).map(thing).collect()
+}
+
+fn sharing_a_password(count: usize) -> String {
+    "ephemeral \"cloud_password\" \"p\" { name = \"p\" }\n".to_owned()
+        + &chain(count, "password = ephemeral.cloud_password.p.id")
+}
+
+#[tokio::test]
+async fn nothing_is_written_for_a_plan_that_does_not_fit() {
+    let long_runner = Duration::from_secs(60);
+    for (configuration, estimate, handover, named) in [
+        (chain(1, ""), 1000, Duration::ZERO, "cloud_thing.t0 may take 16m40s"),
+        (sharing_a_password(4), 300, Duration::ZERO, "ephemeral.cloud_password.p"),
+        (chain(4, ""), 300, long_runner, "as a whole may take 20m"),
+    ] {
+        let mut scene = Scene { estimate, handover, ..Scene::new(10) };
+        let plan = scene.plan(&configuration).await;
+        let before = scene.store.list("").await.unwrap();
+        let outcome = scene.invoke(&plan, 1).await;
+        assert!(outcome.long_calls[0].to_string().contains(named), "{}", outcome.long_calls[0]);
+        assert_eq!((scene.store.list("").await.unwrap(), 0), (before, scene.world().calls));
+    }
+}
+
+#[tokio::test]
+async fn without_a_long_runner_many_short_calls_pause() {
+    let mut scene = Scene { estimate: 300, ..Scene::new(10) };
+    let plan = scene.plan(&chain(4, "")).await;
+    let paused = scene.invoke(&plan, PAST_THE_FIRST_THIRD).await;
+    assert!(paused.is_to_be_continued() && paused.long_calls.is_empty());
+    assert_eq!(errors(&scene.invoke(&plan, 1).await), "");
+    assert_eq!(scene.world().things.len(), 4);
+}
+
+#[tokio::test]
+async fn a_hand_over_waits_for_the_group_that_has_started() {
+    let mut scene = Scene::new(10);
+    let last =
+        "resource \"cloud_thing\" \"last\" {\nname = \"last\"\nparent = cloud_thing.t2.id\n}";
+    let plan = scene.plan(&(sharing_a_password(3) + last)).await;
+    let stop = scene.context.stop.clone();
+    scene.world().meanwhile = Some(Box::new(move || stop.hand_over()));
+    assert!(scene.invoke(&plan, 1).await.is_to_be_continued());
+    assert_eq!(scene.world().things.len(), 3);
+}
+
+#[tokio::test]
+async fn users_of_an_ephemeral_value_that_were_separated_fail_and_are_named() {
+    let mut scene = Scene::new(10);
+    let plan = scene.plan(&sharing_a_password(2)).await;
+    assert!(scene.invoke(&plan, INVOCATION - 30).await.is_to_be_continued());
+    scene.context.stop = Stop::new();
+    let errors = errors(&scene.invoke(&plan, 1).await);
+    let (received, refused) = errors.split_once("were not made").unwrap();
+    assert!(received.contains("cloud_thing.t0") && refused.contains("cloud_thing.t1"), "{errors}");
+    assert_eq!(scene.world().things.len(), 1);
+}
+
+#[tokio::test]
+async fn a_file_that_is_gone_after_an_overrun_stops_what_may_read_it() {
+    let mut scene = Scene::new(10);
+    let file = "resource \"local_file\" \"f\" { name = \"f\" }\n";
+    let plan = scene.plan(&(chain(1, "depends_on = [local_file.f]") + file)).await;
+    assert!(scene.invoke(&plan, INVOCATION - 30).await.is_to_be_continued());
+    scene.context.stop = Stop::new();
+    let errors = errors(&scene.invoke(&plan, 1).await);
+    assert!(errors.contains("the file of local_file.f"), "{errors}");
+    assert!(scene.world().things.is_empty());
+}
+
+#[tokio::test]
+async fn a_run_that_has_committed_reports_the_same_result_again() {
+    for (arguments, succeeds) in [("", true), ("file = \"missing\"", false)] {
+        let mut scene = Scene::new(10);
+        let plan = scene.plan(&chain(2, arguments)).await;
+        let first = scene.invoke(&plan, 1).await;
+        let calls = scene.world().calls;
+        // The plan has expired by now.
+        scene.cloud.clock.advance(engine::saved_plan::DEFAULT_EXPIRY);
+        let again = scene.invoke(&plan, 1).await;
+        assert_eq!(errors(&again).is_empty(), succeeds, "{}", errors(&again));
+        assert_eq!(errors(&again).contains("cloud_thing.t0"), !succeeds);
+        assert_eq!(again.applied.unwrap().summary, first.applied.unwrap().summary);
+        assert_eq!(again.progress.members.len(), 2);
+        assert_eq!(scene.world().calls, calls);
+    }
+}

@@ -1,0 +1,140 @@
+//! Random changes, applied once straight through and once with a pause wherever one is allowed.
+
+use super::{PAST_THE_FIRST_THIRD, Scene, errors};
+use std::collections::BTreeMap;
+use std::fmt::Write;
+
+const SEEDS: u64 = 40;
+const THINGS: usize = 7;
+
+/// A generated value is written as `<name=value>`, so that two applies can be compared.
+const SHARED: &str = r#"
+ephemeral "cloud_password" "p0" { name = "p0" }
+ephemeral "cloud_password" "p1" { name = "p1" }
+locals {
+  password0 = ephemeral.cloud_password.p0.id
+  password1 = "${ephemeral.cloud_password.p1.id}!"
+  stamp0    = "<time=${timestamp()}>"
+  stamp1    = "<uuid=${uuid()}>"
+  stamp2    = "${local.stamp0} <other=${uuid()}>"
+}
+output "stamp" { value = local.stamp2 }
+"#;
+
+struct Dice(u64);
+
+impl Dice {
+    fn below(&mut self, bound: usize) -> usize {
+        self.0 =
+            self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        (self.0 >> 33) as usize % bound
+    }
+}
+
+/// A configuration, and its next version, which creates, updates, replaces and deletes things.
+fn versions(dice: &mut Dice) -> [String; 2] {
+    let mut versions = [String::new(), SHARED.to_owned()];
+    let (mut present, mut has_file) = ([Vec::new(), Vec::new()], false);
+    for n in 0..THINGS {
+        let fate = ["create", "create", "update", "update", "replace", "delete"][dice.below(6)];
+        let (has_parent, parent) = (dice.below(3) != 0, dice.below(THINGS));
+        let mut added = String::new();
+        match dice.below(6) {
+            which @ (0 | 1) => writeln!(added, "password = local.password{which}").unwrap(),
+            2 if dice.below(2) == 0 => {
+                has_file = true;
+                added.push_str("file = local_file.f.id\n");
+            }
+            _ => {}
+        }
+        writeln!(added, "stamp = local.stamp{}", dice.below(3)).unwrap();
+        if fate == "replace" {
+            let first = dice.below(2) == 0;
+            writeln!(added, "kind = 2\nlifecycle {{ create_before_destroy = {first} }}").unwrap();
+        }
+        for (version, absent_if, arguments) in [(0, "create", ""), (1, "delete", &added)] {
+            if fate == absent_if {
+                continue;
+            }
+            let earlier = &present[version];
+            let parent = earlier.get(parent % earlier.len().max(1)).filter(|_| has_parent);
+            let parent = parent.map(|it| format!("parent = cloud_thing.t{it}.id"));
+            let (text, parent) = (&mut versions[version], parent.unwrap_or_default());
+            let body = format!("name = \"t{n}\"\nnote = {version}\n{parent}\n{arguments}");
+            writeln!(text, "resource \"cloud_thing\" \"t{n}\" {{\n{body}\n}}").unwrap();
+            present[version].push(n);
+        }
+    }
+    if has_file {
+        versions[1].push_str("resource \"local_file\" \"f\" { name = \"f\" }\n");
+    }
+    versions
+}
+
+/// The objects, records and outputs, with the values of each generated name numbered in order of appearance.
+async fn result(scene: &Scene) -> String {
+    let state = scene.context.estate.read().await.unwrap().state;
+    let mut text = format!("{:#?}\n", scene.world().things);
+    for (address, instance) in &state.instances {
+        let object = instance.current.as_ref().unwrap();
+        let (status, deposed) = (object.status, instance.deposed.len());
+        writeln!(text, "{address} {status:?} {deposed} {}", object.attributes).unwrap();
+    }
+    writeln!(text, "{}", state.outputs["stamp"].value.as_str().unwrap()).unwrap();
+    let text = text.replace("\\u003c", "<").replace("\\u003e", ">");
+    let mut seen = BTreeMap::<&str, Vec<&str>>::new();
+    let parts = text.split('<').map(|part| {
+        let Some((generated, rest)) = part.split_once('>') else { return part.to_owned() };
+        let (name, value) = generated.split_once('=').unwrap();
+        let values = seen.entry(name).or_default();
+        values.extend((!values.contains(&value)).then_some(value));
+        format!("{name}#{}{rest}", values.iter().position(|it| *it == value).unwrap())
+    });
+    parts.collect()
+}
+
+/// Whether no replacement is half done: each thing exists once, and its parent exists. `lasting` are in both versions.
+fn is_whole(scene: &Scene, lasting: &[String]) -> bool {
+    let things = &scene.world().things;
+    let count = |name: &String| things.values().filter(|it| it["name"] == *name).count();
+    let is_replaced = |id: &String| lasting.iter().any(|name| id.starts_with(&format!("{name}/")));
+    let mut parents = things.values().filter_map(|thing| thing.get("parent"));
+    lasting.iter().all(|name| count(name) == 1)
+        && parents.all(|id| things.contains_key(id) || !is_replaced(id))
+}
+
+#[tokio::test]
+async fn an_apply_that_pauses_wherever_it_may_equals_one_that_runs_through() {
+    let mut pauses = 0;
+    for seed in 0..SEEDS {
+        let mut dice = Dice(seed);
+        let [old, new] = versions(&mut dice);
+        let in_both =
+            |name: &String| [&old, &new].iter().all(|it| it.contains(&format!("\"{name}\"")));
+        let lasting: Vec<_> = (0..THINGS).map(|n| format!("t{n}")).filter(in_both).collect();
+        let parallelism = [1, 2, 10][dice.below(3)];
+        let (mut straight, mut paused) = (Scene::new(parallelism), Scene::new(parallelism));
+        straight.apply(&old).await;
+        straight.apply(&new).await;
+
+        paused.apply(&old).await;
+        let plan = paused.plan(&new).await;
+        loop {
+            let calls = paused.world().calls;
+            let outcome = paused.invoke(&plan, PAST_THE_FIRST_THIRD).await;
+            assert_eq!(errors(&outcome), "", "seed {seed}\n{old}\n{new}");
+            assert!(
+                is_whole(&paused, &lasting),
+                "seed {seed}: {:#?}\n{new}",
+                paused.world().things
+            );
+            if !outcome.is_to_be_continued() {
+                break;
+            }
+            assert!(paused.world().calls > calls, "seed {seed}: no progress\n{old}\n{new}");
+            pauses += 1;
+        }
+        assert_eq!(result(&paused).await, result(&straight).await, "seed {seed}\n{old}\n{new}");
+    }
+    assert!(pauses > SEEDS, "only {pauses} pauses");
+}
