@@ -193,6 +193,9 @@ impl Target {
             plan.creates() && (claim.token.is_some() || !settling.is_repeatable(claim))
         });
         let Some(claim) = claim else { return self.restore(plan.creates()).await };
+        if self.walk.keys.fail(&self.address.resource.ty, &claim) {
+            return self.restore(true).await;
+        }
         match self.walk.answer(settling.look_up(&claim)).await {
             Some(Lookup::Absent | Lookup::NoKey | Lookup::Refused(_)) => self.restore(true).await,
             // The token proves whose object it is, so the recovery pass may adopt it.

@@ -63,7 +63,7 @@ use check_results::Unchecked;
 use drift::NextToDeletes;
 use instance_records::{InstanceRecords, put, stored};
 use language::diagnostics::{Diagnostic, Diagnostics};
-use lookup::Facts;
+use lookup::{Facts, SharedKeys};
 use lost_inputs::LostInputs;
 use members::{Members, Part, Place};
 use pausing::Pausing;
@@ -170,6 +170,8 @@ pub(crate) enum Pass {
 pub(crate) struct Invocation {
     pub(crate) schedule: Arc<CallSchedule>,
     pub(crate) impure: Option<Arc<StoredImpureValues>>,
+    /// Whether the invocation before it finished nothing.
+    pub(crate) is_stalled: bool,
 }
 
 /// One apply.
@@ -206,6 +208,7 @@ pub(crate) struct ApplyWalk {
     impure: Option<Arc<StoredImpureValues>>,
     pass: Pass,
     facts: Facts,
+    keys: SharedKeys,
     /// Whether a provider died during a create whose object can be looked up.
     needs_recovery: AtomicBool,
     settle_not_before: BTreeMap<u32, i64>,
@@ -326,7 +329,7 @@ pub(crate) async fn apply(
     plan: Arc<Plan>,
     recorder: Arc<dyn Recorder>,
     options: ApplyOptions,
-    Invocation { schedule, impure }: Invocation,
+    Invocation { schedule, impure, is_stalled }: Invocation,
     pass: Pass,
     inputs: ProviderInputs,
 ) -> (Option<Applied>, Diagnostics) {
@@ -374,7 +377,8 @@ pub(crate) async fn apply(
         let remaining =
             remaining::remaining(&graph, &planned, &members, &records, &*recorder).await;
         if schedule.has_deadline() {
-            pausing = Some(Pausing::new(&context, &plan, &graph, &remaining, schedule.clone()));
+            let new = Pausing::new(&context, &plan, &graph, &remaining, schedule.clone());
+            pausing = Some(if is_stalled { new.without_waiting() } else { new });
         }
         if members.resumed().is_some() {
             lost = LostInputs::new(&context.configuration, &graph, &remaining);
@@ -419,6 +423,7 @@ pub(crate) async fn apply(
         impure,
         pass,
         facts: Facts::default(),
+        keys: SharedKeys::default(),
         needs_recovery: AtomicBool::new(false),
         settle_not_before: options.settle_not_before,
         in_doubt: options.in_doubt,

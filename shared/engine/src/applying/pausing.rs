@@ -67,6 +67,14 @@ impl Pausing {
         Pausing { schedule, stop, groups, vertices, slowest, state }
     }
 
+    /// Lets groups start without time for their prerequisites. Use this after an invocation that finished nothing: those have
+    /// then failed before their calls, which no record shows, and waiting for them would never end.
+    pub(super) fn without_waiting(mut self) -> Pausing {
+        let estimates = self.groups.groups.iter_mut().filter_map(|group| group.estimate.as_mut());
+        estimates.for_each(|estimate| estimate.with_prerequisites = None);
+        self
+    }
+
     /// Whether a call of a vertex may start now. A data source's read has no `call`: it is held back only with its group.
     pub(super) fn admit(
         &self,

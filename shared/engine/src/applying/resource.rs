@@ -3,8 +3,9 @@
 use super::ApplyWalk;
 use super::check_results::check_unchanged;
 use super::commit::schema;
-use crate::evaluation::{Expansion, RepetitionData, evaluate_expansion, evaluating};
+use crate::evaluation::{Expansion, RepetitionData, Site, evaluate_expansion, evaluating};
 use crate::graph::Walked;
+use crate::graph::vertex::Vertex;
 use crate::plan::changes::Action;
 use crate::planning::leading_instance;
 use std::sync::Arc;
@@ -25,8 +26,9 @@ pub(crate) async fn expand(walk: Arc<ApplyWalk>, resource: ConfigResource) -> Wa
                 evaluating(move || {
                     let block = walk.context.configuration.resource(&resource)?;
                     let data = RepetitionData::default();
+                    let vertex = Vertex::Expansion(resource.clone());
                     walk.context
-                        .evaluate(&module, &data, None, |e| {
+                        .evaluate_at(Site::Expansion(&module, &vertex), &module, &data, |e| {
                             evaluate_expansion(e, &block.repetition, false)
                         })
                         .flatten()

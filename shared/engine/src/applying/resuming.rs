@@ -123,7 +123,10 @@ impl Target {
         };
         let planned = planned.map(|planned| PlannedObject::new(config, &planned));
         let create = UnansweredCreate { claim, estimate, planned: planned.as_ref() };
-        match self.settling(change).settle_create(&create).await {
+        // Another plan may have recorded an object of this name in the meantime.
+        let records = walk.recorder.records_now().await.map_err(|_| walk.leave()).ok()?.state;
+        let settling = Settling { prior: &records, ..self.settling(change) };
+        match settling.settle_create(&create).await {
             Decision::Adopt(object) => return Some(self.adopted(config, *object)),
             Decision::Finish(finishing) => {
                 let object = self.finish(change, &create, &finishing, call).await?;

@@ -9,7 +9,7 @@ use crate::evaluation::EvalContext;
 use crate::evaluation::provider_instances::matches_block;
 use crate::object::codec::{encode, mark_by_schema, resource_schema};
 use crate::object::{DeposedKey, Object, StoredObject};
-use crate::plan::Plan;
+use crate::plan::{Plan, PlanMode};
 use crate::planning::with_providers;
 use crate::provider::meta::running_for;
 use crate::record::body::{Claim, ClaimedAction, ClaimedObject, CreateIntent, SharedAddresses};
@@ -102,7 +102,7 @@ impl Takeover<'_> {
         }
     }
 
-    async fn settle_create(&self, settling: &Settling<'_>) -> Settlement {
+    async fn settle_create(&self, settling: &Settling<'_>, mode: PlanMode) -> Settlement {
         let InFlight { claim, recorded, .. } = self.in_flight;
         let values = CreateIntent::of(claim).values;
         let planned = values.and_then(|values| PlannedObject::load(settling.schema, &values));
@@ -115,7 +115,10 @@ impl Takeover<'_> {
             Decision::Finish(finishing) => finishing,
         };
         let candidate = |objection: Objection| objection.against(finishing.id.clone());
-        let Some(reservation) = self.reservation else {
+        // Nothing was checked before the create of a setting, so what exists may be somebody else's.
+        let was_free = claim.token.is_some() || !settling.is_repeatable(claim);
+        let may_update = was_free && mode != PlanMode::RefreshOnly;
+        let Some(reservation) = self.reservation.filter(|_| may_update) else {
             return Settlement::doubt(vec![candidate(Objection::NeedsUpdate)]);
         };
         let (context, needs) = (settling.context, self.estimate.duration);
@@ -237,10 +240,11 @@ pub(crate) async fn settle(
             false => Settled::InDoubt.into(),
         };
     };
-    let (provider, configured, prior) = (&*provider, provider_address, &*plan.prior);
+    let (provider, configured) = (&*provider, provider_address);
+    let prior = takeover.reservation.map_or(&*plan.prior, Reservation::records);
     let settling = Settling { context, provider, schema, configured, address, prior };
     match claim.action {
-        ClaimedAction::Create => takeover.settle_create(&settling).await,
+        ClaimedAction::Create => takeover.settle_create(&settling, plan.mode).await,
         _ => takeover.settle_change(&settling).await.into(),
     }
 }

@@ -17,12 +17,14 @@ use crate::planning::ignored_paths;
 use crate::provider::diagnostics::{CallFailure, accepted, in_body};
 use crate::provider::meta::running_at;
 use language::diagnostics::Diagnostic;
+use language::evaluate::Evaluation;
 use language::module::{ModuleNode, ResourceBlock};
 use language::source::Span;
 use language::syntax::ast::Body;
 use providers::{Provider, ProviderDiagnostic, TypedSchema};
 use std::sync::Arc;
 use values::address::ResourceInstance;
+use values::schema::{Attribute, AttributeType, Block};
 use values::{Path, Value};
 
 const NOT_MADE: &str = "It refers to something that this plan did not create, so the provider was not called. Plan \
@@ -144,9 +146,14 @@ impl Target {
                 return None;
             }
             let schema = &this.schema.block;
-            let site = Site::Arguments(&this.address);
-            let config =
-                context.evaluate_at(site, module, &this.data, |e| e.body(&block.config, schema))?;
+            let body = |e: &mut Evaluation<'_>| e.body(&block.config, schema);
+            // A write-only value must not be derivable from the stored seed.
+            let config = match has_write_only(schema) {
+                true => context.evaluate(module, &this.data, None, body),
+                false => {
+                    context.evaluate_at(Site::Arguments(&this.address), module, &this.data, body)
+                }
+            }?;
             if !config.is_wholly_known() {
                 this.fail("Configuration contains unknown value", NOT_MADE.into());
                 return None;
@@ -315,4 +322,13 @@ impl Target {
         };
         !self.walk.has_drifted(&self.address, intent, &self.schema, planned, actual.as_ref())
     }
+}
+
+fn has_write_only(block: &Block) -> bool {
+    fn is_or_has(attribute: &Attribute) -> bool {
+        attribute.write_only
+            || matches!(&attribute.ty, AttributeType::Nested(it) if it.attributes.values().any(is_or_has))
+    }
+    block.attributes.values().any(is_or_has)
+        || block.blocks.values().any(|nested| has_write_only(&nested.block))
 }

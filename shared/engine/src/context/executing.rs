@@ -21,7 +21,8 @@ impl Context {
         schedule: &Arc<CallSchedule>,
     ) -> (Applied, Diagnostics) {
         let impure = Some(Arc::new(executing.impure_values().await));
-        let invocation = Invocation { schedule: schedule.clone(), impure };
+        let is_stalled = executing.attempts_without_progress().await > 0;
+        let invocation = Invocation { schedule: schedule.clone(), impure, is_stalled };
         let run = |options, pass| {
             let (recorder, invocation) = (executing.recorder(), invocation.clone());
             self.apply_pass(configuration, plan.clone(), recorder, options, invocation, pass)

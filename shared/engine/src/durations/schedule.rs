@@ -39,6 +39,8 @@ pub struct CallSchedule {
 struct State {
     /// From when the invocation's time is counted.
     origin: Option<Timestamp>,
+    /// When the first change was ready, which is after validation.
+    walk_started: Option<Timestamp>,
     /// Whether work is left that another invocation of the same length can do.
     postponed: bool,
     declined: Vec<(LongCall, Admission)>,
@@ -51,6 +53,8 @@ struct Time {
     call: Window,
     /// For a group, whose last call must still be able to start.
     group: Window,
+    /// For a group and its prerequisites, which run from the start of the walk.
+    walk: Duration,
     is_early: bool,
 }
 
@@ -103,7 +107,9 @@ impl CallSchedule {
     /// Notes that a change is ready to be made.
     pub(crate) fn ready(&self, now: Timestamp) {
         if self.deadline.is_some() {
-            self.state().origin.get_or_insert(now);
+            let mut state = self.state();
+            state.origin.get_or_insert(now);
+            state.walk_started.get_or_insert(now);
         }
     }
 
@@ -153,7 +159,7 @@ impl CallSchedule {
             Admission::TooLong
         } else if time.is_early
             && group.duration(backlog).max(reserved) <= time.group.left
-            && group.with_prerequisites.is_none_or(|end| end <= time.group.total)
+            && group.with_prerequisites.is_none_or(|end| end <= time.walk)
         {
             return Admission::Now;
         } else {
@@ -179,10 +185,12 @@ impl CallSchedule {
     fn time(&self, now: Timestamp) -> Option<Time> {
         let deadline = self.deadline?;
         let origin = *self.state().origin.get_or_insert(now);
+        let walk_started = *self.state().walk_started.get_or_insert(now);
         let until = |end| Window { total: between(origin, end), left: between(now, end) };
         Some(Time {
             call: until(deadline.calls_end()),
             group: until(deadline.starts_end()),
+            walk: between(walk_started, deadline.starts_end()),
             is_early: between(origin, now) <= between(origin, deadline.end) / 3,
         })
     }

@@ -221,7 +221,8 @@ impl EvalContext {
         repetition: &Repetition,
     ) -> Option<Expansion> {
         let validating = self.operation == Operation::Validate;
-        let (expansion, reads) = self.evaluate(module, &RepetitionData::default(), None, |e| {
+        let (site, data) = (Site::Expansion(module, &vertex), RepetitionData::default());
+        let (expansion, reads) = self.evaluate_at(site, module, &data, |e| {
             evaluate_expansion_in_parts(e, repetition, validating || self.deferrals.are_allowed())
         })?;
         self.keep_reads(reader, reads);

@@ -6,6 +6,7 @@
 
 use crate::environment::Environment;
 use crate::environment::random::Random;
+use crate::graph::vertex::Vertex;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -54,6 +55,8 @@ pub(crate) enum Site<'a> {
     Local(&'a ModuleInstance, &'a str),
     Output(&'a ModuleInstance, &'a str),
     Provider(&'a ProviderConfigAddress),
+    /// The `count` or `for_each` of a block.
+    Expansion(&'a ModuleInstance, &'a Vertex),
     /// The arguments of a resource.
     Arguments(&'a ResourceInstance),
 }
@@ -67,6 +70,7 @@ impl Site<'_> {
             Site::Local(module, name) => Some(format!("{}/local.{name}", module.path())),
             Site::Output(module, name) => Some(format!("{}/output.{name}", module.path())),
             Site::Provider(address) => Some(address.without_key().to_string()),
+            Site::Expansion(_, block) => Some(block.to_string()),
             Site::Arguments(_) => None,
         }
     }
@@ -79,6 +83,7 @@ impl fmt::Display for Site<'_> {
             Site::Local(module, name) => write!(f, "{module}/local.{name}"),
             Site::Output(module, name) => write!(f, "{module}/output.{name}"),
             Site::Provider(address) => write!(f, "{address}"),
+            Site::Expansion(module, block) => write!(f, "{module}/{block}"),
             Site::Arguments(address) => write!(f, "{address}"),
         }
     }

@@ -8,6 +8,7 @@ use super::{Transaction, TransactionError};
 use crate::environment::identifiers::WriteId;
 use crate::estate::{Swapped, swap_instance};
 use crate::record::body::{Candidate, Claim, DoubtDetails, InstanceBody, decode, encode};
+use crate::state::State;
 use async_trait::async_trait;
 use records::{Key, Version};
 use std::sync::OnceLock;
@@ -19,6 +20,7 @@ pub(super) struct RecordReservation<'a> {
     key: &'a Key,
     claim: &'a Claim,
     read: &'a Version,
+    records: &'a State,
     written: OnceLock<Result<Option<Version>, TransactionError>>,
 }
 
@@ -35,8 +37,9 @@ impl<'a> RecordReservation<'a> {
         key: &'a Key,
         claim: &'a Claim,
         read: &'a Version,
+        records: &'a State,
     ) -> RecordReservation<'a> {
-        RecordReservation { transaction, key, claim, read, written: OnceLock::new() }
+        RecordReservation { transaction, key, claim, read, records, written: OnceLock::new() }
     }
 
     /// `None` if the settler did not ask for a reservation.
@@ -72,6 +75,10 @@ impl<'a> RecordReservation<'a> {
 
 #[async_trait]
 impl Reservation for RecordReservation<'_> {
+    fn records(&self) -> &State {
+        self.records
+    }
+
     async fn reserve(&self, candidate: Candidate, needs: Duration) -> bool {
         let Transaction { estate, lease, terms, .. } = self.transaction;
         if lease.may_begin().is_err() {

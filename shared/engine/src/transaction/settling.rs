@@ -1,7 +1,7 @@
 //! What became of the provider calls that a dead transaction had in flight.
 
 use crate::record::body::{Candidate, Claim};
-use crate::state::InstanceState;
+use crate::state::{InstanceState, State};
 use async_trait::async_trait;
 use std::time::Duration;
 use values::address::ResourceInstance;
@@ -57,6 +57,9 @@ pub trait Reservation: Send + Sync {
     /// Returns whether an update that takes at most `needs` may be sent now. Until its result is recorded, the create is in doubt
     /// with this candidate.
     async fn reserve(&self, candidate: Candidate, needs: Duration) -> bool;
+
+    /// All records as the takeover read them, which is later than the taker's plan did.
+    fn records(&self) -> &State;
 }
 
 /// Finds out from providers what became of calls in flight.

@@ -278,7 +278,8 @@ impl Transaction {
                 recorded: recorded.map(|s| (**s).clone()).unwrap_or_default(),
                 quiet: dead.quiet_from.get(&claim.attempt).copied().unwrap_or_default(),
             };
-            let reservation = RecordReservation::new(self, &key, claim, &facts.version);
+            let reservation =
+                RecordReservation::new(self, &key, claim, &facts.version, &reading.state);
             let settlement = self.outcome(&in_flight, settler, &reservation).await;
             match (reservation.result()?, &settlement.settled) {
                 (Some(Reserved::Lost), _) => return Ok(false),

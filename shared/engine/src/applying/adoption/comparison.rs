@@ -4,6 +4,7 @@
 //! blank value is none, because it may be work that the create had not done yet.
 
 use super::PlannedObject;
+use super::unreadable::Reread;
 use crate::applying::settling::Settling;
 use std::sync::Arc;
 use values::{Kind, Value};
@@ -45,6 +46,21 @@ pub(crate) fn contradicts(found: &Value, planned: &Value) -> bool {
         (Kind::String(found), Kind::String(planned)) => !is_same_document(found, planned),
         _ => true,
     }
+}
+
+/// The planned values whose absence makes a found object suspect, although it contradicts nothing: content that cannot be read,
+/// such as a public key, and the tags that hashicorp/aws sends with the create itself.
+pub(super) fn unconfirmed(reread: &Reread, found: &Value, create: &PlannedObject) -> Vec<Arc<str>> {
+    let is_content = |name: &&Arc<str>| {
+        let planned = create.planned.attribute(name);
+        planned.is_some_and(|planned| !matches!(planned.kind(), Kind::Bool(_) | Kind::Number(_)))
+    };
+    let unread = reread.unread.iter().map(|(name, _)| name).filter(is_content).cloned();
+    let has_tags = |object: &Value| {
+        let tags = object.attribute("tags_all").map(|tags| tags.unmark_deep());
+        tags.is_some_and(|tags| tags.is_known() && !is_blank(&tags))
+    };
+    unread.chain((has_tags(&create.planned) && !has_tags(found)).then(|| "tags".into())).collect()
 }
 
 fn is_same_document(first: &str, second: &str) -> bool {

@@ -29,7 +29,9 @@ impl CreationTime {
             .filter(|(name, a)| a.computed && !a.optional && is_creation_time(name))
             .filter_map(|(name, _)| object.attribute(name))
             .find(|value| !is_blank(value));
-        match reported {
+        // The key was free before the call, so an object that was last modified during the call was also created then.
+        let modified = || object.attribute("last_modified").filter(|value| !is_blank(value));
+        match reported.or_else(modified) {
             Some(value) => seconds(&value).map_or(CreationTime::Unreadable, CreationTime::At),
             None => CreationTime::NotReported,
         }

@@ -31,6 +31,14 @@ pub(crate) async fn complete_adopted(
         );
         warnings.push(Diagnostic::warning("Some arguments could not be checked", detail));
     }
+    let write_only = super::write_only::configured_names(&create.config, settling.schema);
+    if !write_only.is_empty() {
+        let detail = format!(
+            "{address} keeps the value of {} that the interrupted apply sent. If other resources must have the same value and it is generated anew each time, raise the version of that argument before you apply.",
+            write_only.join(", ")
+        );
+        warnings.push(Diagnostic::warning("A write-only value was not sent again", detail));
+    }
     if let Some(name) = settling.leftover(&create.config, &reread.object.value) {
         let detail = format!(
             "The {name} of {address} still has the default element that a finished create removes. No plan will show it, so remove it yourself."

@@ -22,6 +22,7 @@ use super::settling::Settling;
 use crate::durations::Estimate;
 use crate::object::Object;
 use crate::record::body::{Candidate, Claim, CreateIntent};
+use comparison::unconfirmed;
 use language::diagnostics::Diagnostic;
 use std::fmt;
 use std::sync::Arc;
@@ -74,9 +75,11 @@ pub(super) enum Objection {
     NeedsWriteOnly(Vec<String>),
     NoPlannedValues,
     Provisioners,
+    RecordedAt(String),
     Slow,
     TooLate,
     Unchecked(Vec<Diagnostic>),
+    Unconfirmed(Vec<Arc<str>>),
     UpdateFailed,
 }
 
@@ -110,6 +113,14 @@ impl fmt::Display for Objection {
                 f.write_str("the record does not have the planned values to compare it with")
             }
             Objection::Provisioners => f.write_str("its provisioners have not run"),
+            Objection::RecordedAt(address) => write!(f, "{address} already records it"),
+            Objection::Unconfirmed(names) => {
+                write!(
+                    f,
+                    "it reports no creation time, and does not show the planned {}",
+                    names.join(", ")
+                )
+            }
             Objection::Slow => f.write_str("its type is slow to create, so it may be incomplete"),
             Objection::TooLate => f.write_str("the create began more than an hour ago"),
             Objection::Unchecked(_) => {
@@ -134,6 +145,10 @@ impl Settling<'_> {
             }
             Lookup::Failed(errors) => return Decision::NotNow(errors),
         };
+        if let Some(address) = self.recorded_elsewhere(&found.object.value) {
+            // Without an ID, no `plumb adopt` is suggested.
+            return Decision::Doubt(vec![Objection::RecordedAt(address).against(None)], Vec::new());
+        }
         let id = found.shown_id(create.claim);
         match self.judge(create, &found, id.clone()).await {
             Ok(decision) => decision,
@@ -193,6 +208,12 @@ impl Settling<'_> {
         let is_recent = |started: i64| now.saturating_sub(started) <= ADOPTION_WINDOW;
         if !create.is_proven() && !create.started().is_some_and(is_recent) {
             return Err(Objection::TooLate);
+        }
+        if !create.is_proven() && time == CreationTime::NotReported {
+            let unconfirmed = unconfirmed(&reread, &found.object.value, planned);
+            if !unconfirmed.is_empty() {
+                return Err(Objection::Unconfirmed(unconfirmed));
+            }
         }
         let plan = self.plan_with_unread(&reread, &config).await?.unwrap_or(update);
         Ok(match plan.changes_nothing() {

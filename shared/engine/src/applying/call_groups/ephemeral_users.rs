@@ -15,7 +15,8 @@ pub(in crate::applying) struct SharedValue {
     pub(in crate::applying) users: Vec<VertexId>,
 }
 
-/// Providers are not users: their credentials may differ in each invocation.
+/// A value that only provider blocks use is left out, because credentials may differ in each invocation. If a resource gets it too,
+/// as a database gets the password that its provider logs in with, all calls of those providers are users.
 pub(in crate::applying) fn shared_values(
     configuration: &Configuration,
     apply: &Graph<Vertex>,
@@ -41,19 +42,29 @@ pub(in crate::applying) fn shared_values(
         let vertices = || cycle.iter().map(|id| flows.vertex(*id));
         let mut sources: Vec<String> = vertices().filter_map(source_name).collect();
         sources.sort();
-        let consumers =
-            vertices().filter(|v| matches!(v, Vertex::Expansion(_) | Vertex::Action(_)));
-        let users = consumers.filter_map(|v| apply.id(v)).flat_map(|id| &dependents[id.index()]);
-        let is_user = |id: &VertexId| {
-            let vertex = apply.vertex(*id);
-            matches!(vertex, Vertex::Change(_) | Vertex::InvokedAfter(_) | Vertex::Invoked(_))
-        };
-        let mut users: Vec<VertexId> = users.copied().filter(is_user).collect();
+        let consumers: Vec<&Vertex> = vertices().filter(|vertex| is_consumer(vertex)).collect();
+        let is_stored = consumers.iter().any(|vertex| !matches!(vertex, Vertex::Provider(_)));
+        let consumers = consumers.into_iter().filter(|_| is_stored);
+        let mut pending: Vec<VertexId> = consumers.filter_map(|vertex| apply.id(vertex)).collect();
+        let mut users = Vec::new();
+        while let Some(consumer) = pending.pop() {
+            for id in dependents[consumer.index()].iter().copied() {
+                match apply.vertex(id) {
+                    Vertex::Expansion(_) | Vertex::Action(_) => pending.push(id),
+                    vertex if vertex.makes_calls() => users.push(id),
+                    _ => {}
+                }
+            }
+        }
         users.sort();
         users.dedup();
         SharedValue { sources, users }
     });
     shared.filter(|value| value.users.len() > 1).collect()
+}
+
+fn is_consumer(vertex: &Vertex) -> bool {
+    matches!(vertex, Vertex::Expansion(_) | Vertex::Action(_) | Vertex::Provider(_))
 }
 
 fn sources(configuration: &Configuration) -> impl Iterator<Item = Vertex> {
@@ -110,7 +121,7 @@ fn add_values(edges: &mut ConfigurationEdges<'_>, node: &ModuleNode) {
     }
 }
 
-/// Adds a vertex of the apply graph if it stands for the block of a managed resource or an action.
+/// Adds a vertex of the apply graph if it stands for the block of a managed resource, an action or a provider.
 fn add_consumer(edges: &mut ConfigurationEdges<'_>, vertex: &Vertex) -> Option<VertexId> {
     let configuration = edges.configuration;
     let (module, references) = match vertex {
@@ -122,6 +133,9 @@ fn add_consumer(edges: &mut ConfigurationEdges<'_>, vertex: &Vertex) -> Option<V
         }
         Vertex::Action(action) => {
             (&action.module, references_in_body(&configuration.action(action)?.config))
+        }
+        Vertex::Provider(address) => {
+            (&address.module, references_in_body(&configuration.provider_config(address)?.config))
         }
         _ => return None,
     };

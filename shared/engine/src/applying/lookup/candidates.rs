@@ -12,6 +12,7 @@ use providers::{ListRequest, ListedObject};
 use std::ops::ControlFlow;
 use std::time::Duration;
 use values::Value;
+use values::address::ResourceInstance;
 
 /// How many objects are examined, and for how long. A provider may read each one.
 const MAX_LISTED: i64 = 1000;
@@ -62,16 +63,32 @@ impl Settling<'_> {
         shown.map(|found| Objection::HasNoKey.against(found.shown_id(create.claim))).collect()
     }
 
-    /// The IDs of the objects of this type that the plan knows.
     fn recorded_ids(&self) -> crate::hashing::HashSet<String> {
-        let instances = self.prior.instances.iter();
-        let same_type = instances.filter(|(at, _)| at.resource.ty == self.address.resource.ty);
-        let objects = same_type.flat_map(|(_, own)| own.current.iter().chain(own.deposed.values()));
-        let id = |attributes: &str| {
-            let attributes: serde_json::Value = serde_json::from_str(attributes).ok()?;
-            Some(attributes.get("id")?.as_str()?.to_owned())
+        self.recorded().filter_map(|(_, it)| Some(it.get("id")?.as_str()?.to_owned())).collect()
+    }
+
+    /// The other instance that records this object. Objects of different regions can have the same ID, but not the same ARN.
+    pub(crate) fn recorded_elsewhere(&self, object: &Value) -> Option<String> {
+        let (id, arn) = (text(object, "id")?, text(object, "arn"));
+        let is_same = |other: &serde_json::Value| {
+            let of = |name| other.get(name).and_then(serde_json::Value::as_str);
+            of("id") == Some(&id) && (arn.is_none() || of("arn") == arn.as_deref())
         };
-        objects.filter_map(|object| id(&object.attributes)).collect()
+        let mut others = self.recorded().filter(|(address, _)| *address != self.address);
+        others.find(|(_, other)| is_same(other)).map(|(address, _)| address.to_string())
+    }
+
+    /// The attributes of the recorded objects of this type.
+    fn recorded(&self) -> impl Iterator<Item = (&ResourceInstance, serde_json::Value)> {
+        let resource = &self.address.resource;
+        let same_type = self.prior.instances.iter().filter(|(address, _)| {
+            (address.resource.mode, &address.resource.ty) == (resource.mode, &resource.ty)
+        });
+        same_type.flat_map(|(address, own)| {
+            let objects = own.current.iter().chain(own.deposed.values());
+            objects
+                .filter_map(move |it| Some((address, serde_json::from_str(&it.attributes).ok()?)))
+        })
     }
 }
 

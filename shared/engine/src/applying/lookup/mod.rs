@@ -8,8 +8,11 @@ mod candidates;
 mod found;
 mod initial;
 mod locator;
+mod shared_keys;
 
 pub(super) use found::{Found, Lookup};
+
+pub(super) use shared_keys::SharedKeys;
 
 use super::request_token;
 use super::settling::Settling;

@@ -60,7 +60,7 @@ fn schema() -> ProviderSchema {
     thing.push(("children", text().optional().computed()));
     let file = optional(&["name", "kind"]);
     ProviderSchema {
-        provider: flat(Vec::new()),
+        provider: flat(vec![("token", text().optional())]),
         resources: [("cloud_thing".into(), flat(thing)), ("local_file".into(), flat(file))].into(),
         ephemeral: [("cloud_password".into(), flat(optional(&["name"])))].into(),
         ..ProviderSchema::default()

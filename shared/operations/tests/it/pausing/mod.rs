@@ -200,3 +200,37 @@ async fn a_run_that_has_committed_reports_the_same_result_again() {
         assert_eq!(scene.world().calls, calls);
     }
 }
+
+#[tokio::test]
+async fn a_provider_counts_as_a_user_only_of_a_value_that_a_resource_gets_too() {
+    let login = "ephemeral \"cloud_password\" \"p\" { name = \"p\" }\nprovider \"cloud\" {\nalias = \"b\"\ntoken = ephemeral.cloud_password.p.id\n}\n";
+    let server = "resource \"cloud_thing\" \"server\" {\nname = \"server\"\npassword = ephemeral.cloud_password.p.id\n}\n";
+    for (server, pauses) in [("", true), (server, false)] {
+        let mut scene = Scene::new(1);
+        let plan = scene.plan(&(chain(2, "provider = cloud.b") + login + server)).await;
+        assert_eq!(scene.invoke(&plan, PAST_THE_FIRST_THIRD).await.is_to_be_continued(), pauses);
+    }
+}
+
+#[tokio::test]
+async fn a_failure_before_a_call_does_not_hold_back_a_file_for_ever() {
+    let mut scene = Scene { estimate: 300, ..Scene::new(10) };
+    let failing =
+        "lifecycle {\nprecondition {\ncondition = uuid() == \"\"\nerror_message = \"No.\"\n}\n}";
+    let file = "resource \"local_file\" \"f\" { name = \"f\" }\noutput \"f\" { value = local_file.f.id }\n";
+    let plan = scene.plan(&(chain(4, failing) + file)).await;
+    assert!(scene.invoke(&plan, 1).await.is_to_be_continued());
+    assert!(!scene.invoke(&plan, 1).await.is_to_be_continued());
+    assert_eq!(scene.world().disk.len(), 1);
+}
+
+#[tokio::test]
+async fn a_generated_value_in_for_each_survives_a_pause() {
+    let mut scene = Scene::new(1);
+    let things = "resource \"cloud_thing\" \"t\" {\nfor_each = zipmap([\"a\", \"b\"], [for s in [timestamp()] : [s, s]][0])\nname = each.key\nstamp = each.value\n}";
+    let plan = scene.plan(things).await;
+    assert!(scene.invoke(&plan, PAST_THE_FIRST_THIRD).await.is_to_be_continued());
+    assert_eq!(errors(&scene.invoke(&plan, 1).await), "");
+    let things = &scene.world().things;
+    assert_eq!(things["a/"]["stamp"], things["b/"]["stamp"]);
+}

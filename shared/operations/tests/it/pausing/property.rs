@@ -37,7 +37,8 @@ fn versions(dice: &mut Dice) -> [String; 2] {
     let (mut present, mut has_file) = ([Vec::new(), Vec::new()], false);
     for n in 0..THINGS {
         let fate = ["create", "create", "update", "update", "replace", "delete"][dice.below(6)];
-        let (has_parent, parent) = (dice.below(3) != 0, dice.below(THINGS));
+        let (has_parent, parent) = (dice.below(3) != 0, dice.below(n.max(1)));
+        let lifecycle = format!("lifecycle {{ create_before_destroy = {} }}", dice.below(4) == 0);
         let mut added = String::new();
         match dice.below(6) {
             which @ (0 | 1) => writeln!(added, "password = local.password{which}").unwrap(),
@@ -49,18 +50,17 @@ fn versions(dice: &mut Dice) -> [String; 2] {
         }
         writeln!(added, "stamp = local.stamp{}", dice.below(3)).unwrap();
         if fate == "replace" {
-            let first = dice.below(2) == 0;
-            writeln!(added, "kind = 2\nlifecycle {{ create_before_destroy = {first} }}").unwrap();
+            added.push_str("kind = 2\n");
         }
         for (version, absent_if, arguments) in [(0, "create", ""), (1, "delete", &added)] {
             if fate == absent_if {
                 continue;
             }
-            let earlier = &present[version];
-            let parent = earlier.get(parent % earlier.len().max(1)).filter(|_| has_parent);
+            let parent = Some(parent).filter(|it| has_parent && present[version].contains(it));
             let parent = parent.map(|it| format!("parent = cloud_thing.t{it}.id"));
             let (text, parent) = (&mut versions[version], parent.unwrap_or_default());
-            let body = format!("name = \"t{n}\"\nnote = {version}\n{parent}\n{arguments}");
+            let body =
+                format!("name = \"t{n}\"\nnote = {version}\n{parent}\n{lifecycle}\n{arguments}");
             writeln!(text, "resource \"cloud_thing\" \"t{n}\" {{\n{body}\n}}").unwrap();
             present[version].push(n);
         }

@@ -199,3 +199,23 @@ fn claims_of_the_last_release_fall_under_the_same_rule() {
         }
     }
 }
+
+#[test]
+fn an_object_that_another_instance_records_is_not_adopted_too() {
+    let killed = killed("", &[IDENTITY]);
+    // The create never arrived, and the block is renamed before the next apply.
+    std::fs::remove_file(killed.world().file("test_thing", &id(&killed))).unwrap();
+    killed.configure(&thing("").replace("\"a\"", "\"b\""));
+    assert!(killed.run_with(TAKE_OVER, &[IDENTITY]).status.success());
+    assert_eq!(killed.recorded(), ["test_thing.b".to_owned()].into());
+    killed.run_with(TAKE_OVER, &[IDENTITY]);
+    assert_eq!(killed.names(), ["new"]);
+}
+
+#[test]
+fn a_refresh_only_apply_does_not_finish_a_create() {
+    let killed = killed(TAGS, &[IDENTITY]);
+    killed.drift("new", "tags", Value::Null);
+    killed.run_with(&["apply", "-auto-approve", "-refresh-only"], &[IDENTITY]);
+    assert_eq!(killed.started("update"), 0);
+}
