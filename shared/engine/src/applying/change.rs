@@ -16,7 +16,7 @@ use crate::object::{Object, ObjectStatus, StoredIdentity};
 use crate::plan::changes::{Action, ResourceInstanceChange};
 use crate::plan::deferral::Deferral;
 use crate::planning::{read_data_source, unread};
-use crate::provider::diagnostics::accepted;
+use crate::provider::diagnostics::{CallFailure, accepted};
 use crate::record::body::{ClaimedAction, ClaimedObject, CreateIntent};
 use crate::recorder::{Call, CallRefused, Step};
 use providers::{ApplyResourceRequest, ProviderSchema};
@@ -293,7 +293,13 @@ impl Target {
         let Some(schemas) = self.walk.context.pool.schema(&change.provider.provider) else {
             return false;
         };
-        let call = self.described(change, &plan, planned, &schemas, token).await;
+        let call = match self.described(change, &plan, planned, &schemas, token).await {
+            Ok(call) => call,
+            Err(failure) => {
+                self.report_failure(failure);
+                return false;
+            }
+        };
         if !self.begin(&call).await {
             return false;
         }
@@ -336,7 +342,7 @@ impl Target {
         planned: &PlannedCall,
         schemas: &ProviderSchema,
         token: Option<String>,
-    ) -> Call {
+    ) -> Result<Call, CallFailure> {
         let update = Call {
             provider: Some(change.provider.clone()),
             provisioners: self.provisioners_standing(change),
@@ -346,7 +352,7 @@ impl Target {
             ..Call::new(ClaimedObject::Current, ClaimedAction::Update)
         };
         if !plan.creates() {
-            return update;
+            return Ok(update);
         }
         let random = &*self.walk.context.environment.random;
         let token =
@@ -368,11 +374,12 @@ impl Target {
             Search::Key(key) => Some(intent(Some(key))),
             Search::Listing => Some(intent(None)),
             Search::Impossible => token.is_some().then(|| intent(None)),
+            Search::Unavailable(failure) => return Err(failure),
         };
         let current = self.walk.records.get(&self.address).current;
         let put_aside =
             current.and(replaced).and_then(|_| self.walk.deposed_key(&self.address).cloned());
-        Call { action: ClaimedAction::Create, put_aside, token, import_identity, ..update }
+        Ok(Call { action: ClaimedAction::Create, put_aside, token, import_identity, ..update })
     }
 
     /// An object as its provider tells of it.

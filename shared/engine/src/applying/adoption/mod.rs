@@ -154,7 +154,11 @@ impl Settling<'_> {
             Ok(decision) => decision,
             // This create would have overwritten the setting, so it did not arrive.
             Err(Objection::Contradicts(_)) if self.is_repeatable(create.claim) => Decision::NotMade,
-            Err(Objection::Unchecked(errors)) if self.context.stop.is_stopping() => {
+            // A provider that cannot repeat the lookup either has died, and the next attempt can decide.
+            Err(Objection::Unchecked(errors))
+                if self.context.stop.is_stopping()
+                    || matches!(self.look_up(create.claim).await, Lookup::Failed(_)) =>
+            {
                 Decision::NotNow(errors)
             }
             Err(objection) => {

@@ -82,6 +82,8 @@ pub(super) enum Search {
     /// Only as a candidate among all objects of its type.
     Listing,
     Impossible,
+    /// The provider has stopped responding, so the create must not be announced.
+    Unavailable(CallFailure),
 }
 
 /// An object that is about to be created.
@@ -147,22 +149,33 @@ impl Settling<'_> {
             return if can_list { Search::Listing } else { Search::Impossible };
         };
         let is_usable = match rule {
-            Some(_) => is_repeatable || matches!(self.exists(&locator).await, Ok(false)),
+            Some(_) if is_repeatable => Ok(true),
+            Some(_) => self.exists(&locator).await.map(|exists| !exists),
             None => self.is_unused_identity(&locator, new).await,
         };
-        locator.into_claim().filter(|_| is_usable).map_or(Search::Impossible, Search::Key)
+        match is_usable {
+            Ok(true) => locator.into_claim().map_or(Search::Impossible, Search::Key),
+            Err(CallFailure::Call(error)) if error.leaves_doubt() => {
+                Search::Unavailable(CallFailure::Call(error))
+            }
+            Ok(false) | Err(_) => Search::Impossible,
+        }
     }
 
-    async fn is_unused_identity(&self, locator: &Locator, new: &NewObject<'_>) -> bool {
+    async fn is_unused_identity(
+        &self,
+        locator: &Locator,
+        new: &NewObject<'_>,
+    ) -> Result<bool, CallFailure> {
         let replaced = new.replaced.and_then(|old| Locator::identity(self.schema, old));
         if replaced.as_ref() == Some(locator) {
-            return false;
+            return Ok(false);
         }
         match self.import_by(locator).await {
-            Ok(Some(imported)) => matches!(self.is_readable(&imported).await, Ok(false)),
+            Ok(Some(imported)) => Ok(!self.is_readable(&imported).await?),
             // Some providers report a missing object by failing the import.
-            Ok(None) | Err(CallFailure::Refused(_)) => true,
-            Err(_) => false,
+            Ok(None) | Err(CallFailure::Refused(_)) => Ok(true),
+            Err(failure) => Err(failure),
         }
     }
 
@@ -259,7 +272,12 @@ impl Settling<'_> {
             Locator::ImportId(id) if claim.token.is_some() => own_id.or(Some(id)),
             Locator::ImportId(id) => Some(id),
             Locator::DataSource(arguments) => {
-                own_id.map(|id| in_region(id, arguments.get(aws::REGION)))
+                // The import may take another attribute than `id`.
+                let imported_by = match self.rule().map(|rule| rule.method) {
+                    Some(Method::DataSource { id, .. }) => text(&object.value, id),
+                    _ => None,
+                };
+                imported_by.or(own_id).map(|id| in_region(id, arguments.get(aws::REGION)))
             }
             Locator::Identity(_) => own_id,
         };
