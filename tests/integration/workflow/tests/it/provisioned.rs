@@ -95,7 +95,7 @@ fn a_create_that_is_found_again_is_provisioned_then() {
 }
 
 #[test]
-fn a_create_that_another_run_finds_is_tainted() {
+fn a_create_that_another_run_finds_is_in_doubt() {
     let settled = planned("");
     let before = settled.calls().iter().filter(|call| call.phase != "started").count();
     let mut found = 0;
@@ -110,16 +110,9 @@ fn a_create_that_another_run_finds_is_tainted() {
             continue;
         }
         found += 1;
-        // Another plan takes over what it finds, without knowing that a command was to run.
-        for _ in 0..3 {
-            let ran = estate.run_with(&["apply", "-auto-approve"], &[TOKENS]);
-            if ran.status.success() {
-                break;
-            }
-        }
-        let plan = estate.run_with(&["plan", "-detailed-exitcode"], &[TOKENS]);
-        assert_eq!(plan.status.code(), Some(0), "{}", plan.said());
-        assert_eq!(commands(&estate), 1, "what was found was taken for finished");
+        let ran = estate.run_with(&["apply", "-auto-approve"], &[TOKENS]);
+        ran.assert_failed(&["its provisioners have not run"]);
+        assert!(!estate.recorded().contains("test_thing.made") && commands(&estate) == 0);
         assert_eq!(estate.names().iter().filter(|name| *name == "made").count(), 1);
     }
     assert!(found > 0, "no call was cut off at the create");

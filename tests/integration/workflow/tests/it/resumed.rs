@@ -155,9 +155,12 @@ fn another_run_settles_what_a_dead_one_had_in_flight_by_asking_the_provider() {
 #[test]
 fn what_was_in_flight_and_is_brought_in_line_is_not_lost_where_that_is_cut_off_too() {
     let identity = ("TEST_PROVIDER_NAME_IDENTITY", "1");
-    let estate = died_after_the_create(&[identity]);
-    // What there is differs from what was planned: it is updated in place.
-    estate.drift("one", "size", json!(7));
+    let estate =
+        Estate::new("resource \"test_thing\" \"one\" {\n  name = \"one\"\n  size = 7\n}\n");
+    assert!(estate.run_with(&["plan", "-out=plan.bin"], &[identity]).status.success());
+    let estate = crate::deaths::die_after_a_create(&estate, &[identity]);
+    // The create had not set the size yet, so the thing is updated in place.
+    estate.drift("one", "size", json!(null));
     let ended = |estate: &Estate| estate.calls().iter().filter(|c| c.phase != "started").count();
     let updated = |estate: &Estate| estate.position("update", "one", "finished").is_some();
     for point in ended(&estate) + 1.. {
