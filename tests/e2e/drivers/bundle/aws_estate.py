@@ -17,7 +17,7 @@ import boto3
 import cloudtrail
 import credentials
 from cloud import ACCOUNT, REGION, ROOT
-from long_runner import runners
+from long_runner import handed_over, runners
 from scene import FAST, Scene, main
 from slow_rds import SlowRds
 
@@ -132,9 +132,11 @@ def slow_database(scene, aws, lock):
     first = approve_and_apply(scene, push(scene, lock, CONFIGURATION % "checkout"))
     assert first["changes"]["add"] == 6 and runners(first, "apply") == ["lambda", "codebuild"], first
     [(key, created)] = aws.calls("CreateDBInstance")
-    [handed_over] = [event["timestamp"].timestamp() for event in scene.cloud.history(first["run"])
-                     if event.get("stateEnteredEventDetails", {}).get("name") == "ApplyOnLongRunner"]
-    assert handed_over < created < time.time() - CREATING, "the database was created on the long runner, which waited for it"
+    moved = handed_over(scene, first)
+    assert moved < created < time.time() - CREATING, "the database was created on the long runner, which waited for it"
+    early = [action for action, _, at in aws.requests if at < moved and action.startswith(("Create", "Put"))]
+    bucket = moto("s3").list_buckets()["Buckets"][0]
+    assert not early and bucket["CreationDate"].timestamp() >= int(moved), f"Lambda created something first: {early}, {bucket}"
     assert key.startswith("ASIA"), "the provider has temporary credentials"
     [database] = moto("rds").describe_db_instances()["DBInstances"]
     parameter = moto("ssm").get_parameter(Name="/shop/database")["Parameter"]["Value"]
@@ -142,7 +144,7 @@ def slow_database(scene, aws, lock):
     [build] = [location["build"] for location in first["ran_on"] if "build" in location]
     _, page = scene.cloud.ask("GET", f"/runs/{first['run']}?estate={ESTATE}", headers={"accept": "text/html"}, keys=scene.keys["grace"])
     assert f"Lambda, then the long runner (CodeBuild build {build})" in page, page
-    scene.say("the database was created once, on the long runner, and the parameter has its endpoint")
+    scene.say("everything was created on the long runner, the database once, and the parameter has its endpoint")
 
     scene.wait(ESTATE, push(scene, lock, CONFIGURATION % "checkout" + "# Unchanged.\n"), "nothing_to_do")
     scene.say("a second plan is clean")

@@ -164,10 +164,11 @@ def drifted(scene, estate):
 
 
 def four_invocations(scene, estate):
-    """More than one invocation has time for."""
+    """The plan is expected to fit into one invocation, but each call takes three times its estimate."""
     waiting, sha = scene.planned(estate, chain(LINKS))
     run = scene.approve(waiting)
-    scene.wait(estate, run, "applied")
+    applied = scene.wait(estate, run, "applied")
+    assert long_runner.runners(applied, "apply") == ["lambda"], applied
     attempts = scene.cloud.visited(run).count("Apply")
     assert attempts >= 4, scene.cloud.visited(run)
     assert len(scene.things(estate)) == LINKS
@@ -466,6 +467,7 @@ CASES = {
     "uploaded": (uploaded, ""),
     "app": (as_app, 'repository = "github.example.com/acme/infra"\n'),
     "overrun": (long_runner.overrun, "durations = {}\n"),
+    "whole": (long_runner.whole_plan, 'durations = { test_thing = "10m" }\n'),
     "reads": (long_runner.slow_reads, long_runner.SLOW_READS),
     "off": (long_runner.turned_off, 'durations = { test_thing = "2h" }\n'),
     "limited": (rate_limited, ""),

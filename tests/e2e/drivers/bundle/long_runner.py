@@ -9,6 +9,7 @@ THING = 'resource "test_thing" "one" {\n  name = "one"\n  size = %d\n}\n'
 # A recorded duration applies only to calls that set the same attributes.
 QUICK_THING = 'resource "test_thing" "quick" {\n  name = "quick"\n  slow_ms = 1\n}\n'
 SLOW_THING = f'resource "test_thing" "slow" {{\n  name = "slow"\n  slow_ms = {(APPLY_TIMEOUT + 1) * 1000}\n}}\n'
+AFTER_THING = 'resource "test_thing" "after" {\n  name = "after"\n  tags = { before = test_thing.one.id }\n}\n'
 # The timeout of plan and validate in `slow_reads`, in seconds. Each keeps three of them to stop providers and respond.
 READ_TIMEOUT = 6
 SLOW_READS = f'environment.TEST_PROVIDER_READ_MS = "{(READ_TIMEOUT - 2) * 1000}"\n'
@@ -34,6 +35,24 @@ def overrun(scene, estate):
     assert (again["changes"]["add"], again["changes"]["destroy"]) == (1, 1), "the interrupted object is tainted, and is replaced"
     assert len(list((scene.world(estate) / "test_thing").glob("*.json"))) == 2
     return "a call that overruns its estimate fails the run, and the next run makes it on the long runner"
+
+
+def handed_over(scene, run):
+    """When the apply of a run moved to the long runner."""
+    [moment] = [event["timestamp"].timestamp() for event in scene.cloud.history(run["run"])
+                if event.get("stateEnteredEventDetails", {}).get("name") == "ApplyOnLongRunner"]
+    return moment
+
+
+def whole_plan(scene, estate):
+    """Each of two calls is expected to fit into an invocation, but not one after the other."""
+    applied, _ = scene.apply(estate, THING % 1 + AFTER_THING)
+    assert runners(applied, "apply") == ["lambda", "codebuild"], applied
+    creates = [call for call in scene.calls(estate) if (call["call"], call["phase"]) == ("create", "started")]
+    assert len(creates) == 2 and len({call["pid"] for call in creates}) == 1, creates
+    transactions = scene.assert_settled(estate)
+    assert [body["attempt"] for body in transactions.values()] == [1], "Lambda began no transaction"
+    return "a plan that does not fit into one invocation as a whole is applied on the long runner from its first call"
 
 
 def slow_reads(scene, estate):

@@ -41,8 +41,8 @@ fi
 ENDED = ["applied", "nothing_to_do", "told", "rejected", "declined", "superseded", "timed_out", "cancelled", "failed"]
 # What an attempt is given, and what it keeps of that for what is in flight.
 APPLY_TIMEOUT = 20
-# Without an estimate these types count as slow, and every apply would move to the long runner.
-FAST = 'durations = { test_thing = "4s", terraform_data = "4s" }\n'
+# An apply stays in Lambda only if the estimates of its whole plan fit into half of APPLY_TIMEOUT. Without these, each call counts as slow.
+FAST = 'durations = { test_thing = "1s", terraform_data = "1s" }\n'
 
 HEADER = """
 terraform {

@@ -79,15 +79,31 @@ def agreed_to():
     assert squeeze(comparable(text)) == squeeze(expected), f"{comparable(text)}\n=====\n{expected}"
 
 
-def interrupted():
+def interrupt(times):
+    """Presses Ctrl-C while the provisioner runs, and returns the screen."""
     terminal = run(["apply", "-auto-approve"])
-    terminal.pump(until="0 of 2 done")
-    terminal.type("\x03")
+    terminal.pump(until="(local-exec): Executing:")
+    for confirmation in ["Interrupt received.", "Two interrupts received."][:times]:
+        terminal.type("\x03")
+        terminal.pump(until=confirmation)
     code = terminal.finish()
     text = terminal.screen.text()
-    assert code == 1, text
-    assert "Interrupt received." in text and "The apply was interrupted" in text, text
-    assert "Applying [" not in text and "0 of 2 done" not in text, text
+    assert code == 1 and "Interrupt received." in text, text
+    assert "Applying [" not in text and "of 2 done" not in text, text
+    assert "terraform_data.second: Creat" not in text, text
+    return text
+
+
+def interrupted():
+    text = interrupt(1)
+    assert "(local-exec): spoken" in text and "terraform_data.first: Creation complete" in text, text
+    assert "Operation interrupted" in text and "provisioner error" not in text, text
+
+
+def interrupted_twice():
+    text = interrupt(2)
+    assert "Two interrupts received." in text and "The apply was interrupted" in text, text
+    assert "Creation complete" not in text, text
 
 
 def failed():
@@ -159,7 +175,7 @@ def paged():
 
 
 def main():
-    checks = [agreed_to, interrupted, failed, resized, killed, plain, paged]
+    checks = [agreed_to, interrupted, interrupted_twice, failed, resized, killed, plain, paged]
     for check in checks:
         begun = time.monotonic()
         check()
