@@ -1,5 +1,6 @@
 """A working directory whose AWS provider reaches moto through a gateway."""
 
+import functools
 import json
 import os
 import pathlib
@@ -34,6 +35,7 @@ provider "aws" {
 """
 
 
+@functools.cache
 def client(service):
     return boto3.client(service, endpoint_url=MOTO, region_name="us-east-1", **KEYS)
 

@@ -1,4 +1,4 @@
-"""A loopback proxy in front of moto that can delay or withhold the responses to changes."""
+"""A loopback proxy in front of moto that can withhold or lose the responses to changes."""
 
 import collections
 import http.client
@@ -17,7 +17,8 @@ class Gateway:
         self.moto_port = moto_port
         self.changed = threading.Condition()
         self.changes = collections.Counter()  # successful requests that are not reads, by action
-        self.delay = 0.0
+        self.loses_response = None  # called after each change, one at a time
+        self.forwarding = 0  # requests that moto has not answered
         self.released = threading.Event()
         self.released.set()
         server = Server(("127.0.0.1", 0), Handler)
@@ -40,19 +41,34 @@ class Gateway:
                 assert time.monotonic() < deadline, f"expected {count} changes, got {dict(self.changes)}"
                 self.changed.wait(0.2)
 
-    def forward(self, method, path, headers, body):
+    def wait_until_idle(self):
+        with self.changed:
+            assert self.changed.wait_for(lambda: self.forwarding == 0, 120)
+
+    def ask_moto(self, method, path, headers, body):
+        with self.changed:
+            self.forwarding += 1
         connection = http.client.HTTPConnection("127.0.0.1", self.moto_port, timeout=120)
-        connection.request(method, path, body, {k: v for k, v in headers.items() if k.lower() != "expect"})
-        response = connection.getresponse()
-        content = response.read()
-        connection.close()
+        try:
+            connection.request(method, path, body, {k: v for k, v in headers.items() if k.lower() != "expect"})
+            response = connection.getresponse()
+            return response, response.read()
+        finally:
+            connection.close()
+            with self.changed:
+                self.forwarding -= 1
+                self.changed.notify_all()
+
+    def forward(self, method, path, headers, body):
+        response, content = self.ask_moto(method, path, headers, body)
         name = action(method, path, headers, body)
         if not name.startswith(READS) and response.status < 300:
             released = self.released
             with self.changed:
                 self.changes[name] += 1
                 self.changed.notify_all()
-            time.sleep(self.delay)
+                if self.loses_response and self.loses_response():
+                    raise ConnectionAbortedError
             released.wait()
         return response, content
 
@@ -90,7 +106,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         try:
             super().handle()
         except ConnectionError:
-            pass  # The test has killed the client.
+            pass  # The test has killed the client, or loses this response.
 
     def log_message(self, *_):
         pass
