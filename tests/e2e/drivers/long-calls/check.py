@@ -158,8 +158,8 @@ def another_plan_finds_what_a_killed_apply_made(estate):
     estate.gateway.release()
     estate.must("plan", "-out=other.bin", *estate.targets)
     status, output = estate.run("apply", "-verdict-exitcode", "other.bin")
-    assert status == 3, f"the plan is stale once the objects are recorded:\n{output}"
-    assert_only_the_database_is_in_doubt(estate, made, *estate.run("apply", "-auto-approve", "-verdict-exitcode", *estate.targets))
+    assert "Plan rejected by the records check (in_doubt)" in output, output
+    assert_only_the_database_is_in_doubt(estate, made, status, output)
 
 
 def sigterm_lets_creates_finish(estate):

@@ -129,9 +129,9 @@ class Soak:
         if not exists:
             self.estate.must("dismiss", address)
             return
-        # A takeover stops at the stale plan, and leaves it to the next apply to show the doubt.
-        command = adopt_commands(output).get(address) or adopt_commands(self.estate.run("apply", "-auto-approve")[1])[address]
-        self.estate.must(*command)
+        commands = adopt_commands(output)
+        assert address in commands, f"no command adopts {address}:\n{output}"
+        self.estate.must(*commands[address])
 
     def is_complete(self):
         records = self.records()
