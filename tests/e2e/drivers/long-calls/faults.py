@@ -3,7 +3,7 @@
     faults.py PLUMB FAULTS        FAULT_SEED chooses their order and their moments
 
 An estate takes one fault after another until it is complete, and then starts again from nothing. After each apply, every object
-that moto lists must be recorded or in a doubt. Only an apply that was killed may leave a create in flight instead.
+that moto lists must be recorded or in a doubt. Only an unfinished apply may leave a create in flight, for the next one.
 """
 
 import collections
@@ -23,6 +23,7 @@ CONFIGURATION = pathlib.Path(__file__).with_name("faults.tf").read_text()
 TYPES = re.findall(r'^resource "(\w+)"', CONFIGURATION, re.MULTILINE)
 ADDRESSES = {f"{name}.named[{index}]" for name in TYPES for index in range(2)}
 KILL, SIGTERM, DEAD_PROVIDER, LOST_RESPONSES = KINDS = ["kill -9", "SIGTERM", "killed provider", "lost responses"]
+TO_BE_CONTINUED = 8
 
 # By type: the service, its operation, the list in the response, and the field that ends with an object's name.
 LISTINGS = {
@@ -94,7 +95,7 @@ class Soak:
         status, output = finish(process)
         estate.gateway.loses_response = None
         estate.gateway.wait_until_idle()
-        assert status in (0, 1, -signal.SIGKILL) and "panicked" not in output, f"exited with {status}:\n{output}"
+        assert status in (0, 1, TO_BE_CONTINUED, -signal.SIGKILL) and "panicked" not in output, f"exited with {status}:\n{output}"
         self.check(kind if fault.struck else "no fault", status, output)
         return fault.struck
 
@@ -103,17 +104,20 @@ class Soak:
         recorded = {address for address, body in records.items() if "object" in body}
         doubts = {address for address, body in records.items() if "doubt" in body}
         in_flight = {address for address, body in records.items() if body.get("claim", {}).get("state") == "applying"} - recorded
-        was_killed = status == -signal.SIGKILL
-        lost = objects - recorded - doubts - (in_flight if was_killed else set())
+        is_unfinished = status in (TO_BE_CONTINUED, -signal.SIGKILL)
+        # SIGTERM finishes the calls of its own apply, but does not wait for those of an earlier one.
+        left = in_flight if is_unfinished else in_flight & self.in_flight if kind == SIGTERM else set()
+        lost = objects - recorded - doubts - left
         assert not lost, f"{kind}: neither recorded nor in a doubt: {sorted(lost)}\n{output}"
         assert recorded <= objects, f"{kind}: recorded, but missing: {sorted(recorded - objects)}\n{output}"
-        self.counts["objects of killed applies, recorded by a later one"] += len(self.in_flight & recorded)
+        self.counts["objects left in flight, recorded by a later one"] += len(self.in_flight & recorded)
         self.counts["objects of killed providers, recorded by their apply"] += flat(output).count("Recovered an interrupted create")
         self.in_flight = in_flight & objects
         print(f"{kind}: exit {status}; {len(objects)} objects, {len(recorded)} recorded, {len(doubts)} in doubt, "
               f"{len(self.in_flight)} in flight", flush=True)
-        # After a kill, the same plan is resumed, or another one takes over.
-        if was_killed and (doubts or self.chance.random() < 0.5):
+        # The same plan is resumed. Another one can take over only after a kill, because a paused apply keeps its claims.
+        takes_over = status == -signal.SIGKILL and not doubts and self.chance.random() < 0.5
+        if (is_unfinished or left) and not takes_over:
             return
         for address in sorted(doubts):
             self.resolve(address, records[address], address in objects, output)
@@ -127,7 +131,10 @@ class Soak:
         if not (exists and any("the create reported an error" in reason for reason in reasons)):
             self.false_doubts.append(f"{address} (exists: {exists}): {reasons}\n{output}")
         if not exists:
-            self.estate.must("dismiss", address)
+            deadline = time.monotonic() + 60
+            while (refusal := self.estate.run("dismiss", address))[0] != 0:
+                assert "may still complete" in refusal[1] and time.monotonic() < deadline, refusal
+                time.sleep(1)
             return
         commands = adopt_commands(output)
         assert address in commands, f"no command adopts {address}:\n{output}"
