@@ -126,7 +126,6 @@ def assert_only_the_database_is_in_doubt(estate, made, status, output):
     assert "its type is slow to create" in flat(output) and "tainted" not in output, output
     estate.must(*command)
     assert creates(estate.gateway) == made, (made, estate.gateway.changes)
-    estate.must("adopt", "aws_db_instance.app", command[1])
     pending = estate.pending()
     assert pending == {}, f"{pending}\n{output}"
     assert_complete()
