@@ -112,13 +112,15 @@ impl PlannedCall {
             Some(attributes) if attributes.is_empty() => Work::Sleep(Duration::ZERO),
             Some(attributes) => {
                 let resource = change.address.config();
+                let block = configuration.resource(&resource).map(|block| &*block.config);
                 let listing = table::lookup(&ty, kind, |condition| match condition {
                     Condition::Sets(name) if kind == CallKind::Update => attributes.contains(name),
-                    Condition::Sets(name) | Condition::Has(name) => has(object, name),
+                    Condition::Sets(name) | Condition::Has(name) => {
+                        has(object, name) && !is_computed(object, name, block)
+                    }
                     Condition::PlanRemoves(removal) => facts.removes(removal),
                 });
                 let tag_update = listing.tag_update.filter(|_| {
-                    let block = configuration.resource(&resource).map(|block| &*block.config);
                     kind == CallKind::Update && are_tags(&attributes, &listing, object, block)
                 });
                 let attributes = match kind {
@@ -198,8 +200,7 @@ pub(super) fn has(object: &Value, name: &str) -> bool {
     })
 }
 
-/// Whether the changed attributes of an update are only tags. Providers also mark attributes that they compute as unknown, which
-/// asks for no change. An unknown attribute that the resource's `block` sets may be any change.
+/// Whether an update changes tags and asks for no other change.
 fn are_tags(
     changed: &BTreeSet<Arc<str>>,
     listing: &Listing,
@@ -209,12 +210,14 @@ fn are_tags(
     let is_tags = |name: &str| {
         TAG_UPDATE_ATTRIBUTES.contains(&name) || listing.tag_attributes.contains(&name)
     };
-    let is_computed = |name: &str| {
-        after.attribute(name).is_some_and(|value| !value.unmark().is_known())
-            && block.is_some_and(|block| !may_set(block, name))
-    };
     changed.iter().any(|name| is_tags(name))
-        && changed.iter().all(|name| is_tags(name) || is_computed(name))
+        && changed.iter().all(|name| is_tags(name) || is_computed(after, name, block))
+}
+
+/// Whether an attribute is unknown only because the provider computes it. One that the resource's `block` sets may become anything.
+fn is_computed(object: &Value, name: &str, block: Option<&Body>) -> bool {
+    object.attribute(name).is_some_and(|value| !value.is_known())
+        && block.is_some_and(|block| !may_set(block, name))
 }
 
 fn may_set(body: &Body, name: &str) -> bool {

@@ -145,7 +145,9 @@ async fn the_table_matches_the_longest_prefix_and_the_attributes_that_are_set() 
     let table = |attribute| create("aws_dynamodb_table", &[attribute]);
     assert_eq!(table(blocks("replica", 0)).needs().await, "3m");
     assert_eq!(table(blocks("replica", 1)).needs().await, "1h");
-    assert_eq!(table(unknown("restore_source_table_arn")).needs().await, "4h");
+    assert_eq!(table(unknown("global_secondary_index")).needs().await, "3m");
+    let block = "restore_source_table_arn = uuid()";
+    assert_eq!(Change { block, ..table(unknown("restore_source_table_arn")) }.needs().await, "4h");
     assert_eq!(create("aws_s3_bucket_policy", &[]).needs().await, "30s");
     assert_eq!(create("aws_s3_bucket_lifecycle_configuration", &[]).needs().await, "3m");
     assert_eq!(create("aws_cloudfront_distribution", &[]).needs().await, "1h30m");
