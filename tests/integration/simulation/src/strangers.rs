@@ -51,6 +51,16 @@ impl Strangers {
             };
             self.schedule(planned, now + delay);
         }
+        // Somebody cleans up after an interrupted apply and creates the same object again. Only the time tells it apart.
+        if self.active && self.dice.happens(500) {
+            let at = now + Duration::from_mins(11) + self.dice.time(Duration::from_mins(10));
+            self.add(Visit { at, facts: planned.clone(), recreates: true });
+        }
+    }
+
+    fn add(&mut self, visit: Visit) {
+        self.visits.push(visit);
+        self.visits.sort_by_key(|visit| visit.at);
     }
 
     fn schedule(&mut self, planned: &Facts, at: Duration) {
@@ -62,8 +72,8 @@ impl Strangers {
             4 => facts.value = None,
             _ => {}
         }
-        self.visits.push(Visit { at, facts, recreates: self.dice.happens(400) });
-        self.visits.sort_by_key(|visit| visit.at);
+        let recreates = self.dice.happens(400);
+        self.add(Visit { at, facts, recreates });
     }
 
     /// Creates the objects that are due and whose names are free. Returns lines for the trace.
