@@ -215,8 +215,7 @@ async fn a_provider_counts_as_a_user_only_of_a_value_that_a_resource_gets_too() 
 #[tokio::test]
 async fn a_failure_before_a_call_does_not_hold_back_a_file_for_ever() {
     let mut scene = Scene { estimate: 300, ..Scene::new(10) };
-    let failing =
-        "lifecycle {\nprecondition {\ncondition = uuid() == \"\"\nerror_message = \"No.\"\n}\n}";
+    let failing = "lifecycle {\nprecondition {\ncondition = uuid() == path.module\nerror_message = \"No.\"\n}\n}";
     let file = "resource \"local_file\" \"f\" { name = \"f\" }\noutput \"f\" { value = local_file.f.id }\n";
     let plan = scene.plan(&(chain(4, failing) + file)).await;
     assert!(scene.invoke(&plan, 1).await.is_to_be_continued());

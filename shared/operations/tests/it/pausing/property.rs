@@ -38,7 +38,10 @@ fn versions(dice: &mut Dice) -> [String; 2] {
     for n in 0..THINGS {
         let fate = ["create", "create", "update", "update", "replace", "delete"][dice.below(6)];
         let (has_parent, parent) = (dice.below(3) != 0, dice.below(n.max(1)));
-        let lifecycle = format!("lifecycle {{ create_before_destroy = {} }}", dice.below(4) == 0);
+        let lifecycle = format!(
+            "lifecycle {{ create_before_destroy = {} }}",
+            !has_parent && dice.below(3) != 0
+        );
         let mut added = String::new();
         match dice.below(6) {
             which @ (0 | 1) => writeln!(added, "password = local.password{which}").unwrap(),
