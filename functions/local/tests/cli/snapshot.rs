@@ -18,6 +18,8 @@ resource "terraform_data" "a" {
 }
 "#;
 
+const WARNING: &str = "The state changed during planning";
+
 const STATE: &[u8] = b"{\"version\":4,\"outputs\":{}}";
 
 /// Plans, with something happening between the first and the second look at the records.
@@ -59,7 +61,7 @@ fn raise_serial(scene: &Scene) {
 fn assert_warned(scene: &Scene, ran: &Ran, words: &str) {
     assert_eq!(ran.code, 0, "{}\n{}", ran.stdout, ran.stderr);
     let said = flat(&format!("{}{}", ran.stdout, ran.stderr));
-    assert!(said.contains("The state changed during planning") && said.contains(words), "{said}");
+    assert!(said.contains(WARNING) && said.contains(words), "{said}");
     // Nobody waits for a pipe that nobody writes into.
     std::fs::remove_file(scene.path().join("other/pipe")).unwrap();
     let verdicts = scene.run(&["validate", "-json", "-plan=plan.bin"]).json();
@@ -72,7 +74,8 @@ fn assert_warned(scene: &Scene, ran: &Ran, words: &str) {
 fn records_that_hold_still_pass() {
     let (scene, ran) = plan_while(|_| ());
     assert_eq!(ran.code, 0, "{}", ran.stderr);
-    assert!(!ran.stderr.contains("moved") && !ran.stdout.contains("moved"), "{}", ran.stderr);
+    let said = flat(&format!("{}{}", ran.stdout, ran.stderr));
+    assert!(!said.contains(WARNING), "{said}");
     std::fs::remove_file(scene.path().join("other/pipe")).unwrap();
     let verdicts = scene.run(&["validate", "-json", "-plan=plan.bin"]).json();
     assert_eq!(verdicts["verdicts"][0]["outcome"], "pass", "{verdicts:#}");

@@ -318,8 +318,7 @@ async fn every_cut_and_every_flipped_bit_is_one_clear_error() {
             assert_eq!(*parsed.digest(), digest, "flipped at {at}");
             let signature = parsed.signature();
             let genuine = key().verify(&digest, signature).await.unwrap();
-            let same_mac = bytes[at].is_ascii_alphanumeric() && genuine;
-            assert!(!genuine || same_mac, "flipped at {at}");
+            assert!(!genuine, "flipped at {at}");
         }
     }
 }
