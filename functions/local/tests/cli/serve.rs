@@ -476,7 +476,7 @@ fn a_run_whose_execution_was_not_begun_is_begun_by_the_next_process() {
     serving.reaches(&run, &token, "applied");
 }
 
-/// Of which the second waits until there is a file.
+/// More provisioners than run at once, each of which waits for a file. Nothing depends on them, so an apply may pause between them.
 fn slow(folder: &Path) -> String {
     let (begun, go) = (folder.join("begun"), folder.join("go"));
     format!(
@@ -485,15 +485,12 @@ resource "terraform_data" "first" {{
   input = "x"
 }}
 resource "terraform_data" "second" {{
+  count      = 11
   input      = "y"
   depends_on = [terraform_data.first]
   provisioner "local-exec" {{
     command = "touch {begun}; while [ ! -e {go} ]; do sleep 0.05; done"
   }}
-}}
-resource "terraform_data" "third" {{
-  input      = "z"
-  depends_on = [terraform_data.second]
 }}
 "#,
         begun = begun.display(),
@@ -521,15 +518,15 @@ fn an_apply_ends_what_it_has_in_flight_and_the_next_process_does_the_rest() {
     std::fs::write(folder.path().join("go"), "").unwrap();
     let mut serving = serving;
     assert_eq!(serving.child.wait().unwrap().code(), Some(0));
-    let third = ".plumb/records/network/r/i/terraform_5fdata.third.record";
-    let third = String::from_utf8_lossy(&laptop.scene.read(third)).into_owned();
-    assert!(third.contains("\"kind\":\"shell\""), "nothing new begins: {third}");
+    let records = std::fs::read_dir(laptop.scene.path().join(".plumb/records/network/r/i"));
+    let mut records = records.unwrap().map(|it| std::fs::read_to_string(it.unwrap().path()));
+    assert!(records.any(|it| it.unwrap().contains("\"kind\":\"shell\"")), "nothing new begins");
     let serving = laptop.serve();
     let applied = serving.reaches(&run, &token, "applied");
     assert!(applied["text"].as_str().unwrap().contains("added"), "{applied:#}");
     std::fs::create_dir_all(laptop.scene.path().join("network")).unwrap();
     let listed = laptop.scene.succeed(&["-chdir=network", "state", "list"]).stdout;
-    assert_eq!(listed.lines().count(), 3, "{listed}");
+    assert_eq!(listed.lines().count(), 12, "{listed}");
 }
 
 #[test]
