@@ -48,12 +48,13 @@ pub(crate) fn contradicts(found: &Value, planned: &Value) -> bool {
     }
 }
 
-/// The planned values whose absence makes a found object suspect, although it contradicts nothing: content that cannot be read,
+/// The planned values whose absence makes a found object suspect, although it contradicts nothing: configured content that cannot be read,
 /// such as a public key, and the tags that hashicorp/aws sends with the create itself.
 pub(super) fn unconfirmed(reread: &Reread, found: &Value, create: &PlannedObject) -> Vec<Arc<str>> {
     let is_content = |name: &&Arc<str>| {
-        let planned = create.planned.attribute(name);
-        planned.is_some_and(|planned| !matches!(planned.kind(), Kind::Bool(_) | Kind::Number(_)))
+        create.config.attribute(name).is_some_and(|configured| {
+            !matches!(configured.kind(), Kind::Null(_) | Kind::Bool(_) | Kind::Number(_))
+        })
     };
     let unread = reread.unread.iter().map(|(name, _)| name).filter(is_content).cloned();
     let has_tags = |object: &Value| {
@@ -110,6 +111,23 @@ mod tests {
 
     fn set(items: &[&str]) -> Value {
         Value::set(Type::String, items.iter().map(Value::string).collect())
+    }
+
+    #[test]
+    fn configured_content_that_cannot_be_read_and_missing_tags_are_unconfirmed() {
+        let (text, unset) = (Value::string, Value::null(Type::String));
+        let object = |delay: Value, tags_all: Value| {
+            let flag = ("force_destroy", Value::from(true));
+            Value::object([("key", text("ssh")), flag, ("delay", delay), ("tags_all", tags_all)])
+        };
+        let planned = object(text("300"), tags(&[("a", "1")]));
+        let create = PlannedObject::new(&object(unset.clone(), tags(&[])), &planned);
+        let unread = ["delay", "force_destroy", "key"].map(|name| (name.into(), unset.clone()));
+        let reread =
+            Reread { object: crate::object::Object::of(planned.clone()), unread: unread.into() };
+        let names = |found: &Value| unconfirmed(&reread, found, &create).join(" ");
+        assert_eq!(names(&planned), "key");
+        assert_eq!(names(&object(unset.clone(), tags(&[]))), "key tags");
     }
 
     #[test]
