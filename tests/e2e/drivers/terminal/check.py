@@ -23,7 +23,7 @@ variable "fails" {
 resource "terraform_data" "first" {
   input = "one"
   provisioner "local-exec" {
-    command = "sleep 2; echo spoken; sleep 1; ${var.fails ? "exit 3" : "true"}"
+    command = "echo running; sleep 2; echo spoken; sleep 1; ${var.fails ? "exit 3" : "true"}"
   }
 }
 resource "terraform_data" "second" {
@@ -82,7 +82,8 @@ def agreed_to():
 def interrupt(times):
     """Presses Ctrl-C while the provisioner runs, and returns the screen."""
     terminal = run(["apply", "-auto-approve"])
-    terminal.pump(until="(local-exec): Executing:")
+    # The command is announced before it has a process group of its own, which keeps Ctrl-C from it.
+    terminal.pump(until="(local-exec): running")
     for confirmation in ["Interrupt received.", "Two interrupts received."][:times]:
         terminal.type("\x03")
         terminal.pump(until=confirmation)

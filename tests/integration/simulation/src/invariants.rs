@@ -223,8 +223,12 @@ fn courses(scene: &Scene) -> BTreeMap<Key, Course> {
                     matches!(claim.state, ClaimState::Applying | ClaimState::Unfinished);
                 (in_flight || before.written_by == body.written_by).then_some(claim)
             });
+            // A takeover that finishes a create turns its claim into a doubt first. A person's `adopt` has no transaction.
+            let finished = before.as_ref().and_then(|before| before.doubt.as_ref());
+            let finished = finished.filter(|_| body.written_by.transaction.is_some());
             let writer = claim
                 .map(|claim| claim.transaction.clone())
+                .or_else(|| finished.map(|doubt| doubt.transaction.clone()))
                 .or_else(|| body.written_by.transaction.clone());
             let absent = body.revision.is_empty();
             course.epochs.push(Epoch { writer, begun: place, absent });
