@@ -127,20 +127,19 @@ fn only_the_original_plan_adopts_an_object_with_a_write_only_argument() {
 }
 
 #[test]
-fn an_argument_that_cannot_be_read_keeps_its_configured_value() {
+fn content_that_cannot_be_read_needs_a_person_and_keeps_its_configured_value() {
     let environment = [IDENTITY, ("TEST_PROVIDER_CANNOT_READ_KIND", "1")];
     let killed = killed("kind = \"large\"", &environment);
-    let (resumed, taken_over, adopted) = (killed.copy(), killed.copy(), killed);
-    resumed.run_with(RESUME, &environment);
-    taken_over.run_with(TAKE_OVER, &environment);
-    adopted.run_with(RESUME, &[IDENTITY, environment[1], (FAST_THINGS.0, "40m")]);
-    let ran = adopted.run_with(&["adopt", "test_thing.a", &id(&adopted)], &environment);
-    assert!(ran.flat().contains("recorded as configured: kind"), "{}", ran.said());
-    for estate in [resumed, taken_over, adopted] {
-        let planned = estate.run_with(&["plan", "-detailed-exitcode"], &environment);
-        assert!(planned.status.success(), "{}", planned.said());
-        assert_eq!(estate.started("create"), 1);
+    // Like a public key, it may be all that tells somebody else's object from the planned one.
+    for apply in [RESUME, TAKE_OVER] {
+        assert_doubted(&killed, apply, &environment, "does not show the planned kind");
     }
+    killed.run_with(RESUME, &environment);
+    let ran = killed.run_with(&["adopt", "test_thing.a", &id(&killed)], &environment);
+    assert!(ran.flat().contains("recorded as configured: kind"), "{}", ran.said());
+    let planned = killed.run_with(&["plan", "-detailed-exitcode"], &environment);
+    assert!(planned.status.success(), "{}", planned.said());
+    assert_eq!(killed.started("create"), 1);
 }
 
 #[test]
