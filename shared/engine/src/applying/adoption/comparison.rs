@@ -64,6 +64,13 @@ pub(super) fn unconfirmed(reread: &Reread, found: &Value, create: &PlannedObject
     unread.chain((has_tags(&create.planned) && !has_tags(found)).then(|| "tags".into())).collect()
 }
 
+/// The code of a Lambda function cannot be read back, but its checksum can.
+pub(super) fn other_code(config: &Value, found: &Value) -> Option<Arc<str>> {
+    let text = |object: &Value, name| Some(object.attribute(name)?.unmark().as_str()?.to_owned());
+    let (planned, found) = (text(config, "source_code_hash")?, text(found, "code_sha256")?);
+    (planned != found).then(|| "source_code_hash".into())
+}
+
 fn is_same_document(first: &str, second: &str) -> bool {
     let document = |text| serde_json::from_str::<serde_json::Map<_, _>>(text).ok();
     document(first).is_some_and(|first| Some(first) == document(second))
@@ -128,6 +135,14 @@ mod tests {
         let names = |found: &Value| unconfirmed(&reread, found, &create).join(" ");
         assert_eq!(names(&planned), "key");
         assert_eq!(names(&object(unset.clone(), tags(&[]))), "key tags");
+    }
+
+    #[test]
+    fn a_function_with_another_checksum_has_other_code() {
+        let config = Value::object([("source_code_hash", Value::string("ours"))]);
+        let found = |checksum| Value::object([("code_sha256", Value::string(checksum))]);
+        assert_eq!(other_code(&config, &found("ours")), None);
+        assert_eq!(other_code(&config, &found("theirs")).as_deref(), Some("source_code_hash"));
     }
 
     #[test]

@@ -22,7 +22,7 @@ use super::settling::Settling;
 use crate::durations::Estimate;
 use crate::object::Object;
 use crate::record::body::{Candidate, Claim, CreateIntent};
-use comparison::unconfirmed;
+use comparison::{other_code, unconfirmed};
 use language::diagnostics::Diagnostic;
 use std::fmt;
 use std::sync::Arc;
@@ -196,6 +196,7 @@ impl Settling<'_> {
             &found.object.value,
             self.schema,
         ));
+        differing.extend(other_code(&planned.config, &found.object.value));
         if !create.is_proven() && !differing.is_empty() {
             return Err(Objection::Contradicts(differing));
         }
