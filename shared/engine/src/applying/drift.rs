@@ -44,7 +44,7 @@ fn deletes(action: Action) -> bool {
     action == Action::Delete || action.is_replace()
 }
 
-/// What is about to be done to an object.
+/// The next operation on an object.
 #[derive(Clone, Copy)]
 pub(super) enum Intent<'a> {
     /// An update to this configuration.

@@ -165,7 +165,7 @@ pub(crate) enum Pass {
     Recovery,
 }
 
-/// What the walks of one invocation of a transaction share.
+/// The state that the main pass and the recovery pass of one invocation share.
 #[derive(Clone, Default)]
 pub(crate) struct Invocation {
     pub(crate) schedule: Arc<CallSchedule>,

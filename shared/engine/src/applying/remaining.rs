@@ -1,4 +1,4 @@
-//! What earlier invocations have left to do at each vertex of the apply graph.
+//! Finds the calls that earlier invocations have left at each vertex of the apply graph.
 
 use super::instance_records::InstanceRecords;
 use super::members::{Members, Part, Place};

@@ -48,7 +48,7 @@ impl ImpureInputs {
     }
 }
 
-/// What an expression belongs to. No two expressions of one module instance may share a site, or they would get the same UUIDs.
+/// The owner of an expression. No two expressions of one module instance may share a site, or they would get the same UUIDs.
 #[derive(Clone, Copy)]
 pub(crate) enum Site<'a> {
     Variable(&'a ModuleInstance, &'a str),

@@ -62,7 +62,7 @@ impl Executing {
     }
 }
 
-/// What an earlier invocation of the same run has committed.
+/// The result that an earlier invocation of the same run has committed.
 #[doc(hidden)]
 pub struct Committed {
     pub applied: Applied,

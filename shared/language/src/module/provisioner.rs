@@ -37,7 +37,7 @@ pub enum ProvisionerWhen {
     Destroy,
 }
 
-/// What happens if a provisioner fails.
+/// The `on_failure` argument of a provisioner.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ProvisionerOnFailure {
     /// The resource is tainted and the apply fails.

@@ -26,7 +26,7 @@ pub use waiver::{WaiverError, Waivers};
 
 use crate::{Key, RecordStore, StoreError, Version};
 
-/// What the run is about to do with the store.
+/// The purpose for which a run opens the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Access {
     /// Read records, as a plan does.

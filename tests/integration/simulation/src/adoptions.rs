@@ -18,7 +18,7 @@ struct Recording {
     writer: Option<PlanNumber>,
 }
 
-/// What the history of the records says about objects.
+/// The facts about objects in the history of the records.
 #[derive(Default)]
 struct History {
     recordings: BTreeMap<String, Recording>,

@@ -32,7 +32,7 @@ struct Intent {
     at: Duration,
 }
 
-/// What distinguishes somebody else's object from a planned one.
+/// A difference between somebody else's object and a planned one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Difference {
     /// The plan never saw that the name was free.

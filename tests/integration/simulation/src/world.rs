@@ -39,7 +39,7 @@ pub struct World {
     call_slow: u32,
 }
 
-/// What the person who runs a process and its provider know of each other.
+/// The state that a process's operator and its provider share.
 #[derive(Default)]
 pub(crate) struct Invocation {
     pub(crate) create_sent: Arc<Notify>,

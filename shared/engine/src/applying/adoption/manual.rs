@@ -34,7 +34,7 @@ pub(crate) async fn complete_adopted(
     let write_only = super::write_only::configured_names(&create.config, settling.schema);
     if !write_only.is_empty() {
         let detail = format!(
-            "{address} keeps the value of {} that the interrupted apply sent. If other resources must have the same value and it is generated anew each time, raise the version of that argument before you apply.",
+            "{address} keeps the value of {} that the interrupted apply sent. If other resources must have the same value and it differs in each apply, raise the version of that argument before you apply.",
             write_only.join(", ")
         );
         warnings.push(Diagnostic::warning("A write-only value was not sent again", detail));
