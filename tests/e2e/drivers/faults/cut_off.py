@@ -49,6 +49,10 @@ lease = "4s"
 margin = "1s"
 skew = "1s"
 
+# The object of an interrupted create is adopted only if its type is known to be fast.
+[durations]
+test_thing = "1s"
+
 [estates.cut-off]
 directory = "."
 """

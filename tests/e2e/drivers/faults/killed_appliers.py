@@ -83,6 +83,10 @@ allow_insecure = ["versioning", "lifecycle", "public_access_block"]
 """
 
 ESTATE = """
+# The object of an interrupted create is adopted only if its type is known to be fast.
+[durations]
+test_thing = "1s"
+
 [estates.shared]
 directory = "."
 """
