@@ -11,6 +11,9 @@ impl Marks {
     pub const SENSITIVE: Marks = Marks(1);
     /// Must not be stored in a plan or a record.
     pub const EPHEMERAL: Marks = Marks(2);
+    /// Must not be shown to a person, but does not restrict how a configuration uses the value.
+    #[doc(hidden)]
+    pub const CONCEALED: Marks = Marks(4);
 
     /// Whether no mark is set.
     pub const fn is_empty(self) -> bool {
@@ -43,6 +46,11 @@ impl Marks {
     pub const fn is_ephemeral(self) -> bool {
         self.contains(Marks::EPHEMERAL)
     }
+    /// Whether the value must not be shown: it is sensitive or concealed.
+    #[doc(hidden)]
+    pub const fn is_secret(self) -> bool {
+        !self.intersection(Marks::SENSITIVE.union(Marks::CONCEALED)).is_empty()
+    }
 }
 
 impl std::ops::BitOr for Marks {
@@ -60,6 +68,9 @@ impl std::fmt::Debug for Marks {
         }
         if self.is_ephemeral() {
             set.entry(&"ephemeral");
+        }
+        if self.contains(Marks::CONCEALED) {
+            set.entry(&"concealed");
         }
         set.finish()
     }

@@ -110,7 +110,7 @@ impl Hash for Kind {
 /// For tests and internal errors only: sensitive content is shown as `(sensitive)`.
 impl fmt::Debug for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.marks.is_sensitive() {
+        if self.marks.is_secret() {
             return f.write_str("(sensitive)");
         }
         match &self.kind {
