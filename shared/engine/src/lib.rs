@@ -13,6 +13,8 @@ pub mod estate;
 mod evaluation;
 pub mod graph;
 mod hashing;
+#[doc(hidden)]
+pub mod inputs;
 pub mod inspection;
 mod locking;
 pub mod module_tests;

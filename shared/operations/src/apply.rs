@@ -282,6 +282,7 @@ async fn apply_with(
     options.waivers.extend(executing.volatile_inputs().await);
     let inputs = if reread { ProviderInputs::Fresh } else { ProviderInputs::Planned };
     let context = workplace.context().with_provider_inputs(inputs);
+    let context = context.keeping_inputs_of(&saved, &executing.changed_files().await);
     let (mut applied, found) =
         context.execute(&source.configuration, plan.clone(), &executing, options, &schedule).await;
     executing.record_durations(schedule.observed());
@@ -456,7 +457,10 @@ impl Check<'_> {
         // Where the records reject, the world is not asked.
         let reread = self.reread && !records.iter().any(Verdict::is_reject);
         let world = match reread {
-            true => Some(replan(workplace, saved, self.ephemeral, waivers).await),
+            true => Some(
+                replan(&workplace.unobserved().within_apply(), saved, self.ephemeral, waivers)
+                    .await,
+            ),
             false => None,
         };
         let read = world.as_ref().map_or(World::NotRead, |(world, _)| World::Replanned(world));
@@ -469,6 +473,7 @@ impl Check<'_> {
             diagnostics.extend(world.map(|(_, found)| found).unwrap_or_default());
         } else if let Some((replanning, _)) = &world {
             transaction.store_volatile_inputs(replanning.volatile_provider_inputs()).await?;
+            transaction.store_changed_files(replanning.changed_files()).await?;
         }
         Ok(Checked { reading: Some(reading), verdicts, diagnostics })
     }

@@ -132,8 +132,10 @@ async fn make_plan(
         archive_digest: None,
         written_files_digest: None,
     };
-    let (mut plan, mut diagnostics, skipped) =
-        refresh.plan(workplace, configuration, variables, &reading, options, suspected).await;
+    let engine = workplace.context().recording_inputs();
+    let (mut plan, mut diagnostics, skipped) = refresh
+        .plan((workplace, &engine), configuration, variables, &reading, options, suspected)
+        .await;
     diagnostics.extend(noticed);
     let verdicts = check_snapshot(&workplace.estate, &reading).await;
     let module = &configuration.root.module;
@@ -162,7 +164,7 @@ async fn make_plan(
     let read_set = saved_plan::read_set(configuration, &plan, &reading, &write_set);
     let key_sets = std::mem::take(&mut plan.reads.key_sets);
     let created = workplace.now();
-    let saved = SavedPlan {
+    let mut saved = SavedPlan {
         id: PlanId::new(&*workplace.environment.random),
         created,
         expires: created + expiry,
@@ -182,6 +184,9 @@ async fn make_plan(
         snapshot: verdicts.iter().cloned().chain(skipped).collect(),
         plan,
     };
+    if let Some(inputs) = engine.take_inputs() {
+        inputs.store(&mut saved.bundle);
+    }
     Ok(PlanOutcome { saved, diagnostics, verdicts })
 }
 

@@ -7,7 +7,7 @@ use engine::plan::clean::{CleanIndex, RefreshScope, Skipped};
 use engine::plan::{Plan, PlanMode};
 use engine::record::body::ClaimState;
 use engine::stages::verdict::{Outcome, Stage, Verdict};
-use engine::{PlanOptions, Variables};
+use engine::{Context, PlanOptions, Variables};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
 use std::collections::BTreeMap;
@@ -58,14 +58,14 @@ impl RefreshSettings {
     /// Plans. The verdict says what was skipped, for those who see only the saved plan.
     pub(crate) async fn plan(
         self,
-        context: &OperationContext,
+        (context, engine): (&OperationContext, &Context),
         configuration: &Arc<Configuration>,
         variables: Variables,
         reading: &EstateReading,
         options: PlanOptions,
         suspected: &SuspectedDrift,
     ) -> (Plan, Diagnostics, Option<Verdict>) {
-        let (engine, state) = (context.context(), reading.state.clone());
+        let state = reading.state.clone();
         let Some(mut index) = self.index(context, reading, &options).await else {
             let (plan, diagnostics) = engine.plan(configuration, variables, state, options).await;
             return (plan, diagnostics, None);

@@ -3,7 +3,6 @@
 use crate::context::OperationContext;
 use crate::error::RunError;
 use crate::source;
-use engine::Variables;
 use engine::environment::identifiers::PlanId;
 use engine::plan::Plan;
 use engine::saved_plan::{ENGINE_VERSION, PlanVerifier, SavedPlan, UnverifiedPlan};
@@ -11,6 +10,7 @@ use engine::stages::verdict::Verdict;
 use engine::stages::{AuthenticityFacts, Facts, Replanning, Waiver, World, validate_saved_plan};
 use engine::state::State;
 use engine::transaction::{Others, Transaction, TransactionError};
+use engine::{Context, Variables};
 use language::diagnostics::Diagnostics;
 use std::borrow::Cow;
 use values::address::{ResourceInstance, ResourceMode};
@@ -58,7 +58,8 @@ pub async fn validate(
     let world = match genuine {
         true => {
             let saved = plan.contents_for_showing();
-            let (mut replanning, mut errors) = replan(workplace, saved, &ephemeral, waivers).await;
+            let (mut replanning, mut errors) =
+                replan(&workplace.unobserved(), saved, &ephemeral, waivers).await;
             let recorded = records.as_ref().ok().map(|(reading, _)| &*reading.state);
             conceal_overtaken(&mut replanning, &mut errors, saved, recorded);
             Some((replanning, errors))
@@ -121,7 +122,7 @@ pub(crate) fn with_ephemeral(saved: &SavedPlan, given: Variables) -> Cow<'_, Pla
 
 /// Reads a plan's write set and read set again, and plans its changes again. The diagnostics are the errors behind a refusal.
 pub(crate) async fn replan(
-    workplace: &OperationContext,
+    engine: &Context,
     saved: &SavedPlan,
     ephemeral: &Variables,
     waivers: &[Waiver],
@@ -130,5 +131,5 @@ pub(crate) async fn replan(
     if diagnostics.has_errors() {
         return (Replanning::failed(), diagnostics);
     }
-    workplace.unobserved().replan(&source.configuration, saved, ephemeral, waivers).await
+    engine.replan(&source.configuration, saved, ephemeral, waivers).await
 }

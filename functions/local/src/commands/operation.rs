@@ -312,6 +312,7 @@ async fn load_and_plan(
     let outcome = operations::plan::plan_suspecting(&workplace, request, refresh, &suspected).await;
     session.reporter.work_ended();
     let mut outcome = outcome?;
+    outcome.saved.read_once(&located.project.language.read_once);
     diagnostics.extend(outcome.diagnostics.clone());
     if !outcome.plan().complete && !diagnostics.has_errors() {
         outcome.diagnostics.push(interrupted("Nothing was changed."));

@@ -318,7 +318,11 @@ impl Deletion<'_> {
     /// The provisioners that precede the deletion of a current object that is whole, and the module whose they are.
     fn provisioners(&self, recorded: &StoredObject) -> Option<(ModuleInstance, Vec<Provisioner>)> {
         let whole = self.deposed.is_none() && recorded.status != ObjectStatus::Tainted;
-        whole.then(|| self.walk.destruction_provisioners(self.address)).flatten()
+        whole
+            .then(|| {
+                self.walk.removed.before_destroy(&self.walk.context.configuration, self.address)
+            })
+            .flatten()
     }
 
     /// Runs the provisioners that precede the deletion. Then the lease is looked at

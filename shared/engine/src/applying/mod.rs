@@ -34,6 +34,7 @@ mod telling;
 pub(crate) use adoption::complete_adopted;
 pub(crate) use graph::rehearse;
 pub use placement::{TimeBudget, long_calls};
+pub(crate) use provisioning::RemovedProvisioners;
 pub(crate) use settling::Settling;
 pub use takeover::ProviderSettler;
 pub(crate) use takeover::{Takeover, asked, settle, settled_without_asking};
@@ -69,7 +70,6 @@ use members::{Members, Part, Place};
 use pausing::Pausing;
 use planned_calls::PlannedCalls;
 use providers::TypedSchema;
-use provisioning::RemovedProvisioners;
 use relocation::Relocation;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -337,7 +337,9 @@ pub(crate) async fn apply(
     let graph::ApplyGraph { mut graph, deposed } =
         graph::build(&context, &plan, options.resumed.as_ref());
     let fresh_inputs = (inputs == ProviderInputs::Fresh).then(|| {
-        let inputs = FreshInputs::new(&context.configuration, &plan, options.waivers.clone());
+        let recorded = context.inputs.planned.as_deref();
+        let inputs =
+            FreshInputs::new(&context.configuration, &plan, recorded, options.waivers.clone());
         inputs.attach_to_apply(&mut graph);
         Arc::new(inputs)
     });

@@ -239,6 +239,7 @@ fn again(context: &EvalContext) -> EvalContext {
         context.stop.clone(),
     );
     again.impure.clone_from(&context.impure);
+    again.inputs.clone_from(&context.inputs);
     again
 }
 

@@ -156,10 +156,10 @@ fn not_run(address: &ResourceInstance, why: &NothingMore) -> Diagnostic {
 
 /// Provisioners of `removed` blocks, by the resources that these name, with the module that says so.
 #[derive(Default)]
-pub(super) struct RemovedProvisioners(BTreeMap<ConfigResource, (ModulePath, Vec<Provisioner>)>);
+pub(crate) struct RemovedProvisioners(BTreeMap<ConfigResource, (ModulePath, Vec<Provisioner>)>);
 
 impl RemovedProvisioners {
-    pub(super) fn find(configuration: &Configuration) -> RemovedProvisioners {
+    pub(crate) fn find(configuration: &Configuration) -> RemovedProvisioners {
         let mut found = BTreeMap::new();
         for node in configuration.modules() {
             let removed = node.module.removed.iter().filter(|r| !r.provisioners.is_empty());
@@ -194,17 +194,16 @@ impl RemovedProvisioners {
             None => self.0.contains_key(&resource),
         }
     }
-}
 
-impl ApplyWalk {
-    /// What runs before an instance is destroyed, and where it is evaluated; `None` where nothing does.
-    pub(super) fn destruction_provisioners(
+    /// The provisioners that run before an instance is destroyed, if any, and the module in which they are evaluated.
+    pub(crate) fn before_destroy(
         &self,
+        configuration: &Configuration,
         address: &ResourceInstance,
     ) -> Option<(ModuleInstance, Vec<Provisioner>)> {
         let resource = address.config();
-        let Some(block) = self.context.configuration.resource(&resource) else {
-            let (declaring, provisioners) = self.removed.0.get(&resource)?;
+        let Some(block) = configuration.resource(&resource) else {
+            let (declaring, provisioners) = self.0.get(&resource)?;
             // The module that says so is around the instance's own, which may be gone.
             let scope =
                 ModuleInstance(address.module.0.iter().take(declaring.0.len()).cloned().collect());

@@ -2,6 +2,7 @@
 
 mod executing;
 mod importing;
+mod inputs;
 mod observing;
 mod replanning;
 
@@ -14,6 +15,7 @@ use crate::environment::stop::{Deadline, Stop, StopCause, StopLevel};
 use crate::ephemeral;
 use crate::evaluation::{EvalContext, Operation};
 use crate::graph::operation_graph::OperationGraph;
+use crate::inputs::InputTracking;
 use crate::inspection::{Basis, Inspection};
 use crate::plan::query::{Listing, QueryOptions};
 use crate::plan::{Plan, PlanMode, RefreshedInstance};
@@ -51,6 +53,7 @@ pub struct Context {
     stop: Stop,
     doubles: Arc<Doubles>,
     provider_inputs: ProviderInputs,
+    inputs: InputTracking,
     busy: Mutex<()>,
 }
 
@@ -62,6 +65,7 @@ impl Context {
             stop,
             doubles: Arc::default(),
             provider_inputs: ProviderInputs::default(),
+            inputs: InputTracking::default(),
             busy: Mutex::new(()),
         }
     }
@@ -342,7 +346,7 @@ impl Context {
             }
         }
         // It may send the update that finishes a create.
-        let unobserved = self.unobserved().for_changes();
+        let unobserved = self.unobserved().for_changes().within_apply();
         let pool = self.pool();
         let work = async {
             let context = unobserved.planned(configuration, plan, Operation::Plan, &pool);
@@ -355,6 +359,7 @@ impl Context {
     /// The same context for work that changes remote objects, which the first interrupt does not cancel.
     fn for_changes(&self) -> Context {
         let context = Context::new(self.environment.clone(), self.stop.for_changes());
+        let context = Context { inputs: self.inputs.clone(), ..context };
         context.with_doubles(self.doubles.clone()).with_provider_inputs(self.provider_inputs)
     }
 
@@ -464,7 +469,7 @@ impl Context {
         plan_timestamp: Option<Timestamp>,
         pool: &Arc<ProviderPool>,
     ) -> EvalContext {
-        EvalContext::new(
+        let mut context = EvalContext::new(
             self.environment.clone(),
             configuration.clone(),
             operation,
@@ -472,7 +477,9 @@ impl Context {
             plan_timestamp,
             pool.clone(),
             self.stop.clone(),
-        )
+        );
+        context.inputs.clone_from(&self.inputs);
+        context
     }
 
     async fn supervise<T>(

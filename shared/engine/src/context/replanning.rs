@@ -33,7 +33,12 @@ impl Context {
             }
         }
         let (saved, pool) = (Arc::new(saved), self.pool());
-        let new_context = || self.planned(configuration, &saved.plan, Operation::Plan, &pool);
+        let recorded = saved.inputs().map(Arc::new);
+        let new_context = || {
+            let mut context = self.planned(configuration, &saved.plan, Operation::Plan, &pool);
+            context.inputs.planned.clone_from(&recorded);
+            context
+        };
         let work = Replanning::run(saved.clone(), configuration, waivers, &new_context);
         match self.supervise(&pool, Box::pin(work)).await {
             Some((replanning, errors)) if !self.stop.is_stopping() => {

@@ -8,6 +8,7 @@ use crate::checks::{CheckStatus, Collected, Rule};
 use crate::environment::Environment;
 use crate::environment::stop::Stop;
 use crate::graph::vertex::Vertex;
+use crate::inputs::InputTracking;
 use crate::plan::deferral::{DeferralReason, Deferrals, Obstacle};
 use crate::planning::CleanTracker;
 use crate::provider::diagnostics::without_repeated_crashes;
@@ -62,6 +63,7 @@ pub(crate) struct EvalContext {
     pub(crate) clean: Option<Arc<CleanTracker>>,
     /// Set while a transaction is applied.
     pub(crate) impure: Option<Arc<ImpureValues>>,
+    pub(crate) inputs: InputTracking,
     pub(super) memo: Memo,
     permits: Semaphore,
     /// How many instances `count` and `for_each` have made so far.
@@ -95,6 +97,7 @@ impl EvalContext {
             conditions_warn: false,
             clean: None,
             impure: None,
+            inputs: InputTracking::default(),
             memo: Memo::default(),
             permits,
             instances: AtomicU64::new(0),

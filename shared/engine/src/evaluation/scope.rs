@@ -366,7 +366,8 @@ impl Scope for ModuleScope<'_> {
                 Value::shared_string(self.context.environment.workspace.clone())
             }
             Subject::Terraform(TerraformAttribute::Applying) => {
-                Value::bool(self.context.operation == Operation::Apply)
+                let EvalContext { operation, inputs, .. } = self.context;
+                Value::bool(*operation == Operation::Apply || inputs.is_within_apply)
                     .with_marks(Marks::EPHEMERAL)
             }
             // Names of tests, whose scope answers for them.
@@ -428,8 +429,11 @@ impl Scope for ModuleScope<'_> {
 
     fn function_context(&self) -> FunctionContext<'_> {
         let environment = &self.context.environment;
+        // As in Terraform, a provisioner may read a file that the apply has just written.
+        let tracked =
+            self.context.inputs.files(self.context.operation).filter(|_| self.own.is_none());
         FunctionContext {
-            files: &*environment.files,
+            files: tracked.unwrap_or(&*environment.files),
             base_directory: std::path::Path::new("."),
             working_directory: &environment.working_directory,
             home_directory: environment.home_directory.as_deref(),

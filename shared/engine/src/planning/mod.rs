@@ -52,6 +52,7 @@ use crate::evaluation::{
 use crate::graph::lifetimes::end_after_use;
 use crate::graph::vertex::Vertex;
 use crate::graph::{Graph, Walked, walk};
+use crate::inputs;
 use crate::moving::{Moves, moved_state};
 use crate::plan::changes::{Action, Changes, OutputChange};
 use crate::plan::deferral::Deferral;
@@ -277,7 +278,12 @@ pub(crate) async fn plan(
         let changes = &plan.changes;
         diagnostics.extend(removal::warning(&changes.resources, context.configuration.dialect()));
         plan.reads = read_set::reads(&walk_state, &plan);
-        plan.complete = !context.stop.is_stopping();
+        let context = context.clone();
+        plan = evaluating(move || {
+            inputs::record(&context, &plan);
+            Plan { complete: !context.stop.is_stopping(), ..plan }
+        })
+        .await;
     }
     (plan, diagnostics)
 }

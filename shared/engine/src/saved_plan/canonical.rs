@@ -2,6 +2,7 @@
 //! when changes are the same.
 
 use super::SavedPlan;
+use crate::inputs::Parts;
 use crate::object::DeposedKey;
 use crate::plan::ImportKey;
 use crate::plan::actions::ActionInvocation;
@@ -55,6 +56,19 @@ pub(crate) struct CanonicalChange {
     pub(crate) before: Value,
     /// The planned values, except computed-only and ignored ones that an in-place change only carries over.
     pub(crate) after: Value,
+    /// The recorded inputs, once [`with_inputs`] has added them. The change digest does not cover them.
+    pub(crate) inputs: Parts,
+}
+
+/// Adds to each change its inputs.
+pub(crate) fn with_inputs(
+    mut changes: CanonicalChanges,
+    inputs: &BTreeMap<String, Parts>,
+) -> CanonicalChanges {
+    for (key, change) in &mut changes {
+        change.inputs = inputs.get(&key.to_string()).cloned().unwrap_or_default();
+    }
+    changes
 }
 
 impl SavedPlan {
@@ -84,6 +98,7 @@ impl SavedPlan {
                 header: Value::string(invocation.provider.to_string()),
                 before: Value::dynamic_null(),
                 after: whole(&invocation.config),
+                inputs: Parts::new(),
             };
             (ChangeKey::Invocation(invocation.id()), canonical)
         });
@@ -111,6 +126,7 @@ impl SavedPlan {
             header: header(change, import),
             before,
             after,
+            inputs: Parts::new(),
         }
     }
 }

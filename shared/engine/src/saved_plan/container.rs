@@ -12,6 +12,7 @@ use super::form::PlanForm;
 use super::{
     FORMAT, PlanDigest, PlanSignature, PlanSigner, SavedPlan, SavedPlanError, UnverifiedPlan,
 };
+use crate::inputs::PlanInputs;
 use bytes::Bytes;
 use flate2::Compression;
 use flate2::read::DeflateDecoder;
@@ -199,5 +200,7 @@ fn unpack(compressed: &[u8], length: u64) -> Result<SavedPlan, SavedPlanError> {
     }
     let form: PlanForm =
         rmp_serde::from_slice(&content).map_err(|_| damaged("its content cannot be read"))?;
-    form.into_plan()
+    let plan = form.into_plan()?;
+    PlanInputs::of(&plan.bundle)?;
+    Ok(plan)
 }

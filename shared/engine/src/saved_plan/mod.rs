@@ -15,7 +15,9 @@ pub use container::{EncodedPlan, UnsignedPlan};
 pub use sets::{read_set, write_set};
 pub use signing::{HmacKey, PlanDigest, PlanSignature, PlanSigner, PlanVerifier, SigningError};
 
-pub(crate) use canonical::{CanonicalChange, CanonicalChanges, ChangeKey, configurable_attributes};
+pub(crate) use canonical::{
+    CanonicalChange, CanonicalChanges, ChangeKey, configurable_attributes, with_inputs,
+};
 
 use crate::environment::identifiers::PlanId;
 use crate::plan::Plan;

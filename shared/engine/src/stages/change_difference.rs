@@ -3,8 +3,8 @@
 use super::changed_paths;
 use crate::plan::changes::Action;
 use crate::saved_plan::{CanonicalChange, CanonicalChanges, ChangeKey};
-use std::collections::BTreeMap;
-use values::Path;
+use std::collections::{BTreeMap, BTreeSet};
+use values::{Path, PathStep};
 
 /// The changes that are not the same.
 pub(super) type ChangeDifferences = BTreeMap<ChangeKey, ChangeDifference>;
@@ -22,7 +22,7 @@ pub(super) enum ChangeDifference {
         action: Option<(Action, Action)>,
         /// Paths in the object before the change.
         before: Vec<Path>,
-        /// Paths in the planned values, the most telling one first.
+        /// Paths in the planned values, the most informative first, and then the names of recorded inputs.
         after: Vec<Path>,
     },
 }
@@ -49,6 +49,9 @@ fn altered(saved: &CanonicalChange, now: &CanonicalChange) -> Option<ChangeDiffe
     after.sort_by_key(|path| {
         [saved, now].iter().any(|change| path.get(&change.after).is_some_and(|v| !v.is_known()))
     });
+    let names: BTreeSet<_> = saved.inputs.keys().chain(now.inputs.keys()).collect();
+    let inputs = names.into_iter().filter(|name| saved.inputs.get(*name) != now.inputs.get(*name));
+    after.extend(inputs.map(|name| Path(vec![PathStep::Attribute(name.as_str().into())])));
     let same = action.is_none()
         && before.is_empty()
         && after.is_empty()

@@ -5,6 +5,7 @@ mod change_difference;
 mod comparison;
 mod difference;
 mod effects;
+mod input_verdicts;
 mod lineage;
 mod records;
 mod replanning;
@@ -30,6 +31,8 @@ pub use waiver::Waiver;
 
 pub(crate) use authenticity::AuthenticityProof;
 pub(crate) use comparison::Subject;
+pub(crate) use replanning::VOLATILITY_PAUSE;
+pub(crate) use upstream::is_upstream;
 pub(crate) use value_paths::{changed_paths, restore_path};
 
 use crate::estate::EstateReading;

@@ -5,17 +5,21 @@
 //! apply will. If that differs too, the cause is a file, a path or a provider's configuration. If only the fresh pass
 //! differs, the cause is drift, and the baseline's read logs say which. Further passes tell volatile data sources from
 //! ones that changed once.
+//!
+//! Changes are compared with their [recorded inputs](crate::inputs). The apply evaluates outputs again too, so they get a pass
+//! of their own if a file has changed.
 
 use super::change_difference::{ChangeDifference, ChangeDifferences, compare, overlap};
 use super::comparison::Subject;
 use super::effects::Effects;
 use super::upstream::is_upstream;
-use super::{Waiver, unexplained};
+use super::{Waiver, input_verdicts, unexplained};
 use crate::evaluation::EvalContext;
+use crate::inputs::PlanInputs;
 use crate::plan::RefreshedInstance;
-use crate::planning::replanning::{Basis, Pass, Readings, Replanned};
+use crate::planning::replanning::{Basis, Goal, Pass, Readings, Replanned};
 use crate::provider::inputs::FreshInputs;
-use crate::saved_plan::{CanonicalChanges, ChangeKey, SavedPlan};
+use crate::saved_plan::{CanonicalChanges, ChangeKey, SavedPlan, with_inputs};
 use crate::stages::verdict::Verdict;
 use language::diagnostics::Diagnostics;
 use language::module::Configuration;
@@ -26,7 +30,7 @@ use values::address::{ResourceInstance, ResourceMode};
 use values::{Path, Value};
 
 /// The time between two reads of a data source that may be volatile: enough for a timestamp in seconds to advance.
-const VOLATILITY_PAUSE: Duration = Duration::from_millis(1100);
+pub(crate) const VOLATILITY_PAUSE: Duration = Duration::from_millis(1100);
 
 /// The result of planning a saved plan's changes again.
 pub struct Replanning {
@@ -37,6 +41,7 @@ pub struct Replanning {
     /// Refusals that name changes without their cause, in case no other finding refuses the plan.
     pub(super) fallback: Vec<Verdict>,
     volatile_inputs: Vec<Waiver>,
+    changed_files: Vec<String>,
 }
 
 impl Replanning {
@@ -44,6 +49,12 @@ impl Replanning {
     /// be given these in addition to its waivers, so that it keeps their planned values.
     pub fn volatile_provider_inputs(&self) -> &[Waiver] {
         &self.volatile_inputs
+    }
+
+    /// The files that functions read for the plan and that have changed since. If the plan holds, they alter no change.
+    #[doc(hidden)]
+    pub fn changed_files(&self) -> &[String] {
+        &self.changed_files
     }
 
     /// Hides the values that were read of the selected instances.
@@ -63,6 +74,7 @@ impl Replanning {
             findings: Vec::new(),
             fallback: vec![unexplained::failure()],
             volatile_inputs: Vec::new(),
+            changed_files: Vec::new(),
         }
     }
 
@@ -72,17 +84,39 @@ impl Replanning {
         waivers: &[Waiver],
         new_context: &(dyn Fn() -> EvalContext + Sync),
     ) -> (Replanning, Diagnostics) {
+        let EvalContext { inputs: tracking, environment, .. } = new_context();
+        let (files, recorded) = (&*environment.files, tracking.planned.as_deref());
+        let inputs = FreshInputs::new(configuration, &saved.plan, recorded, waivers.to_vec());
+        let none = PlanInputs::default();
+        let recorded = recorded.unwrap_or(&none);
+        let changed_files = recorded.files.changed(files);
+        let rebuilt = recorded.written_files().map(|(address, _)| address);
+        let rebuilt =
+            rebuilt.filter(|at| recorded.needs_rebuilding(at, files, tracking.is_within_apply));
+        let rebuilt: BTreeSet<_> = rebuilt.collect();
         let mut validation = Validation {
-            inputs: Arc::new(FreshInputs::new(configuration, &saved.plan, waivers.to_vec())),
-            planned: saved.canonical_changes(),
-            members: saved.read_again(),
+            inputs: Arc::new(inputs),
+            planned: with_inputs(saved.canonical_changes(), &recorded.changes),
+            members: saved.read_again().union(&rebuilt).cloned().collect(),
             saved,
             new_context,
             waivers,
             volatile: Vec::new(),
             provider_waivers: waivers.to_vec(),
         };
-        validation.run(configuration).await
+        let (mut replanning, mut errors) = Box::pin(validation.run(configuration)).await;
+        let findings = &mut replanning.findings;
+        for changed in validation.inputs.take_changed_providers() {
+            findings.extend(input_verdicts::provider(&validation.saved, &changed));
+        }
+        findings.extend(input_verdicts::written_files(recorded, files, &rebuilt));
+        if !changed_files.is_empty() && !recorded.outputs.is_empty() && errors.is_empty() {
+            let pass =
+                Box::pin(validation.walk(Goal::Outputs, Basis::Planned, BTreeSet::new())).await;
+            findings.extend(input_verdicts::outputs(&recorded.outputs, &pass.outputs));
+            errors.extend(pass.errors);
+        }
+        (Replanning { changed_files, ..replanning }, errors)
     }
 }
 
@@ -167,6 +201,7 @@ impl Validation<'_> {
             findings,
             fallback: fallback.unwrap_or_default(),
             volatile_inputs: providers.volatile,
+            changed_files: Vec::new(),
         };
         (replanning, errors)
     }
@@ -183,13 +218,24 @@ impl Validation<'_> {
     }
 
     async fn pass(&self, basis: Basis, members: BTreeSet<ResourceInstance>) -> Compared {
-        let pass = Pass { saved: self.saved.clone(), inputs: self.inputs.clone(), basis, members };
+        let pass = self.walk(Goal::Changes, basis, members).await;
+        Compared { differences: compare(&self.planned, &pass.changes), pass }
+    }
+
+    async fn walk(
+        &self,
+        goal: Goal,
+        basis: Basis,
+        members: BTreeSet<ResourceInstance>,
+    ) -> Replanned {
+        let (saved, inputs) = (self.saved.clone(), self.inputs.clone());
+        let pass = Pass { saved, inputs, goal, basis, members };
         let pass = pass.run((self.new_context)()).await;
         // The next pass reuses running providers, unless their credentials were closed or configuring them may have failed.
         if pass.used_ephemerals || !pass.errors.is_empty() {
             self.inputs.restart(pass.context(), self.provider_waivers.clone()).await;
         }
-        Compared { differences: compare(&self.planned, &pass.changes), pass }
+        pass
     }
 
     /// Plans from fresh values. If these make a change read an instance that the saved plan did not, as in the other

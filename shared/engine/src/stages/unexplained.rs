@@ -11,7 +11,7 @@ use crate::stages::verdict::{Outcome, RejectCode, Stage, Verdict};
 use language::module::Configuration;
 use values::Path;
 
-fn refusal(message: impl Into<String>) -> Verdict {
+pub(super) fn refusal(message: impl Into<String>) -> Verdict {
     Verdict::reject(Stage::Resources, RejectCode::Drifted, message)
 }
 
@@ -22,7 +22,7 @@ fn on_change(verdict: Verdict, key: &ChangeKey) -> Verdict {
     }
 }
 
-fn on_input(verdict: Verdict, input: &Waiver) -> Verdict {
+pub(super) fn on_input(verdict: Verdict, input: &Waiver) -> Verdict {
     Verdict { path: input.path.clone(), ..verdict.on(&input.address) }
 }
 
@@ -50,7 +50,7 @@ pub(super) fn changes(
             let mut found = differences(None, &planned, &now, &[]).into_iter();
             found.find(|found| how.after().first() == Some(&found.path))
         });
-        let place = values.as_ref().and_then(|found| location(configuration, key, &found.path));
+        let place = how.after().first().and_then(|path| location(configuration, key, path));
         let message = format!(
             "{}: a file, a path or a provider setting that it uses{} has changed since the plan was made",
             how.describe(key, false),

@@ -7,7 +7,7 @@ use values::address::{ResourceInstance, ResourceMode};
 const REMOTE_STATE: &str = "terraform_remote_state";
 
 /// Whether an instance stands for the outputs of another estate or state.
-pub(super) fn is_upstream(address: &ResourceInstance) -> bool {
+pub(crate) fn is_upstream(address: &ResourceInstance) -> bool {
     address.resource.mode == ResourceMode::Data && *address.resource.ty == *REMOTE_STATE
 }
 

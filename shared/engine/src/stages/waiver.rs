@@ -23,7 +23,7 @@ impl Waiver {
     }
 
     /// Names one attribute, on nobody's behalf.
-    pub(super) fn at(address: &ResourceInstance, path: &Path) -> Waiver {
+    pub(crate) fn at(address: &ResourceInstance, path: &Path) -> Waiver {
         Waiver { address: address.clone(), path: Some(path.to_string()), principal: None }
     }
 

@@ -1,14 +1,17 @@
-//! Keeps the volatile provider inputs that validation found, since later invocations do not validate again.
+//! Keeps the inputs that validation has allowed to differ from the plan, since later invocations do not validate again.
 
 use super::{Executing, Transaction, TransactionError};
 use crate::record::body::TransactionBody;
 use crate::stages::Waiver;
+use serde::de::DeserializeOwned;
 
-/// The field of the transaction's record: an array of `ADDRESS.path`, absent if there are none.
-const FIELD: &str = "volatile_provider_inputs";
+/// A field of the transaction's record: an array of `ADDRESS.path`, absent if there are none.
+const VOLATILE: &str = "volatile_provider_inputs";
+/// Likewise, an array of file paths.
+const CHANGED_FILES: &str = "changed_files";
 
-fn stored(body: &TransactionBody) -> Vec<Waiver> {
-    let field = body.unknown.get(FIELD).cloned();
+fn stored<T: DeserializeOwned>(body: &TransactionBody, field: &str) -> Vec<T> {
+    let field = body.unknown.get(field).cloned();
     field.and_then(|field| serde_json::from_value(field).ok()).unwrap_or_default()
 }
 
@@ -19,11 +22,22 @@ impl Transaction {
     /// # Errors
     /// If another invocation took over, or the store fails.
     pub async fn store_volatile_inputs(&self, inputs: &[Waiver]) -> Result<(), TransactionError> {
-        if stored(&self.lease.body().await) != inputs {
-            let field: serde_json::Value = inputs.iter().map(Waiver::to_string).collect();
-            self.lease
-                .change(|body| drop(body.unknown.insert(FIELD.into(), field.clone())))
-                .await?;
+        self.store_list(VOLATILE, &Vec::from_iter(inputs.iter().map(Waiver::to_string))).await
+    }
+
+    /// The same for [`Replanning::changed_files`](crate::stages::Replanning::changed_files).
+    ///
+    /// # Errors
+    /// If another invocation took over, or the store fails.
+    #[doc(hidden)]
+    pub async fn store_changed_files(&self, paths: &[String]) -> Result<(), TransactionError> {
+        self.store_list(CHANGED_FILES, paths).await
+    }
+
+    async fn store_list(&self, field: &str, items: &[String]) -> Result<(), TransactionError> {
+        if stored::<String>(&self.lease.body().await, field) != items {
+            let list = serde_json::Value::from(items.to_vec());
+            self.lease.change(|body| drop(body.unknown.insert(field.into(), list.clone()))).await?;
         }
         Ok(())
     }
@@ -32,6 +46,12 @@ impl Transaction {
 impl Executing {
     /// The provider inputs that keep their planned values, as the invocation that decided to apply stored them.
     pub async fn volatile_inputs(&self) -> Vec<Waiver> {
-        stored(&self.transaction.lease.body().await)
+        stored(&self.transaction.lease.body().await, VOLATILE)
+    }
+
+    /// The files that differ from the plan but alter no change, as that invocation stored them.
+    #[doc(hidden)]
+    pub async fn changed_files(&self) -> Vec<String> {
+        stored(&self.transaction.lease.body().await, CHANGED_FILES)
     }
 }

@@ -15,6 +15,8 @@ mod object;
 mod operators;
 mod provider_call;
 mod reference_check;
+#[doc(hidden)]
+pub mod residual;
 mod sensitivity;
 mod snapshot;
 mod splat;

@@ -183,7 +183,7 @@ impl Evaluator<'_> {
     }
 }
 
-fn parse(
+pub(super) fn parse(
     scope: &dyn Scope,
     name: &str,
     text: &[u8],
@@ -245,7 +245,7 @@ fn is_reference(expression: &Expression) -> bool {
     }
 }
 
-fn read_text(scope: &dyn Scope, name: &str) -> Result<Arc<str>> {
+pub(super) fn read_text(scope: &dyn Scope, name: &str) -> Result<Arc<str>> {
     let context = scope.function_context();
     let Some(file) = crate::functions::lookup("file") else {
         return read_plainly(&context, name);

@@ -131,7 +131,7 @@ pub enum ArtifactsTable {
     S3(S3Table),
 }
 
-/// How configuration files are read.
+/// How configuration files are read and evaluated.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[non_exhaustive]
@@ -140,6 +140,8 @@ pub struct LanguageTable {
     pub ignore_required_version: bool,
     /// Whether configurations follow Terraform or OpenTofu. By default each is detected from its files.
     pub dialect: Option<language::Dialect>,
+    /// Types of data source whose read has effects, in addition to the built-in ones. A saved plan reads them once.
+    pub read_once: Vec<String>,
 }
 
 /// Saved plans.

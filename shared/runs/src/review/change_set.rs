@@ -1,8 +1,8 @@
 //! A plan's changes in the form that a review approves: three hashes for each change, and nothing about other resources.
 
 use super::RenderedPlan;
-use super::configuration::ConfigurationHasher;
 use super::hash::{self, Hash, Hasher};
+use engine::inputs::InputsByChange;
 use engine::plan::changes::Action;
 use engine::saved_plan::SavedPlan;
 use serde::{Deserialize, Serialize};
@@ -36,7 +36,7 @@ impl DigestKey {
 pub(super) struct Change {
     /// The hash of its action and values, sensitive ones included.
     pub(super) values: String,
-    /// The hash of the configuration that its values do not show.
+    /// The hash of the [inputs](engine::inputs) that its values do not show.
     pub(super) configuration: String,
     /// The hash of how it is displayed. Without it, a preview could hide a value by forging a schema or a sensitive mark.
     pub(super) display: String,
@@ -87,25 +87,15 @@ struct Displayed {
 }
 
 impl<'a> PlanChanges<'a> {
-    /// Returns `None` for a plan that leaves something out, or whose configuration cannot be read.
+    /// Returns `None` for a plan that leaves something out, or has not recorded its inputs.
     pub(super) fn of(
         RenderedPlan { saved: plan, masked }: RenderedPlan<'a>,
     ) -> Option<PlanChanges<'a>> {
-        let (source, diagnostics) = operations::source::from_bundle(&plan.bundle);
-        if diagnostics.has_errors() || !plan.plan.complete || plan.plan.is_partial() {
+        if !plan.plan.complete || plan.plan.is_partial() {
             return None;
         }
-        let changes = &plan.plan.changes;
-        let mut hasher = ConfigurationHasher::new(plan, &source.configuration);
-        let mut configuration = BTreeMap::new();
-        for change in changes.resources.iter().filter(|change| change.action != Action::NoOp) {
-            let deposed = change.deposed.as_ref().map(ToString::to_string);
-            let name = object_name(&change.address.to_string(), deposed.as_deref());
-            configuration.insert(name, hasher.change(change));
-        }
-        for invocation in &changes.actions.all {
-            configuration.insert(invocation.id(), hasher.invocation(invocation));
-        }
+        let InputsByChange { changes: mut configuration, outputs } = plan.inputs_by_change()?;
+        configuration.extend(outputs.into_iter().map(|(name, hash)| (output_name(&name), hash)));
         let displayed = displayed(PlanReport::new(&PlanView::new(masked)));
         Some(PlanChanges { plan, configuration, displayed })
     }

@@ -60,8 +60,8 @@ fn changed(name: &str, old: &Change, new: &Change) -> String {
     }
     if old.configuration != new.configuration {
         text.push_str(
-            "\n  Its configuration differs: its block, its provisioners, its provider's block or \
-             version, or a local value or variable that they use.",
+            "\n  Its configuration differs: an input of an unknown or write-only value, a provisioner, \
+             an archive, or its provider's block or version.",
         );
     }
     text

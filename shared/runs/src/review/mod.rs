@@ -4,7 +4,6 @@
 //! only if the signed plan after the merge has the same changes, and displays them in the same way.
 
 mod change_set;
-mod configuration;
 mod deciding;
 mod differences;
 mod hash;

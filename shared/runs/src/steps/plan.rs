@@ -147,6 +147,7 @@ pub(super) async fn make_plan(
         let text = "An apply ran during this check, so the check will be repeated.";
         return step.failed(SUPERSEDED, StepOutput::default().line(text)).await;
     }
+    outcome.saved.read_once(&variables::language_settings(&bundle).read_once);
     outcome.saved.lineage.take_if(|_| is_scratch);
     outcome.saved.options.archive_digest =
         step.run.bundle.as_ref().map(|bundle| bundle.digest.clone());

@@ -45,12 +45,17 @@ pub(super) fn load_inputs<'a>(
             }
         }
     }
-    // Opening the bundle has checked this file.
-    let text = std::fs::read_to_string(bundle.root.join(project::FILE)).unwrap_or_default();
-    let language = Project::parse(&text, []).unwrap_or_default().language;
+    let language = language_settings(bundle);
     inputs.ignore_required_version = language.ignore_required_version;
     inputs.dialect = language.dialect;
     inputs
+}
+
+/// The `[language]` table of the bundle's `plumb.toml`.
+pub(super) fn language_settings(bundle: &OpenBundle) -> project::LanguageTable {
+    // Opening the bundle has checked this file.
+    let text = std::fs::read_to_string(bundle.root.join(project::FILE)).unwrap_or_default();
+    Project::parse(&text, []).unwrap_or_default().language
 }
 
 /// The values that the function's environment, the bundle's files and the deployment give; the last of these counts.

@@ -1,6 +1,6 @@
 //! The part of the planning graph that a pass walks.
 
-use super::Work;
+use super::{Goal, Work};
 use crate::graph::vertex::{ConfigurationEdges, Vertex};
 use crate::graph::{Graph, VertexId};
 use crate::hashing::HashMap;
@@ -9,7 +9,8 @@ use crate::plan::{Plan, PlanMode};
 use crate::provider::inputs::takes_inputs;
 use language::module::Configuration;
 use std::collections::BTreeSet;
-use values::address::{ConfigResource, ResourceMode};
+use std::sync::Arc;
+use values::address::{ConfigResource, ModulePath, ResourceMode};
 
 impl Work {
     /// Whether the arguments of the resource's block are evaluated.
@@ -27,6 +28,7 @@ pub(super) fn restrict(
     configuration: &Configuration,
     plan: &Plan,
     work: &HashMap<ConfigResource, Work>,
+    goal: Goal,
 ) -> Graph<Vertex> {
     let mut wanted: Vec<VertexId> = Vec::new();
     for (resource, work) in work {
@@ -35,8 +37,20 @@ pub(super) fn restrict(
             wanted.extend(graph.id(&Vertex::Triggers(resource.clone())));
         }
     }
-    let invoked = plan.changes.actions.all.iter();
-    wanted.extend(invoked.filter_map(|one| graph.id(&Vertex::Action(one.address.config()))));
+    let others: Vec<Vertex> = match goal {
+        Goal::Changes => plan
+            .changes
+            .actions
+            .all
+            .iter()
+            .map(|one| Vertex::Action(one.address.config()))
+            .collect(),
+        Goal::Outputs => {
+            let output = |name: &Arc<str>| Vertex::Output(ModulePath::root(), name.clone());
+            plan.changes.outputs.keys().map(output).collect()
+        }
+    };
+    wanted.extend(others.iter().filter_map(|vertex| graph.id(vertex)));
     wanted.sort_unstable();
     let mut edges = ConfigurationEdges { configuration, graph: &mut graph };
     for id in edges.graph.ids() {

@@ -9,11 +9,12 @@ mod resource;
 
 use super::read_set::{Readers, readers};
 use super::{Forgotten, Outcome, PlanOptions, PlanWalk, Rehearsed};
-use crate::evaluation::{EvalContext, Reader};
+use crate::evaluation::{EvalContext, Reader, evaluating};
 use crate::graph::lifetimes::end_after_use;
 use crate::graph::vertex::Vertex;
 use crate::graph::{Walked, walk};
 use crate::hashing::HashMap;
+use crate::inputs::{Parts, of_changes, of_outputs};
 use crate::locking::write;
 use crate::moving::Moves;
 use crate::plan::actions::{ActionInvocation, InvocationTrigger};
@@ -21,7 +22,7 @@ use crate::plan::changes::{Action, ResourceInstanceChange};
 use crate::plan::deferral::Deferral;
 use crate::plan::{ImportKey, RefreshedInstance};
 use crate::provider::inputs::FreshInputs;
-use crate::saved_plan::{CanonicalChanges, ChangeKey, SavedPlan};
+use crate::saved_plan::{CanonicalChanges, ChangeKey, SavedPlan, with_inputs};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::reads::PartReads;
 use std::collections::{BTreeMap, BTreeSet};
@@ -49,10 +50,19 @@ pub(crate) enum Basis {
     },
 }
 
+/// The part of a plan that a pass evaluates.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Goal {
+    Changes,
+    /// The root outputs. Nothing is read or planned.
+    Outputs,
+}
+
 /// One pass.
 pub(crate) struct Pass {
     pub(crate) saved: Arc<SavedPlan>,
     pub(crate) inputs: Arc<FreshInputs>,
+    pub(crate) goal: Goal,
     pub(crate) basis: Basis,
     /// The instances to read. With [`Basis::Planned`], the data sources whose configuration is traced.
     pub(crate) members: BTreeSet<ResourceInstance>,
@@ -62,6 +72,8 @@ pub(crate) struct Pass {
 pub(crate) struct Replanned {
     /// The changes as they would be planned now. A change that failed or is not needed any more is missing.
     pub(crate) changes: CanonicalChanges,
+    /// Set by a pass for [`Goal::Outputs`].
+    pub(crate) outputs: Parts,
     pub(crate) readings: Readings,
     /// Members that were not read because an earlier step failed or their configuration is not known.
     pub(crate) skipped: BTreeSet<ResourceInstance>,
@@ -128,7 +140,8 @@ impl Pass {
         context.deferrals.permission = options.deferral;
         let work = self.work();
         let (plan_graph, graph) = super::graph::build(&context, &options, &saved.plan.prior);
-        let mut graph = graph::restrict(graph, &context.configuration, &saved.plan, &work);
+        let mut graph =
+            graph::restrict(graph, &context.configuration, &saved.plan, &work, self.goal);
         self.inputs.attach(&mut graph);
         let parallelism = context.environment.parallelism;
         end_after_use(&mut graph, parallelism);
@@ -151,12 +164,12 @@ impl Pass {
         }
         let state = Arc::new(Walk { pass: self, plan, work, found: RwLock::default() });
         walk(graph, &state, parallelism, Walk::visit, Vertex::role).await;
-        state.finish(used_ephemerals)
+        evaluating(move || state.finish(used_ephemerals)).await
     }
 
     fn work(&self) -> HashMap<ConfigResource, Work> {
         let mut work = HashMap::<_, Work>::default();
-        for change in self.saved.plan.effective_changes() {
+        for change in self.saved.plan.effective_changes().filter(|_| self.goal == Goal::Changes) {
             let changes = &mut work.entry(change.address.config()).or_default().changes;
             changes.entry(change.address.clone()).or_default().push(change.clone());
         }
@@ -222,8 +235,17 @@ impl Walk {
                 && !found.unreadable.contains(*address)
                 && has_provider(address)
         });
+        let mut changes = saved.canonicalize(changes, &found.imports, &invocations);
+        if context.inputs.planned.is_some() {
+            let inputs = of_changes(context, &saved.plan, &found.changes, &invocations);
+            changes = with_inputs(changes, &inputs);
+        }
         Replanned {
-            changes: saved.canonicalize(changes, &found.imports, &invocations),
+            changes,
+            outputs: match self.pass.goal {
+                Goal::Changes => Parts::new(),
+                Goal::Outputs => of_outputs(context, &saved.plan),
+            },
             skipped: skipped.cloned().collect(),
             readings: found.readings,
             // The plan has reported the warnings.

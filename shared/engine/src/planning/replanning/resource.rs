@@ -2,7 +2,7 @@
 
 use super::{Basis, Walk, Work};
 use crate::evaluation::declared::Declared;
-use crate::evaluation::{Expansion, Reader, RepetitionData, evaluating};
+use crate::evaluation::{EvalContext, Expansion, Reader, RepetitionData, evaluating};
 use crate::graph::Walked;
 use crate::graph::vertex::Vertex;
 use crate::locking::write;
@@ -244,11 +244,13 @@ impl Walk {
             return false;
         };
         let Basis::Fresh { reuse, adjust } = &self.pass.basis else { return true };
-        if !config.is_wholly_known() {
+        let read_once = self.read_once(declared, address).await;
+        if read_once.is_none() && !config.is_wholly_known() {
             working.set_instance(address, Value::unknown(declared.schema.ty().clone()));
             return true;
         }
         let reading = match reuse.get(address) {
+            _ if read_once.is_some() => read_once,
             Some(reading) if reading.configuration.as_ref() == Some(&config) => {
                 Some(reading.clone())
             }
@@ -261,6 +263,22 @@ impl Walk {
         };
         working.set_instance(address, object.value.clone());
         data::check_postconditions(walk, declared, address, repetition, object.value).await
+    }
+
+    /// The planned result of a data source whose read has effects. It is read again only to restore a missing file.
+    async fn read_once(
+        &self,
+        declared: &Declared,
+        address: &ResourceInstance,
+    ) -> Option<RefreshedInstance> {
+        let EvalContext { inputs, environment, .. } = &*self.plan.context;
+        let recorded = inputs.planned.as_ref()?;
+        let planned = self.pass.saved.plan.refreshed.get(address);
+        let planned = planned.filter(|planned| recorded.is_read_once(address, planned))?;
+        if recorded.needs_rebuilding(address, &*environment.files, inputs.is_within_apply) {
+            self.read_data_source(declared, address, planned.configuration.clone()?).await;
+        }
+        Some(planned.clone())
     }
 
     async fn read_data_source(

@@ -4,19 +4,25 @@
 //! each provider block and each ephemeral resource is evaluated in a scope of its own, in which the data sources behind
 //! it are read again. Nothing else sees those values.
 
+mod arguments;
+mod scope;
+
+pub(crate) use arguments::ChangedProvider;
+
 use crate::ephemeral;
-use crate::evaluation::declared::Declared;
-use crate::evaluation::{EvalContext, Operation, RepetitionData, evaluating, named_values};
-use crate::graph::vertex::{ConfigurationEdges, Vertex};
+use crate::evaluation::{EvalContext, named_values};
+use crate::graph::vertex::Vertex;
 use crate::graph::{Graph, VertexId, Walked, walk};
 use crate::hashing::{HashMap, HashSet};
+use crate::inputs::PlanInputs;
 use crate::locking::{read, write};
 use crate::plan::Plan;
-use crate::plan::deferral::Deferral;
-use crate::planning::{PlannedValues, named_value, read_data_source};
-use crate::stages::{Waiver, changed_paths, restore_path};
+use crate::planning::PlannedValues;
+use crate::stages::Waiver;
+use arguments::ArgumentChecks;
 use language::diagnostics::Diagnostic;
-use language::module::{Configuration, ResourceBlock};
+use language::module::Configuration;
+use scope::{Scope, value_graph};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, RwLock};
 use values::address::{ConfigResource, ProviderConfigAddress, ResourceInstance, ResourceMode};
@@ -43,8 +49,8 @@ pub(crate) struct FreshInputs {
     graph: Graph<Vertex>,
     /// Data resources of which planning read an instance.
     readable: HashSet<ConfigResource>,
-    /// Data source instances that the plan reads during the apply.
-    deferred: HashSet<ResourceInstance>,
+    /// Data source instances that the plan reads during the apply, or whose read has effects.
+    not_read: HashSet<ResourceInstance>,
     progress: RwLock<Progress>,
 }
 
@@ -56,19 +62,34 @@ struct Progress {
     /// Every provider that was started, and whether configuring it succeeded.
     started: HashMap<ProviderConfigAddress, bool>,
     changed: ChangedInputs,
+    arguments: ArgumentChecks,
+}
+
+/// A context in which the references of a vertex are evaluated, and how the data sources that it read differ from the plan.
+struct Scoped {
+    context: Arc<EvalContext>,
+    changed: ChangedInputs,
 }
 
 impl FreshInputs {
-    pub(crate) fn new(configuration: &Configuration, plan: &Plan, waivers: Vec<Waiver>) -> Self {
+    pub(crate) fn new(
+        configuration: &Configuration,
+        plan: &Plan,
+        recorded: Option<&PlanInputs>,
+        waivers: Vec<Waiver>,
+    ) -> Self {
         let read_by_plan = plan.refreshed.iter().filter(|(_, seen)| seen.configuration.is_some());
         let readable = read_by_plan.map(|(address, _)| address.config()).collect();
         let changed = plan.changes.resources.iter().map(|change| &change.address);
         let deferred = changed.filter(|address| address.resource.mode == ResourceMode::Data);
+        let read_once = plan.refreshed.iter().filter(|(address, planned)| {
+            recorded.is_some_and(|recorded| recorded.is_read_once(address, planned))
+        });
         FreshInputs {
             planned: PlannedValues::of(plan),
             graph: value_graph(configuration, &readable),
             readable,
-            deferred: deferred.cloned().collect(),
+            not_read: deferred.chain(read_once.map(|(address, _)| address)).cloned().collect(),
             progress: RwLock::new(Progress { waivers, ..Progress::default() }),
         }
     }
@@ -119,8 +140,9 @@ impl FreshInputs {
         if self.is_configured(address) && caller.pool.running(address).is_some() {
             return Walked::Done;
         }
-        let vertex = Vertex::Provider(address.clone());
-        let Some(scope) = self.scope(caller, &vertex).await else { return Walked::Failed };
+        let Some(scope) = Box::pin(self.provider_scope(caller, address)).await else {
+            return Walked::Failed;
+        };
         let walked = named_values::provider(&scope, address).await;
         write(&self.progress).started.insert(address.clone(), walked == Walked::Done);
         if !Arc::ptr_eq(&scope, caller) {
@@ -136,7 +158,9 @@ impl FreshInputs {
         resource: &ConfigResource,
     ) -> Walked {
         let vertex = Vertex::Resource(resource.clone());
-        let Some(scope) = self.scope(caller, &vertex).await else { return Walked::Failed };
+        let Some(Scoped { context: scope, .. }) = self.scope(caller, &vertex).await else {
+            return Walked::Failed;
+        };
         let walked = ephemeral::open(&scope, resource).await;
         if !Arc::ptr_eq(&scope, caller) {
             for module in scope.working.module_instances(&resource.module).iter() {
@@ -171,31 +195,39 @@ impl FreshInputs {
         }
     }
 
-    /// How the data sources that were read since the last call differ from the plan.
+    /// How the data sources that were read since the last call differ from the plan, apart from the causes of a
+    /// [`ChangedProvider`].
     pub(crate) fn take_changed(&self) -> ChangedInputs {
-        std::mem::take(&mut write(&self.progress).changed)
+        let mut progress = write(&self.progress);
+        let mut changed = std::mem::take(&mut progress.changed);
+        let kept = &progress.arguments.kept;
+        changed.retain(|(at, path), _| !kept.iter().any(|kept| kept.accepts(at, Some(path))));
+        changed
     }
 
     /// The context in which to evaluate a vertex; `None` after an error.
-    async fn scope(
-        self: &Arc<Self>,
-        caller: &Arc<EvalContext>,
-        vertex: &Vertex,
-    ) -> Option<Arc<EvalContext>> {
+    async fn scope(self: &Arc<Self>, caller: &Arc<EvalContext>, vertex: &Vertex) -> Option<Scoped> {
         let graph = self.scope_graph(vertex);
+        let planned = || Some(Scoped { context: caller.clone(), changed: ChangedInputs::new() });
         let has_fallback = read(&self.progress).evaluated_by_caller.contains(vertex);
         if has_fallback && !self.reads_data(&graph) {
-            return Some(caller.clone());
+            return planned();
         }
         let context = Arc::new(sibling(caller));
-        let scope =
-            Scope { inputs: self.clone(), caller: caller.clone(), context: context.clone() };
+        let scope = Arc::new(Scope {
+            inputs: self.clone(),
+            caller: caller.clone(),
+            context: context.clone(),
+            changed: RwLock::default(),
+        });
         let parallelism = caller.environment.parallelism;
-        walk(graph, &Arc::new(scope), parallelism, Scope::visit, Vertex::role).await;
+        walk(graph, &scope, parallelism, Scope::visit, Vertex::role).await;
+        let changed = std::mem::take(&mut *write(&scope.changed));
+        write(&self.progress).changed.extend(changed.clone());
         let errors: Vec<_> =
             context.take_diagnostics().into_iter().filter(Diagnostic::is_error).collect();
         match errors.first() {
-            None => Some(context),
+            None => Some(Scoped { context, changed }),
             // An earlier invocation of this apply may have deleted the object that a data source reads.
             Some(error) if has_fallback => {
                 let detail = format!(
@@ -204,7 +236,7 @@ impl FreshInputs {
                 );
                 caller
                     .report([Diagnostic::warning("Using planned values of data sources", detail)]);
-                Some(caller.clone())
+                planned()
             }
             Some(_) => {
                 caller.report(errors);
@@ -236,25 +268,6 @@ impl FreshInputs {
         }
         scope
     }
-
-    /// Records how a fresh value differs from the planned one, and restores the parts that a waiver names.
-    fn with_waivers(&self, declared: &Declared, address: &ResourceInstance, fresh: Value) -> Value {
-        let Some(planned) = self.planned.get(address) else { return fresh };
-        let mut progress = write(&self.progress);
-        let mut value = fresh.clone();
-        for path in changed_paths(Some(&declared.schema.block), planned, &fresh) {
-            let parts = [planned, &fresh].into_iter().filter_map(|value| path.get(value));
-            if parts.into_iter().any(|part| part.deep_marks().is_sensitive()) {
-                continue;
-            }
-            if progress.waivers.iter().any(|waiver| waiver.accepts(address, Some(&path))) {
-                value = restore_path(&value, planned, &path);
-            }
-            let now = path.get(&fresh);
-            progress.changed.insert((address.clone(), path), now);
-        }
-        value
-    }
 }
 
 /// Whether a vertex is a provider or an ephemeral resource.
@@ -282,154 +295,6 @@ fn sibling(caller: &EvalContext) -> EvalContext {
     );
     context.deferrals.permission = caller.deferrals.permission;
     context.impure.clone_from(&caller.impure);
+    context.inputs.clone_from(&caller.inputs);
     context
-}
-
-/// The graph of which values flow where. It leaves out `depends_on`, which would have whole modules read again.
-fn value_graph(configuration: &Configuration, readable: &HashSet<ConfigResource>) -> Graph<Vertex> {
-    let mut graph = Graph::new();
-    let mut edges = ConfigurationEdges { configuration, graph: &mut graph };
-    edges.add_named_values();
-    for node in configuration.modules() {
-        let outputs = node.module.outputs.iter().map(|(name, output)| {
-            let rules = output.preconditions.iter();
-            let conditions = rules.flat_map(|rule| [&rule.condition, &rule.error_message]);
-            let expressions: Vec<_> = conditions.chain([&output.expression]).collect();
-            (Vertex::Output(node.path.clone(), name.clone()), &output.depends_on, expressions)
-        });
-        let calls = node.module.module_calls.iter().map(|(name, call)| {
-            let expressions = call.meta_expressions().collect();
-            (Vertex::Module(node.path.child(name.clone())), &call.depends_on, expressions)
-        });
-        for (vertex, depends_on, expressions) in outputs.chain(calls) {
-            let id = edges.graph.add(vertex);
-            for named in edges.depended(node, depends_on) {
-                let named = edges.graph.add(named);
-                edges.graph.disconnect(id, named);
-            }
-            expressions.into_iter().for_each(|expression| edges.refer(id, node, expression));
-        }
-        for block in node.module.resources.values() {
-            let resource = block.address.in_module(&node.path);
-            let id = edges.graph.add(Vertex::Resource(resource.clone()));
-            let module = edges.module_vertex(&node.path);
-            edges.after(id, module);
-            if block.address.mode == ResourceMode::Ephemeral {
-                edges.add_resource_edges(id, &resource);
-            } else if readable.contains(&resource) {
-                for expression in block.meta_expressions() {
-                    edges.refer(id, node, expression);
-                }
-                edges.refer_body(id, node, &block.config);
-            } else {
-                continue;
-            }
-            if let Some(provider) = configuration.provider_for(&resource) {
-                let provider = edges.add_provider(&provider);
-                edges.graph.connect(id, provider);
-            }
-        }
-    }
-    for (address, _) in configuration.provider_configs() {
-        edges.add_provider(&address);
-    }
-    graph
-}
-
-/// The walk that evaluates what one provider block or ephemeral resource refers to.
-struct Scope {
-    inputs: Arc<FreshInputs>,
-    caller: Arc<EvalContext>,
-    context: Arc<EvalContext>,
-}
-
-impl Scope {
-    async fn visit(self: Arc<Self>, vertex: Vertex) -> Walked {
-        let Vertex::Resource(resource) = &vertex else {
-            return evaluating(move || named_value(&self.context, &vertex)).await;
-        };
-        let configuration = &self.context.configuration;
-        let Some(block) = configuration.resource(resource) else { return Walked::Done };
-        let is_configured = |provider| self.inputs.is_configured(&provider);
-        if self.inputs.readable.contains(resource)
-            && configuration.provider_for(resource).is_some_and(is_configured)
-        {
-            return self.read_again(resource).await.map_or(Walked::Failed, |()| Walked::Done);
-        }
-        self.take_known(resource, block);
-        Walked::Done
-    }
-
-    /// Takes a resource's value from the plan, or from the caller if it has been opened or applied.
-    fn take_known(&self, resource: &ConfigResource, block: &ResourceBlock) {
-        let working = &self.context.working;
-        for module in working.module_instances(&resource.module).iter() {
-            let absolute = resource.resource.absolute(module);
-            if block.address.mode != ResourceMode::Ephemeral {
-                let applied = |address: &ResourceInstance| self.applied(address);
-                self.inputs.planned.restore(working, &absolute, &block.repetition, applied);
-            } else if let Some(value) = self.caller.working.resource(&absolute) {
-                working.set_resource(absolute, value);
-            }
-        }
-    }
-
-    fn applied(&self, address: &ResourceInstance) -> Option<Value> {
-        self.caller.working.instance(address).filter(|_| self.caller.operation == Operation::Apply)
-    }
-
-    async fn read_again(&self, resource: &ConfigResource) -> Option<()> {
-        let (context, working) = (&self.context, &self.context.working);
-        let declared = Arc::new(Declared::of(context, resource)?);
-        for module in working.module_instances(&resource.module).iter() {
-            let absolute = resource.resource.absolute(module);
-            let expansion = declared.expand(context, module).await?;
-            for key in expansion.keys() {
-                let (data, address) = (expansion.data(&key), absolute.instance(key));
-                let declared = declared.for_instance(context, &address, &data).await?;
-                let value = match self.read_instance(&declared, &address, data).await? {
-                    Some(fresh) => Some(fresh),
-                    None => self.applied(&address).or(self.inputs.planned.get(&address).cloned()),
-                };
-                working.set_instance(&address, value.unwrap_or_else(Value::dynamic));
-            }
-            working.set_expansion(absolute.clone(), expansion);
-            working.finish_resource(&absolute);
-        }
-        Some(())
-    }
-
-    /// `None` after an error; `Some(None)` if the instance cannot be read ahead of the plan's changes.
-    async fn read_instance(
-        &self,
-        declared: &Arc<Declared>,
-        address: &ResourceInstance,
-        data: RepetitionData,
-    ) -> Option<Option<Value>> {
-        if self.inputs.deferred.contains(address) {
-            return Some(None);
-        }
-        let config = {
-            let (context, declared) = (self.context.clone(), declared.clone());
-            let module = address.module.clone();
-            evaluating(move || {
-                let (body, schema) = (&declared.block()?.config, &declared.schema.block);
-                context.evaluate(&module, &data, None, |e| e.body(body, schema))
-            })
-            .await?
-        };
-        if !config.is_wholly_known() {
-            return Some(None);
-        }
-        let provider = declared.provider_of(&self.context, address);
-        let schema = &declared.schema;
-        match read_data_source(&*provider, schema, address, &config, Deferral::Refused).await {
-            Ok((value, _)) => Some(Some(self.inputs.with_waivers(declared, address, value))),
-            Err(failure) => {
-                let (body, place) = declared.place();
-                self.context.report(failure.into_diagnostics(body, place, &address.to_string()));
-                None
-            }
-        }
-    }
 }

@@ -1,0 +1,38 @@
+//! Contexts that record the inputs of a plan, or keep an apply to them.
+
+use super::Context;
+use crate::inputs::{InputTracking, PlanInputs};
+use crate::saved_plan::SavedPlan;
+
+impl Context {
+    /// The same, but plans record their inputs for [`Context::take_inputs`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn recording_inputs(self) -> Context {
+        Context { inputs: InputTracking::recording(self.environment.files.clone()), ..self }
+    }
+
+    /// The inputs of the last complete plan.
+    #[doc(hidden)]
+    pub fn take_inputs(&self) -> Option<PlanInputs> {
+        self.inputs.take_recorded()
+    }
+
+    /// The same for the checks inside an apply. They need only the apply's roles, and build missing archives again.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn within_apply(mut self) -> Context {
+        self.inputs.is_within_apply = true;
+        self
+    }
+
+    /// The same, but an apply uses only the files and provider arguments that this plan has recorded. Validation has found
+    /// that the `changed_files` alter no change.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn keeping_inputs_of(self, saved: &SavedPlan, changed_files: &[String]) -> Context {
+        let Some(planned) = saved.inputs() else { return self };
+        let files = self.environment.files.clone();
+        Context { inputs: InputTracking::guarding(planned, files, changed_files), ..self }
+    }
+}

@@ -1,0 +1,145 @@
+//! The inputs of a plan's changes that its planned values do not show.
+//!
+//! Planning records them as digests. Validation computes them again and compares, and review once compares those of two
+//! plans, so both have the same definition of "the same changes".
+
+mod changes;
+mod effects;
+mod files;
+mod provider_arguments;
+mod recording;
+mod tracer;
+
+pub(crate) use changes::{of_changes, of_outputs};
+pub(crate) use effects::{WrittenFile, WrittenState};
+pub(crate) use provider_arguments::{ArgumentDifferences, Providers, differences, of_provider};
+pub(crate) use recording::{InputTracking, record};
+
+use crate::saved_plan::{Bundle, ChangeKey, SavedPlan, SavedPlanError};
+use files::FileDigests;
+use language::evaluate::residual::Digest;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use values::address::{ProviderConfigAddress, ResourceInstance};
+
+/// The inputs are a file of the plan's bundle, so the format of plan files is the same with and without them.
+const BUNDLED_PATH: &str = ".terraform/plumbline-inputs.json";
+
+/// The SHA-256 digest of an input, in hexadecimal.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub(crate) struct InputDigest(String);
+
+impl From<Digest> for InputDigest {
+    fn from(digest: Digest) -> InputDigest {
+        InputDigest(hex::encode(digest.0))
+    }
+}
+
+/// Digests by the name of an argument, a provisioner, an output or a file.
+pub(crate) type Parts = BTreeMap<String, InputDigest>;
+
+/// The recorded inputs of one plan.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct PlanInputs {
+    /// By [`ChangeKey`]: unknown and write-only arguments, and provisioners. A change that has none is left out.
+    pub(crate) changes: BTreeMap<String, Parts>,
+    pub(crate) outputs: Parts,
+    /// The provider configurations that changes and invocations use.
+    pub(crate) providers: Providers,
+    pub(crate) files: FileDigests,
+    /// By data source instance: the files that were written while planning and that a change depends on.
+    written: BTreeMap<String, WrittenFile>,
+    /// Types of data source that the user has declared to have effects.
+    read_once: BTreeSet<String>,
+}
+
+impl PlanInputs {
+    /// The inputs in a plan's bundle, or `None` if the plan was made without them.
+    ///
+    /// # Errors
+    /// If they cannot be read.
+    pub fn of(bundle: &Bundle) -> Result<Option<PlanInputs>, SavedPlanError> {
+        let stored = bundle.files.get(BUNDLED_PATH).map(|json| serde_json::from_slice(json));
+        let damaged = |_| SavedPlanError::Damaged { problem: "its inputs cannot be read".into() };
+        stored.transpose().map_err(damaged)
+    }
+
+    /// Adds the inputs to a plan's bundle.
+    pub fn store(&self, bundle: &mut Bundle) {
+        // Maps with string keys always have a JSON form.
+        let json = serde_json::to_vec(self).unwrap_or_default();
+        bundle.files.insert(BUNDLED_PATH.into(), json.into());
+    }
+}
+
+/// One digest for each change, over all its recorded inputs.
+pub struct InputsByChange {
+    /// By the names that [`SavedPlan::digests_by_change`] uses. It includes the provider's configuration and version.
+    pub changes: BTreeMap<String, [u8; 32]>,
+    /// By the name of the output.
+    pub outputs: BTreeMap<String, [u8; 32]>,
+}
+
+impl SavedPlan {
+    /// The recorded inputs, or `None` if the plan was made without them. Parsing a plan file has checked that they can be read.
+    #[doc(hidden)]
+    pub fn inputs(&self) -> Option<PlanInputs> {
+        PlanInputs::of(&self.bundle).ok().flatten()
+    }
+
+    /// Declares that data sources of these types have effects, so that neither validation nor the apply reads them again.
+    #[doc(hidden)]
+    pub fn read_once(&mut self, types: &[String]) {
+        if !types.is_empty()
+            && let Some(mut inputs) = self.inputs()
+        {
+            inputs.read_once.extend(types.iter().cloned());
+            inputs.store(&mut self.bundle);
+        }
+    }
+
+    /// The inputs in the form in which two plans are compared. The digests are not keyed, so they must not be published.
+    #[doc(hidden)]
+    pub fn inputs_by_change(&self) -> Option<InputsByChange> {
+        let inputs = self.inputs()?;
+        let mut providers = BTreeMap::new();
+        let mut digest = |key: ChangeKey, provider: &ProviderConfigAddress, files: Vec<Digest>| {
+            let provider = *providers.entry(provider.clone()).or_insert_with(|| {
+                let version = self.providers.get(&provider.provider).map(|it| &it.version);
+                digest_of(&(version, inputs.providers.get(&provider.to_string())))
+            });
+            let key = key.to_string();
+            let own = digest_of(&inputs.changes.get(&key));
+            (key, Digest::of("", [provider, own].into_iter().chain(files)).0)
+        };
+        let mut written = BTreeMap::<_, Vec<_>>::new();
+        for (address, file) in inputs.written_files() {
+            written.entry(address.config()).or_default().push(file.digest());
+        }
+        let written: BTreeMap<_, _> =
+            written.iter().map(|(at, all)| (at, digest_of(all))).collect();
+        let mut changes = BTreeMap::new();
+        for change in self.plan.effective_changes() {
+            let files = change.dependencies.iter().filter_map(|on| written.get(on).copied());
+            changes.extend([digest(ChangeKey::of(change), &change.provider, files.collect())]);
+        }
+        for invocation in &self.plan.changes.actions.all {
+            let key = ChangeKey::Invocation(invocation.id());
+            changes.extend([digest(key, &invocation.provider, Vec::new())]);
+        }
+        let outputs = inputs.outputs.iter().map(|(name, it)| (name.clone(), digest_of(it).0));
+        Some(InputsByChange { changes, outputs: outputs.collect() })
+    }
+}
+
+impl PlanInputs {
+    /// The files that data sources wrote while planning, and that a change depends on.
+    pub(crate) fn written_files(&self) -> impl Iterator<Item = (ResourceInstance, &WrittenFile)> {
+        self.written.iter().filter_map(|(address, file)| Some((address.parse().ok()?, file)))
+    }
+}
+
+fn digest_of(part: &impl Serialize) -> Digest {
+    Digest::of(&serde_json::to_string(part).unwrap_or_default(), [])
+}

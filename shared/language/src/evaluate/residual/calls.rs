@@ -1,0 +1,103 @@
+//! Residuals of function calls.
+
+use std::collections::BTreeMap;
+
+use values::Value;
+
+use super::{Pending, Reducer, Residual, key_name, position};
+use crate::evaluate::template_functions::{parse, read_text};
+use crate::evaluate::{Binding, Frame, Locals};
+use crate::syntax::ast::FunctionCall;
+
+/// Functions that only rearrange elements: if the shape of the result is known, its unknown elements do not depend on the
+/// known elements of the same collections.
+const REARRANGING: [&str; 9] =
+    ["chunklist", "concat", "flatten", "reverse", "slice", "tolist", "tomap", "values", "zipmap"];
+
+/// How deeply templates that call templates are followed. Below that, only their text counts.
+const DEEPEST_TEMPLATE: usize = 8;
+
+impl Reducer<'_> {
+    pub(super) fn call(
+        &mut self,
+        call: &FunctionCall,
+        value: &Value,
+        locals: Locals<'_>,
+    ) -> Residual {
+        let name = call.name.strip_prefix("core::").unwrap_or(&call.name);
+        let mut arguments = Vec::new();
+        for argument in &call.arguments {
+            let argument = self.reduce(argument, locals);
+            let is_last = name == "try" && argument.value.is_wholly_known();
+            arguments.push(argument);
+            if is_last {
+                break;
+            }
+        }
+        if call.expand_final {
+            let Some(last) = arguments.pop_if(|last| last.value.as_slice().is_some()) else {
+                return self.operation(&format!("{name}(...)"), &arguments);
+            };
+            arguments.extend(self.elements(&last).into_iter().map(|[_, element]| element));
+        }
+        let precise = match (name, &*arguments) {
+            ("element", [list, index]) => element(list, &index.value),
+            ("lookup", [map, key, default @ ..]) => lookup(map, &key.value, default.first()),
+            ("merge", maps) => merge(maps),
+            ("templatefile", [path, variables]) => path.value.as_str().and_then(|path| {
+                self.template_call(path, &read_text(self.scope, path).ok()?, variables)
+            }),
+            ("templatestring", [text, variables]) => {
+                text.value.as_str().and_then(|text| self.template_call(name, text, variables))
+            }
+            _ if REARRANGING.contains(&name) && value.is_known() => {
+                let operands = arguments.iter().map(|it| match it.value.is_wholly_known() {
+                    true => self.digester.digest(it),
+                    false => it.pending.digest,
+                });
+                Some(Residual { value: value.clone(), pending: Pending::of(name, operands) })
+            }
+            _ => None,
+        };
+        precise.unwrap_or_else(|| self.operation(&format!("{name}()"), &arguments))
+    }
+
+    /// Follows a template, since it may read other files, and need not use all its variables.
+    fn template_call(&mut self, name: &str, text: &str, variables: &Residual) -> Option<Residual> {
+        let members = variables.members().filter(|_| self.template_depth < DEEPEST_TEMPLATE);
+        let Some(members) = members else {
+            let text = Residual::known(Value::string(text));
+            return Some(self.operation("render", &[text, variables.clone()]));
+        };
+        let template = parse(self.scope, name, text.as_bytes()).ok()?;
+        let values = members.iter().map(|(name, member)| (name.clone(), member.value.clone()));
+        let values: BTreeMap<_, _> = values.collect();
+        let frame = Frame::new(Binding::Closed(&values), Locals::Outermost);
+        let outer = self.bound.len();
+        self.bound.extend(members.into_iter().map(|(name, member)| (name, member.pending)));
+        self.template_depth += 1;
+        let result = self.reduce(&template, Locals::Within(&frame));
+        self.template_depth -= 1;
+        self.bound.truncate(outer);
+        Some(result)
+    }
+}
+
+fn element(list: &Residual, index: &Value) -> Option<Residual> {
+    let index = usize::try_from(index.as_number()?.to_u64()?).ok()?;
+    Some(list.member(&position(index.checked_rem(list.value.as_slice()?.len())?)))
+}
+
+fn lookup(map: &Residual, key: &Value, default: Option<&Residual>) -> Option<Residual> {
+    let name = key_name(key)?;
+    match map.value.as_map()?.contains_key(&name) {
+        true => Some(map.member(&name)),
+        false => default.cloned(),
+    }
+}
+
+fn merge(maps: &[Residual]) -> Option<Residual> {
+    let maps = maps.iter().filter(|map| !map.value.is_null());
+    let members: Vec<_> = maps.map(Residual::members).collect::<Option<_>>()?;
+    Some(Residual::object(members.into_iter().flatten().collect()))
+}

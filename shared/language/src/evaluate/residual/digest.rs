@@ -1,0 +1,120 @@
+//! Digests of values and residuals. They are stored in saved plans, so the encoding must not change.
+
+use std::cell::RefCell;
+use std::collections::HashMap;
+use std::path::Path;
+use std::sync::Arc;
+
+use sha2::{Digest as _, Sha256};
+use values::{Kind, Value};
+
+use super::Residual;
+use crate::syntax::ast::with_stack;
+
+/// A SHA-256 digest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Digest(pub [u8; 32]);
+
+impl Digest {
+    pub(super) const ZERO: Digest = Digest([0; 32]);
+
+    /// The digest of a text and a sequence of other digests.
+    pub fn of(text: &str, parts: impl IntoIterator<Item = Digest>) -> Digest {
+        let mut hash = Sha256::new();
+        hash.update((text.len() as u64).to_be_bytes());
+        hash.update(text);
+        parts.into_iter().for_each(|part| hash.update(part.0));
+        Digest(hash.finalize().into())
+    }
+}
+
+/// Whether digests depend on sensitive values.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Secrets {
+    /// They count like any other value.
+    Included,
+    /// All sensitive values count as the same.
+    Ignored,
+}
+
+/// Computes digests. Types and marks do not count.
+pub struct Digester {
+    secrets: Secrets,
+    /// Directories that differ between machines, each with the placeholder for it.
+    directories: Vec<(String, &'static str)>,
+    /// By the address of a collection's elements. The value keeps that address from being reused.
+    collections: RefCell<HashMap<usize, (Value, Digest)>>,
+}
+
+impl Digester {
+    /// Paths below the working or the home directory get the same digest wherever those are.
+    pub fn new(secrets: Secrets, working: &Path, home: Option<&Path>) -> Digester {
+        let directories = [(Some(working), "\0cwd"), (home, "\0home")].into_iter();
+        let directories = directories.filter_map(|(directory, placeholder)| {
+            let directory = directory.filter(|it| it.is_absolute() && it.parent().is_some())?;
+            Some((directory.to_str()?.to_owned(), placeholder))
+        });
+        Digester { secrets, directories: directories.collect(), collections: RefCell::default() }
+    }
+
+    /// Whether the value is a secret that digests ignore.
+    pub fn hides(&self, value: &Value) -> bool {
+        self.secrets == Secrets::Ignored && value.marks().is_secret()
+    }
+
+    /// The digest of both the known and the unknown parts.
+    pub fn digest(&self, residual: &Residual) -> Digest {
+        match self.hides(&residual.value) {
+            true => self.value(&residual.value),
+            false => Digest::of("", [self.value(&residual.value), residual.pending.digest]),
+        }
+    }
+
+    /// The digest of a value. All unknown values count as the same.
+    pub fn value(&self, value: &Value) -> Digest {
+        let primitive = |tag: &str, text: &str| Digest::of(tag, [Digest::of(text, [])]);
+        match value.kind() {
+            _ if self.hides(value) => Digest::of("secret", []),
+            Kind::Null(_) => Digest::of("null", []),
+            Kind::Unknown(..) => Digest::of("unknown", []),
+            Kind::Bool(value) => primitive("bool", &value.to_string()),
+            Kind::Number(number) => primitive("number", &number.to_string()),
+            Kind::String(text) => primitive("string", &self.portable(text)),
+            Kind::List(_, items) | Kind::Set(_, items) | Kind::Tuple(items) => {
+                self.collection(Arc::as_ptr(items).addr(), value, || {
+                    Digest::of("sequence", items.iter().map(|item| self.value(item)))
+                })
+            }
+            Kind::Map(_, members) | Kind::Object(members) => {
+                self.collection(Arc::as_ptr(members).addr(), value, || {
+                    let named = members.iter().map(|(name, it)| Digest::of(name, [self.value(it)]));
+                    Digest::of("mapping", named)
+                })
+            }
+        }
+    }
+
+    fn collection(&self, address: usize, value: &Value, digest: impl FnOnce() -> Digest) -> Digest {
+        if let Some((_, digest)) = self.collections.borrow().get(&address) {
+            return *digest;
+        }
+        let digest = with_stack(digest);
+        self.collections.borrow_mut().insert(address, (value.clone(), digest));
+        digest
+    }
+
+    /// A text with placeholders for the working and the home directory.
+    pub fn portable(&self, text: &str) -> String {
+        let directories = self.directories.iter();
+        directories.fold(text.to_owned(), |text, (path, placeholder)| {
+            let mut pieces = text.split(path.as_str());
+            let first = pieces.next().unwrap_or_default().to_owned();
+            pieces.fold(first, |before, after| {
+                let is_name = |c: char| c.is_alphanumeric() || "._-".contains(c);
+                // `/work` is not the directory in `/dev/work` or `/workspace`.
+                let is_part = before.ends_with(is_name) || after.starts_with(is_name);
+                before + if is_part { path.as_str() } else { placeholder } + after
+            })
+        })
+    }
+}

@@ -1,0 +1,144 @@
+//! Residuals of `for` expressions and splats. A loop over an unknown collection is reduced once, for any element.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use values::{Kind, Value};
+
+use super::reducer::SPLAT_ITEM;
+use super::{Reducer, Residual, key_name, position};
+use crate::evaluate::{Binding, Frame, Locals, elements};
+use crate::syntax::ast::{Expression, ForObject, ForTuple, Splat, TemplateFor};
+
+/// The variables, the collection and the `if` clause of a loop.
+struct Head<'e> {
+    key: Option<&'e Arc<str>>,
+    value: &'e Arc<str>,
+    collection: &'e Expression,
+    condition: Option<&'e Expression>,
+}
+
+/// The results of a loop's body, and the unknown values that decide which of them count.
+struct Iterations<const N: usize> {
+    results: Vec<[Residual; N]>,
+    undecided: Vec<Residual>,
+}
+
+impl Reducer<'_> {
+    /// The keys and elements of a collection. An unknown one has a single pair, which stands for all.
+    pub(super) fn elements(&self, collection: &Residual) -> Vec<[Residual; 2]> {
+        let Some(all) = elements(&collection.value) else {
+            let operand = std::slice::from_ref(collection);
+            return vec![[self.operation("key", operand), self.operation("element", operand)]];
+        };
+        let is_set = matches!(collection.value.kind(), Kind::Set(..));
+        let pair = |(at, (key, _)): (usize, (Value, Value))| {
+            let name = key_name(&key).filter(|_| !is_set).unwrap_or_else(|| position(at));
+            let element = collection.member(&name);
+            [if is_set { element.clone() } else { Residual::known(key) }, element]
+        };
+        all.into_iter().enumerate().map(pair).collect()
+    }
+
+    fn iterate<const N: usize>(
+        &mut self,
+        head: &Head<'_>,
+        body: [&Expression; N],
+        locals: Locals<'_>,
+    ) -> Iterations<N> {
+        let collection = self.reduce(head.collection, locals);
+        let (mut results, mut undecided) = (Vec::new(), Vec::new());
+        let outer = self.bound.len();
+        for [key, element] in self.elements(&collection) {
+            self.bound.extend(head.key.map(|name| (name.clone(), key.pending)));
+            self.bound.push((head.value.clone(), element.pending));
+            let key = head.key.map(|name| (&**name, key.value));
+            let binding =
+                Binding::For { key, name: head.value, value: element.value, origin: None };
+            let frame = Frame::new(binding, locals);
+            let inner = Locals::Within(&frame);
+            let condition = head.condition.map(|condition| self.reduce(condition, inner));
+            let holds = condition.as_ref().map_or(Some(true), |it| it.value.as_bool());
+            if let Some(condition) = condition.filter(|_| holds.is_none()) {
+                undecided.extend([Residual::known(Value::number(results.len())), condition]);
+            }
+            if holds != Some(false) {
+                results.push(body.map(|part| self.reduce(part, inner)));
+            }
+            self.bound.truncate(outer);
+        }
+        undecided.extend(elements(&collection.value).is_none().then_some(collection));
+        Iterations { results, undecided }
+    }
+
+    fn undecided_loop<const N: usize>(&self, name: &str, all: Iterations<N>) -> Residual {
+        let results = Residual::tuple(all.results.into_flattened());
+        self.operation(name, &[results, Residual::tuple(all.undecided)])
+    }
+
+    pub(super) fn for_tuple(&mut self, node: &ForTuple, locals: Locals<'_>) -> Residual {
+        let head = Head {
+            key: node.key_variable.as_ref(),
+            value: &node.value_variable,
+            collection: &node.collection,
+            condition: node.condition.as_ref(),
+        };
+        let all = self.iterate(&head, [&node.value], locals);
+        match all.undecided.is_empty() {
+            true => Residual::tuple(all.results.into_flattened()),
+            false => self.undecided_loop("for tuple", all),
+        }
+    }
+
+    pub(super) fn for_object(&mut self, node: &ForObject, locals: Locals<'_>) -> Residual {
+        let head = Head {
+            key: node.key_variable.as_ref(),
+            value: &node.value_variable,
+            collection: &node.collection,
+            condition: node.condition.as_ref(),
+        };
+        let all = self.iterate(&head, [&node.key, &node.value], locals);
+        let names = all.results.iter().map(|[key, _]| key_name(&key.value));
+        let Some(names) = names.collect::<Option<Vec<_>>>().filter(|_| all.undecided.is_empty())
+        else {
+            return self
+                .undecided_loop(if node.grouping { "for groups" } else { "for object" }, all);
+        };
+        let members = names.into_iter().zip(all.results.into_iter().map(|[_, value]| value));
+        if !node.grouping {
+            return Residual::object(members.collect());
+        }
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        members.for_each(|(name, value)| groups.entry(name).or_default().push(value));
+        Residual::object(groups.into_iter().map(|(name, it)| (name, Residual::tuple(it))).collect())
+    }
+
+    pub(super) fn template_for(&mut self, node: &TemplateFor, locals: Locals<'_>) -> Residual {
+        let head = Head {
+            key: node.key_variable.as_ref(),
+            value: &node.value_variable,
+            collection: &node.collection,
+            condition: None,
+        };
+        let all = self.iterate(&head, [&node.body], locals);
+        self.undecided_loop("for text", all)
+    }
+
+    pub(super) fn splat(&mut self, node: &Splat, locals: Locals<'_>) -> Residual {
+        let source = self.reduce(&node.source, locals);
+        let is_known = source.value.is_known();
+        let items = match is_known && source.value.as_slice().is_none() {
+            true => vec![source],
+            false => self.elements(&source).into_iter().map(|[_, item]| item).collect(),
+        };
+        let results = items.into_iter().map(|item| {
+            self.bound.push((SPLAT_ITEM.into(), item.pending));
+            let frame = Frame::new(Binding::Item(item.value, None), locals);
+            let result = self.reduce(&node.each, Locals::Within(&frame));
+            self.bound.pop();
+            result
+        });
+        let results: Vec<_> = results.collect();
+        if is_known { Residual::tuple(results) } else { self.operation("splat", &results) }
+    }
+}

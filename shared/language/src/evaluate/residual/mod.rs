@@ -1,0 +1,179 @@
+//! Reduces an expression to the values that are known now, and a digest of how each unknown part will be computed.
+//!
+//! Two expressions with the same digest have the same final value, given the same values of the unknown attributes that they
+//! refer to. Inputs that cannot reach the result, such as the other branch of a known conditional, are not in the digest.
+
+mod body;
+mod calls;
+mod digest;
+mod loops;
+mod reducer;
+
+pub use digest::{Digest, Digester, Secrets};
+pub use reducer::{Reducer, ResidualCache, ResidualScope};
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use values::{Kind, Value};
+
+use crate::syntax::ast::{TraversalStep, with_stack};
+
+/// A value, and how its unknown parts will be computed.
+#[derive(Clone, Debug)]
+pub struct Residual {
+    /// The value, as far as it is known.
+    pub value: Value,
+    /// The rest.
+    pub pending: Pending,
+}
+
+/// How the unknown parts of a value will be computed.
+#[derive(Clone, Debug)]
+pub struct Pending {
+    digest: Digest,
+    /// Set if each member has a computation of its own. Known members are left out.
+    members: Option<Arc<BTreeMap<Arc<str>, Pending>>>,
+}
+
+impl Pending {
+    /// Nothing is unknown.
+    pub const NOTHING: Pending = Pending { digest: Digest::ZERO, members: None };
+
+    /// The result of a named operation, or a named value that only the apply knows.
+    pub fn of(name: &str, operands: impl IntoIterator<Item = Digest>) -> Pending {
+        Pending { digest: Digest::of(name, operands), members: None }
+    }
+
+    /// A collection, by the names or positions of its members.
+    pub fn of_members(members: impl IntoIterator<Item = (Arc<str>, Pending)>) -> Pending {
+        let members = members.into_iter().filter(|(_, member)| member.digest != Digest::ZERO);
+        let members: BTreeMap<_, _> = members.collect();
+        if members.is_empty() {
+            return Pending::NOTHING;
+        }
+        let named = members.iter().map(|(name, member)| Digest::of(name, [member.digest]));
+        Pending { digest: Digest::of("members", named), members: Some(Arc::new(members)) }
+    }
+
+    /// The digest of the computation. It does not cover the value's known members.
+    pub fn digest(&self) -> Digest {
+        self.digest
+    }
+
+    /// The same for one member.
+    pub fn member(&self, name: &str) -> Pending {
+        match &self.members {
+            Some(members) => members.get(name).cloned().unwrap_or(Pending::NOTHING),
+            None => Pending::of("member", [self.digest, Digest::of(name, [])]),
+        }
+    }
+}
+
+impl Residual {
+    /// A value without unknown parts.
+    pub fn known(value: Value) -> Residual {
+        Residual { value, pending: Pending::NOTHING }
+    }
+
+    fn unknown(pending: Pending) -> Residual {
+        Residual { value: Value::dynamic(), pending }
+    }
+
+    fn tuple(items: Vec<Residual>) -> Residual {
+        let value = Value::tuple(Vec::from_iter(items.iter().map(|item| item.value.clone())));
+        let items = items.into_iter().enumerate();
+        let pending = Pending::of_members(items.map(|(at, item)| (position(at), item.pending)));
+        Residual { value, pending }
+    }
+
+    fn object(members: BTreeMap<Arc<str>, Residual>) -> Residual {
+        let value = Value::object(members.iter().map(|(name, m)| (name.clone(), m.value.clone())));
+        let pending = Pending::of_members(members.into_iter().map(|(name, m)| (name, m.pending)));
+        Residual { value, pending }
+    }
+
+    /// An attribute, or an element by its key or position. It is null if there is none.
+    pub fn member(&self, name: &str) -> Residual {
+        let value = match self.value.kind() {
+            Kind::Unknown(..) => Some(Value::dynamic()),
+            Kind::Map(_, members) | Kind::Object(members) => members.get(name).cloned(),
+            Kind::List(_, items) | Kind::Set(_, items) | Kind::Tuple(items) => {
+                name.parse().ok().and_then(|at: usize| items.get(at)).cloned()
+            }
+            _ => None,
+        };
+        let value = value.unwrap_or_else(Value::dynamic_null).with_marks(self.value.marks());
+        match value.is_wholly_known() {
+            true => Residual::known(value),
+            false => Residual { value, pending: self.pending.member(name) },
+        }
+    }
+
+    /// The members of an object, map, list or tuple, or `None` for any other value.
+    pub fn members(&self) -> Option<Vec<(Arc<str>, Residual)>> {
+        let names = member_names(&self.value)?;
+        Some(names.into_iter().map(|name| (name.clone(), self.member(&name))).collect())
+    }
+
+    /// The residual of `value`, which is this one converted to another type. A conversion may reorder members or make known
+    /// ones unknown. `conversion` identifies whatever else decides it, such as the defaults of optional attributes.
+    pub fn converted(&self, value: Value, conversion: &[Digest], digester: &Digester) -> Residual {
+        if value.is_wholly_known() || digester.hides(&value) {
+            return Residual::known(value);
+        }
+        let is_aligned = match (value.kind(), self.value.kind()) {
+            (Kind::Unknown(..), Kind::Unknown(..)) if conversion.is_empty() => {
+                return Residual { value, pending: self.pending.clone() };
+            }
+            (Kind::Map(..) | Kind::Object(_), Kind::Map(..) | Kind::Object(_)) => true,
+            (Kind::List(_, to) | Kind::Tuple(to), Kind::List(_, from) | Kind::Tuple(from)) => {
+                to.len() == from.len()
+            }
+            _ => false,
+        };
+        let whole = Residual::known(value);
+        let pending = match whole.members().filter(|_| is_aligned) {
+            Some(members) => Pending::of_members(members.into_iter().map(|(name, member)| {
+                let from = self.member(&name);
+                (name, with_stack(|| from.converted(member.value, conversion, digester)).pending)
+            })),
+            None => {
+                Pending::of("converted", conversion.iter().copied().chain([digester.digest(self)]))
+            }
+        };
+        Residual { pending, ..whole }
+    }
+}
+
+fn position(at: usize) -> Arc<str> {
+    at.to_string().into()
+}
+
+/// Set elements have no names: their order may change once they are known.
+fn member_names(value: &Value) -> Option<Vec<Arc<str>>> {
+    match value.kind() {
+        Kind::Map(_, members) | Kind::Object(members) => Some(members.keys().cloned().collect()),
+        Kind::List(_, items) | Kind::Tuple(items) => Some((0..items.len()).map(position).collect()),
+        _ => None,
+    }
+}
+
+/// The member that a key selects, or `None` if the key is unknown or invalid.
+fn key_name(key: &Value) -> Option<Arc<str>> {
+    match key.kind() {
+        Kind::String(text) => Some(text.clone()),
+        Kind::Number(number) => Some(number.to_string().into()),
+        Kind::Bool(value) => Some(value.to_string().into()),
+        _ => None,
+    }
+}
+
+/// The member that a step selects.
+pub fn step_name(step: &TraversalStep) -> Option<Arc<str>> {
+    match step {
+        TraversalStep::Attribute { name, .. } => Some(name.clone()),
+        TraversalStep::Index { key, .. } => key_name(&super::traversal::key_value(key)),
+        TraversalStep::Splat { .. } => None,
+    }
+}
