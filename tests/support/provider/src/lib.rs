@@ -10,6 +10,7 @@
 //! and takes over objects of other types. `TEST_PROVIDER_READ_MS` makes every read of a resource take that long.
 
 mod action;
+mod cloud;
 mod encoding;
 mod ephemeral;
 mod failure;
@@ -27,5 +28,6 @@ mod thing;
 mod unruly;
 mod world;
 
+pub use cloud::RECEIVED;
 pub use server::serve;
 pub use world::{CALLS, LoggedCall, World};

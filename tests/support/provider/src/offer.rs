@@ -1,6 +1,6 @@
 //! What the provider says of itself.
 
-use crate::{action, ephemeral, functions, list, nested, schemas, thing, unruly};
+use crate::{action, cloud, ephemeral, functions, list, nested, schemas, thing, unruly};
 use prost::Message;
 use providers::protocol::{tfplugin5, tfplugin6 as wire};
 use values::Type;
@@ -17,7 +17,11 @@ pub(crate) fn schemas(protocol: u8) -> wire::get_provider_schema::Response {
         provider: Some(schemas::to_wire(&schemas::provider())),
         provider_meta: Some(schemas::to_wire(&schemas::provider_meta())),
         resource_schemas: [thing, unruly].into_iter().chain(nested).collect(),
-        data_source_schemas: [(thing::TYPE.into(), schemas::to_wire(&thing::data_schema()))].into(),
+        data_source_schemas: cloud::data_sources()
+            .map(|name| (name, cloud::data_schema()))
+            .chain([(thing::TYPE, thing::data_schema())])
+            .map(|(name, schema)| (name.into(), schemas::to_wire(&schema)))
+            .collect(),
         ephemeral_resource_schemas: [(
             ephemeral::TYPE.into(),
             schemas::to_wire(&ephemeral::schema()),

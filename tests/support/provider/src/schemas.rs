@@ -1,6 +1,6 @@
 //! Schemas, and their way onto the wire.
 
-use crate::request_tokens;
+use crate::{cloud, request_tokens};
 use providers::protocol::tfplugin6 as wire;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -28,7 +28,8 @@ pub(crate) fn provider() -> Schema {
     };
     // Like the default tags of hashicorp/aws, this reaches planned values through the provider.
     let default_zone = plain(Type::String).optional();
-    let attributes = attributes([("world", world), ("default_zone", default_zone)]);
+    let mut attributes = attributes([("world", world), ("default_zone", default_zone)]);
+    attributes.extend(cloud::provider_arguments());
     let block = Block { attributes, ..Block::default() };
     Schema { version: 0, block }
 }

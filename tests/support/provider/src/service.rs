@@ -1,6 +1,7 @@
 //! The calls of the protocol, answered from the world.
 
 use crate::action::Act;
+use crate::cloud::{self, ArgumentLog};
 use crate::encoding::{
     decode, encode, encode_identity, error, internal, meta, module, path_to_wire,
 };
@@ -24,6 +25,7 @@ use values::{Path, Type, Value};
 pub(crate) struct Service {
     world: OnceLock<World>,
     default_zone: OnceLock<Option<Arc<str>>>,
+    arguments: OnceLock<Option<ArgumentLog>>,
     stop: watch::Sender<bool>,
     thing: Type,
     nested: Type,
@@ -39,6 +41,7 @@ impl Service {
             protocol,
             world: OnceLock::new(),
             default_zone: OnceLock::new(),
+            arguments: OnceLock::new(),
             stop: watch::Sender::new(false),
             thing: thing::schema().block.implied_type(),
             nested: nested::schema().block.implied_type(),
@@ -102,6 +105,11 @@ impl Service {
         let world = self.world()?;
         world.log(&call).map_err(internal)?;
         Ok(Logged { world, call, parricide: self.parricide.as_ref() })
+    }
+
+    fn log_arguments(&self, call: &str, arguments: &Value, ty: &Type) -> Result<(), Status> {
+        let log = self.arguments.get().and_then(Option::as_ref);
+        log.map_or(Ok(()), |log| log.add(call, arguments, ty)).map_err(internal)
     }
 
     fn name_of(object: &Value) -> Option<String> {
@@ -183,10 +191,12 @@ impl Provider for Service {
             return answer(wire::configure_provider::Response { diagnostics });
         };
         let world = World::open(folder).map_err(internal)?;
+        self.arguments.get_or_init(|| ArgumentLog::open(&world, &config, &ty));
         if self.world.set(world).is_err() {
             return Err(Status::failed_precondition("the provider is configured already"));
         }
         self.default_zone.get_or_init(|| thing::text(&config, "default_zone"));
+        self.log_arguments("configure", &config, &ty)?;
         self.begin("configure", "", None)?.end("finished")?;
         answer(Default::default())
     }
@@ -354,6 +364,7 @@ impl Provider for Service {
         let named = if planned.is_null() { &prior } else { &planned };
         let mut logged = self.begin(action, &request.type_name, Service::name_of(named))?;
         let config = decode(request.config.as_ref(), ty)?;
+        self.log_arguments(action, if planned.is_null() { &prior } else { &config }, ty)?;
         let password = config.attribute("password");
         logged.call.password = password.and_then(|p| Some(p.as_str()?.to_owned()));
         let meta = meta(request.provider_meta.as_ref())?;
@@ -442,6 +453,9 @@ impl Provider for Service {
         &self,
         request: Request<wire::validate_data_resource_config::Request>,
     ) -> Answer<wire::validate_data_resource_config::Response> {
+        if cloud::data_sources().any(|name| name == request.get_ref().type_name) {
+            return answer(Default::default());
+        }
         let config =
             decode(request.get_ref().config.as_ref(), &thing::data_schema().block.implied_type())?;
         let empty = Service::name_of(&config).filter(String::is_empty);
@@ -454,6 +468,10 @@ impl Provider for Service {
         request: Request<wire::read_data_source::Request>,
     ) -> Answer<wire::read_data_source::Response> {
         let request = request.into_inner();
+        if cloud::data_sources().any(|name| name == request.type_name) {
+            self.begin("data", &request.type_name, None)?.end("finished")?;
+            return answer(cloud::read(&request)?);
+        }
         let ty = thing::data_schema().block.implied_type();
         let config = decode(request.config.as_ref(), &ty)?;
         let mut logged = self.begin("data", &request.type_name, Service::name_of(&config))?;
@@ -635,6 +653,7 @@ impl Provider for Service {
         let request = request.into_inner();
         let config = decode(request.config.as_ref(), &action::schema().block.implied_type())?;
         let act = Act::of(&config);
+        self.log_arguments("invoke", &config, &action::schema().block.implied_type())?;
         let mut logged = self.begin("invoke", &request.action_type, act.name.clone())?;
         let password = config.attribute("password");
         logged.call.password = password.and_then(|p| Some(p.as_str()?.to_owned()));

@@ -1,0 +1,83 @@
+//! Parts of a cloud's provider, offered only if the environment has `TEST_PROVIDER_CLOUD`: arguments that select an
+//! account, data sources with effects, and a log of the arguments that the provider receives.
+
+use crate::encoding::{decode, encode, internal};
+use crate::schemas::{attributes, plain};
+use crate::thing::{text, with};
+use crate::world::World;
+use providers::protocol::tfplugin6 as wire;
+use std::collections::BTreeMap;
+use std::io::{self, Write};
+use std::sync::Arc;
+use tonic::Status;
+use values::schema::{Attribute, Block, Schema};
+use values::{Type, Value};
+
+/// Name of the log of arguments in the world's folder. Each line is a JSON object with `call`, `provider` and `arguments`.
+pub const RECEIVED: &str = "received.log";
+
+const ARCHIVE: &str = "archive_file";
+const DATA_SOURCES: [&str; 4] = ["http", "aws_lambda_invocation", ARCHIVE, "test_ticket"];
+
+fn is_enabled() -> bool {
+    std::env::var_os("TEST_PROVIDER_CLOUD").is_some()
+}
+
+pub(crate) fn provider_arguments() -> BTreeMap<Arc<str>, Attribute> {
+    let string = || plain(Type::String).optional();
+    let token = Attribute { sensitive: true, ..string() };
+    let all = [("role", string()), ("region", string()), ("endpoint", string()), ("token", token)];
+    if is_enabled() { attributes(all) } else { BTreeMap::new() }
+}
+
+pub(crate) fn data_sources() -> impl Iterator<Item = &'static str> {
+    DATA_SOURCES.into_iter().filter(|_| is_enabled())
+}
+
+/// An `archive_file` is a copy of `source_file` at `output_path`. The other data sources only log their reads.
+pub(crate) fn data_schema() -> Schema {
+    let attributes = attributes([
+        ("method", plain(Type::String).optional()),
+        ("source_file", plain(Type::String).optional()),
+        ("output_path", plain(Type::String).optional()),
+        ("result", plain(Type::String).computed()),
+    ]);
+    Schema { version: 0, block: Block { attributes, ..Block::default() } }
+}
+
+pub(crate) fn read(
+    request: &wire::read_data_source::Request,
+) -> Result<wire::read_data_source::Response, Status> {
+    let ty = data_schema().block.implied_type();
+    let config = decode(request.config.as_ref(), &ty)?;
+    if request.type_name == ARCHIVE {
+        let path = |name| text(&config, name).unwrap_or_default();
+        std::fs::copy(&*path("source_file"), &*path("output_path")).map_err(internal)?;
+    }
+    let state = encode(&with(&config, [("result", Value::string("done"))]), &ty)?;
+    Ok(wire::read_data_source::Response { state, ..Default::default() })
+}
+
+/// Logs what one configured provider receives.
+pub(crate) struct ArgumentLog {
+    world: World,
+    provider: String,
+}
+
+impl ArgumentLog {
+    pub(crate) fn open(world: &World, config: &Value, ty: &Type) -> Option<ArgumentLog> {
+        is_enabled().then(|| ArgumentLog { world: world.clone(), provider: json(config, ty) })
+    }
+
+    pub(crate) fn add(&self, call: &str, arguments: &Value, ty: &Type) -> io::Result<()> {
+        let (provider, arguments) = (&self.provider, json(arguments, ty));
+        let line =
+            format!("{{\"call\":\"{call}\",\"provider\":{provider},\"arguments\":{arguments}}}\n");
+        let path = self.world.folder().join(RECEIVED);
+        std::fs::OpenOptions::new().append(true).create(true).open(path)?.write_all(line.as_bytes())
+    }
+}
+
+fn json(value: &Value, ty: &Type) -> String {
+    values::json::to_json(value, ty).unwrap_or_else(|_| "\"unknown\"".into())
+}
