@@ -1,7 +1,13 @@
 //! A saved plan is refused exactly if planning its changes again gives other changes.
 
 mod digest;
+mod effects;
+mod inputs;
 mod property;
+mod property_flows;
+mod property_inputs;
+mod property_review;
+mod property_trials;
 mod providers;
 mod volatile;
 
