@@ -71,8 +71,9 @@ impl RefreshSettings {
             return (plan, diagnostics, None);
         };
         index.forget_if(|address, read| suspected.outdates(address, read));
+        let records = Arc::new(reading.clone());
         let planned = engine
-            .plan_observing(configuration, variables, state, options, self.scope, index)
+            .plan_observing_records(configuration, variables, records, options, self.scope, index)
             .await;
         let mut diagnostics = planned.diagnostics;
         if self.access == IndexAccess::ReadWrite

@@ -1,6 +1,7 @@
 //! Plans that note which instances are clean, and may skip those that an earlier plan found so.
 
 use super::{Context, Variables, without_repetitions};
+use crate::estate::EstateReading;
 use crate::plan::changes::Action;
 use crate::plan::clean::{CleanIndex, ObservedPlan, RefreshScope, Skipped};
 use crate::plan::{Plan, PlanMode};
@@ -28,16 +29,31 @@ impl Context {
         scope: RefreshScope,
         index: CleanIndex,
     ) -> ObservedPlan {
+        let reading = Arc::new(EstateReading { state: previous, ..EstateReading::default() });
+        self.plan_observing_records(configuration, variables, reading, options, scope, index).await
+    }
+
+    /// Like [`Context::plan_observing`], but also sees the writes that left no instance, such as a create that failed.
+    #[doc(hidden)]
+    pub async fn plan_observing_records(
+        &self,
+        configuration: &Arc<Configuration>,
+        variables: Variables,
+        reading: Arc<EstateReading>,
+        options: PlanOptions,
+        scope: RefreshScope,
+        index: CleanIndex,
+    ) -> ObservedPlan {
         let started = self.environment.clock.now().as_millisecond();
         let is_tracked = options.refresh && options.mode != PlanMode::Destroy;
         let mut skippable = Arc::new(skippable(index, scope, started));
         let mut walks = 0;
         loop {
-            let tracker = Arc::new(CleanTracker::new(skippable.clone(), started));
+            let tracker = Arc::new(CleanTracker::new(skippable.clone(), reading.clone(), started));
             let walk = self.plan_tracked(
                 configuration,
                 variables.clone(),
-                previous.clone(),
+                reading.state.clone(),
                 options.clone(),
                 is_tracked.then(|| tracker.clone()),
             );

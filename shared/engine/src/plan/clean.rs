@@ -26,7 +26,7 @@ pub enum RefreshScope {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CleanIndex(pub(crate) BTreeMap<String, Observation>);
 
-/// What one plan found out about an instance.
+/// One plan's result for an instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Observation {
     /// When that plan began, in milliseconds since the epoch.
@@ -35,7 +35,8 @@ pub(crate) struct Observation {
     pub(crate) clean: Option<Fingerprint>,
 }
 
-/// A digest of everything that a provider's plan for an instance depends on, except the remote object.
+/// A digest of everything that a provider's plan for an instance depends on, except the remote object, and of the writes that may
+/// have changed that object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Fingerprint(#[serde(with = "serde_bytes")] pub(crate) [u8; 32]);
 
@@ -69,7 +70,7 @@ impl CleanIndex {
 pub struct ObservedPlan {
     /// The plan.
     pub plan: Plan,
-    /// What the configuration and the providers say.
+    /// Errors and warnings.
     pub diagnostics: Diagnostics,
     /// The instances that were read.
     pub observed: CleanIndex,

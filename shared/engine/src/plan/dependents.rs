@@ -24,7 +24,7 @@ impl SelfReferringModules {
     }
 
     /// How many modules on a path come before the first of these.
-    fn depth_of_first(&self, path: &ModulePath) -> usize {
+    pub(crate) fn depth_of_first(&self, path: &ModulePath) -> usize {
         let is_one =
             |depth: &usize| self.0.contains(&ModulePath(path.0[..=*depth].into()).to_string());
         (0..path.0.len()).find(is_one).unwrap_or(path.0.len())

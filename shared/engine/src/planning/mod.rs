@@ -15,6 +15,7 @@ mod import_key;
 mod import_targets;
 mod listing;
 mod managed;
+mod neighbours;
 mod outcome;
 mod planned_values;
 mod read_set;

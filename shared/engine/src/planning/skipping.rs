@@ -5,6 +5,8 @@
 
 use super::PlanWalk;
 use super::ignored::ignored_paths;
+use super::neighbours::Neighbours;
+use crate::estate::EstateReading;
 use crate::evaluation::declared::Declared;
 use crate::hashing::HashMap;
 use crate::locking::{read, write};
@@ -17,15 +19,20 @@ use crate::provider::meta;
 use crate::saved_plan::ENGINE_VERSION;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
-use std::sync::{Arc, RwLock};
+use std::sync::{Arc, OnceLock, RwLock};
 use values::address::{ProviderConfigAddress, ResourceInstance};
 use values::msgpack::to_msgpack;
 use values::{Type, Value};
+
+const CLOCK_DEPENDENT_TYPES: &str = include_str!("clock_dependent.txt");
 
 /// The clean instances of one planning walk.
 pub(crate) struct CleanTracker {
     /// The instances that may be skipped.
     skippable: Arc<CleanIndex>,
+    reading: Arc<EstateReading>,
+    /// Computed on first use, because it needs the graph of the walk.
+    neighbours: OnceLock<Neighbours>,
     /// When the plan began, in milliseconds since the epoch.
     started: i64,
     providers: RwLock<HashMap<ProviderConfigAddress, Fingerprint>>,
@@ -41,9 +48,15 @@ pub(super) struct Candidate {
 }
 
 impl CleanTracker {
-    pub(crate) fn new(skippable: Arc<CleanIndex>, started: i64) -> CleanTracker {
+    pub(crate) fn new(
+        skippable: Arc<CleanIndex>,
+        reading: Arc<EstateReading>,
+        started: i64,
+    ) -> CleanTracker {
         CleanTracker {
             skippable,
+            reading,
+            neighbours: OnceLock::new(),
             started,
             providers: RwLock::default(),
             observed: RwLock::default(),
@@ -71,7 +84,7 @@ impl CleanTracker {
         self.observe(address, None);
     }
 
-    /// What was observed, and what was skipped.
+    /// The observations, and the skipped instances.
     pub(crate) fn take(&self) -> (CleanIndex, BTreeMap<ResourceInstance, i64>) {
         (std::mem::take(&mut *write(&self.observed)), std::mem::take(&mut *write(&self.skipped)))
     }
@@ -136,6 +149,9 @@ impl CleanTracker {
         config: &Value,
     ) -> Option<Fingerprint> {
         let (schema, provider) = (&declared.schema, &declared.provider_address);
+        if CLOCK_DEPENDENT_TYPES.lines().any(|ty| ty == &*address.resource.ty) {
+            return None;
+        }
         // Nothing derived from a write-only argument is stored.
         if !assert_write_only_null(&schema.block, &config.unmark_deep()).is_empty() {
             return None;
@@ -145,6 +161,9 @@ impl CleanTracker {
         let mut digest = Fields::default();
         digest.add(read(&self.providers).get(provider)?.0);
         digest.add(address.to_string()).add(version.as_str());
+        let neighbours =
+            self.neighbours.get_or_init(|| Neighbours::new(&self.reading, &walk.plan_graph));
+        digest.add(neighbours.digest(address)?);
         digest.add_value(config, schema.ty())?;
         let meta = meta::said_by(&walk.context, &declared.resource.module, &provider.provider);
         digest.add_value(&meta.unwrap_or_else(Value::dynamic_null), &Type::Dynamic)?;
