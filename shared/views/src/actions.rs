@@ -1,12 +1,13 @@
 //! Actions: what a plan invokes, in text and in Terraform's JSON.
 
 use crate::colour::Colour;
-use crate::diff::{Change, Paths, Style, of_block};
+use crate::diff::{Change, DiffRow, Paths, RowValue, Style, of_block};
 use crate::json::{Escape, Fields, Json};
+use crate::plan_view::PlanView;
 use crate::value_json::{Shape, index_json, known, sensitive, unknown};
 use engine::plan::Plan;
 use engine::plan::actions::{ActionInvocation, InvocationTrigger};
-use values::address::ActionInstance;
+use values::address::{ActionInstance, ResourceInstance};
 use values::schema::Block;
 
 fn block(plan: &Plan, invocation: &ActionInvocation) -> Block {
@@ -14,11 +15,10 @@ fn block(plan: &Plan, invocation: &ActionInvocation) -> Block {
     schema.map(|schema| schema.block.clone()).unwrap_or_default()
 }
 
-/// An action as a block of configuration, indented by four spaces; it ends in a newline.
-pub(crate) fn text(plan: &Plan, invocation: &ActionInvocation, colour: Colour) -> String {
-    let block = block(plan, invocation);
-    let hidden = sensitive(&invocation.config, Shape::Block(&block));
-    let shown = Change {
+/// The arguments of an invocation as a difference without changes, masked like the values of a resource.
+fn arguments(view: &PlanView<'_>, invocation: &ActionInvocation, block: &Block) -> Change {
+    let hidden = sensitive(&view.upstream_secrets.mark(&invocation.config), Shape::Block(block));
+    Change {
         before: known(&invocation.config),
         after: known(&invocation.config),
         before_explicit: false,
@@ -29,8 +29,52 @@ pub(crate) fn text(plan: &Plan, invocation: &ActionInvocation, colour: Colour) -
         replace: Paths::none(),
         relevant: Paths::All,
         legacy: true,
+    }
+}
+
+/// The arguments of an invocation, for pages and comments.
+pub(crate) fn argument_rows(view: &PlanView<'_>, invocation: &ActionInvocation) -> Vec<DiffRow> {
+    let block = block(view.plan, invocation);
+    // Shown as new values, so that nothing is folded away as unchanged.
+    let new = Change {
+        before: Json::Null,
+        before_sensitive: Json::Bool(false),
+        ..arguments(view, invocation, &block)
     };
-    let config = of_block(&shown, &block).render(0, Style::shown(colour));
+    of_block(&new, &block).rows("", true)
+}
+
+/// One block of rows for each action that the change of an instance invokes, in order.
+pub(crate) fn triggered_rows(view: &PlanView<'_>, address: &ResourceInstance) -> Vec<DiffRow> {
+    let mut rows = Vec::new();
+    for (before, when) in
+        [(true, "invoked before this change"), (false, "invoked after this change")]
+    {
+        for invocation in view.plan.changes.actions.at(address, before) {
+            let note = DiffRow::note(when);
+            let (name, value) = (invocation.address.to_string(), RowValue::Open("{".to_owned()));
+            rows.push(DiffRow { name, block: true, value, ..note.clone() });
+            let close = DiffRow { value: RowValue::Close("}".to_owned()), ..note.clone() };
+            let inside = [note].into_iter().chain(argument_rows(view, invocation));
+            rows.extend(inside.map(|row| DiffRow { depth: row.depth + 1, ..row }));
+            rows.push(close);
+        }
+    }
+    rows
+}
+
+/// Whether a row opens one of the blocks of [`triggered_rows`]. The name of a resource's own block is never an address.
+pub(crate) fn opens_invocation(row: &DiffRow) -> bool {
+    row.depth == 0
+        && row.block
+        && (row.name.starts_with("action.") || row.name.starts_with("module."))
+}
+
+/// An action as a block of configuration, indented by four spaces; it ends in a newline.
+pub(crate) fn text(view: &PlanView<'_>, invocation: &ActionInvocation, colour: Colour) -> String {
+    let block = block(view.plan, invocation);
+    let config =
+        of_block(&arguments(view, invocation, &block), &block).render(0, Style::shown(colour));
     let action = &invocation.address.action;
     let mut out = format!("    action \"{}\" \"{}\" {{\n", action.ty, action.name);
     for (at, line) in format!("config {config}").lines().enumerate() {
@@ -43,20 +87,16 @@ pub(crate) fn text(plan: &Plan, invocation: &ActionInvocation, colour: Colour) -
     out
 }
 
-/// What precedes and what follows a change, below it.
-pub(crate) fn around(
-    plan: &Plan,
-    address: &values::address::ResourceInstance,
-    colour: Colour,
-) -> String {
+/// The actions that precede and follow a change, as printed below it.
+pub(crate) fn around(view: &PlanView<'_>, address: &ResourceInstance, colour: Colour) -> String {
     let mut out = String::new();
     for (before, word) in [(true, "before"), (false, "after")] {
-        let mut invocations = plan.changes.actions.at(address, before).peekable();
+        let mut invocations = view.plan.changes.actions.at(address, before).peekable();
         if invocations.peek().is_none() {
             continue;
         }
         out.push_str(&format!("\n    # Actions to be invoked {word} this change in order:\n"));
-        invocations.for_each(|invocation| out.push_str(&text(plan, invocation, colour)));
+        invocations.for_each(|invocation| out.push_str(&text(view, invocation, colour)));
     }
     out
 }

@@ -2,6 +2,7 @@
 //!
 //! Whatever is not ours stands in code, where hosts neither format it nor tell the people and teams that it names.
 
+use crate::actions::opens_invocation;
 use crate::diff::{DiffRow, Mark, RowValue};
 use crate::run_report::{
     ChangeReport, ChangeStanding, Danger, PlanReport, RunReport, standing_line, summary_line,
@@ -274,7 +275,10 @@ fn difference(change: &ChangeReport) -> String {
     if let Some(reason) = &change.reason {
         text.push_str(&format!("# {}\n", visible_line(reason)));
     }
-    push_rows(&change.rows, &mut text);
+    // Each action has its own limit of lines, so that a large resource does not hide it.
+    for rows in change.rows.chunk_by(|_, next| !opens_invocation(next)) {
+        push_rows(rows, &mut text);
+    }
     text
 }
 

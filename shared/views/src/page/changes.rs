@@ -24,8 +24,8 @@ pub(super) fn kind_of(change: &ChangeReport) -> &'static str {
 }
 
 /// The order of the filter buttons.
-const VERBS: [&str; 8] =
-    ["destroy", "replace", "forget", "update", "create", "import", "move", "read"];
+const VERBS: [&str; 9] =
+    ["destroy", "replace", "forget", "update", "create", "import", "move", "read", "invoke"];
 
 pub(super) fn dangerous(plan: &PlanReport) -> Markup {
     let dangerous = plan.dangerous();

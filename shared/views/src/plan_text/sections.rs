@@ -83,8 +83,7 @@ impl Sections<'_, '_> {
                 writeln!(out)?;
                 writeln!(out, "{}", self.change(change))?;
                 if change.deposed.is_none() {
-                    let plan = self.view.plan;
-                    write!(out, "{}", around(plan, &change.address, self.options.colour))?;
+                    write!(out, "{}", around(self.view, &change.address, self.options.colour))?;
                 }
             }
             let imported = changes.iter().filter(|c| self.view.import(c).is_some()).count();
@@ -143,7 +142,7 @@ impl Sections<'_, '_> {
             let head = "\n[bold]  # {}[reset] will be invoked\n";
             let address = invocation.address.to_string();
             write!(out, "{}", self.options.colour.paint(head, &[&address]))?;
-            write!(out, "{}", text(self.view.plan, invocation, self.options.colour))?;
+            write!(out, "{}", text(self.view, invocation, self.options.colour))?;
         }
         Ok(())
     }

@@ -261,7 +261,7 @@ pub struct ChangeReport {
     /// The resource, as a position among the resources.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resource: Option<usize>,
-    /// What differs.
+    /// The differences, followed by one block with the arguments of each action that the change invokes.
     pub rows: Vec<DiffRow>,
 }
 
@@ -394,10 +394,16 @@ impl ChangeReport {
         local(&self.address, &self.module)
     }
 
-    /// What is done, in one word; what only moves or is imported says so.
+    /// Whether this is an action that `-invoke` names. Any other entry that changes no object is a move or an import.
+    pub(crate) fn is_invocation(&self) -> bool {
+        self.action == Action::NoOp && self.moved_from.is_none() && self.imported.is_none()
+    }
+
+    /// The change in one word.
     pub fn verb(&self) -> &'static str {
         match self.action {
             Action::NoOp if self.imported.is_some() => "import",
+            Action::NoOp if self.is_invocation() => "invoke",
             Action::NoOp => "move",
             Action::Create => "create",
             Action::Read => "read",

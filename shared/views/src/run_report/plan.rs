@@ -3,11 +3,13 @@
 use super::{
     ChangeReport, Counts, Danger, OutputReport, PlanKind, PlanReport, ResourceReport, stateful,
 };
+use crate::actions::{argument_rows, triggered_rows};
 use crate::diff::{Change, Diff, Paths, of_block, of_dynamic};
 use crate::plan_text::because;
 use crate::plan_view::{PlanView, is_moved, output_difference};
 use crate::value_json::known;
 use engine::plan::PlanMode;
+use engine::plan::actions::ActionInvocation;
 use engine::plan::changes::{Action, ActionReason, ResourceInstanceChange};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -40,11 +42,15 @@ impl PlanReport {
             let diff = difference(view, change, Paths::All);
             let holds = holds(change).is_some();
             let danger = Danger::of(change.action, holds, change.deposed.is_some());
-            ChangeReport {
-                resource: positions.get(&change.address.config()).copied(),
-                ..report(view, change, &diff, danger)
+            let mut report = report(view, change, &diff, danger);
+            report.resource = positions.get(&change.address.config()).copied();
+            if change.deposed.is_none() {
+                report.rows.extend(triggered_rows(view, &change.address));
             }
+            report
         };
+        let requested = view.plan.changes.actions.all.iter().filter(|it| it.lifecycle().is_none());
+        let requested = requested.map(|invocation| invocation_report(view, invocation));
         PlanReport {
             id: None,
             kind: match view.plan.mode {
@@ -56,7 +62,7 @@ impl PlanReport {
             expires: None,
             complete: view.plan.complete,
             targeted: view.targeted || view.plan.is_partial(),
-            changes: changes.iter().map(change).collect(),
+            changes: changes.iter().map(change).chain(requested).collect(),
             counts,
             drift: drift.collect(),
             outputs: outputs(view),
@@ -117,6 +123,25 @@ fn report(
     }
 }
 
+/// An action that `-invoke` names. It is listed like a change that leaves all objects as they are.
+fn invocation_report(view: &PlanView<'_>, invocation: &ActionInvocation) -> ChangeReport {
+    ChangeReport {
+        address: invocation.address.to_string(),
+        module: invocation.address.module.to_string(),
+        ty: invocation.address.action.ty.to_string(),
+        data: false,
+        action: Action::NoOp,
+        moved_from: None,
+        deposed: None,
+        imported: None,
+        reason: None,
+        danger: Danger::None,
+        holds: None,
+        resource: None,
+        rows: argument_rows(view, invocation),
+    }
+}
+
 fn count(counts: &mut Counts, view: &PlanView<'_>, change: &ResourceInstanceChange) {
     let import = view.import(change).is_some();
     counts.import += usize::from(import);
@@ -131,8 +156,7 @@ fn count(counts: &mut Counts, view: &PlanView<'_>, change: &ResourceInstanceChan
     }
 }
 
-/// Why, in a few words.
-/// Whoever approves a change approves the actions that it invokes.
+/// The reason for a change in a few words, and its actions, which an approval covers too.
 fn reason_and_actions(view: &PlanView<'_>, change: &ResourceInstanceChange) -> Option<String> {
     let actions = &view.plan.changes.actions;
     let moments = [(true, "before the change"), (false, "after the change")]

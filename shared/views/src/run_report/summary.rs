@@ -10,6 +10,12 @@ const LISTED: usize = 20;
 
 /// What a plan does, in one line: `1 to add, 2 to replace, 1 to destroy`. Unlike Terraform's, it counts a replacement once, as what it is.
 pub fn summary_line(plan: &PlanReport) -> String {
+    // A plan made with `-invoke` does nothing else.
+    match plan.changes.iter().filter(|change| change.is_invocation()).count() {
+        0 => {}
+        1 => return "1 action to invoke".to_owned(),
+        n => return format!("{n} actions to invoke"),
+    }
     if plan.kind == PlanKind::RefreshOnly {
         return match plan.drift.len() {
             0 => "no drift".to_owned(),
