@@ -98,7 +98,7 @@ impl TestEstate {
         self.records.set_state(state);
     }
 
-    fn context(&self, files: Arc<dyn FileSystem>) -> Context {
+    pub(crate) fn context(&self, files: Arc<dyn FileSystem>) -> Context {
         let environment = Environment {
             files,
             working_directory: "/work".into(),
@@ -221,7 +221,7 @@ impl TestEstate {
     }
 }
 
-fn memory(files: &[(&str, &str)]) -> Arc<Memory> {
+pub(crate) fn memory(files: &[(&str, &str)]) -> Arc<Memory> {
     Arc::new(files.iter().copied().collect())
 }
 

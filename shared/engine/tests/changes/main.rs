@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, missing_docs)]
 
 mod checks;
+mod clock_dependent;
 mod doubles;
 mod durations;
 mod ephemeral;

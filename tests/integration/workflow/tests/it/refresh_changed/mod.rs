@@ -1,5 +1,6 @@
 //! `-refresh=changed`: which provider calls a plan saves, and which it must still make.
 
+mod neighbours;
 mod property;
 
 use crate::estate::{Estate, Ran};
