@@ -1,4 +1,4 @@
-//! Actions: what a plan invokes, in text and in Terraform's JSON.
+//! The actions that a plan invokes: as text, as rows for pages and comments, and in Terraform's JSON.
 
 use crate::colour::Colour;
 use crate::diff::{Change, DiffRow, Paths, RowValue, Style, of_block};
@@ -9,15 +9,24 @@ use engine::plan::Plan;
 use engine::plan::actions::{ActionInvocation, InvocationTrigger};
 use values::address::{ActionInstance, ResourceInstance};
 use values::schema::Block;
+use values::{Marks, Value};
 
 fn block(plan: &Plan, invocation: &ActionInvocation) -> Block {
     let schema = plan.changes.actions.schema(invocation);
     schema.map(|schema| schema.block.clone()).unwrap_or_default()
 }
 
+/// `true` at each secret argument. Ephemeral values need no mask: only write-only arguments accept them, and a plan has null there.
+fn mask(config: &Value, block: &Block) -> Json {
+    let marked = config.marked_paths();
+    let secret = marked.iter().filter(|(_, marks)| marks.is_secret());
+    let config = config.mark_paths(secret.map(|(path, _)| (path, Marks::SENSITIVE)));
+    sensitive(&config, Shape::Block(block))
+}
+
 /// The arguments of an invocation as a difference without changes, masked like the values of a resource.
 fn arguments(view: &PlanView<'_>, invocation: &ActionInvocation, block: &Block) -> Change {
-    let hidden = sensitive(&view.upstream_secrets.mark(&invocation.config), Shape::Block(block));
+    let hidden = mask(&view.upstream_secrets.mark(&invocation.config), block);
     Change {
         before: known(&invocation.config),
         after: known(&invocation.config),
@@ -118,7 +127,7 @@ pub(crate) fn push(plan: &Plan, invocation: &ActionInvocation, out: &mut String)
     fields.string("type", &invocation.address.action.ty);
     fields.string("name", &invocation.address.action.name);
     fields.json("config_values", &known(config));
-    fields.json("config_sensitive", &sensitive(config, Shape::Block(&block)));
+    fields.json("config_sensitive", &mask(config, &block));
     fields.json("config_unknown", &unknown(config));
     fields.string("provider_name", &invocation.provider.provider.to_string());
     match &invocation.trigger {

@@ -193,7 +193,7 @@ pub struct PlanReport {
     pub targeted: bool,
     /// How many changes there are.
     pub counts: Counts,
-    /// What is to be changed, in the order of addresses.
+    /// The changes in the order of their addresses, or the actions that `-invoke` names.
     pub changes: Vec<ChangeReport>,
     /// What changed in the world.
     pub drift: Vec<ChangeReport>,

@@ -8,7 +8,7 @@ use std::io::{self, Write};
 /// Dangerous changes that a terminal lists.
 const LISTED: usize = 20;
 
-/// What a plan does, in one line: `1 to add, 2 to replace, 1 to destroy`. Unlike Terraform's, it counts a replacement once, as what it is.
+/// A plan in one line: `1 to add, 2 to replace, 1 to destroy`. Unlike Terraform's summary, it counts a replacement once.
 pub fn summary_line(plan: &PlanReport) -> String {
     // A plan made with `-invoke` does nothing else.
     match plan.changes.iter().filter(|change| change.is_invocation()).count() {

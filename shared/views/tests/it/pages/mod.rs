@@ -1,5 +1,6 @@
 //! Pages and comments: what they show, and that nothing in them is taken for markup.
 
+mod actions;
 mod findings;
 mod markup;
 mod scenes;
