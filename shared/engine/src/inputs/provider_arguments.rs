@@ -57,11 +57,12 @@ impl ProviderArguments {
     }
 }
 
-/// How the instances that both have differ, apart from their credentials.
+/// How the planned instances differ now, apart from their credentials.
 pub(crate) fn differences(planned: &Providers, now: &Providers) -> ArgumentDifferences {
     let mut found = ArgumentDifferences::new();
-    for (address, now) in now {
-        let Some(planned) = planned.get(address) else { continue };
+    let gone = ProviderArguments::default();
+    for (address, planned) in planned {
+        let now = now.get(address).unwrap_or(&gone);
         for path in planned.values.keys().chain(now.values.keys()) {
             let digest = now.values.get(path);
             let is_credential = || planned.is_credential(path) || now.is_credential(path);

@@ -95,10 +95,13 @@ impl FreshInputs {
     ) -> Option<Providers> {
         let (recorded, block) = (&caller.inputs.planned.as_ref()?.providers, address.to_string());
         let own = recorded.range(block.clone()..).take_while(|(name, _)| name.starts_with(&block));
+        let own = own.filter(|(name, _)| !name[block.len()..].starts_with('.'));
         let own: Providers = own.map(|(name, it)| (name.clone(), it.clone())).collect();
         if own.is_empty() || Arc::ptr_eq(&fresh.context, caller) {
             return None;
         }
+        // The arguments are read by the provider's schema. If it cannot start, configuring it reports that.
+        caller.pool.start(address).await.ok()?;
         if caller.operation != Operation::Apply {
             return Some(own);
         }
