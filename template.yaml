@@ -895,6 +895,8 @@ Resources:
               - HasEksCluster
               - Fn::Sub: "{ managed_cluster = 'eks:${AWS::Region}/${EksCluster}', namespace = '${EksNamespace}', allow_insecure = ${EksAllowInsecure} }"
               - ""
+          PLUMB_FUNCTION_ROLE_ARN: {Fn::GetAtt: [PreviewRole, Arn]}
+          PLUMB_APPLY_ROLE_ARN: {Fn::GetAtt: [ApplyRole, Arn]}
           PLUMB_PROVIDER_STORAGE_MB: {Ref: ProviderStorage}
           PLUMB_PARALLELISM: {Ref: Parallelism}
           PLUMB_LONG_RUNNER_MINUTES: {Fn::If: [HasLongRunner, {Ref: LongRunnerTimeoutMinutes}, ""]}
@@ -1019,6 +1021,8 @@ Resources:
               - HasEksCluster
               - Fn::Sub: "{ managed_cluster = 'eks:${AWS::Region}/${EksCluster}', namespace = '${EksNamespace}', allow_insecure = ${EksAllowInsecure} }"
               - ""
+          PLUMB_FUNCTION_ROLE_ARN: {Fn::GetAtt: [PlanRole, Arn]}
+          PLUMB_APPLY_ROLE_ARN: {Fn::GetAtt: [ApplyRole, Arn]}
           PLUMB_PROVIDER_STORAGE_MB: {Ref: ProviderStorage}
           PLUMB_PARALLELISM: {Ref: Parallelism}
           PLUMB_LONG_RUNNER_MINUTES: {Fn::If: [HasLongRunner, {Ref: LongRunnerTimeoutMinutes}, ""]}
@@ -1122,6 +1126,8 @@ Resources:
               - HasEksCluster
               - Fn::Sub: "{ managed_cluster = 'eks:${AWS::Region}/${EksCluster}', namespace = '${EksNamespace}', allow_insecure = ${EksAllowInsecure} }"
               - ""
+          PLUMB_FUNCTION_ROLE_ARN: {Fn::GetAtt: [ValidateRole, Arn]}
+          PLUMB_APPLY_ROLE_ARN: {Fn::GetAtt: [ApplyRole, Arn]}
           PLUMB_PROVIDER_STORAGE_MB: {Ref: ProviderStorage}
           PLUMB_PARALLELISM: {Ref: Parallelism}
           PLUMB_LONG_RUNNER_MINUTES: {Fn::If: [HasLongRunner, {Ref: LongRunnerTimeoutMinutes}, ""]}
@@ -1250,6 +1256,8 @@ Resources:
               - HasEksCluster
               - Fn::Sub: "{ managed_cluster = 'eks:${AWS::Region}/${EksCluster}', namespace = '${EksNamespace}', allow_insecure = ${EksAllowInsecure} }"
               - ""
+          PLUMB_FUNCTION_ROLE_ARN: {Fn::GetAtt: [ApplyRole, Arn]}
+          PLUMB_APPLY_ROLE_ARN: {Fn::GetAtt: [ApplyRole, Arn]}
           PLUMB_PROVIDER_STORAGE_MB: {Ref: ProviderStorage}
           PLUMB_PARALLELISM: {Ref: Parallelism}
           PLUMB_LONG_RUNNER_MINUTES: {Fn::If: [HasLongRunner, {Ref: LongRunnerTimeoutMinutes}, ""]}

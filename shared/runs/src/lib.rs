@@ -10,6 +10,8 @@ pub mod deployment;
 pub mod drift;
 pub mod environment;
 pub mod events;
+#[doc(hidden)]
+pub mod identity;
 pub mod notify;
 pub mod order;
 mod review;

@@ -54,7 +54,7 @@ struct SessionRequest {
     own: Arc<dyn StoreSurroundings>,
     clock: Arc<dyn Clock>,
     role: String,
-    run: RunId,
+    name: String,
 }
 
 impl AssumedRole {
@@ -65,7 +65,18 @@ impl AssumedRole {
         role: &str,
         run: &RunId,
     ) -> Result<AssumedRole, RoleError> {
-        let request = SessionRequest { own, clock, role: role.to_owned(), run: run.clone() };
+        AssumedRole::assume_named(own, clock, role, format!("plumbline-{run}")).await
+    }
+
+    /// Begins a session with this name.
+    #[doc(hidden)]
+    pub async fn assume_named(
+        own: Arc<dyn StoreSurroundings>,
+        clock: Arc<dyn Clock>,
+        role: &str,
+        name: String,
+    ) -> Result<AssumedRole, RoleError> {
+        let request = SessionRequest { own, clock, role: role.to_owned(), name };
         let first = request.send().await?;
         Ok(AssumedRole { request, first, renewed: Mutex::default() })
     }
@@ -111,7 +122,7 @@ impl SessionRequest {
         let request = Client::new(&self.own.aws(None).await)
             .assume_role()
             .role_arn(&self.role)
-            .role_session_name(format!("plumbline-{}", self.run))
+            .role_session_name(&self.name)
             .duration_seconds(SESSION);
         let answer = request.send().await.map_err(|error| {
             let status = error.raw_response().map(|answer| answer.status().as_u16());

@@ -2,6 +2,7 @@
 
 use crate::deployment::{ACCESS_KEY, AccessTable, DeployedEstate, Input};
 use crate::environment::function::{FunctionEnvironment, FunctionEnvironmentError, OpenBundle};
+use crate::identity::{FIXED_SESSION, Identities};
 use engine::environment::identifiers::RunId;
 use engine::environment::random::Random;
 use operations::aws::assumed_role::AssumedRole;
@@ -54,6 +55,15 @@ impl InputText {
     }
 }
 
+/// The name of the session in which a step uses the estate's role.
+#[derive(Clone, Copy)]
+pub(crate) enum SessionName {
+    /// Names the run, for CloudTrail.
+    OfRun,
+    /// The name that configurations see, for an apply that depends on it.
+    Fixed,
+}
+
 /// The variables, the environment and the identity of an estate in one step.
 pub struct EstateInputs {
     /// Values of root variables.
@@ -63,6 +73,7 @@ pub struct EstateInputs {
     pub(crate) surroundings: Arc<dyn StoreSurroundings>,
     pub(crate) workspace: WorkspaceName,
     role: Option<Arc<AssumedRole>>,
+    pub(crate) identities: Identities,
     /// Serves the role's credentials to providers on the long runner.
     endpoint: Option<CredentialEndpoint>,
     /// The estates whose outputs the step has read.
@@ -80,6 +91,16 @@ impl EstateInputs {
         access: &AccessTable,
         run: &RunId,
     ) -> Result<EstateInputs, FunctionEnvironmentError> {
+        EstateInputs::read_in_session(function, estate, access, run, SessionName::OfRun).await
+    }
+
+    pub(crate) async fn read_in_session(
+        function: &FunctionEnvironment,
+        estate: &DeployedEstate,
+        access: &AccessTable,
+        run: &RunId,
+        session: SessionName,
+    ) -> Result<EstateInputs, FunctionEnvironmentError> {
         let mut reader = InputReader::new(function);
         let variables = reader.all(estate.variables.iter().collect()).await?;
         let mut environment =
@@ -87,8 +108,14 @@ impl EstateInputs {
         let mut surroundings = function.surroundings.clone();
         let mut role = None;
         if let Some(arn) = &access.role {
-            let assumed =
-                AssumedRole::assume(surroundings, function.clock.clone(), arn, run).await?;
+            let clock = function.clock.clone();
+            let assumed = match session {
+                SessionName::OfRun => AssumedRole::assume(surroundings, clock, arn, run).await?,
+                SessionName::Fixed => {
+                    AssumedRole::assume_named(surroundings, clock, arn, FIXED_SESSION.into())
+                        .await?
+                }
+            };
             let credentials = assumed.latest_session().credentials;
             for (name, text) in [
                 (ACCESS_KEY, credentials.access_key_id()),
@@ -106,6 +133,7 @@ impl EstateInputs {
             surroundings,
             workspace,
             role,
+            identities: Identities::new(estate, access, &function.variables),
             endpoint: None,
             estates_read: EstatesRead::default(),
         })

@@ -119,7 +119,7 @@ impl FunctionEnvironment {
                     .map(|(_, home)| home.into()),
                 clock,
                 random,
-                providers: Arc::new(providers),
+                providers: inputs.identities.substitute(Arc::new(providers)),
                 hooks,
                 parallelism: self.parallelism()?,
                 workspace: inputs.workspace.as_str().into(),

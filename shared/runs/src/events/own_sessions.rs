@@ -1,28 +1,12 @@
 //! Recognises the calls of the deployment's own applies. Anyone can choose a session's name, so its role decides.
 
-use super::identifier::Arn;
 use crate::deployment::Deployment;
 use crate::environment::function::FunctionEnvironment;
+use crate::identity::{APPLY_ROLE_VARIABLE, Role};
 use serde_json::Value;
 
-/// The ARN of the role of the `apply` function.
-const APPLY_ROLE_VARIABLE: &str = "PLUMB_APPLY_ROLE_ARN";
 /// How the name of a session starts that a run has opened for an estate's role.
 const SESSION_PREFIX: &str = "plumbline-";
-
-/// An IAM role. Its name is unique in its account, whatever its path.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Role {
-    account: String,
-    name: String,
-}
-
-impl Role {
-    fn parse(arn: &str) -> Option<Role> {
-        let (account, (_, name)) = (Arn::parse(arn)?.scope.account, arn.rsplit_once('/')?);
-        Some(Role { account: account.to_owned(), name: name.to_owned() })
-    }
-}
 
 /// The session of an assumed role.
 #[derive(Clone, Debug)]
@@ -35,7 +19,7 @@ impl Session {
     /// Reads the `userIdentity` of a record.
     pub(super) fn of(identity: &Value) -> Option<Session> {
         let issuer = identity["sessionContext"]["sessionIssuer"]["arn"].as_str()?;
-        let role = Role::parse(issuer).filter(|_| issuer.contains(":role/"))?;
+        let role = Role::parse(issuer)?;
         let (_, name) = identity["arn"].as_str()?.rsplit_once('/')?;
         Some(Session { role, is_named_like_a_run: name.starts_with(SESSION_PREFIX) })
     }
@@ -52,6 +36,6 @@ impl Session {
     }
 
     fn has_role(&self, arn: &str) -> bool {
-        Role::parse(arn).is_some_and(|role| role == self.role)
+        Role::parse(arn).is_some_and(|role| role.is_same(&self.role))
     }
 }

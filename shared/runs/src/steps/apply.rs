@@ -6,12 +6,16 @@ use super::resolution::Resolution;
 use super::state_source;
 use super::{Step, StepError, instant, refuse_stopped, retry_at, step};
 use super::{inventory, state_mirror, variables};
+use crate::deployment::DeployedEstate;
+use crate::environment::estate_inputs::SessionName;
 use crate::environment::function::FunctionEnvironment;
 use crate::environment::provider_cache::ProviderUse;
+use crate::identity::needs_fixed_session;
 use crate::run::approval::{self, ApprovalError};
 use crate::run::reference::{Answer, Invocation};
 use crate::run::runner::{Compute, Runner, StepAnswer, StepName};
 use crate::run::state::Status;
+use engine::saved_plan::UnverifiedPlan;
 use engine::stages::verdict::{RejectCode, Verdict};
 use engine::state::existing_state::NewEstate;
 use engine::transaction::{Transaction, TransactionError, is_only_busy};
@@ -70,7 +74,8 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     }
     let (bytes, bundle) = step.planned().await?;
     let settings = step.settings(&deployment)?;
-    let inputs = step.inputs(settings, &settings.apply).await?;
+    let session = session_name(settings, &bytes)?;
+    let inputs = step.inputs_in_session(settings, &settings.apply, session).await?;
     let mut workplace = environment
         .workplace_for(ProviderUse::Applying, &estate.0, &step.stores, &bundle, &inputs, Vec::new())
         .await?;
@@ -167,6 +172,19 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
         Box::pin(inventory::after_apply(step, &workplace.estate, &outcome.plan.plan)).await?;
     }
     conclude(step, outcome, runner).await
+}
+
+/// The plan is not authenticated yet. That is safe, because the role is the same under either name and a forged plan is never
+/// applied.
+fn session_name(settings: &DeployedEstate, plan: &[u8]) -> Result<SessionName, StepError> {
+    if settings.apply.role.is_none() {
+        return Ok(SessionName::OfRun);
+    }
+    let plan = UnverifiedPlan::parse(plan).map_err(RunError::from)?;
+    Ok(match needs_fixed_session(plan.contents_for_showing()) {
+        true => SessionName::Fixed,
+        false => SessionName::OfRun,
+    })
 }
 
 async fn conclude(

@@ -48,7 +48,7 @@ pub use validate::{validate, validate_on};
 pub use workload::{Workload, measured};
 
 use crate::deployment::{AccessTable, DeployedEstate, Deployment};
-use crate::environment::estate_inputs::EstateInputs;
+use crate::environment::estate_inputs::{EstateInputs, SessionName};
 use crate::environment::function::{FunctionEnvironment, FunctionEnvironmentError, OpenBundle};
 use crate::run::artifact::{self, ArtifactReference};
 use crate::run::options::RunOptions;
@@ -146,8 +146,18 @@ impl Step<'_> {
         settings: &DeployedEstate,
         access: &AccessTable,
     ) -> Result<EstateInputs, StepError> {
+        self.inputs_in_session(settings, access, SessionName::OfRun).await
+    }
+
+    async fn inputs_in_session(
+        &mut self,
+        settings: &DeployedEstate,
+        access: &AccessTable,
+        session: SessionName,
+    ) -> Result<EstateInputs, StepError> {
         let (environment, run) = (self.environment, &self.run.run);
-        let mut inputs = EstateInputs::read(environment, settings, access, run).await?;
+        let mut inputs =
+            EstateInputs::read_in_session(environment, settings, access, run, session).await?;
         if self.location.as_ref().is_some_and(|location| location.compute.is_long()) {
             let served = inputs.serve_role_credentials(&*environment.random).await;
             let what = "the loopback endpoint for the credentials of the estate's role";

@@ -116,6 +116,7 @@ pub(super) async fn make_plan(
         true => AbsentInstances::LeftOut,
         false => AbsentInstances::Unknown,
     };
+    let configuration = source.configuration.clone();
     let request = PlanRequest {
         source,
         variables: given.values,
@@ -154,6 +155,10 @@ pub(super) async fn make_plan(
         outcome.diagnostics.into_iter().filter(|it| Some(it) != advice.as_ref()).collect();
     diagnostics.extend(outcome.diagnostics.iter().cloned());
     diagnostics.extend(options.unmatched(outcome.plan()));
+    // An unknown identity must not hide the findings of a run whose plan no apply follows.
+    let only_reports = step.run.mode == Mode::Drift || settings.read_only;
+    let identity = inputs.identities.check(&outcome.saved, &configuration).into_iter();
+    diagnostics.extend(identity.map(|it| if only_reports { it.as_warning() } else { it }));
     step.discretion.of_plan(outcome.plan());
     Box::pin(inventory::after_plan(step, &workplace.estate, &outcome)).await;
     Box::pin(resolution::plan(&options, &workplace, &mut outcome.saved)).await?;

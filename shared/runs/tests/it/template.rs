@@ -140,6 +140,10 @@ fn each_function_has_a_role_and_a_log_of_its_own() {
         assert!(variables.contains_key("PLUMB__STORE__S3__BUCKET_OWNER"), "{name}");
         let authenticates = matches!(name, "Plan" | "Validate" | "Apply" | "Report");
         assert_eq!(variables.contains_key("PLUMB__PLANS__HMAC_KEY"), authenticates, "{name}");
+        if matches!(name, "Preview" | "Plan" | "Validate" | "Apply") {
+            assert_eq!(variables["PLUMB_FUNCTION_ROLE_ARN"], properties["Role"]);
+            assert_eq!(texts(&variables["PLUMB_APPLY_ROLE_ARN"]), ["ApplyRole.Arn"]);
+        }
     }
     let executions = &resources["Run"]["Properties"];
     assert_eq!(executions["Logging"]["IncludeExecutionData"], false);

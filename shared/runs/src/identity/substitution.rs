@@ -1,0 +1,173 @@
+//! Makes the AWS provider report the applying role as its caller. Its credentials stay those of the step.
+
+use super::{CALLER_IDENTITY, FIXED_SESSION, Roles, SESSION_CONTEXT, UNKNOWN_ROLE_ID};
+use async_trait::async_trait;
+use providers::{
+    Commands, ConfigureRequest, Provider, ProviderError, ProviderSchema, Providers,
+    ReadDataSourceRequest, ReadDataSourceResponse, Response,
+};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use values::Value;
+use values::address::ProviderAddress;
+
+type ReadResult = Result<Response<ReadDataSourceResponse>, ProviderError>;
+
+pub(super) struct SubstitutingProviders {
+    pub(super) providers: Arc<dyn Providers>,
+    pub(super) roles: Roles,
+}
+
+#[async_trait]
+impl Providers for SubstitutingProviders {
+    async fn start(&self, address: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
+        let provider = self.providers.start(address).await?;
+        if &*address.ty != "aws" {
+            return Ok(provider);
+        }
+        let (roles, assumes_role) = (self.roles.clone(), AtomicBool::new(false));
+        Ok(Arc::new(SubstitutingProvider { provider, roles, assumes_role }))
+    }
+
+    async fn start_early(&self, address: &ProviderAddress) {
+        self.providers.start_early(address).await;
+    }
+
+    async fn close_unused(&self) {
+        self.providers.close_unused().await;
+    }
+
+    async fn fingerprint(&self, address: &ProviderAddress) -> Option<String> {
+        let fingerprint = self.providers.fingerprint(address).await?;
+        Some(format!("{fingerprint} {}", self.roles.applying.arn))
+    }
+
+    async fn schema(
+        &self,
+        address: &ProviderAddress,
+    ) -> Result<Response<Arc<ProviderSchema>>, ProviderError> {
+        self.providers.schema(address).await
+    }
+
+    fn commands(&self) -> Option<Arc<dyn Commands>> {
+        self.providers.commands()
+    }
+}
+
+struct SubstitutingProvider {
+    provider: Arc<dyn Provider>,
+    roles: Roles,
+    /// Whether the provider block names a role. That role is then the caller in the apply too, even if it is the planning role.
+    assumes_role: AtomicBool,
+}
+
+impl SubstitutingProvider {
+    async fn read_caller_identity(&self, request: ReadDataSourceRequest) -> ReadResult {
+        let response = self.provider.read_data_source(request).await?;
+        Ok(response.map(|read| match self.applying_caller(&read.state) {
+            Some(state) => ReadDataSourceResponse { state, ..read },
+            None => read,
+        }))
+    }
+
+    /// The caller as the apply reports it. `None` if the caller is not this step's role.
+    fn applying_caller(&self, caller: &Value) -> Option<Value> {
+        let Roles { current, applying, .. } = &self.roles;
+        if !current.has_session(text(caller, "arn")?) {
+            return None;
+        }
+        let known_id = text(caller, "user_id").filter(|_| current.is_same(applying));
+        let role_id = known_id.and_then(|id| id.split(':').next()).unwrap_or(UNKNOWN_ROLE_ID);
+        let attributes = [
+            ("id", &*applying.account),
+            ("account_id", &applying.account),
+            ("arn", &applying.session_arn(FIXED_SESSION)),
+            ("user_id", &format!("{role_id}:{FIXED_SESSION}")),
+        ];
+        Some(with_attributes(caller, &attributes))
+    }
+
+    /// The provider looks the role up by name in its own account. The step's role may be in another account, or may not be
+    /// allowed to read the applying role. The deployment's settings then supply everything but the unique ID.
+    async fn read_session_context(&self, request: ReadDataSourceRequest) -> ReadResult {
+        let Roles { current, applying, .. } = &self.roles;
+        let session = applying.session_arn(FIXED_SESSION);
+        if text(&request.config, "arn") != Some(&session) {
+            return self.provider.read_data_source(request).await;
+        }
+        if current.account == applying.account {
+            let response = self.provider.read_data_source(request.clone()).await?;
+            if !response.has_errors() {
+                return Ok(response);
+            }
+        }
+        let attributes = [
+            ("id", &*session),
+            ("issuer_arn", &applying.arn),
+            ("issuer_id", UNKNOWN_ROLE_ID),
+            ("issuer_name", &applying.name),
+            ("session_name", FIXED_SESSION),
+        ];
+        let state = with_attributes(&request.config, &attributes);
+        Ok(Response::ok(ReadDataSourceResponse { state, deferred: None }))
+    }
+}
+
+#[async_trait]
+impl Provider for SubstitutingProvider {
+    fn address(&self) -> &ProviderAddress {
+        self.provider.address()
+    }
+
+    fn beneath(&self) -> Option<&dyn Provider> {
+        Some(&*self.provider)
+    }
+
+    async fn schema(&self) -> Result<Response<Arc<ProviderSchema>>, ProviderError> {
+        self.provider.schema().await
+    }
+
+    async fn configure(&self, request: ConfigureRequest) -> Result<Response<()>, ProviderError> {
+        self.assumes_role.store(names_role(&request.config), Ordering::Release);
+        self.provider.configure(request).await
+    }
+
+    async fn read_data_source(&self, request: ReadDataSourceRequest) -> ReadResult {
+        let has_role_of_step = !self.assumes_role.load(Ordering::Acquire);
+        match &*request.ty {
+            CALLER_IDENTITY if has_role_of_step => self.read_caller_identity(request).await,
+            SESSION_CONTEXT if has_role_of_step => self.read_session_context(request).await,
+            _ => self.provider.read_data_source(request).await,
+        }
+    }
+
+    async fn stop(&self) -> Result<(), ProviderError> {
+        self.provider.stop().await
+    }
+
+    async fn close(&self) {
+        self.provider.close().await;
+    }
+}
+
+/// Whether a provider configuration has a role to assume. The provider ignores a block without `role_arn`.
+fn names_role(config: &Value) -> bool {
+    let lists = ["assume_role", "assume_role_with_web_identity"].map(|name| config.attribute(name));
+    let mut blocks = lists.iter().flatten().filter_map(Value::as_slice).flatten();
+    blocks.any(|block| text(block, "role_arn").is_some_and(|arn| !arn.is_empty()))
+}
+
+pub(super) fn text<'v>(object: &'v Value, attribute: &str) -> Option<&'v str> {
+    object.as_map()?.get(attribute)?.as_str()
+}
+
+/// Replaces the attributes that the object has, so that it keeps its type in every version of the provider.
+fn with_attributes(object: &Value, attributes: &[(&str, &str)]) -> Value {
+    let mut all = object.as_map().cloned().unwrap_or_default();
+    for (name, text) in attributes {
+        if let Some(value) = all.get_mut(*name) {
+            *value = Value::string(text);
+        }
+    }
+    Value::object(all)
+}
