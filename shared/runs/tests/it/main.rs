@@ -7,6 +7,7 @@ mod api;
 mod definition;
 mod deployment;
 mod events;
+mod identity;
 mod order;
 mod policy;
 mod provider_mirror;

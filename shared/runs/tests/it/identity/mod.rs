@@ -1,0 +1,275 @@
+//! A configuration that reads its caller's identity gets the identity that will apply, or is stopped before the approval.
+
+mod aws;
+
+use aws::Aws;
+use engine::environment::identifiers::{Principal, RunId};
+use engine::estate::Estate;
+use engine::record::key::EstateName;
+use engine::saved_plan::{DEFAULT_EXPIRY, HmacKey, SavedPlan, UnverifiedPlan};
+use engine::state::existing_state::NewEstate;
+use engine::transaction::Terms;
+use engine::{Ending, Environment, PlanOptions, Stop, Variables};
+use language::diagnostics::Diagnostics;
+use language::files::Memory;
+use operations::OperationContext;
+use operations::apply::{ApplyRequest, PlanToApply};
+use operations::plan::PlanRequest;
+use operations::source::{self, Modules};
+use records::MemoryStore;
+use runs::deployment::Deployment;
+use runs::identity::{Identities, needs_fixed_session};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use test_environment::{Counter, SetClock};
+
+const READER: &str = "arn:aws:iam::111122223333:role/ci/Reader";
+const VALIDATOR: &str = "arn:aws:iam::111122223333:role/ci/Validator";
+const WRITER: &str = "arn:aws:iam::111122223333:role/ci/Writer";
+const OTHER_ACCOUNT: &str = "arn:aws:iam::444455556666:role/teams/Writer";
+
+const ESTATE: &str = "[repositories.'github.com/acme/infra']\n\
+                      [estates.app]\n\
+                      repository = 'github.com/acme/infra'\n";
+
+const ARN: &str = "data.aws_caller_identity.me.arn";
+const USER_ID: &str = "data.aws_caller_identity.me.user_id";
+const ISSUER_ARN: &str = "data.aws_iam_session_context.me.issuer_arn";
+const ISSUER_ID: &str = "data.aws_iam_session_context.me.issuer_id";
+
+/// An estate whose one resource holds the value of an expression.
+struct Case {
+    main: String,
+    settings: String,
+    /// The roles that plan, validate and apply.
+    roles: [&'static str; 3],
+    may_read_roles: bool,
+    store: Arc<MemoryStore>,
+    random: Arc<Counter>,
+}
+
+impl Case {
+    fn with_function_roles(expression: &str) -> Case {
+        Case {
+            main: format!(
+                "data \"aws_caller_identity\" \"me\" {{}}\n\
+                 data \"aws_iam_session_context\" \"me\" {{ arn = {ARN} }}\n\
+                 resource \"terraform_data\" \"a\" {{ input = {expression} }}\n"
+            ),
+            settings: String::new(),
+            roles: [READER, VALIDATOR, WRITER],
+            may_read_roles: true,
+            store: Arc::new(MemoryStore::new()),
+            random: Arc::default(),
+        }
+    }
+
+    fn with_estate_roles(expression: &str, writer: &'static str) -> Case {
+        Case {
+            settings: format!("plan.role = '{READER}'\napply.role = '{writer}'"),
+            roles: [READER, READER, writer],
+            ..Case::with_function_roles(expression)
+        }
+    }
+
+    fn and(mut self, blocks: &str) -> Case {
+        self.main.push_str(blocks);
+        self
+    }
+
+    fn step(&self, role: &str, session: &str) -> (OperationContext, Identities) {
+        let deployment = Deployment::parse(&format!("{ESTATE}{}", self.settings)).unwrap();
+        let name = EstateName::new("app").unwrap();
+        let estate = deployment.estate(&name).unwrap();
+        let access = if role == self.roles[2] { &estate.apply } else { &estate.plan };
+        let variables = BTreeMap::from([
+            ("PLUMB_FUNCTION_ROLE_ARN".to_owned(), role.to_owned()),
+            ("PLUMB_APPLY_ROLE_ARN".to_owned(), WRITER.to_owned()),
+        ]);
+        let identities = Identities::new(estate, access, &variables);
+        let aws =
+            Aws { role: role.into(), session: session.into(), may_read_roles: self.may_read_roles };
+        let (clock, random) = (Arc::new(SetClock::at(1_000_000)), self.random.clone());
+        let files: Arc<Memory> = Arc::new([("main.tf", &*self.main)].into_iter().collect());
+        let context = OperationContext {
+            estate: Estate::open(self.store.clone(), "", name, clock.clone(), random.clone())
+                .unwrap(),
+            contract: None,
+            environment: Environment {
+                files,
+                working_directory: "/".into(),
+                home_directory: None,
+                clock,
+                random,
+                providers: identities.substitute(Arc::new(aws)),
+                hooks: Vec::new(),
+                parallelism: 10,
+                workspace: "default".into(),
+            },
+            stop: Stop::new(),
+            terms: Terms::default(),
+            locked: Default::default(),
+        };
+        (context, identities)
+    }
+
+    async fn plan(&self, session: &str) -> (SavedPlan, Diagnostics) {
+        let (context, identities) = self.step(self.roles[0], session);
+        let source = source::from_directory(&*context.environment.files, Modules::All).0;
+        let configuration = source.configuration.clone();
+        let request = PlanRequest {
+            source,
+            variables: Variables::new(),
+            options: PlanOptions::default(),
+            new_estate: NewEstate::NotDeclared,
+            expiry: DEFAULT_EXPIRY,
+        };
+        let outcome = operations::plan::plan(&context, request).await.unwrap();
+        assert!(!outcome.diagnostics.has_errors(), "{:?}", outcome.diagnostics);
+        let diagnostics = identities.check(&outcome.saved, &configuration);
+        (outcome.saved, diagnostics)
+    }
+
+    /// Plans, validates and applies, each in another session, and expects the next plan to have no changes.
+    async fn deploy(&self) -> Deployed {
+        let (saved, diagnostics) = self.plan("first").await;
+        assert!(!diagnostics.has_errors(), "{diagnostics:?}");
+        let key = HmacKey::new([7; 32]);
+        let bytes = saved.encode(&key).await.unwrap().bytes;
+        let (context, _) = self.step(self.roles[1], "second");
+        let validated =
+            operations::validate::validate(&context, &bytes, &key, Variables::new(), &[]).await;
+        let validated = validated.unwrap();
+        assert!(validated.passes, "{:?}", validated.verdicts);
+        let request = ApplyRequest {
+            plan: PlanToApply::Saved { bytes: &bytes, verifier: &key },
+            run: RunId::from_stored("run"),
+            principal: Principal::from_stored("ci"),
+            approved_by: None,
+            deadline: None,
+            ephemeral: Variables::new(),
+            waivers: &[],
+            spill: None,
+        };
+        let (context, _) = self.step(self.roles[2], "third");
+        let outcome = operations::apply::apply(&context, request).await.unwrap();
+        let ending = outcome.applied.as_ref().map(|applied| applied.ending);
+        assert_eq!(ending, Some(Ending::Done), "{:?}", outcome.verdicts);
+        let (next, later) = self.plan("fourth").await;
+        assert!(!next.plan.changes_anything() && later.is_empty(), "{:?}", next.plan.changes);
+        let input = next.plan.changes.resources.iter().find_map(|it| it.after.attribute("input"));
+        let file = UnverifiedPlan::parse(&bytes).unwrap();
+        Deployed {
+            value: input.unwrap().as_str().unwrap().to_owned(),
+            warnings: diagnostics.iter().map(|warning| warning.detail.to_string()).collect(),
+            needs_fixed_session: [file.contents_for_showing(), &next].map(needs_fixed_session),
+        }
+    }
+
+    async fn assert_stopped(&self, attribute: &str, remedy: &str) {
+        let (_, diagnostics) = self.plan("first").await;
+        let names_both = |text: &str| text.contains(attribute) && text.contains(remedy);
+        let is_stopped = diagnostics.iter().any(|it| it.is_error() && names_both(&it.detail));
+        assert!(is_stopped, "{}\n{diagnostics:?}", self.main);
+    }
+}
+
+struct Deployed {
+    value: String,
+    warnings: String,
+    /// For the applied plan, and for the next one.
+    needs_fixed_session: [bool; 2],
+}
+
+#[tokio::test]
+async fn the_applying_role_is_planned_applied_and_reported() {
+    for (case, role) in [
+        (Case::with_function_roles(ISSUER_ARN), WRITER),
+        (Case::with_estate_roles(ISSUER_ARN, WRITER), WRITER),
+        (Case { may_read_roles: false, ..Case::with_estate_roles(ISSUER_ARN, WRITER) }, WRITER),
+        (
+            Case::with_estate_roles("one(data.aws_iam_session_context.me[*].issuer_arn)", WRITER),
+            WRITER,
+        ),
+        (
+            Case { may_read_roles: false, ..Case::with_estate_roles(ISSUER_ARN, OTHER_ACCOUNT) },
+            OTHER_ACCOUNT,
+        ),
+    ] {
+        let deployed = case.deploy().await;
+        assert_eq!(deployed.value, role);
+        assert!(deployed.warnings.contains(role), "{}", deployed.warnings);
+        assert_eq!(deployed.needs_fixed_session, [false; 2]);
+    }
+    assert_eq!(Case::with_estate_roles(ISSUER_ID, WRITER).deploy().await.value, "AROAWriter");
+}
+
+#[tokio::test]
+async fn a_session_name_that_reaches_a_change_becomes_the_name_of_the_apply() {
+    let session = "arn:aws:sts::111122223333:assumed-role/Writer/plumbline-fixed-session";
+    let deployed = Case::with_estate_roles(ARN, WRITER).deploy().await;
+    assert_eq!((&*deployed.value, deployed.needs_fixed_session), (session, [true; 2]));
+    for expression in [format!("sha256({ARN})"), format!("\"${{{ARN}}} ${{{ISSUER_ARN}}}\"")] {
+        let deployed = Case::with_estate_roles(&expression, WRITER).deploy().await;
+        assert!(deployed.needs_fixed_session[0], "{expression}");
+    }
+}
+
+#[tokio::test]
+async fn the_account_and_unused_identities_are_not_refused() {
+    let output = format!("output \"caller\" {{ value = {USER_ID} }}");
+    for account in
+        ["data.aws_caller_identity.me.account_id", "one(data.aws_caller_identity.me[*].account_id)"]
+    {
+        let deployed = Case::with_function_roles(account).deploy().await;
+        assert_eq!((&*deployed.value, &*deployed.warnings), ("111122223333", ""));
+        let deployed = Case::with_function_roles(account).and(&output).deploy().await;
+        assert!(deployed.warnings.contains("output.caller"), "{}", deployed.warnings);
+        let deployed = Case::with_estate_roles(account, OTHER_ACCOUNT).deploy().await;
+        assert_eq!(deployed.value, "444455556666");
+        assert!(deployed.warnings.contains(OTHER_ACCOUNT), "{}", deployed.warnings);
+    }
+}
+
+#[tokio::test]
+async fn a_part_of_the_identity_that_cannot_be_known_stops_the_plan() {
+    for expression in [USER_ID, "jsonencode(data.aws_caller_identity.me)"] {
+        Case::with_estate_roles(expression, WRITER).assert_stopped(USER_ID, "issuer_id").await;
+    }
+    let deferred = "resource \"terraform_data\" \"first\" {}\n\
+                    data \"aws_caller_identity\" \"late\" { depends_on = [terraform_data.first] }";
+    let late = "data.aws_caller_identity.late.user_id";
+    Case::with_estate_roles(late, WRITER).and(deferred).assert_stopped(late, "issuer_id").await;
+    let other_account = Case::with_estate_roles(ISSUER_ID, OTHER_ACCOUNT);
+    other_account.assert_stopped(ISSUER_ID, "iam:GetRole").await;
+    Case::with_function_roles(ARN).assert_stopped(ARN, "apply.role").await;
+    let settings = "apply.environment.AWS_ACCESS_KEY_ID = { secret = 'key' }".to_owned();
+    let with_keys = Case { settings, ..Case::with_function_roles(ISSUER_ARN) };
+    with_keys.assert_stopped(ARN, "AWS_ACCESS_KEY_ID").await;
+}
+
+#[tokio::test]
+async fn a_provider_that_assumes_a_role_keeps_it_unless_applying_chooses_it() {
+    let provider = |blocks: &str| {
+        format!(
+            "locals {{ role = terraform.applying ? \"{WRITER}\" : \"{READER}\" }}\n\
+             provider \"aws\" {{\n{blocks}\n}}\n"
+        )
+    };
+    let case = |expression, blocks: &str| {
+        Case::with_estate_roles(expression, WRITER).and(&provider(blocks))
+    };
+    let fixed = format!("assume_role {{\nrole_arn = \"{READER}\"\nsession_name = local.role\n}}");
+    let (saved, diagnostics) = case(ISSUER_ARN, &fixed).plan("first").await;
+    let input = saved.plan.changes.resources.iter().find_map(|it| it.after.attribute("input"));
+    assert_eq!((input.unwrap().as_str(), diagnostics.len()), (Some(READER), 0));
+    assert_eq!(case(ISSUER_ARN, "assume_role { role_arn = null }").deploy().await.value, WRITER);
+
+    let chosen = "assume_role { role_arn = local.role }";
+    let dynamic = "dynamic \"assume_role\" {\nfor_each = [1]\ncontent { role_arn = local.role }\n}";
+    for blocks in [chosen, dynamic] {
+        case(ISSUER_ARN, blocks).assert_stopped(ARN, "terraform.applying").await;
+    }
+    let (_, diagnostics) = case("data.aws_caller_identity.me.account_id", chosen).plan("a").await;
+    assert!(diagnostics.is_empty(), "{diagnostics:?}");
+}
