@@ -133,7 +133,7 @@ impl EstateInputs {
             surroundings,
             workspace,
             role,
-            identities: Identities::new(estate, access, &function.variables),
+            identities: Identities::new(estate, &function.variables),
             endpoint: None,
             estates_read: EstatesRead::default(),
         })

@@ -101,7 +101,11 @@ impl FunctionEnvironment {
         let builtin = Arc::new(BuiltinProvider::new(self.random.clone(), Some(remote)));
         let schemas = self.schemas.clone();
         let providers = InstalledProviders::new(packages, Arc::new(host), schemas, builtin);
-        let providers = self.with_provider_cache(providers, used_for).await?;
+        let providers = Arc::new(self.with_provider_cache(providers, used_for).await?);
+        let providers = match used_for {
+            ProviderUse::Planning(_) => inputs.identities.substitute(providers),
+            ProviderUse::Applying => providers,
+        };
         let (clock, random) = (self.clock.clone(), self.random.clone());
         let records = stores.records.clone();
         let opened = Estate::open(records, "", name, clock.clone(), random.clone())
@@ -119,7 +123,7 @@ impl FunctionEnvironment {
                     .map(|(_, home)| home.into()),
                 clock,
                 random,
-                providers: inputs.identities.substitute(Arc::new(providers)),
+                providers,
                 hooks,
                 parallelism: self.parallelism()?,
                 workspace: inputs.workspace.as_str().into(),

@@ -1,16 +1,16 @@
 //! Reports how a plan uses the caller's identity, and refuses the uses that cannot be known before the apply.
 
+use super::caller_sources::{AWS, CALLER_SOURCES, CallerSource};
 use super::provider_block::{self, Credentials};
-use super::usage::{IdentityRead, Usage, strings};
+use super::usage::{IdentityRead, SESSION_ATTRIBUTES, Usage, Uses, strings};
 use super::{
-    CALLER_IDENTITY, CALLER_SOURCES, CallerSource, FIXED_SESSION, Identities, RoleOwner, Roles,
-    SESSION_CONTEXT, UNKNOWN_ROLE_ID,
+    CALLER_IDENTITY, FIXED_SESSION, Identities, RoleOwner, Roles, SESSION_CONTEXT, UNKNOWN_ROLE_ID,
 };
 use engine::plan::changes::Action;
 use engine::saved_plan::SavedPlan;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// How many attributes a message names.
 const MOST_NAMED: usize = 3;
@@ -25,7 +25,11 @@ impl Identities {
             diagnostics.extend(self.check_unknown_caller(&usage, configuration, source));
         }
         if let Some(roles) = &self.roles {
-            diagnostics.extend(check_substituted(&usage, configuration, roles));
+            let reads = substituted_reads(&usage, configuration, roles);
+            diagnostics.extend(check_placeholders(&usage, &reads, roles));
+            if !diagnostics.has_errors() {
+                diagnostics.extend(report_applying_role(&usage, &reads, roles));
+            }
             diagnostics.extend(check_outputs(saved));
         }
         diagnostics
@@ -38,42 +42,31 @@ impl Identities {
         configuration: &Configuration,
         source: &CallerSource,
     ) -> Vec<Diagnostic> {
-        let is_aws = source.ty == CALLER_IDENTITY;
-        let variable = source.variables.iter().find(|it| self.differing_variables.contains(**it));
-        let variable = variable.filter(|_| !is_aws || self.roles.is_none());
-        let (mut chosen, mut inherited) = (Vec::new(), Vec::new());
-        let mut by_provider = BTreeMap::new();
-        // The apply itself reads a deferred data source, and so gets its own identity.
-        for read in usage.reads.iter().filter(|it| it.ty() == source.ty && !it.is_deferred()) {
-            let Some(provider) = configuration.provider_for(&read.address.config()) else {
-                continue;
-            };
-            let credentials = by_provider.entry(provider).or_insert_with_key(|provider| {
-                provider_block::credentials(configuration, provider, source.arguments)
-            });
-            match credentials {
-                Credentials::ChosenByApplying => chosen.push(read),
-                Credentials::Inherited => inherited.push(read),
-                Credentials::Fixed => {}
-            }
-        }
+        let uses = |credentials| {
+            let mut reads = callers(usage, configuration, source, credentials);
+            // The apply itself reads a deferred data source, and so gets its own identity.
+            reads.retain(|read| !read.is_deferred());
+            let arns: BTreeSet<_> = reads.iter().filter_map(|read| read.text("arn")).collect();
+            reads.extend(contexts(usage, |arn| arns.contains(arn)));
+            usage.of_values(&reads, source.attributes)
+        };
         let replace = "Replace it with the value for the identity that applies, for example from \
                        a variable. If a module reads it, set the module's input for that identity, \
                        such as kms_key_administrators.";
-        let mut errors = Vec::from_iter(unknown(
-            &usage.reached(&chosen, source.attributes),
+        let mut found = Vec::from_iter(unknown(
+            &uses(Credentials::ChosenByApplying),
             &format!(
                 "Its provider chooses credentials with terraform.applying, so the apply would have \
                  another caller than this plan. {replace}"
             ),
         ));
-        if let Some(variable) = variable {
-            let roles = match is_aws {
-                true => " Or set plan.role and apply.role instead of these credentials.",
-                false => "",
+        if let Some(variable) = self.differing_callers.get(source.ty) {
+            let roles = match source.ty {
+                CALLER_IDENTITY => " Or set plan.role and apply.role instead of these credentials.",
+                _ => "",
             };
-            errors.extend(unknown(
-                &usage.reached(&inherited, source.attributes),
+            found.extend(unknown(
+                &uses(Credentials::Inherited),
                 &format!(
                     "{variable} differs between plan.environment and apply.environment in \
                      deployment.toml, so the apply would have another caller than this plan. \
@@ -81,37 +74,72 @@ impl Identities {
                 ),
             ));
         }
-        errors
+        found
     }
 }
 
-/// Checks the data sources that report the applying role, or that will when the apply reads them.
-fn check_substituted(
-    usage: &Usage<'_>,
+/// The data sources of one type whose provider gets its credentials in this way.
+fn callers<'u, 'p>(
+    usage: &'u Usage<'p>,
     configuration: &Configuration,
-    Roles { current, applying, owner }: &Roles,
+    source: &CallerSource,
+    wanted: Credentials,
+) -> Vec<&'u IdentityRead<'p>> {
+    let mut by_provider = BTreeMap::new();
+    let reads = usage.reads.iter().filter(|read| read.ty() == source.ty).filter(|read| {
+        configuration.provider_for(&read.address.config()).is_some_and(|provider| {
+            let credentials = by_provider.entry(provider).or_insert_with_key(|provider| {
+                provider_block::credentials(configuration, provider, source.arguments)
+            });
+            *credentials == wanted
+        })
+    });
+    reads.collect()
+}
+
+/// The session contexts that were given one of the wanted ARNs.
+fn contexts<'u, 'p>(
+    usage: &'u Usage<'p>,
+    is_wanted: impl Fn(&str) -> bool,
+) -> Vec<&'u IdentityRead<'p>> {
+    let all = usage.reads.iter().filter(|read| read.ty() == SESSION_CONTEXT);
+    all.filter(|read| read.text("arn").is_some_and(&is_wanted)).collect()
+}
+
+/// The data sources that report the applying role, or that will when the apply reads them.
+fn substituted_reads<'u, 'p>(
+    usage: &'u Usage<'p>,
+    configuration: &Configuration,
+    roles: &Roles,
+) -> Vec<&'u IdentityRead<'p>> {
+    let session = roles.applying.session_arn(FIXED_SESSION);
+    let mut reads = callers(usage, configuration, &AWS, Credentials::Inherited);
+    reads.retain(|read| read.is_deferred());
+    reads.extend(usage.reads.iter().filter(|read| read.text("arn") == Some(&session)));
+    reads
+}
+
+/// Refuses the parts of the applying role's session that only the apply knows.
+fn check_placeholders<'p>(
+    usage: &Usage<'p>,
+    reads: &[&IdentityRead<'p>],
+    Roles { planning, applying, owner }: &Roles,
 ) -> Vec<Diagnostic> {
-    let session = applying.session_arn(FIXED_SESSION);
-    let is_substituted = |read: &&IdentityRead<'_>| match read.is_deferred() {
-        false => read.text("arn") == Some(&session),
-        true => {
-            let provider = configuration.provider_for(&read.address.config());
-            read.ty() == CALLER_IDENTITY
-                && provider.is_some_and(|provider| {
-                    provider_block::credentials(configuration, &provider, super::AWS.arguments)
-                        == Credentials::Inherited
-                })
-        }
-    };
-    let reads: Vec<_> = usage.reads.iter().filter(is_substituted).collect();
-    let select = |is_selected: &dyn Fn(&IdentityRead<'_>) -> bool| -> Vec<_> {
-        reads.iter().copied().filter(|read| is_selected(read)).collect()
-    };
     let role = &applying.arn;
     let mut found = Vec::new();
-    if !current.is_same(applying) {
+    let mut without_id = reads.to_vec();
+    without_id.retain(|read| read.text("issuer_id") == Some(UNKNOWN_ROLE_ID));
+    found.extend(unknown(
+        &usage.of_placeholder(&without_id, &["issuer_id"], UNKNOWN_ROLE_ID),
+        &format!(
+            "The planning role could not read the applying role {role}. Allow it iam:GetRole on \
+             that role, which must be in the same account, or replace the value with a variable \
+             that holds the role's unique ID."
+        ),
+    ));
+    if !planning.is_same(applying) {
         found.extend(unknown(
-            &usage.reached(&reads, &["user_id"]),
+            &usage.of_placeholder(reads, &["user_id"], UNKNOWN_ROLE_ID),
             &format!(
                 "It contains the unique ID of the applying role {role}, which only that role's own \
                  sessions report. Replace it with issuer_arn or issuer_id of an \
@@ -119,18 +147,9 @@ fn check_substituted(
             ),
         ));
     }
-    let without_id = select(&|read| read.text("issuer_id") == Some(UNKNOWN_ROLE_ID));
-    found.extend(unknown(
-        &usage.reached(&without_id, &["issuer_id"]),
-        &format!(
-            "The planning role could not read the applying role {role}. Allow it iam:GetRole on \
-             that role, which must be in the same account, or replace the value with a variable \
-             that holds the role's unique ID."
-        ),
-    ));
-    if *owner == RoleOwner::Function && found.is_empty() {
+    if *owner == RoleOwner::Function && !found.iter().any(Diagnostic::is_error) {
         found.extend(unknown(
-            &usage.session_name_reached(&reads),
+            &usage.of_placeholder(reads, &SESSION_ATTRIBUTES, FIXED_SESSION),
             &format!(
                 "It contains the name of the apply's session, which Lambda or CodeBuild chooses. \
                  Replace it with issuer_arn or issuer_name of an {SESSION_CONTEXT} data source, or \
@@ -139,22 +158,33 @@ fn check_substituted(
             ),
         ));
     }
-    if found.is_empty() && !current.is_same(applying) {
-        let mut attributes = vec!["arn", "issuer_arn", "issuer_id"];
-        if current.account != applying.account {
-            attributes.extend(["account_id", "id"]);
-        }
-        let used = usage.reached(&select(&|read| !read.only_configures()), &attributes);
-        if !used.is_empty() {
-            let detail = format!(
-                "A change depends on {}. The configuration was given the role that will apply, \
-                 {role}, instead of the role that made this plan.",
-                list(&used)
-            );
-            found.push(Diagnostic::warning("This plan uses the applying role's identity", detail));
-        }
-    }
     found
+}
+
+fn report_applying_role<'p>(
+    usage: &Usage<'p>,
+    reads: &[&IdentityRead<'p>],
+    Roles { planning, applying, .. }: &Roles,
+) -> Option<Diagnostic> {
+    let mut attributes = vec!["arn", "issuer_arn", "issuer_id", "issuer_name"];
+    if planning.account != applying.account {
+        attributes.extend(["account_id", "id"]);
+    }
+    let mut used = usage.of_values(reads, &attributes).reaching;
+    if used.is_empty() {
+        let mut planned = reads.to_vec();
+        planned.retain(|read| !read.only_configures());
+        used = usage.of_values(&planned, &attributes).read;
+    }
+    (!used.is_empty() && !planning.is_same(applying)).then(|| {
+        let detail = format!(
+            "A change reads {}. The configuration was given the role that will apply, {}, instead \
+             of the role that made this plan.",
+            list(&used),
+            applying.arn
+        );
+        Diagnostic::warning("This plan uses the applying role's identity", detail)
+    })
 }
 
 /// An output changes no infrastructure, so a placeholder in one is only a warning.
@@ -176,11 +206,20 @@ fn check_outputs(saved: &SavedPlan) -> Option<Diagnostic> {
     })
 }
 
-/// The error for attributes that reach a change, if there are any.
-fn unknown(attributes: &[String], reason_and_remedy: &str) -> Option<Diagnostic> {
-    (!attributes.is_empty()).then(|| {
-        let detail = format!("A change depends on {}. {reason_and_remedy}", list(attributes));
-        Diagnostic::error("The identity that will apply is not known", detail)
+/// An error if an attribute reaches a change, or a warning if one is only known to be read.
+fn unknown(Uses { reaching, read }: &Uses, reason_and_remedy: &str) -> Option<Diagnostic> {
+    const SUMMARY: &str = "The identity that will apply is not known";
+    if !reaching.is_empty() {
+        let detail = format!("A change depends on {}. {reason_and_remedy}", list(reaching));
+        return Some(Diagnostic::error(SUMMARY, detail));
+    }
+    (!read.is_empty()).then(|| {
+        let detail = format!(
+            "This plan reads {}, and the apply will be refused if that alters a change. \
+             {reason_and_remedy}",
+            list(read)
+        );
+        Diagnostic::warning(SUMMARY, detail)
     })
 }
 

@@ -1,9 +1,12 @@
 //! Plans for the identity that will apply.
 //!
-//! A deployment plans and applies under different roles, and a configuration can read its caller's identity. Every step therefore
-//! reports the same caller: a session of the applying role, with a fixed name. [`Identities::check`] then reports where a plan
-//! uses that caller, and refuses what cannot be known before the apply.
+//! A deployment plans and applies under different roles, and a configuration can read its caller's identity. The steps before the
+//! apply therefore report a session of the applying role as the caller. [`Identities::check`] reports how a plan uses that caller,
+//! and refuses the parts that cannot be known yet.
+//!
+//! The apply reports its real caller, so its checks refuse a change that a placeholder has reached unnoticed.
 
+mod caller_sources;
 mod check;
 mod provider_block;
 mod role;
@@ -13,9 +16,10 @@ mod usage;
 pub(crate) use role::Role;
 pub use usage::needs_fixed_session;
 
-use crate::deployment::{ACCESS_KEY, AccessTable, DeployedEstate};
+use crate::deployment::{ACCESS_KEY, DeployedEstate};
+use caller_sources::CALLER_SOURCES;
 use providers::Providers;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use substitution::SubstitutingProviders;
 
@@ -32,59 +36,18 @@ const UNKNOWN_ROLE_ID: &str = "UNKNOWN-APPLY-ROLE-ID";
 const CALLER_IDENTITY: &str = "aws_caller_identity";
 const SESSION_CONTEXT: &str = "aws_iam_session_context";
 
-/// A data source that reports who reads it.
-struct CallerSource {
-    ty: &'static str,
-    /// The attributes that differ between two callers in one account.
-    attributes: &'static [&'static str],
-    /// The environment variables that select the caller.
-    variables: &'static [&'static str],
-    /// The provider arguments that select the caller, and take precedence over the variables.
-    arguments: &'static [&'static str],
-}
-
-const AWS: CallerSource = CallerSource {
-    ty: CALLER_IDENTITY,
-    attributes: &["arn", "user_id"],
-    variables: &[ACCESS_KEY, "AWS_PROFILE", "AWS_ROLE_ARN"],
-    arguments: &["access_key", "profile", "assume_role", "assume_role_with_web_identity"],
-};
-
-const AZURE: CallerSource = CallerSource {
-    ty: "azurerm_client_config",
-    attributes: &["client_id", "object_id"],
-    variables: &["ARM_CLIENT_ID"],
-    arguments: &["client_id"],
-};
-
-const CALLER_SOURCES: [CallerSource; 4] = [
-    AWS,
-    AZURE,
-    CallerSource { ty: "azuread_client_config", ..AZURE },
-    CallerSource {
-        ty: "google_client_openid_userinfo",
-        attributes: &["email"],
-        variables: &[
-            "GOOGLE_CREDENTIALS",
-            "GOOGLE_APPLICATION_CREDENTIALS",
-            "GOOGLE_IMPERSONATE_SERVICE_ACCOUNT",
-        ],
-        arguments: &["credentials", "access_token", "impersonate_service_account"],
-    },
-];
-
-/// The identities that an estate's providers have in this step and in the apply.
+/// The identities that an estate's providers have before the apply and in it.
 #[derive(Clone, Debug)]
 pub struct Identities {
     /// `None` if the deployment does not name the AWS roles, as with `plumb serve` and an estate without roles.
     roles: Option<Roles>,
-    /// The environment variables that differ between planning and applying.
-    differing_variables: BTreeSet<String>,
+    /// For each type of data source that reports another caller in the apply, the environment variable that causes this.
+    differing_callers: BTreeMap<&'static str, &'static str>,
 }
 
 #[derive(Clone, Debug)]
 struct Roles {
-    current: Role,
+    planning: Role,
     applying: Role,
     owner: RoleOwner,
 }
@@ -98,42 +61,38 @@ enum RoleOwner {
 }
 
 impl Identities {
-    /// The identities of a step that runs with `access`, in a function with these environment variables.
+    /// The identities of an estate, as a function with these environment variables sees them.
     pub fn new(
         estate: &DeployedEstate,
-        access: &AccessTable,
         function_variables: &BTreeMap<String, String>,
     ) -> Identities {
-        let differing_variables = differing_variables(estate);
-        let roles = |current: Option<&String>, applying: Option<&String>, owner| {
-            let (current, applying) = (Role::parse(current?)?, Role::parse(applying?)?);
-            Some(Roles { current, applying, owner })
+        let mut differing_callers: BTreeMap<_, _> = CALLER_SOURCES
+            .iter()
+            .filter_map(|source| Some((source.ty, source.differing_variable(estate)?)))
+            .collect();
+        let roles = |planning: Option<&String>, applying: Option<&String>, owner| {
+            let (planning, applying) = (Role::parse(planning?)?, Role::parse(applying?)?);
+            Some(Roles { planning, applying, owner })
         };
-        let roles = if access.role.is_some() {
-            roles(access.role.as_ref(), estate.apply.role.as_ref(), RoleOwner::Estate)
-        } else if AWS.variables.iter().any(|name| differing_variables.contains(*name)) {
+        let roles = if estate.plan.role.is_some() {
+            differing_callers.remove(CALLER_IDENTITY);
+            roles(estate.plan.role.as_ref(), estate.apply.role.as_ref(), RoleOwner::Estate)
+        } else if differing_callers.contains_key(CALLER_IDENTITY)
+            || estate.environment.contains_key(ACCESS_KEY)
+        {
             None
         } else {
-            let current = function_variables.get(FUNCTION_ROLE_VARIABLE);
-            roles(current, function_variables.get(APPLY_ROLE_VARIABLE), RoleOwner::Function)
+            let planning = function_variables.get(FUNCTION_ROLE_VARIABLE);
+            roles(planning, function_variables.get(APPLY_ROLE_VARIABLE), RoleOwner::Function)
         };
-        Identities { roles, differing_variables }
+        Identities { roles, differing_callers }
     }
 
-    /// Wraps providers so that they report the applying role as their caller.
+    /// Wraps the providers of a step before the apply, so that they report the applying role as their caller.
     pub fn substitute(&self, providers: Arc<dyn Providers>) -> Arc<dyn Providers> {
         match self.roles.clone() {
             Some(roles) => Arc::new(SubstitutingProviders { providers, roles }),
             None => providers,
         }
     }
-}
-
-fn differing_variables(estate: &DeployedEstate) -> BTreeSet<String> {
-    let (plan, apply) = (&estate.plan.environment, &estate.apply.environment);
-    let differs = |name: &&String| {
-        let shared = estate.environment.get(*name);
-        plan.get(*name).or(shared) != apply.get(*name).or(shared)
-    };
-    plan.keys().chain(apply.keys()).filter(differs).cloned().collect()
 }

@@ -70,13 +70,13 @@ impl SubstitutingProvider {
         }))
     }
 
-    /// The caller as the apply reports it. `None` if the caller is not this step's role.
+    /// The caller as the apply reports it. `None` if the caller is not the planning role.
     fn applying_caller(&self, caller: &Value) -> Option<Value> {
-        let Roles { current, applying, .. } = &self.roles;
-        if !current.has_session(text(caller, "arn")?) {
+        let Roles { planning, applying, .. } = &self.roles;
+        if !planning.has_session(text(caller, "arn")?) {
             return None;
         }
-        let known_id = text(caller, "user_id").filter(|_| current.is_same(applying));
+        let known_id = text(caller, "user_id").filter(|_| planning.is_same(applying));
         let role_id = known_id.and_then(|id| id.split(':').next()).unwrap_or(UNKNOWN_ROLE_ID);
         let attributes = [
             ("id", &*applying.account),
@@ -87,15 +87,15 @@ impl SubstitutingProvider {
         Some(with_attributes(caller, &attributes))
     }
 
-    /// The provider looks the role up by name in its own account. The step's role may be in another account, or may not be
+    /// The provider looks the role up by name in its own account. The planning role may be in another account, or may not be
     /// allowed to read the applying role. The deployment's settings then supply everything but the unique ID.
     async fn read_session_context(&self, request: ReadDataSourceRequest) -> ReadResult {
-        let Roles { current, applying, .. } = &self.roles;
+        let Roles { planning, applying, .. } = &self.roles;
         let session = applying.session_arn(FIXED_SESSION);
         if text(&request.config, "arn") != Some(&session) {
             return self.provider.read_data_source(request).await;
         }
-        if current.account == applying.account {
+        if planning.account == applying.account {
             let response = self.provider.read_data_source(request.clone()).await?;
             if !response.has_errors() {
                 return Ok(response);

@@ -1,10 +1,11 @@
 //! Finds the parts of the caller's identity that reach a plan's changes.
 //!
-//! The read set names the attributes that changes read. It has none for a data source that is read whole, as in
-//! `data.aws_caller_identity.this[*].account_id`, so the planned values decide in that case.
+//! The read set names the attributes that changes read, but an expression may discard them, as `coalesce` does. It names none for a
+//! data source that is read whole, as in `data.aws_caller_identity.this[*].account_id`. So the planned values count as well.
 
+use super::caller_sources::CALLER_SOURCES;
 use super::substitution::text;
-use super::{CALLER_IDENTITY, CALLER_SOURCES, FIXED_SESSION, SESSION_CONTEXT};
+use super::{CALLER_IDENTITY, FIXED_SESSION, SESSION_CONTEXT};
 use engine::plan::changes::Action;
 use engine::plan::reads::LookedAt;
 use engine::saved_plan::SavedPlan;
@@ -12,6 +13,9 @@ use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeSet, HashMap};
 use values::address::{ModuleInstance, ResourceInstance, ResourceMode};
 use values::{Path, Value};
+
+/// The attributes that contain the name of the caller's session.
+pub(super) const SESSION_ATTRIBUTES: [&str; 3] = ["arn", "user_id", "session_name"];
 
 /// A data source that reports an identity, and that a change depends on.
 pub(super) struct IdentityRead<'p> {
@@ -49,18 +53,30 @@ impl<'p> IdentityRead<'p> {
         }
     }
 
-    fn label(&self, attribute: &str) -> String {
-        format!("{}.{attribute}", self.address)
+    /// Whether the attribute is read, by its name or with the whole data source.
+    fn covers(&self, attribute: &str) -> bool {
+        let is_whole = match self.looked_at {
+            LookedAt::Configuring(paths) => paths.iter().any(Path::is_root),
+            other => other.is_whole(),
+        };
+        is_whole || self.names(attribute)
     }
+}
+
+/// Attributes that a plan uses, as `ADDRESS.ATTRIBUTE`.
+pub(super) struct Uses {
+    /// Those that reach a change.
+    pub(super) reaching: Vec<String>,
+    /// Those that are read by name, whether or not they reach a change.
+    pub(super) read: Vec<String>,
 }
 
 /// How one plan uses identities.
 pub(super) struct Usage<'p> {
     saved: &'p SavedPlan,
     pub(super) reads: Vec<IdentityRead<'p>>,
-    /// The modules with a session context among `reads`, and the ARNs that those were given.
+    /// The modules with a session context among `reads`.
     context_modules: BTreeSet<&'p ModuleInstance>,
-    context_arns: BTreeSet<&'p str>,
     /// All strings that the changes set, one per line.
     changed_strings: OnceCell<String>,
     /// Many modules read the same identity, and each value is searched for once.
@@ -69,11 +85,6 @@ pub(super) struct Usage<'p> {
 
 impl<'p> Usage<'p> {
     pub(super) fn of(saved: &'p SavedPlan) -> Usage<'p> {
-        let is_identity = |address: &ResourceInstance| {
-            let ty = &*address.resource.ty;
-            address.resource.mode == ResourceMode::Data
-                && (ty == SESSION_CONTEXT || CALLER_SOURCES.iter().any(|source| source.ty == ty))
-        };
         let members = saved.read_set.iter().chain(&saved.write_set);
         let reads = members.filter(|(address, _)| is_identity(address)).map(|(address, member)| {
             let object = saved.plan.refreshed.get(address).and_then(|read| read.current.as_ref());
@@ -84,94 +95,105 @@ impl<'p> Usage<'p> {
             }
         });
         let reads: Vec<_> = reads.collect();
-        let contexts = || reads.iter().filter(|read| read.ty() == SESSION_CONTEXT);
+        let contexts = reads.iter().filter(|read| read.ty() == SESSION_CONTEXT);
         Usage {
             saved,
-            context_modules: contexts().map(|read| &read.address.module).collect(),
-            context_arns: contexts().filter_map(|read| read.text("arn")).collect(),
+            context_modules: contexts.map(|read| &read.address.module).collect(),
             reads,
             changed_strings: OnceCell::new(),
             searches: RefCell::default(),
         }
     }
 
-    /// Those of the attributes that reach a change, as `ADDRESS.ATTRIBUTE`.
-    pub(super) fn reached(&self, reads: &[&IdentityRead<'p>], attributes: &[&str]) -> Vec<String> {
-        self.find(reads, attributes, |read, attribute| {
-            let feeds_context = attribute == "arn"
-                && read.ty() == CALLER_IDENTITY
-                && read.looked_at.is_whole()
-                && read.text("arn").is_some_and(|arn| self.context_arns.contains(arn));
-            feeds_context || read.names(attribute)
-        })
+    /// The uses of attributes with real values. One reaches a change if the change contains its value.
+    pub(super) fn of_values(&self, reads: &[&IdentityRead<'p>], attributes: &[&str]) -> Uses {
+        Uses {
+            reaching: select(reads, attributes, |read, attribute| {
+                read.covers(attribute)
+                    && read.text(attribute).is_some_and(|it| self.is_in_change(it))
+            }),
+            read: select(reads, attributes, IdentityRead::names),
+        }
     }
 
-    /// The attributes through which the session's name reaches a change. A session context removes the name from the caller's
-    /// ARN, so an ARN that is read next to one counts only if a change contains it.
-    pub(super) fn session_name_reached(&self, reads: &[&IdentityRead<'p>]) -> Vec<String> {
-        self.find(reads, &["arn", "user_id", "session_name"], |read, attribute| {
-            let feeds_context = attribute == "arn"
-                && read.ty() == CALLER_IDENTITY
-                && self.context_modules.contains(&read.address.module);
-            read.names(attribute) && !feeds_context && !read.only_configures()
-        })
-    }
-
-    /// The attributes that `is_read` selects or, if there are none, those whose value a change contains.
-    fn find(
+    /// The uses of attributes that contain a placeholder. One also counts as reaching a change if an unknown value may hide it.
+    pub(super) fn of_placeholder(
         &self,
         reads: &[&IdentityRead<'p>],
         attributes: &[&str],
-        is_read: impl Fn(&IdentityRead<'p>, &str) -> bool,
-    ) -> Vec<String> {
-        let select = |is_selected: &dyn Fn(&IdentityRead<'p>, &str) -> bool| -> Vec<String> {
-            let pairs = reads.iter().flat_map(|read| attributes.iter().map(move |it| (*read, *it)));
-            let selected = pairs.filter(|(read, attribute)| is_selected(read, attribute));
-            selected.map(|(read, attribute)| read.label(attribute)).collect()
+        placeholder: &'static str,
+    ) -> Uses {
+        // A session context removes the session's name from the caller's ARN.
+        let is_named = |read: &IdentityRead<'p>, attribute: &str| {
+            let feeds_context = attribute == "arn"
+                && read.ty() == CALLER_IDENTITY
+                && self.context_modules.contains(&read.address.module);
+            read.names(attribute) && !feeds_context
         };
-        let found = select(&is_read);
-        if !found.is_empty() {
-            return found;
-        }
-        select(&|read, attribute| read.text(attribute).is_some_and(|it| self.is_in_change(it)))
+        let read = select(reads, attributes, is_named);
+        let reaching = if !reads.is_empty() && self.is_in_change(placeholder) {
+            match read.is_empty() {
+                true => select(reads, attributes, |read, attribute| {
+                    read.covers(attribute) && read.text(attribute).is_some()
+                }),
+                false => read.clone(),
+            }
+        } else if !read.is_empty() && !self.changed_values().all(Value::is_wholly_known) {
+            select(reads, attributes, |read, it| is_named(read, it) && !read.only_configures())
+        } else {
+            Vec::new()
+        };
+        Uses { reaching, read }
     }
 
     fn is_in_change(&self, text: &'p str) -> bool {
-        let strings = self.changed_strings.get_or_init(|| {
-            let actions = self.saved.plan.changes.actions.all.iter().map(|action| &action.config);
-            let changes = planned_values(self.saved, |action| action != Action::NoOp);
-            strings(changes.chain(actions)).collect::<Vec<_>>().join("\n")
-        });
+        let strings = self
+            .changed_strings
+            .get_or_init(|| strings(self.changed_values()).collect::<Vec<_>>().join("\n"));
         let mut searches = self.searches.borrow_mut();
         *searches.entry(text).or_insert_with(|| !text.is_empty() && strings.contains(text))
     }
+
+    /// The planned values of the changes and the arguments of actions, except for the identity's own data sources.
+    fn changed_values(&self) -> impl Iterator<Item = &'p Value> {
+        let changes = &self.saved.plan.changes;
+        let resources = changes.resources.iter();
+        let changed = resources.filter(|it| it.action != Action::NoOp && !is_identity(&it.address));
+        changed.map(|change| &change.after).chain(changes.actions.all.iter().map(|it| &it.config))
+    }
 }
 
-/// Whether the apply's session must really have the name that the configuration sees: a change uses the name, or an unchanged
-/// object has it, such as a key whose policy admits only that session.
+/// Whether the apply's session must really have the name that the configuration sees: a change reads the name, or an object
+/// has it, such as a key whose policy admits only that session.
 pub fn needs_fixed_session(saved: &SavedPlan) -> bool {
-    let usage = Usage::of(saved);
-    let is_substituted = |read: &&IdentityRead<'_>| {
-        read.is_deferred() || read.text("arn").is_some_and(|arn| arn.ends_with(FIXED_SESSION))
+    let reads_name = |read: &IdentityRead<'_>| {
+        let is_substituted = read.text("arn").is_none_or(|arn| arn.ends_with(FIXED_SESSION));
+        read.ty() == CALLER_IDENTITY
+            && is_substituted
+            && SESSION_ATTRIBUTES.iter().any(|attribute| read.covers(attribute))
     };
-    let reads: Vec<_> = usage.reads.iter().filter(is_substituted).collect();
-    let deleted = saved.plan.changes.resources.iter().filter(|it| it.action == Action::Delete);
-    let deleted = deleted.filter(|it| it.address.resource.mode == ResourceMode::Managed);
-    let objects = planned_values(saved, |_| true).chain(deleted.map(|change| &change.before));
-    !usage.session_name_reached(&reads).is_empty()
+    let resources = saved.plan.changes.resources.iter();
+    let managed = resources.filter(|it| it.address.resource.mode == ResourceMode::Managed);
+    let objects = managed.flat_map(|change| [&change.before, &change.after]);
+    Usage::of(saved).reads.iter().any(reads_name)
         || strings(objects).any(|text| text.contains(FIXED_SESSION))
 }
 
-/// The planned values of the changes with the wanted actions, except for the identity's own data sources.
-fn planned_values(
-    saved: &SavedPlan,
-    is_wanted: impl Fn(Action) -> bool,
-) -> impl Iterator<Item = &Value> {
-    let changes = saved.plan.changes.resources.iter().filter(move |change| {
-        let is_identity = matches!(&*change.address.resource.ty, CALLER_IDENTITY | SESSION_CONTEXT);
-        is_wanted(change.action) && !is_identity
-    });
-    changes.map(|change| &change.after)
+fn is_identity(address: &ResourceInstance) -> bool {
+    let ty = &*address.resource.ty;
+    address.resource.mode == ResourceMode::Data
+        && (ty == SESSION_CONTEXT || CALLER_SOURCES.iter().any(|source| source.ty == ty))
+}
+
+/// The selected attributes of the reads, as `ADDRESS.ATTRIBUTE`.
+fn select<'p>(
+    reads: &[&IdentityRead<'p>],
+    attributes: &[&str],
+    is_selected: impl Fn(&IdentityRead<'p>, &str) -> bool,
+) -> Vec<String> {
+    let pairs = reads.iter().flat_map(|read| attributes.iter().map(move |it| (*read, *it)));
+    let selected = pairs.filter(|(read, attribute)| is_selected(read, attribute));
+    selected.map(|(read, attribute)| format!("{}.{attribute}", read.address)).collect()
 }
 
 /// The known strings in the values, at any depth.

@@ -174,8 +174,8 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     conclude(step, outcome, runner).await
 }
 
-/// The plan is not authenticated yet. That is safe, because the role is the same under either name and a forged plan is never
-/// applied.
+/// Chooses the name of the apply's session. The plan is not authenticated yet. That is safe, because the role is the same under
+/// either name and a forged plan is never applied.
 fn session_name(settings: &DeployedEstate, plan: &[u8]) -> Result<SessionName, StepError> {
     if settings.apply.role.is_none() {
         return Ok(SessionName::OfRun);

@@ -155,7 +155,7 @@ pub(super) async fn make_plan(
         outcome.diagnostics.into_iter().filter(|it| Some(it) != advice.as_ref()).collect();
     diagnostics.extend(outcome.diagnostics.iter().cloned());
     diagnostics.extend(options.unmatched(outcome.plan()));
-    // An unknown identity must not hide the findings of a run whose plan no apply follows.
+    // No apply follows these runs, so an unknown identity must not hide their findings.
     let only_reports = step.run.mode == Mode::Drift || settings.read_only;
     let identity = inputs.identities.check(&outcome.saved, &configuration).into_iter();
     diagnostics.extend(identity.map(|it| if only_reports { it.as_warning() } else { it }));

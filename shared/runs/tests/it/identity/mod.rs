@@ -1,8 +1,8 @@
 //! A configuration that reads its caller's identity gets the identity that will apply, or is stopped before the approval.
 
-mod aws;
+mod cloud;
 
-use aws::Aws;
+use cloud::Cloud;
 use engine::environment::identifiers::{Principal, RunId};
 use engine::estate::Estate;
 use engine::record::key::EstateName;
@@ -28,6 +28,9 @@ const VALIDATOR: &str = "arn:aws:iam::111122223333:role/ci/Validator";
 const WRITER: &str = "arn:aws:iam::111122223333:role/ci/Writer";
 const OTHER_ACCOUNT: &str = "arn:aws:iam::444455556666:role/teams/Writer";
 
+const FIXED_SESSION: &str = "plumbline-fixed-session";
+const RUN_SESSION: &str = "plumbline-run";
+
 const ESTATE: &str = "[repositories.'github.com/acme/infra']\n\
                       [estates.app]\n\
                       repository = 'github.com/acme/infra'\n";
@@ -43,6 +46,7 @@ struct Case {
     settings: String,
     /// The roles that plan, validate and apply.
     roles: [&'static str; 3],
+    /// Whether the steps before the apply may call `iam:GetRole`.
     may_read_roles: bool,
     store: Arc<MemoryStore>,
     random: Arc<Counter>,
@@ -81,14 +85,17 @@ impl Case {
         let deployment = Deployment::parse(&format!("{ESTATE}{}", self.settings)).unwrap();
         let name = EstateName::new("app").unwrap();
         let estate = deployment.estate(&name).unwrap();
-        let access = if role == self.roles[2] { &estate.apply } else { &estate.plan };
         let variables = BTreeMap::from([
             ("PLUMB_FUNCTION_ROLE_ARN".to_owned(), role.to_owned()),
             ("PLUMB_APPLY_ROLE_ARN".to_owned(), WRITER.to_owned()),
         ]);
-        let identities = Identities::new(estate, access, &variables);
-        let aws =
-            Aws { role: role.into(), session: session.into(), may_read_roles: self.may_read_roles };
+        let identities = Identities::new(estate, &variables);
+        let may_read_roles = self.may_read_roles || role == self.roles[2];
+        let cloud = Cloud { role: role.into(), session: session.into(), may_read_roles };
+        let providers = match role == self.roles[2] {
+            true => Arc::new(cloud),
+            false => identities.substitute(Arc::new(cloud)),
+        };
         let (clock, random) = (Arc::new(SetClock::at(1_000_000)), self.random.clone());
         let files: Arc<Memory> = Arc::new([("main.tf", &*self.main)].into_iter().collect());
         let context = OperationContext {
@@ -101,7 +108,7 @@ impl Case {
                 home_directory: None,
                 clock,
                 random,
-                providers: identities.substitute(Arc::new(aws)),
+                providers,
                 hooks: Vec::new(),
                 parallelism: 10,
                 workspace: "default".into(),
@@ -130,10 +137,9 @@ impl Case {
         (outcome.saved, diagnostics)
     }
 
-    /// Plans, validates and applies, each in another session, and expects the next plan to have no changes.
-    async fn deploy(&self) -> Deployed {
-        let (saved, diagnostics) = self.plan("first").await;
-        assert!(!diagnostics.has_errors(), "{diagnostics:?}");
+    /// Validates and applies a plan, each in another session. Returns the name of the apply's session, or `None` if its checks
+    /// refuse the plan.
+    async fn apply(&self, saved: &SavedPlan) -> Option<&'static str> {
         let key = HmacKey::new([7; 32]);
         let bytes = saved.encode(&key).await.unwrap().bytes;
         let (context, _) = self.step(self.roles[1], "second");
@@ -151,19 +157,35 @@ impl Case {
             waivers: &[],
             spill: None,
         };
-        let (context, _) = self.step(self.roles[2], "third");
+        let file = UnverifiedPlan::parse(&bytes).unwrap();
+        let has_estate_roles = self.settings.contains("apply.role");
+        let is_fixed = has_estate_roles && needs_fixed_session(file.contents_for_showing());
+        let session = if is_fixed { FIXED_SESSION } else { RUN_SESSION };
+        let (context, _) = self.step(self.roles[2], session);
         let outcome = operations::apply::apply(&context, request).await.unwrap();
-        let ending = outcome.applied.as_ref().map(|applied| applied.ending);
-        assert_eq!(ending, Some(Ending::Done), "{:?}", outcome.verdicts);
+        assert_eq!(outcome.applied?.ending, Ending::Done);
+        Some(session)
+    }
+
+    /// Plans and applies, and expects the next plan to have no changes.
+    async fn deploy(&self) -> Deployed {
+        let (saved, diagnostics) = self.plan("first").await;
+        assert!(!diagnostics.has_errors(), "{diagnostics:?}");
+        let session = self.apply(&saved).await.expect(&self.main);
         let (next, later) = self.plan("fourth").await;
         assert!(!next.plan.changes_anything() && later.is_empty(), "{:?}", next.plan.changes);
-        let input = next.plan.changes.resources.iter().find_map(|it| it.after.attribute("input"));
-        let file = UnverifiedPlan::parse(&bytes).unwrap();
+        let mut changes = next.plan.changes.resources.iter();
+        let resource = changes.find(|it| &*it.address.resource.name == "a").unwrap();
         Deployed {
-            value: input.unwrap().as_str().unwrap().to_owned(),
+            value: resource.after.attribute("input").unwrap().as_str().unwrap().to_owned(),
             warnings: diagnostics.iter().map(|warning| warning.detail.to_string()).collect(),
-            needs_fixed_session: [file.contents_for_showing(), &next].map(needs_fixed_session),
+            session,
         }
+    }
+
+    /// The same estate with another expression.
+    fn edited(self, expression: &str) -> Case {
+        Case { main: Case::with_function_roles(expression).main, ..self }
     }
 
     async fn assert_stopped(&self, attribute: &str, remedy: &str) {
@@ -177,8 +199,7 @@ impl Case {
 struct Deployed {
     value: String,
     warnings: String,
-    /// For the applied plan, and for the next one.
-    needs_fixed_session: [bool; 2],
+    session: &'static str,
 }
 
 #[tokio::test]
@@ -199,7 +220,6 @@ async fn the_applying_role_is_planned_applied_and_reported() {
         let deployed = case.deploy().await;
         assert_eq!(deployed.value, role);
         assert!(deployed.warnings.contains(role), "{}", deployed.warnings);
-        assert_eq!(deployed.needs_fixed_session, [false; 2]);
     }
     assert_eq!(Case::with_estate_roles(ISSUER_ID, WRITER).deploy().await.value, "AROAWriter");
 }
@@ -207,12 +227,60 @@ async fn the_applying_role_is_planned_applied_and_reported() {
 #[tokio::test]
 async fn a_session_name_that_reaches_a_change_becomes_the_name_of_the_apply() {
     let session = "arn:aws:sts::111122223333:assumed-role/Writer/plumbline-fixed-session";
-    let deployed = Case::with_estate_roles(ARN, WRITER).deploy().await;
-    assert_eq!((&*deployed.value, deployed.needs_fixed_session), (session, [true; 2]));
-    for expression in [format!("sha256({ARN})"), format!("\"${{{ARN}}} ${{{ISSUER_ARN}}}\"")] {
-        let deployed = Case::with_estate_roles(&expression, WRITER).deploy().await;
-        assert!(deployed.needs_fixed_session[0], "{expression}");
+    let case = Case::with_estate_roles(ARN, WRITER);
+    let deployed = case.deploy().await;
+    assert_eq!((&*deployed.value, deployed.session), (session, FIXED_SESSION));
+    // An object that admits only this session must stay accessible to later applies.
+    let case = case.and("resource \"terraform_data\" \"unrelated\" {}");
+    assert_eq!(case.deploy().await.session, FIXED_SESSION);
+
+    let whole = "sha256(one(data.aws_caller_identity.me[*].arn))";
+    for expression in [&format!("sha256(\"${{{ARN}}} ${{{ISSUER_ARN}}}\")"), whole] {
+        let deployed = Case::with_estate_roles(expression, WRITER).deploy().await;
+        assert_eq!(deployed.session, FIXED_SESSION, "{expression}");
     }
+    let account = Case::with_estate_roles("data.aws_caller_identity.me.account_id", WRITER);
+    assert_eq!(account.deploy().await.session, RUN_SESSION);
+}
+
+#[tokio::test]
+async fn the_apply_refuses_a_placeholder_that_the_plan_could_not_detect() {
+    let case = Case::with_function_roles("\"before\"");
+    case.deploy().await;
+    let case = case.edited("sha256(one(data.aws_caller_identity.me[*].user_id))");
+    assert_eq!(case.apply(&case.plan("first").await.0).await, None);
+}
+
+#[tokio::test]
+async fn a_caller_that_is_read_and_discarded_is_only_a_warning() {
+    let settings = "apply.environment.AWS_ACCESS_KEY_ID = { secret = 'key' }".to_owned();
+    let expression = format!("coalesce(\"{WRITER}\", {ISSUER_ARN})");
+    let deployed = Case { settings, ..Case::with_function_roles(&expression) }.deploy().await;
+    assert_eq!(deployed.value, WRITER);
+    assert!(deployed.warnings.contains(ISSUER_ARN), "{}", deployed.warnings);
+}
+
+#[tokio::test]
+async fn callers_of_other_clouds_stop_the_plan_if_their_credentials_differ() {
+    let case = |expression: &str, settings: &str| {
+        let case = Case { settings: settings.to_owned(), ..Case::with_function_roles(expression) };
+        case.and(
+            "data \"azurerm_client_config\" \"me\" {}\n\
+             data \"google_client_openid_userinfo\" \"me\" {}\n",
+        )
+    };
+    let (object_id, azure) =
+        ("data.azurerm_client_config.me.object_id", "apply.environment.ARM_CLIENT_ID = 'writer'");
+    case(object_id, azure).assert_stopped(object_id, "ARM_CLIENT_ID").await;
+    // The planning principal may be named on purpose, to let it read.
+    let named = format!("[data.azurerm_client_config.me.tenant_id, \"{READER}\"]");
+    assert!(case(&named, azure).plan("first").await.1.is_empty());
+
+    let email = "data.google_client_openid_userinfo.me.email";
+    let google = "apply.environment.GOOGLE_CREDENTIALS = { secret = 'key' }";
+    case(email, google).assert_stopped(email, "GOOGLE_CREDENTIALS").await;
+    let impersonating = format!("{google}\nenvironment.GOOGLE_IMPERSONATE_SERVICE_ACCOUNT = 'one'");
+    assert!(case(email, &impersonating).plan("first").await.1.is_empty());
 }
 
 #[tokio::test]
@@ -240,12 +308,17 @@ async fn a_part_of_the_identity_that_cannot_be_known_stops_the_plan() {
                     data \"aws_caller_identity\" \"late\" { depends_on = [terraform_data.first] }";
     let late = "data.aws_caller_identity.late.user_id";
     Case::with_estate_roles(late, WRITER).and(deferred).assert_stopped(late, "issuer_id").await;
+    let hidden = format!("jsonencode([terraform_data.first.id, {USER_ID}])");
+    Case::with_estate_roles(&hidden, WRITER)
+        .and(deferred)
+        .assert_stopped(USER_ID, "issuer_id")
+        .await;
     let other_account = Case::with_estate_roles(ISSUER_ID, OTHER_ACCOUNT);
     other_account.assert_stopped(ISSUER_ID, "iam:GetRole").await;
     Case::with_function_roles(ARN).assert_stopped(ARN, "apply.role").await;
     let settings = "apply.environment.AWS_ACCESS_KEY_ID = { secret = 'key' }".to_owned();
     let with_keys = Case { settings, ..Case::with_function_roles(ISSUER_ARN) };
-    with_keys.assert_stopped(ARN, "AWS_ACCESS_KEY_ID").await;
+    with_keys.assert_stopped(ISSUER_ARN, "AWS_ACCESS_KEY_ID").await;
 }
 
 #[tokio::test]
@@ -268,7 +341,7 @@ async fn a_provider_that_assumes_a_role_keeps_it_unless_applying_chooses_it() {
     let chosen = "assume_role { role_arn = local.role }";
     let dynamic = "dynamic \"assume_role\" {\nfor_each = [1]\ncontent { role_arn = local.role }\n}";
     for blocks in [chosen, dynamic] {
-        case(ISSUER_ARN, blocks).assert_stopped(ARN, "terraform.applying").await;
+        case(ISSUER_ARN, blocks).assert_stopped(ISSUER_ARN, "terraform.applying").await;
     }
     let (_, diagnostics) = case("data.aws_caller_identity.me.account_id", chosen).plan("a").await;
     assert!(diagnostics.is_empty(), "{diagnostics:?}");

@@ -1,4 +1,4 @@
-//! An AWS provider in this process, with the two data sources that report its caller.
+//! A provider in this process, with the data sources that report the caller in AWS, Azure and Google Cloud.
 
 use async_trait::async_trait;
 use providers::builtin::BuiltinProvider;
@@ -19,16 +19,16 @@ const CONTEXT: [&str; 6] = ["arn", "id", "issuer_arn", "issuer_id", "issuer_name
 
 /// The credentials of a step.
 #[derive(Clone)]
-pub(super) struct Aws {
+pub(super) struct Cloud {
     pub(super) role: String,
     pub(super) session: String,
     pub(super) may_read_roles: bool,
 }
 
-struct Running(Mutex<Aws>, ProviderAddress);
+struct Running(Mutex<Cloud>, ProviderAddress);
 
 #[async_trait]
-impl Providers for Aws {
+impl Providers for Cloud {
     async fn start(&self, address: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
         Ok(match address.is_builtin() {
             true => Arc::new(BuiltinProvider::new(Arc::new(Counter::default()), None)),
@@ -60,6 +60,8 @@ impl Provider for Running {
         let data_sources = [
             ("aws_caller_identity".into(), typed(block(&CALLER))),
             ("aws_iam_session_context".into(), typed(block(&CONTEXT))),
+            ("azurerm_client_config".into(), typed(block(&["object_id", "tenant_id"]))),
+            ("google_client_openid_userinfo".into(), typed(block(&["email"]))),
         ];
         Ok(Response::ok(Arc::new(ProviderSchema {
             provider: typed(provider),
@@ -85,9 +87,16 @@ impl Provider for Running {
         &self,
         request: ReadDataSourceRequest,
     ) -> Answer<ReadDataSourceResponse> {
-        let Aws { role, session, may_read_roles } = self.0.lock().unwrap().clone();
+        let Cloud { role, session, may_read_roles } = self.0.lock().unwrap().clone();
         let account = role.split(':').nth(4).unwrap();
         let state = match text(&request.config, "arn") {
+            None if &*request.ty == "azurerm_client_config" => Value::object([
+                ("object_id", Value::string(&role)),
+                ("tenant_id", Value::string("tenant")),
+            ]),
+            None if &*request.ty == "google_client_openid_userinfo" => {
+                Value::object([("email", Value::string(&role))])
+            }
             None => {
                 let name = role.rsplit('/').next().unwrap();
                 let arn = format!("arn:aws:sts::{account}:assumed-role/{name}/{session}");
@@ -99,7 +108,8 @@ impl Provider for Running {
             }
             Some(arn) => {
                 let [_, name, session] = arn.split('/').collect::<Vec<_>>()[..] else { panic!() };
-                let issuer = format!("arn:aws:iam::{account}:role/ci/{name}");
+                // All roles of an account have the same path.
+                let issuer = format!("{}/{name}", role.rsplit_once('/').unwrap().0);
                 let values = [&*arn, &arn, &issuer, &format!("AROA{name}"), name, session];
                 Value::object(CONTEXT.into_iter().zip(values.map(Value::string)))
             }
