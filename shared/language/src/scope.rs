@@ -42,6 +42,12 @@ pub trait Scope {
         true
     }
 
+    /// Whether reads are also logged for expressions that an unknown value keeps from being evaluated.
+    #[doc(hidden)]
+    fn logs_postponed_reads(&self) -> bool {
+        false
+    }
+
     /// The whole value of the reference's subject, including all instances of a resource or module call. The evaluator
     /// applies the remaining steps.
     ///

@@ -326,6 +326,10 @@ impl Scope for ModuleScope<'_> {
         self.context.operation != Operation::Validate
     }
 
+    fn logs_postponed_reads(&self) -> bool {
+        self.context.operation == Operation::Plan
+    }
+
     fn check_generated(&self, reference: &Reference) -> Diagnostics {
         let mut diagnostics = Diagnostics::new();
         let available = Available {

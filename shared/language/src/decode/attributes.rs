@@ -28,6 +28,9 @@ pub(super) fn value(
         evaluator.check_generated(expression, place.locals);
     }
     let start = evaluator.checkpoint();
+    if place.unknown {
+        evaluator.log_postponed([expression], place.locals);
+    }
     let value = match place.unknown || !evaluator.refused.is_empty() {
         true => Value::dynamic(),
         false => evaluator.evaluate(expression, place.locals),

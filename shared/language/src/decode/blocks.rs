@@ -28,6 +28,24 @@ pub(super) fn value(
     }
 }
 
+/// The value of blocks whose number is unknown. Decoding stops at the first such block, so this logs the reads of all.
+fn postponed(
+    evaluator: &mut Evaluator<'_>,
+    body: &Body,
+    name: &str,
+    schema: &NestedBlock,
+    place: Place<'_>,
+) -> Value {
+    let labels = usize::from(schema.nesting == Nesting::Map);
+    evaluator.log_postponed_with(|trial| {
+        dynamic::each(trial, body, name, labels, place, &mut |trial, instance| {
+            super::block(trial, instance.body, &schema.block, instance.place);
+            true
+        });
+    });
+    Value::unknown(schema.implied_type())
+}
+
 fn single(
     evaluator: &mut Evaluator<'_>,
     body: &Body,
@@ -89,7 +107,7 @@ fn sequence(
         !unknown
     });
     if unknown {
-        return Value::unknown(schema.implied_type());
+        return postponed(evaluator, body, name, schema, place);
     }
     let count = u64::try_from(items.len()).unwrap_or(u64::MAX);
     let too_many = usize::try_from(schema.max_items)
@@ -182,7 +200,7 @@ fn keyed(
         true
     });
     if unknown {
-        return Value::unknown(schema.implied_type());
+        return postponed(evaluator, body, name, schema, place);
     }
     if items.is_empty() {
         return schema.empty_value();

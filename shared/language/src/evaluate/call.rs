@@ -171,7 +171,10 @@ impl Evaluator<'_> {
             (false, _) => "must be of a tuple, list, or set type",
             (true, true) => "must not be null",
             (true, false) => {
-                let elements = value.as_slice()?;
+                let Some(elements) = value.as_slice() else {
+                    self.log_postponed(plain, locals);
+                    return None;
+                };
                 arguments.extend(elements.iter().map(|element| {
                     Argument::Element(element.clone().with_marks(value.marks()), last)
                 }));
@@ -310,15 +313,21 @@ impl Evaluator<'_> {
             return Err(CallError::Other { message });
         }
         let start = self.diagnostics.len();
-        for argument in arguments {
+        for (at, argument) in arguments.iter().enumerate() {
             let before = self.diagnostics.len();
             self.attempts += 1;
             let value = self.argument_value(argument, locals);
             self.attempts -= 1;
             if !self.has_failed_since(before) {
                 self.diagnostics.truncate(start);
+                if value.is_wholly_known() {
+                    return Ok(value);
+                }
                 // An unknown value may still fail later, in which case `try` would return another argument.
-                return Ok(if value.is_wholly_known() { value } else { Value::dynamic() });
+                self.log_postponed_with(|trial| {
+                    let _ = trial.try_each(&arguments[at + 1..], locals);
+                });
+                return Ok(Value::dynamic());
             }
         }
         let mut message = String::from("no expression succeeded:\n");

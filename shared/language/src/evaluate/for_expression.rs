@@ -58,7 +58,7 @@ impl Evaluator<'_> {
         locals: Locals<'_>,
     ) -> Value {
         let start = self.checkpoint();
-        let (elements, mut marks) = match self.begin(head, locals) {
+        let (elements, mut marks) = match self.begin(head, &[value], locals) {
             Begun::Ended(value) => return value,
             Begun::Elements(elements, marks) => (elements, marks),
         };
@@ -74,7 +74,10 @@ impl Evaluator<'_> {
             let frame = head.frame(key, element, origin, locals);
             let inner = Locals::Within(&frame);
             match self.includes(head, known, &mut marks, inner) {
-                Inclusion::Unknown => known = false,
+                Inclusion::Unknown => {
+                    known = false;
+                    self.log_postponed([value], inner);
+                }
                 Inclusion::No => {}
                 Inclusion::Yes => items.push(self.evaluate(value, inner)),
             }
@@ -102,7 +105,7 @@ impl Evaluator<'_> {
             span: expression.span,
         };
         let start = self.checkpoint();
-        let (elements, mut marks) = match self.begin(&head, locals) {
+        let (elements, mut marks) = match self.begin(&head, &[&node.key, &node.value], locals) {
             Begun::Ended(value) => return value,
             Begun::Elements(elements, marks) => (elements, marks),
         };
@@ -121,6 +124,7 @@ impl Evaluator<'_> {
             match self.includes(&head, known, &mut marks, inner) {
                 Inclusion::Unknown => {
                     known = false;
+                    self.log_postponed([&node.key, &node.value], inner);
                     continue;
                 }
                 Inclusion::No => continue,
@@ -128,6 +132,7 @@ impl Evaluator<'_> {
             }
             let Some(key) = self.object_key(node, &head, known, &mut marks, inner) else {
                 known = false;
+                self.log_postponed([&node.value], inner);
                 continue;
             };
             let value = self.evaluate(&node.value, inner);
@@ -199,7 +204,8 @@ impl Evaluator<'_> {
         }
     }
 
-    fn begin(&mut self, head: &Loop<'_>, locals: Locals<'_>) -> Begun {
+    fn begin(&mut self, head: &Loop<'_>, body: &[&Expression], locals: Locals<'_>) -> Begun {
+        let start = self.diagnostics.len();
         let Tracked { value: collection, open } = self.evaluate_tracked(head.collection, locals);
         let about = head.collection;
         let refused = |summary: &str, detail: String| {
@@ -209,6 +215,11 @@ impl Evaluator<'_> {
             let detail = "A null value cannot be used as the collection in a 'for' expression.";
             self.fail(refused("Iteration over null value", detail.into()), about, locals);
             return Begun::Ended(Value::dynamic());
+        }
+        if !collection.is_known() && !self.has_failed_since(start) {
+            let frame = head.frame(Value::dynamic(), Value::dynamic(), None, locals);
+            let parts = head.condition.into_iter().chain(body.iter().copied());
+            self.log_postponed(parts, Locals::Within(&frame));
         }
         let ty = collection.ty();
         if ty == Type::Dynamic {

@@ -13,6 +13,7 @@ mod long_messages;
 mod memo;
 mod object;
 mod operators;
+mod postponed;
 mod provider_call;
 mod reference_check;
 #[doc(hidden)]

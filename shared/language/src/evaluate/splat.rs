@@ -38,6 +38,9 @@ impl Evaluator<'_> {
             return Value::dynamic();
         }
         if source.ty() == Type::Dynamic {
+            self.log_postponed_with(|trial| {
+                trial.splat_item(node, Value::dynamic(), None, locals);
+            });
             return Value::dynamic().with_marks(source.marks());
         }
         let marks = source.marks();
