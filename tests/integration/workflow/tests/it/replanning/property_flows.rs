@@ -73,11 +73,14 @@ const KEEPING: &[&str] = &[
     r#"jsonencode({ zone = $zone, value = $in })"#,
     r#"jsondecode(jsonencode([$zone, $in]))[1]"#,
     r#"format("%s/%s", [$zone, $in]...)"#,
+    r#"format("${$in}/%s/%s", split("-", $zone)...)"#,
     r#"replace($zone, "zone", $in)"#,
     r#"join(",", [for it in [$in, $zone] : "(${it})"])"#,
     r#"join(",", [for it in split("-", $zone) : "${it}:${$in}"])"#,
     r#"join(",", [for it in [$in] : it if $zone != ""])"#,
     r#"join(",", keys({ for it in [$in, $zone] : it => 1 }))"#,
+    r#"join(",", [for it in [1] : $in if $zone != ""])"#,
+    r#"jsonencode({ for it in [$zone] : it => $in })"#,
     r#"join(",", toset([$in, $zone]))"#,
     r#"join(",", [{ value = $in }, { value = $zone }][*].value)"#,
     r#"join(",", concat($all, [$in]))"#,
@@ -242,6 +245,12 @@ const DESTINATIONS: &[(Destination, Reach)] = {
         (
             Nested(
                 "dynamic \"list\" {\nfor_each = split(\"-\", $zone)\ncontent {\nvalue = $in\n}\n}",
+            ),
+            Reach::Change,
+        ),
+        (
+            Nested(
+                "dynamic \"list\" {\nfor_each = split(\"-\", $zone)\ncontent {}\n}\nlist {\nvalue = $in\n}",
             ),
             Reach::Change,
         ),

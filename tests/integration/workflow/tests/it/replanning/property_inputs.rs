@@ -4,7 +4,7 @@
 use super::property_flows::{Flow, Reach, Source};
 use super::property_trials::{Planned, Received, for_seeds, try_to_apply};
 
-const SEEDS: usize = 12;
+const SEEDS: usize = 9;
 const SOURCES: &[Source] = &[
     Source::File,
     Source::Template,

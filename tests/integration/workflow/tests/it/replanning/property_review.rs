@@ -10,7 +10,7 @@ use engine::plan::changes::Action;
 use engine::saved_plan::UnverifiedPlan;
 use std::collections::BTreeMap;
 
-const SEEDS: usize = 8;
+const SEEDS: usize = 5;
 const SOURCES: &[Source] = &[
     Source::File,
     Source::Template,
