@@ -1,30 +1,102 @@
-//! What must not be told. Views mask sensitive values where they stand; a provider may repeat one in its own words, and those are
-//! searched here.
+//! Redacts secrets in free text. Views mask values by their marks, but a provider or provisioner may repeat a value in a
+//! message, which has to be searched.
 
 use crate::aws::secrets::Secret;
 use engine::Variables;
+use engine::environment::hooks::{Hook, HookAction, HookObject};
 use engine::object::upstream_secrets::UpstreamSecrets;
-use engine::plan::changes::ResourceInstanceChange;
+use engine::plan::changes::{Action, ResourceInstanceChange};
 use engine::plan::{ImportKey, Plan};
 use language::diagnostics::Diagnostics;
 use language::module::Module;
 use serde_json::Value as Json;
 use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use values::Value;
+use values::address::ResourceInstance;
 use views::run_report::StepReport;
 
-/// What stands in its place.
 const HIDDEN: &str = "(sensitive value)";
-/// What is shorter is no secret to speak of, and would be found within other words.
+/// A shorter text would be found inside unrelated words.
 const SHORTEST: usize = 6;
 
 /// The secrets that a step has come to know.
 #[derive(Clone, Debug, Default)]
 pub struct Redactor {
     words: BTreeSet<String>,
+    observed: Arc<Observed>,
+}
+
+/// The secrets that become known while an apply runs.
+#[derive(Debug, Default)]
+struct Observed(Mutex<BTreeSet<String>>);
+
+impl Observed {
+    fn words(&self) -> MutexGuard<'_, BTreeSet<String>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Hook for Observed {
+    fn value_known(&self, value: &Value) -> HookAction {
+        let words = secret_words(value.clone(), false);
+        self.words().extend(words);
+        HookAction::Continue
+    }
+
+    fn post_read(&self, _: &ResourceInstance, result: Result<&Value, &str>) -> HookAction {
+        result.map_or(HookAction::Continue, |value| self.value_known(value))
+    }
+
+    fn pre_apply(&self, _: &HookObject<'_>, _: Action, _: &Value, after: &Value) -> HookAction {
+        self.value_known(after)
+    }
+
+    fn post_apply(
+        &self,
+        _: &HookObject<'_>,
+        _: Action,
+        after: &Value,
+        _: Option<&str>,
+    ) -> HookAction {
+        self.value_known(after)
+    }
+}
+
+/// The texts of a value's marked parts, or of all of it if `sensitive` is set.
+fn secret_words(value: Value, sensitive: bool) -> Vec<String> {
+    let (mut words, mut open) = (Vec::new(), vec![(value, sensitive)]);
+    while let Some((value, above)) = open.pop() {
+        if !above && value.deep_marks().is_empty() {
+            continue;
+        }
+        let sensitive = above || !value.marks().is_empty();
+        let number = value.as_number().map(ToString::to_string);
+        if let Some(text) = value.as_str().or(number.as_deref()) {
+            // Diagnostics are broken into lines, and so are keys and certificates.
+            let lines = text.lines().map(str::trim).chain([text]);
+            for word in lines.filter(|word| word.chars().count() >= SHORTEST) {
+                // Errors quote values. Go's JSON also escapes `&`, `<` and `>`.
+                let by_go = values::json::encode(&Value::string(word)).unwrap_or_default();
+                for quoted in [Json::from(word).to_string(), by_go] {
+                    let escaped = quoted.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
+                    words.extend(escaped.map(str::to_owned));
+                }
+                words.push(word.to_owned());
+            }
+        }
+        value.for_each_child(|_, child| open.push((child.clone(), sensitive)));
+    }
+    words
 }
 
 impl Redactor {
+    /// A hook through which this redactor and its clones learn the secrets that an apply produces.
+    #[doc(hidden)]
+    pub fn observer(&self) -> Arc<dyn Hook> {
+        self.observed.clone()
+    }
+
     /// Learns the values of variables that are sensitive or ephemeral, their defaults included.
     pub fn of_variables(&mut self, module: &Module, given: &Variables) {
         for variable in module.variables.values() {
@@ -91,33 +163,15 @@ impl Redactor {
         }
     }
 
-    /// Learns the texts of a value that are sensitive; all of them where the whole is.
     fn learn(&mut self, value: Value, sensitive: bool) {
-        if !sensitive && !value.deep_marks().is_sensitive() {
-            return;
-        }
-        let mut open = vec![(value, sensitive)];
-        while let Some((value, above)) = open.pop() {
-            let sensitive = above || value.marks().is_sensitive();
-            if let Some(text) = value.as_str().filter(|_| sensitive) {
-                // Diagnostics are broken into lines, and so are keys and certificates.
-                let lines = text.lines().map(str::trim).chain([text]);
-                let words = lines.filter(|word| word.chars().count() >= SHORTEST);
-                for word in words {
-                    // Errors quote what they repeat.
-                    let quoted = serde_json::Value::from(word).to_string();
-                    let escaped = quoted.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
-                    self.words.extend(escaped.into_iter().chain([word]).map(str::to_owned));
-                }
-            }
-            value.for_each_child(|_, child| open.push((child.clone(), sensitive)));
-        }
+        self.words.extend(secret_words(value, sensitive));
     }
 
-    /// A text without what is secret.
+    /// Replaces every known secret in a text.
     pub fn conceal(&self, text: &str) -> String {
-        let mut found: Vec<&String> =
-            self.words.iter().filter(|word| text.contains(word.as_str())).collect();
+        let observed = self.observed.words();
+        let words = self.words.iter().chain(observed.iter());
+        let mut found: Vec<&String> = words.filter(|word| text.contains(word.as_str())).collect();
         // One that holds another goes first.
         found.sort_by_key(|word| std::cmp::Reverse(word.len()));
         found.iter().fold(text.to_owned(), |text, word| text.replace(word.as_str(), HIDDEN))
@@ -130,11 +184,7 @@ impl Redactor {
         let mut open = vec![&mut json];
         while let Some(value) = open.pop() {
             match value {
-                Json::String(text) => {
-                    if self.words.iter().any(|word| text.contains(word.as_str())) {
-                        *text = self.conceal(text);
-                    }
-                }
+                Json::String(text) => *text = self.conceal(text),
                 Json::Array(items) => open.extend(items),
                 Json::Object(fields) => open.extend(fields.values_mut()),
                 Json::Null | Json::Bool(_) | Json::Number(_) => {}

@@ -4,6 +4,7 @@ use crate::colour::Colour;
 use crate::diff::{Change, Paths, Style, of_block};
 use crate::json::{Escape, Fields, Json};
 use crate::value_json::{Shape, index_json, known, sensitive, unknown};
+use engine::object::concealment::as_sensitive;
 use engine::plan::Plan;
 use engine::plan::actions::{ActionInvocation, InvocationTrigger};
 use values::address::ActionInstance;
@@ -17,7 +18,7 @@ fn block(plan: &Plan, invocation: &ActionInvocation) -> Block {
 /// An action as a block of configuration, indented by four spaces; it ends in a newline.
 pub(crate) fn text(plan: &Plan, invocation: &ActionInvocation, colour: Colour) -> String {
     let block = block(plan, invocation);
-    let hidden = sensitive(&invocation.config, Shape::Block(&block));
+    let hidden = sensitive(&as_sensitive(&invocation.config), Shape::Block(&block));
     let shown = Change {
         before: known(&invocation.config),
         after: known(&invocation.config),

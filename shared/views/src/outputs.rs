@@ -37,7 +37,7 @@ pub enum RawOutputError {
 /// Those of the writer.
 pub fn write_all(outputs: &BTreeMap<Arc<str>, Value>, out: &mut dyn Write) -> io::Result<()> {
     for (name, value) in outputs {
-        match value.marks().is_sensitive() {
+        match value.deep_marks().is_secret() {
             true => writeln!(out, "{name} = <sensitive>")?,
             false => writeln!(out, "{name} = {}", format_value(value))?,
         }

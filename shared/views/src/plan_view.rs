@@ -155,7 +155,7 @@ impl<'a> PlanView<'a> {
 
 /// The difference of an output. It is sensitive as a whole, before and after, or not at all.
 pub(crate) fn output_difference(view: &PlanView<'_>, output: &OutputChange) -> Change {
-    let is_secret = |value| view.upstream_secrets.mark(value).deep_marks().is_sensitive();
+    let is_secret = |value| view.upstream_secrets.mark(value).deep_marks().is_secret();
     let sensitive =
         Json::Bool(output.sensitive || is_secret(&output.before) || is_secret(&output.after));
     Change {

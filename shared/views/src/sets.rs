@@ -100,7 +100,7 @@ fn record(member: &SetMember) -> String {
 
 /// A value in one line.
 fn shown(value: &Value) -> String {
-    if value.deep_marks().is_sensitive() {
+    if value.deep_marks().is_secret() {
         return "(sensitive value)".to_owned();
     }
     match value.kind() {
@@ -150,7 +150,7 @@ fn set(members: &BTreeMap<ResourceInstance, SetMember>) -> Json {
 }
 
 fn read(read: &ReadPath) -> Json {
-    let sensitive = read.planned.as_ref().is_some_and(|value| value.deep_marks().is_sensitive());
+    let sensitive = read.planned.as_ref().is_some_and(|value| value.deep_marks().is_secret());
     let planned = read.planned.as_ref().filter(|_| !sensitive);
     Json::object([
         ("path", path_json(&read.path)),

@@ -35,7 +35,7 @@ pub fn write_state(state: &ShownState, colour: Colour, out: &mut dyn Write) -> i
     }
     write!(out, "\n\nOutputs:\n\n")?;
     for (name, value) in &state.outputs {
-        let hidden = Json::Bool(value.marks().is_sensitive());
+        let hidden = Json::Bool(value.deep_marks().is_secret());
         let diff = of_type(&Change::shown(known(value), hidden), &value.ty());
         writeln!(out, "{name} = {}", diff.render(0, Style::shown(colour)))?;
     }

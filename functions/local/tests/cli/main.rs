@@ -55,6 +55,7 @@ mod state_mirror;
 mod stores;
 mod terraform_states;
 mod terragrunt;
+mod upstream_secrets;
 mod verdicts;
 mod warnings;
 mod workspaces;

@@ -6,6 +6,7 @@ mod day_two;
 mod first_run;
 mod from_ci;
 mod in_order;
+mod secrets;
 mod team;
 
 use crate::scene::Scene;

@@ -335,7 +335,7 @@ fn secrets(config: &Value) -> BTreeSet<String> {
     let mut open = vec![(config.clone(), false)];
     while let Some((value, above)) = open.pop() {
         let marks = value.marks();
-        let hidden = above || marks.is_sensitive() || marks.is_ephemeral();
+        let hidden = above || marks.is_secret() || marks.is_ephemeral();
         if let Some(text) = value.unmark().as_str().filter(|text| hidden && !text.is_empty()) {
             found.insert(text.to_owned());
         }

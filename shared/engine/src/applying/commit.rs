@@ -3,6 +3,7 @@
 use super::instance_records::stored;
 use super::{ApplyWalk, Ending, outputs};
 use crate::object::codec::resource_schema;
+use crate::object::concealment::{mark_like, without_concealed};
 use crate::plan::PlanMode;
 use crate::plan::changes::Action;
 use crate::state::InstanceState;
@@ -77,6 +78,9 @@ async fn write_refreshed(walk: &ApplyWalk) {
                 // An object whose change was not made still refers to what it did.
                 if change.action == Action::NoOp {
                     object.dependencies = change.dependencies.clone();
+                    // Concealment causes no update, so it is recorded here.
+                    let plain = without_concealed(&object.value);
+                    object.value = mark_like(&plain, &change.after, values::Marks::CONCEALED);
                 }
                 object.create_before_destroy = change.create_before_destroy;
             }

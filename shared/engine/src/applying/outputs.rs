@@ -13,6 +13,7 @@ use crate::graph::{Graph, Walked, walk};
 use crate::hashing::HashMap;
 use crate::object::change::without_unknowns;
 use crate::object::codec::{mark_by_schema, resource_schema};
+use crate::object::concealment::mark_stored;
 use crate::plan::PlanMode;
 use crate::planning::{is_change, named_value};
 use crate::recorder::{OutputsWritten, RecordError};
@@ -21,10 +22,10 @@ use language::diagnostics::Diagnostic;
 use providers::TypedSchema;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use values::Value;
 use values::address::{
     AbsoluteResource, ConfigResource, ModuleInstance, ResourceInstance, ResourceMode,
 };
-use values::{Marks, Value};
 
 type Outputs = BTreeMap<Arc<str>, Value>;
 
@@ -205,7 +206,7 @@ fn value(
         return None;
     }
     let value = values::json::from_json(stored.attributes.as_bytes(), schema.ty()).ok()?;
-    let value = value.mark_paths(stored.sensitive_paths.iter().map(|p| (p, Marks::SENSITIVE)));
+    let value = mark_stored(&value, &stored.sensitive_paths);
     Some(Some(mark_by_schema(&schema, &value)))
 }
 

@@ -9,7 +9,7 @@ use crate::evaluation::{CheckedObject, RepetitionData, Site, check_rules, evalua
 use crate::graph::vertex::Vertex;
 use crate::object::Object;
 use crate::object::change::{PlanRequest, assert_object_compatible, changes_at, same_marks};
-use crate::object::codec::{decode, mark_by_configuration, resource_schema};
+use crate::object::codec::{decode, mark_by_configuration, mark_by_schema, resource_schema};
 use crate::object::read::read_object;
 use crate::plan::changes::{Action, ResourceInstanceChange};
 use crate::plan::deferral::Deferral;
@@ -161,6 +161,10 @@ impl Target {
             Some(config)
         })
         .await?;
+        self.walk
+            .context
+            .environment
+            .hook(|h| h.value_known(&mark_by_schema(&self.schema, &config)));
         self.walk.store_impure_inputs().await.then_some(config)
     }
 
@@ -278,6 +282,7 @@ impl Target {
         match decode(&*self.provider, &self.schema, &self.address, &recorded).await {
             Ok((object, warnings)) => {
                 self.walk.context.report(warnings);
+                self.walk.context.environment.hook(|h| h.value_known(&object.value));
                 Ok(Some(object))
             }
             Err(errors) => {

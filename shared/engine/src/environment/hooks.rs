@@ -99,6 +99,12 @@ pub trait Hook: Send + Sync {
     ) -> HookAction {
         HookAction::Continue
     }
+    /// An apply has evaluated an instance's arguments, or has read the object that an earlier invocation recorded.
+    /// The marks say which parts are secret.
+    #[doc(hidden)]
+    fn value_known(&self, value: &Value) -> HookAction {
+        HookAction::Continue
+    }
     /// A provisioner of this kind is about to run.
     fn pre_provision(&self, address: &ResourceInstance, kind: &str) -> HookAction {
         HookAction::Continue

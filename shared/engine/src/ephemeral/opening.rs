@@ -168,8 +168,7 @@ impl Opening {
     /// As in Terraform, the schema hides nothing more.
     fn set(&self, config: &Value, value: &Value) -> Value {
         let paths = config.marked_paths();
-        let sensitive = paths.iter().filter(|(_, marks)| marks.is_sensitive());
-        let sensitive = sensitive.map(|(path, _)| (path, Marks::SENSITIVE));
+        let sensitive = paths.iter().map(|(path, marks)| (path, marks.without(Marks::EPHEMERAL)));
         let value = value.unmark_deep().mark_paths(sensitive).with_marks(Marks::EPHEMERAL);
         self.context.working.set_instance(&self.address, value.clone());
         value

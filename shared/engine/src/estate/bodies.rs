@@ -73,7 +73,7 @@ impl Estate {
             value: json,
             ty,
             sensitive: value.deep_marks().is_sensitive(),
-            unknown: UnknownFields::new(),
+            unknown: OutputBody::added_fields(value),
         };
         let bytes = encode(&key, &body)?;
         Ok((key, bytes))

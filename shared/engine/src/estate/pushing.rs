@@ -6,6 +6,7 @@ use super::{
 };
 use crate::environment::identifiers::{PlanId, Principal, RunId, WriteId};
 use crate::object::StoredObject;
+use crate::object::concealment::is_sensitive_path;
 use crate::record::body::{
     BodyError, Decided, DecisionBody, FORMAT, InstanceBody, Seal, UnknownFields, WrittenBy, decode,
     encode,
@@ -284,15 +285,18 @@ impl Recorded {
     }
 }
 
-/// The same objects, forbidden to be deleted where they are so in the records: a state file cannot say it.
+/// The same objects with the recorded facts that a state file cannot hold: `prevent_destroy` and concealed paths.
 fn protected(wanted: &InstanceState, before: Option<&Arc<InstanceState>>) -> InstanceState {
     let mut wanted = wanted.clone();
     let Some(before) = before else { return wanted };
-    if let (Some(object), Some(before)) = (&mut wanted.current, &before.current) {
+    let current = wanted.current.as_mut().zip(before.current.as_ref());
+    let deposed = wanted.deposed.iter_mut();
+    let deposed = deposed.filter_map(|(key, object)| Some((object, before.deposed.get(key)?)));
+    for (object, before) in current.into_iter().chain(deposed) {
         object.prevent_destroy |= before.prevent_destroy;
-    }
-    for (key, object) in &mut wanted.deposed {
-        object.prevent_destroy |= before.deposed.get(key).is_some_and(|b| b.prevent_destroy);
+        let concealed = before.sensitive_paths.iter().filter(|path| !is_sensitive_path(path));
+        object.sensitive_paths.retain(is_sensitive_path);
+        object.sensitive_paths.extend(concealed.cloned());
     }
     wanted
 }

@@ -234,12 +234,18 @@ pub(crate) fn evaluate_import_for_each(
         return (Some(Vec::new()), reads);
     }
     let is_set = matches!(value.kind(), Kind::Set(..));
+    let marks = value.marks();
     let each = |(position, element): (u64, &Value)| RepetitionData {
         count_index: None,
-        each_key: Some(if is_set { element.clone() } else { Value::number(position) }),
-        each_value: Some(element.clone()),
+        each_key: Some(if is_set {
+            element.clone().with_marks(marks)
+        } else {
+            Value::number(position)
+        }),
+        each_value: Some(element.clone().with_marks(marks)),
     };
-    let has_keys = value.marks().is_empty() && (!is_set || value.is_wholly_known());
+    let has_keys =
+        marks.without(values::Marks::CONCEALED).is_empty() && (!is_set || value.is_wholly_known());
     let repetitions = match value.as_slice().filter(|_| has_keys) {
         Some(elements) => Some((0..).zip(elements).map(each).collect()),
         None => for_each(evaluation, expression, value, false)
@@ -411,8 +417,12 @@ fn for_each(
         refuse(evaluation, expression, Some(Cause::Unknown), SUMMARY, detail.into());
         return None;
     }
+    // `each.value` of a concealed collection is concealed. Keys are part of addresses, which are always shown.
+    let each_value = |item: &Value| item.clone().with_marks(value.marks());
     match value.kind() {
-        Kind::Map(_, items) | Kind::Object(items) => Some(Expansion::ForEach((**items).clone())),
+        Kind::Map(_, items) | Kind::Object(items) => Some(Expansion::ForEach(
+            items.iter().map(|(key, item)| (key.clone(), each_value(item))).collect(),
+        )),
         Kind::Set(element, items) => {
             if !value.is_wholly_known() {
                 if may_be_unknown {
@@ -443,7 +453,7 @@ fn for_each(
                     refuse(evaluation, expression, None, "Invalid for_each set argument", "The given \"for_each\" argument value is unsuitable: \"for_each\" sets must not contain null values.".into());
                     return None;
                 };
-                map.insert(key.clone(), item.clone());
+                map.insert(key.clone(), each_value(item));
             }
             Some(Expansion::ForEach(map))
         }

@@ -81,7 +81,7 @@ pub(super) fn select(
 }
 
 fn key(value: &Value) -> Result<Arc<str>, &'static str> {
-    if !value.marks().is_empty() {
+    if value.marks().is_sensitive() || value.marks().is_ephemeral() {
         return Err("must not be sensitive or ephemeral, because the state records it");
     }
     if !value.is_known() {

@@ -1,7 +1,7 @@
 //! Stored objects to values and back, by the provider's schema.
 
 use crate::object::change::{assert_write_only_null, without_write_only};
-use crate::object::{Object, StoredIdentity, StoredObject};
+use crate::object::{Object, StoredIdentity, StoredObject, concealment};
 use crate::provider::diagnostics::{CallFailure, accepted, in_body};
 use language::diagnostics::Diagnostic;
 use providers::{
@@ -32,25 +32,22 @@ pub(crate) fn mark_by_schema(schema: &TypedSchema, value: &Value) -> Value {
     value.mark_paths(paths.iter().map(|path| (path, Marks::SENSITIVE)))
 }
 
-/// A value with the sensitive marks of the configuration that it came from, and its schema's.
+/// A value with the sensitive and concealed marks of the configuration that it came from, and its schema's.
 pub(crate) fn mark_by_configuration(schema: &TypedSchema, config: &Value, value: &Value) -> Value {
     let paths = config.marked_paths();
-    let sensitive = paths.iter().map(|(path, marks)| (path, marks.intersection(Marks::SENSITIVE)));
-    mark_by_schema(schema, &value.mark_paths(sensitive))
+    let kept = paths.iter().map(|(path, marks)| (path, marks.without(Marks::EPHEMERAL)));
+    mark_by_schema(schema, &concealment::mark_copies(config, value.mark_paths(kept)))
 }
 
-/// The paths of a value that are marked sensitive, but not by its schema.
+/// The [stored paths](concealment::stored_paths) of a value, except those that its schema makes sensitive.
 pub(crate) fn paths_beyond_schema(schema: &TypedSchema, value: &Value) -> Vec<Path> {
     if value.deep_marks().is_empty() {
         return Vec::new();
     }
     let by_schema = schema.block.sensitive_paths(&value.unmark_deep());
-    value
-        .marked_paths()
-        .into_iter()
-        .filter(|(path, marks)| marks.is_sensitive() && !by_schema.contains(path))
-        .map(|(path, _)| path)
-        .collect()
+    let mut paths = concealment::stored_paths(value.marked_paths());
+    paths.retain(|path| !by_schema.contains(path));
+    paths
 }
 
 /// Decodes a stored object; one that does not fit the schema is [upgraded](upgrade) first.

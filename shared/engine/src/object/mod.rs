@@ -2,6 +2,8 @@
 
 pub(crate) mod change;
 pub(crate) mod codec;
+#[doc(hidden)]
+pub mod concealment;
 pub(crate) mod read;
 pub mod upstream_secrets;
 
@@ -22,7 +24,8 @@ pub struct StoredObject {
     pub schema_version: u64,
     /// The attributes as JSON, in the form of that schema.
     pub attributes: Arc<str>,
-    /// Paths whose values are sensitive because of what they came from (not by schema).
+    /// Paths whose values are sensitive because of what they came from (not by schema). Paths that are only hidden from
+    /// people, because they came from a sensitive output of another state, start with the step `(concealed)`.
     pub sensitive_paths: Vec<Path>,
     /// Identity of the remote object as JSON, with its schema version, where the provider gives one.
     pub identity: Option<StoredIdentity>,
@@ -44,8 +47,8 @@ impl StoredObject {
     pub(crate) fn marked(&self, value: &Value, schema: &Block) -> Value {
         let value = value.unmark_deep();
         let by_schema = schema.sensitive_paths(&value);
-        let sensitive = self.sensitive_paths.iter().chain(&by_schema);
-        value.mark_paths(sensitive.map(|path| (path, Marks::SENSITIVE)))
+        let value = concealment::mark_stored(&value, &self.sensitive_paths);
+        value.mark_paths(by_schema.iter().map(|path| (path, Marks::SENSITIVE)))
     }
 
     /// The object with the value that its attributes were decoded to, which is marked as it was recorded and as its schema says.
@@ -126,9 +129,11 @@ impl Object {
     }
 }
 
-/// A resource's value as people may see it. `terraform_data` copies `input` to `output` without its marks, as in Terraform,
-/// so `output` is marked here if `input` is sensitive. For display only: never evaluate with the result.
+/// A resource's value as people may see it: concealed parts are sensitive. `terraform_data` copies `input` to `output`
+/// without its marks, as in Terraform, so `output` is marked here if `input` is sensitive.
+/// For display only: never evaluate with the result.
 pub fn mark_for_display(ty: &str, value: &Value) -> Value {
+    let value = &concealment::as_sensitive(value);
     let output = Path::attribute("output");
     let has_output =
         || output.get(value).is_some_and(|output| output.is_known() && !output.is_null());
@@ -138,8 +143,13 @@ pub fn mark_for_display(ty: &str, value: &Value) -> Value {
     }
 }
 
-/// The same for the two sides of a change. If either `input` is sensitive, the old `output` is hidden.
+/// The same for the two sides of a change. If either `input` is sensitive, the old `output` is hidden. A path that is
+/// concealed on one side is hidden on both, so that the mark never shows as a change.
 pub fn mark_change_for_display(ty: &str, before: &Value, after: &Value) -> (Value, Value) {
+    let hide = |value, other| {
+        concealment::mark_like(&concealment::as_sensitive(value), other, Marks::SENSITIVE)
+    };
+    let (before, after) = (&hide(before, after), &hide(after, before));
     let output = Path::attribute("output");
     let had_output = || output.get(before).is_some_and(|output| !output.is_null());
     match (has_sensitive_input(ty, before) || has_sensitive_input(ty, after)) && had_output() {

@@ -24,9 +24,9 @@ pub(crate) async fn read_object(
     not_deferred(answer.deferred)?;
     check_storable(provider, schema, object.address, &answer.state)?;
     let state = with_empty_blocks(&schema.block, &answer.state);
-    let sensitive = known.value.marked_paths();
-    let sensitive = sensitive.iter().filter(|(_, marks)| marks.is_sensitive());
-    let after = state.mark_paths(sensitive.map(|(path, _)| (path, Marks::SENSITIVE)));
+    let marked = known.value.marked_paths();
+    let kept = marked.iter().map(|(path, marks)| (path, marks.without(Marks::EPHEMERAL)));
+    let after = state.mark_paths(kept);
     let after = mark_by_schema(schema, &after);
     context.environment.hook(|h| h.post_refresh(object, &known.value, &after));
     let now = (!after.is_null()).then(|| Object {

@@ -171,7 +171,7 @@ impl fmt::Display for ImportKey {
         match self {
             ImportKey::Id(id) => f.write_str(&values::quote::quoted(id)),
             ImportKey::SensitiveId(_) => f.write_str("(sensitive value)"),
-            ImportKey::Identity(identity) if identity.deep_marks().is_sensitive() => {
+            ImportKey::Identity(identity) if identity.deep_marks().is_secret() => {
                 f.write_str("(sensitive value)")
             }
             ImportKey::Identity(identity) => {

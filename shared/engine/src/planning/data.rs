@@ -254,5 +254,6 @@ pub(crate) async fn read_with_private(
     // What a provider answers carries no marks, whatever it was made of.
     let value = mark_by_configuration(schema, config, &answer.state.unmark_deep());
     let private = upstream_secrets::private_data(&address.resource, &answer.state);
+    let value = upstream_secrets::conceal(&address.resource, &private, &value);
     Ok((Object { private, ..Object::of(value) }, warnings))
 }

@@ -65,7 +65,7 @@ fn identifier(value: &Value) -> Result<ImportKey, Unsuitable> {
             "The import ID value evaluates to an empty string, please provide a non-empty value.",
             None,
         ),
-        Some(id) if value.marks().is_sensitive() => return Ok(ImportKey::SensitiveId(id.into())),
+        Some(id) if value.marks().is_secret() => return Ok(ImportKey::SensitiveId(id.into())),
         Some(id) => return Ok(ImportKey::Id(id.into())),
     })
 }

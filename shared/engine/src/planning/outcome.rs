@@ -2,6 +2,7 @@
 
 use crate::hashing::{HashMap, HashSet};
 use crate::object::DeposedKey;
+use crate::object::concealment::mark_like;
 use crate::plan::actions::{ActionInvocation, ActionInvocations};
 use crate::plan::changes::{Action, ResourceInstanceChange};
 use crate::plan::query::Listing;
@@ -114,6 +115,14 @@ impl Outcome {
     pub(crate) fn take(&self) -> Found {
         let mut inner = std::mem::take(&mut *self.inner());
         inner.actions.all.sort_by_cached_key(ActionInvocation::order);
+        // A record may be older than the concealment of its arguments.
+        for (address, drift) in &mut inner.drift {
+            if let Some(change) = inner.changes.get(&(address.clone(), None)) {
+                for value in [&mut drift.before, &mut drift.after] {
+                    *value = mark_like(value, &change.after, values::Marks::CONCEALED);
+                }
+            }
+        }
         Found {
             changes: inner.changes.into_values().map(Arc::unwrap_or_clone).collect(),
             drift: inner.drift.into_values().collect(),

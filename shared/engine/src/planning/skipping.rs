@@ -193,9 +193,9 @@ impl Fields {
         if value.deep_marks().is_ephemeral() {
             return None;
         }
-        let sensitive = value.marked_paths();
+        let sensitive = crate::object::concealment::stored_paths(value.marked_paths());
         self.add(to_msgpack(&value.unmark_deep(), ty).ok()?).add(sensitive.len().to_string());
-        for (path, _) in sensitive {
+        for path in sensitive {
             self.add(path.to_string());
         }
         Some(())

@@ -14,7 +14,7 @@ pub(crate) enum Concealment {
 impl Concealment {
     /// Of what is made from values with these marks.
     pub(crate) fn of(marks: Marks) -> Concealment {
-        match (marks.is_sensitive(), marks.is_ephemeral()) {
+        match (marks.is_secret(), marks.is_ephemeral()) {
             (false, false) => Concealment::Shown,
             (true, false) => Concealment::Sensitive,
             (false, true) => Concealment::Ephemeral,

@@ -63,7 +63,7 @@ impl Comparison<'_> {
         path: &Path,
         mut context: Context,
     ) {
-        context.sensitive |= planned.marks().is_sensitive() || actual.marks().is_sensitive();
+        context.sensitive |= planned.marks().is_secret() || actual.marks().is_secret();
         let (planned, actual) = (planned.unmark(), actual.unmark());
         if planned.kind() == actual.kind() || self.ignored.iter().any(|i| path.starts_with(i)) {
             return;
@@ -132,7 +132,7 @@ impl Comparison<'_> {
         if self.ignored.iter().any(|i| path.starts_with(i)) {
             return;
         }
-        let marked = |v: Option<&Value>| v.is_some_and(|v| v.deep_marks().is_sensitive());
+        let marked = |v: Option<&Value>| v.is_some_and(|v| v.deep_marks().is_secret());
         context.sensitive |= marked(planned) || marked(actual);
         let text = |v: Option<&Value>| v.map_or_else(|| "absent".into(), |v| show(v, context));
         self.found.push(Difference {
@@ -189,8 +189,7 @@ impl Comparison<'_> {
     }
 
     fn report(&mut self, planned: &Value, actual: &Value, path: &Path, mut context: Context) {
-        context.sensitive |=
-            planned.deep_marks().is_sensitive() || actual.deep_marks().is_sensitive();
+        context.sensitive |= planned.deep_marks().is_secret() || actual.deep_marks().is_secret();
         self.found.push(Difference {
             path: path.clone(),
             planned: show(planned, context),
@@ -269,7 +268,7 @@ impl<'a> Shape<'a> {
 }
 
 fn show(value: &Value, context: Context) -> String {
-    if context.sensitive || value.deep_marks().is_sensitive() {
+    if context.sensitive || value.deep_marks().is_secret() {
         return "(sensitive value)".into();
     }
     match value.kind() {

@@ -1,6 +1,7 @@
 use super::FORMAT;
 use super::form::{InstanceForm, OutputForm, ResourceForm, StateForm, StepForm, StepKind};
 use crate::checks::to_forms;
+use crate::object::concealment::is_sensitive_path;
 use crate::object::{ObjectStatus, StoredObject};
 use crate::stack::deep;
 use crate::state::State;
@@ -117,7 +118,7 @@ fn instance_form(
     object: &StoredObject,
 ) -> Result<InstanceForm, JsonError> {
     let identity = object.identity.as_ref();
-    let paths = object.sensitive_paths.iter().map(path_form);
+    let paths = object.sensitive_paths.iter().filter(|path| is_sensitive_path(path)).map(path_form);
     Ok(InstanceForm {
         index_key: match key {
             InstanceKey::None => None,

@@ -82,6 +82,20 @@ fn objects_come_back_as_they_were() {
     assert_eq!(back.into_object(&key()).unwrap(), object);
 }
 
+/// An earlier release exports every entry of `sensitive_paths` to state files.
+#[test]
+fn concealed_paths_are_stored_apart_from_sensitive_ones() {
+    let mut object = object("i-1");
+    let steps = ["(concealed)", "name"].map(|name| PathStep::Attribute(name.into()));
+    object.sensitive_paths.push(values::Path(steps.into()));
+    let text = serde_json::to_string(&ObjectBody::from_object(&key(), &object).unwrap()).unwrap();
+    let paths =
+        r#""sensitive_paths":[[{"attribute":"id"}]],"concealed_paths":[[{"attribute":"name"}]]"#;
+    assert!(text.contains(paths), "{text}");
+    let back: ObjectBody = serde_json::from_str(&text).unwrap();
+    assert_eq!(back.into_object(&key()).unwrap(), object);
+}
+
 #[test]
 fn what_is_no_address_is_damage() {
     let good =

@@ -77,7 +77,8 @@ fn each_generated<'a>(
         None => (vec![(Value::dynamic(), Value::dynamic())], true),
     };
     for (key, value) in elements {
-        let value = Value::object([("key", key), ("value", value)]);
+        let value = Value::object([("key", key), ("value", value)])
+            .with_marks(marks.intersection(values::Marks::CONCEALED));
         let binding = Binding::Iterator { name: generator.iterator, value };
         let frame = Frame::new(binding, place.locals);
         let locals = Locals::Within(&frame);
@@ -289,7 +290,7 @@ impl<'b> Generator<'b> {
                 "This value is not yet known. Dynamic block labels must be immediately-known values."
                     .into()
             }
-            Ok(value) if !value.marks().is_empty() => {
+            Ok(value) if value.marks().is_sensitive() || value.marks().is_ephemeral() => {
                 "This value has dynamic marks that make it unsuitable for use as a block label."
                     .into()
             }

@@ -135,7 +135,8 @@ struct Branches<'e> {
 
 fn result_type(then: &Value, otherwise: &Value) -> Option<Type> {
     let untyped_null = |value: &Value| {
-        matches!(value.kind(), Kind::Null(Type::Dynamic)) && value.marks().is_empty()
+        matches!(value.kind(), Kind::Null(Type::Dynamic))
+            && value.marks().without(values::Marks::CONCEALED).is_empty()
     };
     let (then_type, otherwise_type) = (then.ty(), otherwise.ty());
     if untyped_null(then) || then_type == otherwise_type {

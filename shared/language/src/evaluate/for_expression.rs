@@ -62,6 +62,7 @@ impl Evaluator<'_> {
             Begun::Ended(value) => return value,
             Begun::Elements(elements, marks) => (elements, marks),
         };
+        let concealed = marks.intersection(Marks::CONCEALED);
         let reads = self.reads.mark();
         let bound = self.checkpoint();
         let mut limit = READS_KEPT;
@@ -71,7 +72,12 @@ impl Evaluator<'_> {
             if !self.may_add_element(head.span) {
                 return Value::dynamic();
             }
-            let frame = head.frame(key, element, origin, locals);
+            let frame = head.frame(
+                key.with_marks(concealed),
+                element.with_marks(concealed),
+                origin,
+                locals,
+            );
             let inner = Locals::Within(&frame);
             match self.includes(head, known, &mut marks, inner) {
                 Inclusion::Unknown => known = false,
@@ -106,6 +112,7 @@ impl Evaluator<'_> {
             Begun::Ended(value) => return value,
             Begun::Elements(elements, marks) => (elements, marks),
         };
+        let concealed = marks.intersection(Marks::CONCEALED);
         let reads = self.reads.mark();
         let bound = self.checkpoint();
         let mut limit = READS_KEPT;
@@ -116,7 +123,12 @@ impl Evaluator<'_> {
             if !self.may_add_element(head.span) {
                 return Value::dynamic();
             }
-            let frame = head.frame(key, element, origin, locals);
+            let frame = head.frame(
+                key.with_marks(concealed),
+                element.with_marks(concealed),
+                origin,
+                locals,
+            );
             let inner = Locals::Within(&frame);
             match self.includes(&head, known, &mut marks, inner) {
                 Inclusion::Unknown => {
@@ -139,9 +151,12 @@ impl Evaluator<'_> {
                         entry.insert(value);
                     }
                     Entry::Occupied(entry) => {
+                        let key = match marks.contains(Marks::CONCEALED) {
+                            true => "(sensitive value)".to_owned(),
+                            false => format!("{:?}", entry.key()),
+                        };
                         let detail = format!(
-                            "Two different items produced the key {:?} in this 'for' expression. If duplicates are expected, use the ellipsis (...) after the value expression to enable grouping by key.",
-                            entry.key()
+                            "Two different items produced the key {key} in this 'for' expression. If duplicates are expected, use the ellipsis (...) after the value expression to enable grouping by key."
                         );
                         let error = Diagnostic::error("Duplicate object key", detail)
                             .at(node.key.span)

@@ -66,7 +66,7 @@ pub(super) fn quoted_unless_marked(text: &str, marks: Marks) -> String {
 
 /// The placeholder for a sensitive or ephemeral value, or `None` if the value may be shown.
 pub(super) fn hidden(marks: Marks) -> Option<&'static str> {
-    match (marks.is_ephemeral(), marks.is_sensitive()) {
+    match (marks.is_ephemeral(), marks.is_secret()) {
         (true, true) => Some("(ephemeral sensitive value)"),
         (true, false) => Some("(ephemeral value)"),
         (false, true) => Some("(sensitive value)"),

@@ -49,7 +49,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
         ParameterType::Any,
         |_, a, ty| {
             let value = a.first().cloned().unwrap_or_else(|| Value::null(ty.clone()));
-            Ok(value.unmark().with_marks(value.marks().without(Marks::SENSITIVE)))
+            Ok(value.unmark().with_marks(value.marks().intersection(Marks::EPHEMERAL)))
         },
     )
     .maybe_null()
@@ -94,7 +94,7 @@ fn to(a: &[Value], want: &Type) -> Result<Value, CallError> {
     convert(value, want).map_err(|_| {
         let marks = value.deep_marks();
         let got = value.ty();
-        let hidden = match (marks.is_ephemeral(), marks.is_sensitive()) {
+        let hidden = match (marks.is_ephemeral(), marks.is_secret()) {
             (true, _) => Some("ephemeral"),
             (_, true) => Some("sensitive"),
             _ => None,

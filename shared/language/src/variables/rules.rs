@@ -200,6 +200,9 @@ fn error_message(
     }
 }
 
+const HIDDEN_MESSAGE: &str =
+    "The error message included a sensitive value, so it will not be displayed.";
+
 /// Like `error_message`, for a message that is already evaluated.
 fn message_of(
     evaluation: &mut Evaluation<'_>,
@@ -221,14 +224,13 @@ fn message_of(
         }
         evaluation.diagnostics.push(hidden);
         return Some(match words {
-            RuleWords::Validation => {
-                "The error message included a sensitive value, so it will not be displayed.".into()
-            }
+            RuleWords::Validation => HIDDEN_MESSAGE.into(),
             RuleWords::Condition | RuleWords::Assertion => words.without_message(),
         });
     }
     match convert(value, &Type::String).map(|value| value.as_str().map(str::to_owned)) {
         Ok(Some(message)) if message.trim().is_empty() => Some(words.without_message()),
+        Ok(Some(_)) if marks.is_secret() => Some(HIDDEN_MESSAGE.into()),
         Ok(Some(message)) => Some(message.trim().to_owned()),
         Ok(None) if value.is_null() && words != RuleWords::Validation => {
             evaluation.diagnostics.push(

@@ -7,6 +7,7 @@ use crate::run::document::{Document, IfDamaged};
 use crate::run::reference::EstateReference;
 use crate::run::state::{RunStateError, RunStates};
 use engine::object::StoredObject;
+use engine::object::concealment::marked_path;
 use engine::state::State;
 use operations::redaction::Redactor;
 use serde::{Deserialize, Serialize};
@@ -129,7 +130,8 @@ fn identifiers<'a>(
         serde_json::from_str(&object.attributes).unwrap_or_default();
     ResourceIdentifiers::new(ty, |name| {
         let (value, path) = (attributes.get(name)?.as_str()?, Path::attribute(name));
-        let is_marked = object.sensitive_paths.iter().any(|it| path.starts_with(it));
+        let is_marked =
+            object.sensitive_paths.iter().any(|it| path.starts_with(&marked_path(it).0));
         (!is_marked && redactor.conceal(value) == value).then(|| value.to_owned())
     })
 }

@@ -136,7 +136,7 @@ impl Inventory {
 
 fn output(name: &str, value: &Value, redactor: &Redactor, room: &mut usize) -> OutputSummary {
     let text = values::json::encode(value).unwrap_or_default();
-    let sensitive = value.deep_marks().is_sensitive() || redactor.conceal(&text) != text;
+    let sensitive = value.deep_marks().is_secret() || redactor.conceal(&text) != text;
     let shown = Some(&text).filter(|text| !sensitive && text.len() <= *room);
     *room -= shown.map_or(0, String::len);
     let value = shown.and_then(|text| serde_json::from_str(text).ok());

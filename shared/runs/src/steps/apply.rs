@@ -71,8 +71,9 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     let (bytes, bundle) = step.planned().await?;
     let settings = step.settings(&deployment)?;
     let inputs = step.inputs(settings, &settings.apply).await?;
+    let hooks = vec![step.discretion.observer()];
     let mut workplace = environment
-        .workplace_for(ProviderUse::Applying, &estate.0, &step.stores, &bundle, &inputs, Vec::new())
+        .workplace_for(ProviderUse::Applying, &estate.0, &step.stores, &bundle, &inputs, hooks)
         .await?;
     let key = environment.key().await?;
     // Only what the plan does not carry is taken of these.

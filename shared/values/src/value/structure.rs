@@ -1,9 +1,18 @@
 //! Structural equality, order and hash of values, and their `Debug` output.
+//!
+//! Equality, order and hash ignore [`Marks::CONCEALED`], so that a display-only mark cannot change a decision.
 
 use super::{Elements, Kind, Value, deep};
+use crate::Marks;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
+
+impl Value {
+    fn compared_marks(&self) -> Marks {
+        self.marks.without(Marks::CONCEALED)
+    }
+}
 
 impl PartialEq for Value {
     fn eq(&self, other: &Value) -> bool {
@@ -18,12 +27,12 @@ impl PartialOrd for Value {
 }
 impl Ord for Value {
     fn cmp(&self, other: &Value) -> std::cmp::Ordering {
-        self.marks.cmp(&other.marks).then_with(|| self.kind.cmp(&other.kind))
+        self.compared_marks().cmp(&other.compared_marks()).then_with(|| self.kind.cmp(&other.kind))
     }
 }
 impl Hash for Value {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        self.marks.hash(state);
+        self.compared_marks().hash(state);
         self.kind.hash(state);
     }
 }

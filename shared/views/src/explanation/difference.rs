@@ -117,7 +117,7 @@ impl Search<'_> {
         before: &Value,
         after: &Value,
     ) -> Option<Vec<(PathStep, Option<Value>, Option<Value>)>> {
-        let marked = before.marks().is_sensitive() || after.marks().is_sensitive();
+        let marked = before.marks().is_secret() || after.marks().is_secret();
         if marked || self.is_wholly_sensitive(path) {
             return None;
         }

@@ -32,7 +32,7 @@ pub(super) fn is_sensitive_at(mask: &Json, path: &Path) -> bool {
 /// A value in one line.
 pub(super) fn one_line(value: Option<&Value>, is_sensitive: bool) -> String {
     let Some(value) = value else { return "null".to_owned() };
-    if is_sensitive || value.deep_marks().is_sensitive() {
+    if is_sensitive || value.deep_marks().is_secret() {
         return "(sensitive value)".to_owned();
     }
     if value.deep_marks().is_ephemeral() {

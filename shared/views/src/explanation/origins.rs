@@ -6,7 +6,7 @@ use super::scene::{Place, Scene};
 use crate::json::Json;
 use crate::relevant_attributes::{instance_key, path_step};
 use crate::value_json::{Shape, known, sensitive};
-use engine::object::upstream_secrets;
+use engine::object::{concealment, upstream_secrets};
 use engine::plan::changes::Action;
 use language::decode::{interpreted, references_in_body};
 use language::diagnostics::Diagnostic;
@@ -375,11 +375,14 @@ impl Scene<'_> {
             let (mode, ty) = (address.resource.mode, &address.resource.ty);
             let schema = self.saved.plan.schemas.get(provider, mode, ty)?;
             let marked = upstream_secrets::marked(&address.resource, instance.current.as_ref()?);
-            let mask = sensitive(&marked, Shape::Block(&schema.block));
+            let mask = sensitive(&concealment::as_sensitive(&marked), Shape::Block(&schema.block));
             let member = self.saved.read_set.get(address);
             let sensitive = is_sensitive_at(&mask, path)
                 || member.is_some_and(|member| member.looked_at.is_sensitive(path))
-                || recorded.sensitive_paths.iter().any(|hidden| path.starts_with(hidden));
+                || recorded
+                    .sensitive_paths
+                    .iter()
+                    .any(|hidden| path.starts_with(&concealment::marked_path(hidden).0));
             let before = match sensitive {
                 true => "(sensitive value)".to_owned(),
                 false => one_line_json(was),

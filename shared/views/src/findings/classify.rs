@@ -216,7 +216,7 @@ impl Classifier<'_> {
     fn hides_keys(&self, change: &ResourceInstanceChange, name: &str) -> bool {
         let attribute = self.view.block(change).and_then(|block| block.attributes.get(name));
         let is_marked = |object: &Value| {
-            Path::attribute(name).get(object).is_some_and(|map| map.marks().is_sensitive())
+            Path::attribute(name).get(object).is_some_and(|map| map.marks().is_secret())
         };
         attribute.is_none_or(|attribute| attribute.sensitive)
             || is_marked(&change.before)

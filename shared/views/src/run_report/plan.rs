@@ -70,7 +70,7 @@ impl OutputReport {
     pub fn current(outputs: &BTreeMap<Arc<str>, Value>) -> Vec<OutputReport> {
         let report = |(name, value): (&Arc<str>, &Value)| {
             // Something sensitive inside makes the whole so, as for outputs of a plan.
-            let sensitive = value.deep_marks().is_sensitive();
+            let sensitive = value.deep_marks().is_secret();
             let change = Change::shown(known(value), crate::json::Json::Bool(sensitive));
             OutputReport { name: name.to_string(), rows: of_dynamic(&change).rows("", true) }
         };

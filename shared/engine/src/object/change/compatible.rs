@@ -49,7 +49,7 @@ fn attribute_value(
     path: &Path,
     out: &mut Vec<Violation>,
 ) {
-    let sensitive = schema.sensitive || (planned.deep_marks() | actual.deep_marks()).is_sensitive();
+    let sensitive = schema.sensitive || (planned.deep_marks() | actual.deep_marks()).is_secret();
     let mut found = Vec::new();
     value(&planned.unmark_deep(), &actual.unmark_deep(), path, &mut found);
     match sensitive && !found.is_empty() {

@@ -1,5 +1,6 @@
 //! `ignore_changes`: where configuration gives way to the prior object.
 
+use crate::object::concealment::mark_like;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::schema::Block;
@@ -27,6 +28,8 @@ fn ignore(prior: &Value, config: &Value, path: &Path) -> Option<Value> {
     if before == wanted {
         return None;
     }
+    // The value that is kept is probably an earlier version of the same secret.
+    let before = mark_like(&before, &wanted, values::Marks::CONCEALED);
     if whole == path || !matches!(wanted.ty(), Type::Map(_)) {
         return Some(put(config, &whole.0, Some(&before)));
     }

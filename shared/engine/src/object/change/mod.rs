@@ -90,7 +90,8 @@ pub(crate) fn same_marks(a: &Value, b: &Value) -> bool {
         let paths = v.marked_paths().into_iter().filter(|(_, marks)| marks.is_sensitive());
         paths.map(|(path, _)| path).collect::<BTreeSet<_>>()
     };
-    a.deep_marks() == b.deep_marks() && (a.deep_marks().is_empty() || sensitive(a) == sensitive(b))
+    let marks = |v: &Value| v.deep_marks().without(values::Marks::CONCEALED);
+    marks(a) == marks(b) && (marks(a).is_empty() || sensitive(a) == sensitive(b))
 }
 
 /// The attribute of an object that may be null or unknown.

@@ -11,6 +11,7 @@ mod estate;
 mod instance;
 mod journal;
 mod object;
+mod object_form;
 mod output;
 mod path;
 mod plan_key;

@@ -1,3 +1,4 @@
+use super::object_form::ObjectForm;
 use super::{BodyError, PathBody};
 use crate::hashing::HashMap;
 use crate::object::{ObjectStatus, StoredIdentity, StoredObject};
@@ -11,30 +12,25 @@ use values::address::{ConfigResource, ProviderConfigAddress, ResourceInstance};
 
 /// One object of a resource instance.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(from = "ObjectForm", into = "ObjectForm")]
 pub struct ObjectBody {
     /// The provider configuration that manages it.
     pub provider: String,
     /// Version of the schema that the values follow.
     pub schema_version: u64,
     /// Identity of the remote object.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub identity: Option<IdentityBody>,
     /// The attributes, as the provider's schema has them.
     pub values: Box<RawValue>,
-    /// Paths that are sensitive because of what they came from.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    /// As [`StoredObject::sensitive_paths`].
     pub sensitive_paths: Vec<PathBody>,
     /// What the provider keeps for itself, in base64.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub private: String,
     /// Resources that its configuration referred to.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub dependencies: Vec<String>,
     /// Whether its replacement is created first.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub create_before_destroy: bool,
     /// Whether deleting it was forbidden.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub prevent_destroy: bool,
     /// Whether it is whole.
     pub status: ObjectStatusBody,

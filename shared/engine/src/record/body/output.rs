@@ -4,7 +4,10 @@ use records::Key;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use values::json::{from_json, to_json};
-use values::{Type, Value};
+use values::{Marks, Type, Value};
+
+/// The field that is `true` if the value was computed from a sensitive output of another state.
+const CONCEALED: &str = "concealed";
 
 /// The record of one root output.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -66,6 +69,11 @@ impl OutputBody {
             .map_err(|_| BodyError::unwritable(key, "its value has no type"))?;
         Ok((typed.value, typed.ty))
     }
+    /// The fields for [`OutputBody::unknown`] that describe a value.
+    pub(crate) fn added_fields(value: &Value) -> UnknownFields {
+        let is_concealed = value.deep_marks().contains(Marks::CONCEALED);
+        is_concealed.then(|| (CONCEALED.to_owned(), true.into())).into_iter().collect()
+    }
     /// The value, marked where it is sensitive.
     ///
     /// # Errors
@@ -76,6 +84,10 @@ impl OutputBody {
             .ok()
             .and_then(|text| from_json(&text, &Type::Dynamic).ok())
             .ok_or_else(|| BodyError::damaged(key, "its value does not match its type"))?;
+        let value = match self.unknown.contains_key(CONCEALED) {
+            true => value.with_marks(Marks::CONCEALED),
+            false => value,
+        };
         Ok(if self.sensitive { value.sensitive() } else { value })
     }
 }

@@ -1,12 +1,13 @@
 use super::damaged;
+use crate::object::concealment;
 use crate::saved_plan::SavedPlanError;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use std::sync::Arc;
 use values::msgpack::{from_msgpack, to_msgpack};
-use values::{Marks, Path, PathStep, Type, Value};
+use values::{Path, PathStep, Type, Value};
 
-/// A value with its type, unknowns and sensitive marks.
+/// A value with its type, unknowns and marks.
 #[derive(Serialize, Deserialize)]
 pub(super) struct ValueForm {
     value: ByteBuf,
@@ -49,9 +50,9 @@ impl ValueForm {
         };
         Ok(ValueForm {
             value: encode(value)?,
-            sensitive: marked
+            sensitive: concealment::stored_paths(marked)
                 .iter()
-                .map(|(path, _)| PathForm::from_path(path))
+                .map(PathForm::from_path)
                 .collect::<Result<_, _>>()?,
         })
     }
@@ -62,7 +63,7 @@ impl ValueForm {
         }
         let paths: Vec<Path> =
             self.sensitive.into_iter().map(PathForm::into_path).collect::<Result<_, _>>()?;
-        Ok(value.mark_paths(paths.iter().map(|path| (path, Marks::SENSITIVE))))
+        Ok(concealment::mark_stored(&value, &paths))
     }
 }
 

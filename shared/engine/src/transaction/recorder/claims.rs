@@ -5,6 +5,7 @@ use super::{EstateRecorder, Kind, Mark, Slot, lock};
 use crate::environment::identifiers::hexadecimal;
 use crate::estate::{Swapped, swap_instance};
 use crate::hashing::{HashMap, HashSet};
+use crate::object::concealment::is_sensitive_path;
 use crate::record::body::{
     Candidate, Claim, ClaimState, ClaimedAction, Doubt, InstanceBody, JournalOutcome, PathBody,
     ProvisionersStanding, RecordKind, decode, encode,
@@ -97,8 +98,8 @@ impl EstateRecorder {
             claim.token = call.token.clone();
             claim.import_identity = call.import_identity.clone();
             if call.action == ClaimedAction::Create {
-                let paths: Result<_, _> =
-                    call.sensitive_paths.iter().map(PathBody::from_path).collect();
+                let paths = call.sensitive_paths.iter().filter(|path| is_sensitive_path(path));
+                let paths: Result<_, _> = paths.map(PathBody::from_path).collect();
                 claim.sensitive_paths = paths.map_err(|why| not_begun(address, &why))?;
             }
             claim.provisioners = call.provisioners;

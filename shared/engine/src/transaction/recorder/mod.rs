@@ -607,6 +607,5 @@ impl Recorder for EstateRecorder {
 
 /// Records keep one mark for a whole output.
 fn same_output(recorded: &Value, value: &Value) -> bool {
-    recorded.deep_marks().is_sensitive() == value.deep_marks().is_sensitive()
-        && recorded.unmark_deep() == value.unmark_deep()
+    recorded.deep_marks() == value.deep_marks() && recorded.unmark_deep() == value.unmark_deep()
 }
