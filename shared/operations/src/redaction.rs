@@ -29,27 +29,52 @@ pub struct Redactor {
 
 /// The secrets that become known while an apply runs.
 #[derive(Debug, Default)]
-struct Observed(Mutex<BTreeSet<String>>);
+struct Observed(Mutex<ObservedWords>);
+
+#[derive(Debug, Default)]
+struct ObservedWords {
+    /// From objects that providers returned.
+    results: BTreeSet<String>,
+    /// From arguments, which the configuration computed from other secrets.
+    arguments: BTreeSet<String>,
+}
 
 impl Observed {
-    fn words(&self) -> MutexGuard<'_, BTreeSet<String>> {
+    fn words(&self) -> MutexGuard<'_, ObservedWords> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The secrets that occur in a text. If an argument contains a result, only the result counts: the text around it is
+    /// often what an error is about.
+    fn found_in(&self, text: &str) -> Vec<String> {
+        let words = self.words();
+        let occurs = |word: &&String| text.contains(word.as_str());
+        let results: Vec<&String> = words.results.iter().filter(occurs).collect();
+        let is_opaque = |word: &&String| !results.iter().any(|it| word.contains(it.as_str()));
+        let arguments = words.arguments.iter().filter(occurs).filter(is_opaque);
+        arguments.chain(results.iter().copied()).cloned().collect()
     }
 }
 
 impl Hook for Observed {
-    fn value_known(&self, value: &Value) -> HookAction {
-        let words = secret_words(value.clone(), false);
-        self.words().extend(words);
+    fn arguments_known(&self, arguments: &Value) -> HookAction {
+        let words = secret_words(arguments.clone(), false);
+        self.words().arguments.extend(words);
+        HookAction::Continue
+    }
+
+    fn object_known(&self, object: &Value) -> HookAction {
+        let words = secret_words(object.clone(), false);
+        self.words().results.extend(words);
         HookAction::Continue
     }
 
     fn post_read(&self, _: &ResourceInstance, result: Result<&Value, &str>) -> HookAction {
-        result.map_or(HookAction::Continue, |value| self.value_known(value))
+        result.map_or(HookAction::Continue, |value| self.object_known(value))
     }
 
     fn pre_apply(&self, _: &HookObject<'_>, _: Action, _: &Value, after: &Value) -> HookAction {
-        self.value_known(after)
+        self.arguments_known(after)
     }
 
     fn post_apply(
@@ -59,7 +84,7 @@ impl Hook for Observed {
         after: &Value,
         _: Option<&str>,
     ) -> HookAction {
-        self.value_known(after)
+        self.object_known(after)
     }
 }
 
@@ -169,9 +194,8 @@ impl Redactor {
 
     /// Replaces every known secret in a text.
     pub fn conceal(&self, text: &str) -> String {
-        let observed = self.observed.words();
-        let words = self.words.iter().chain(observed.iter());
-        let mut found: Vec<&String> = words.filter(|word| text.contains(word.as_str())).collect();
+        let mut found = self.observed.found_in(text);
+        found.extend(self.words.iter().filter(|word| text.contains(word.as_str())).cloned());
         // One that holds another goes first.
         found.sort_by_key(|word| std::cmp::Reverse(word.len()));
         found.iter().fold(text.to_owned(), |text, word| text.replace(word.as_str(), HIDDEN))

@@ -111,7 +111,8 @@ fn the_mark_changes_no_digest_and_refuses_no_plan() {
     scene.write("main.tf", USES.as_bytes());
     let digest = |file: &str| {
         scene.succeed(&["plan", &format!("-out={file}")]);
-        scene.succeed(&["show", "-json", file]).json()["plumbline_sets"]["change_digest"].clone()
+        scene.succeed(&["show", "-json", "-reads", file]).json()["plumbline_sets"]["change_digest"]
+            .clone()
     };
     let unmarked = digest("unmarked.plan");
     publish(&scene, "canary-old", true);

@@ -161,10 +161,8 @@ impl Target {
             Some(config)
         })
         .await?;
-        self.walk
-            .context
-            .environment
-            .hook(|h| h.value_known(&mark_by_schema(&self.schema, &config)));
+        let environment = &self.walk.context.environment;
+        environment.hook(|h| h.arguments_known(&mark_by_schema(&self.schema, &config)));
         self.walk.store_impure_inputs().await.then_some(config)
     }
 
@@ -282,7 +280,7 @@ impl Target {
         match decode(&*self.provider, &self.schema, &self.address, &recorded).await {
             Ok((object, warnings)) => {
                 self.walk.context.report(warnings);
-                self.walk.context.environment.hook(|h| h.value_known(&object.value));
+                self.walk.context.environment.hook(|h| h.object_known(&object.value));
                 Ok(Some(object))
             }
             Err(errors) => {

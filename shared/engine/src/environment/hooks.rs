@@ -99,10 +99,14 @@ pub trait Hook: Send + Sync {
     ) -> HookAction {
         HookAction::Continue
     }
-    /// An apply has evaluated an instance's arguments, or has read the object that an earlier invocation recorded.
-    /// The marks say which parts are secret.
+    /// An apply has evaluated an instance's arguments. The marks say which parts are secret.
     #[doc(hidden)]
-    fn value_known(&self, value: &Value) -> HookAction {
+    fn arguments_known(&self, arguments: &Value) -> HookAction {
+        HookAction::Continue
+    }
+    /// An apply has decoded a recorded object, which an earlier invocation may have created.
+    #[doc(hidden)]
+    fn object_known(&self, object: &Value) -> HookAction {
         HookAction::Continue
     }
     /// A provisioner of this kind is about to run.

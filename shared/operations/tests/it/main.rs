@@ -7,5 +7,6 @@ mod key_file;
 mod large_results;
 mod pausing;
 mod project;
+mod redaction;
 mod requests;
 mod usual_requests;
