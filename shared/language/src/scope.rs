@@ -7,10 +7,11 @@ use values::{Type, Value};
 use crate::Dialect;
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::evaluate::Memo;
+use crate::files::FileSystem;
 use crate::functions::{CallError, FunctionContext};
 use crate::reads::ReadLog;
 use crate::reference::Reference;
-use crate::source::Sources;
+use crate::source::{Sources, Span};
 use crate::syntax::ast::Traversal;
 
 /// Resolves references and function calls. The engine implements it for a module instance, and tests for a map of
@@ -60,6 +61,13 @@ pub trait Scope {
     fn context_of_call(&self, function: &str) -> FunctionContext<'_> {
         let _ = function;
         self.function_context()
+    }
+
+    /// The files that the function call at `site` reads, if not those of the function context.
+    #[doc(hidden)]
+    fn files_of_call(&self, site: Span) -> Option<Box<dyn FileSystem + '_>> {
+        let _ = site;
+        None
     }
 
     /// Receives the objects and attributes that an evaluation used, once it is complete.

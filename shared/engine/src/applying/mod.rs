@@ -337,9 +337,7 @@ pub(crate) async fn apply(
     let graph::ApplyGraph { mut graph, deposed } =
         graph::build(&context, &plan, options.resumed.as_ref());
     let fresh_inputs = (inputs == ProviderInputs::Fresh).then(|| {
-        let recorded = context.inputs.planned.as_deref();
-        let inputs =
-            FreshInputs::new(&context.configuration, &plan, recorded, options.waivers.clone());
+        let inputs = FreshInputs::new(&context.configuration, &plan, options.waivers.clone());
         inputs.attach_to_apply(&mut graph);
         Arc::new(inputs)
     });

@@ -9,7 +9,7 @@ impl Context {
     #[doc(hidden)]
     #[must_use]
     pub fn recording_inputs(self) -> Context {
-        Context { inputs: InputTracking::recording(self.environment.files.clone()), ..self }
+        Context { inputs: InputTracking::recording(), ..self }
     }
 
     /// The inputs of the last complete plan.
@@ -32,7 +32,6 @@ impl Context {
     #[must_use]
     pub fn keeping_inputs_of(self, saved: &SavedPlan, changed_files: &[String]) -> Context {
         let Some(planned) = saved.inputs() else { return self };
-        let files = self.environment.files.clone();
-        Context { inputs: InputTracking::guarding(planned, files, changed_files), ..self }
+        Context { inputs: InputTracking::of_apply(planned, changed_files), ..self }
     }
 }

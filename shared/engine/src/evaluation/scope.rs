@@ -8,6 +8,7 @@ use super::{deprecations, provider_functions};
 use crate::object::codec::resource_schema;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::evaluate::{Memo, follow};
+use language::files::FileSystem;
 use language::functions::{CallError, FunctionContext};
 use language::module::{Available, ModuleNode, Output, Repetition};
 use language::reads::ReadLog;
@@ -35,6 +36,7 @@ pub(crate) struct ModuleScope<'a> {
     check: Option<Arc<str>>,
     /// Set if impure functions must return the same values in every invocation.
     site: Option<SiteValues<'a>>,
+    is_provider_block: bool,
 }
 
 impl<'a> ModuleScope<'a> {
@@ -45,14 +47,25 @@ impl<'a> ModuleScope<'a> {
         data: &'a RepetitionData,
         this: Option<Value>,
     ) -> ModuleScope<'a> {
-        ModuleScope { context, node, module, data, this, own: None, check: None, site: None }
+        ModuleScope {
+            context,
+            node,
+            module,
+            data,
+            this,
+            own: None,
+            check: None,
+            site: None,
+            is_provider_block: false,
+        }
     }
 
     /// The same for an expression that later invocations of an apply evaluate again.
     pub(super) fn at(self, site: Site<'a>) -> ModuleScope<'a> {
         let EvalContext { impure, environment, .. } = self.context;
+        let is_provider_block = matches!(site, Site::Provider(_));
         let site = impure.as_deref().map(|values| SiteValues::new(values, environment, site));
-        ModuleScope { site, ..self }
+        ModuleScope { site, is_provider_block, ..self }
     }
 
     /// The same for what stands in a `check` block.
@@ -363,6 +376,7 @@ impl Scope for ModuleScope<'_> {
                 PathAttribute::Module => self.node.module.path_text(),
                 PathAttribute::Root => self.context.configuration.root.module.path_text(),
                 PathAttribute::Cwd => {
+                    self.context.inputs.use_directory(|used| used.working = true);
                     self.context.environment.working_directory.to_string_lossy().into_owned()
                 }
             }),
@@ -433,11 +447,8 @@ impl Scope for ModuleScope<'_> {
 
     fn function_context(&self) -> FunctionContext<'_> {
         let environment = &self.context.environment;
-        // As in Terraform, a provisioner may read a file that the apply has just written.
-        let tracked =
-            self.context.inputs.files(self.context.operation).filter(|_| self.own.is_none());
         FunctionContext {
-            files: tracked.unwrap_or(&*environment.files),
+            files: &*environment.files,
             base_directory: std::path::Path::new("."),
             working_directory: &environment.working_directory,
             home_directory: environment.home_directory.as_deref(),
@@ -448,7 +459,21 @@ impl Scope for ModuleScope<'_> {
         }
     }
 
+    fn files_of_call(&self, site: Span) -> Option<Box<dyn FileSystem + '_>> {
+        // As in Terraform, provisioners and provider blocks may read a file that the apply has just written.
+        let is_exempt = self.own.is_some() || self.is_provider_block;
+        if is_exempt && self.context.operation == Operation::Apply {
+            return None;
+        }
+        self.context.tracked_files(site)
+    }
+
     fn context_of_call(&self, function: &str) -> FunctionContext<'_> {
+        match function {
+            "abspath" => self.context.inputs.use_directory(|used| used.working = true),
+            "pathexpand" => self.context.inputs.use_directory(|used| used.home = true),
+            _ => {}
+        }
         let context = self.function_context();
         match &self.site {
             Some(site) if function == "timestamp" => {

@@ -34,7 +34,7 @@ pub(crate) fn of_changes<'c>(
                 removed.before_destroy(&context.configuration, &change.address)
         {
             let data = &RepetitionData::of_key(&change.address.key);
-            let place = Place { module: &module, data, for_each: None };
+            let place = Place { this: Some(&change.before), ..Place::new(&module, data, None) };
             parts.extend(provisioners(tracer, place, "destroy_provisioner", &all));
         }
         (ChangeKey::of(change).to_string(), parts)
@@ -65,10 +65,11 @@ fn of_block(tracer: &Tracer<'_>, plan: &Plan, change: &ResourceInstanceChange) -
     let resource = &address.resource;
     let schema = plan.schemas.get(&change.provider.provider, resource.mode, &resource.ty)?;
     let data = &data(context.working.expansion(&address.containing()), &address.key);
-    let place = Place { module: &address.module, data, for_each: for_each(&block.repetition) };
+    let place = Place::new(&address.module, data, for_each(&block.repetition));
     let mut parts = arguments(tracer, place, &block.config, &schema.block, &change.after)?;
     if change.action.creates() {
         let created = block.provisioners.iter().filter(|it| it.when == ProvisionerWhen::Create);
+        let place = Place { this: Some(&change.after), ..place };
         parts.extend(provisioners(tracer, place, "provisioner", created));
     }
     Some(parts)
@@ -79,7 +80,7 @@ fn of_invocation(tracer: &Tracer<'_>, plan: &Plan, invocation: &ActionInvocation
     let block = context.configuration.action(&address.config())?;
     let schema = plan.changes.actions.schema(invocation)?;
     let data = &data(context.working.action_expansion(&address.containing()), &address.key);
-    let place = Place { module: &address.module, data, for_each: for_each(&block.repetition) };
+    let place = Place::new(&address.module, data, for_each(&block.repetition));
     arguments(tracer, place, &block.config, &schema.block, &invocation.config)
 }
 

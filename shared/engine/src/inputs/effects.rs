@@ -1,8 +1,8 @@
 //! Data sources whose read has effects, and the files that they write. `effects.txt` lists them.
 
-use super::files::of_bytes;
+use super::files::{FileDigests, of_bytes};
 use super::{InputDigest, PlanInputs};
-use crate::plan::{Plan, RefreshedInstance};
+use crate::plan::Plan;
 use language::files::FileSystem;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,16 +19,14 @@ static ROWS: LazyLock<BTreeMap<&str, Vec<&str>>> = LazyLock::new(|| {
     rows.filter_map(|mut words| Some((words.next()?, words.collect()))).collect()
 });
 
-/// The row for a data source that the plan has read, and the arguments that it was read with.
-fn row<'p>(
-    address: &ResourceInstance,
-    planned: &'p RefreshedInstance,
-) -> Option<(&'static [&'static str], &'p Value)> {
-    Some((ROWS.get(&*address.resource.ty)?, planned.configuration.as_ref()?))
+fn row(address: &ResourceInstance) -> Option<&'static [&'static str]> {
+    ROWS.get(&*address.resource.ty).map(Vec::as_slice)
 }
 
-fn text(arguments: &Value, name: &str) -> Option<String> {
-    Some(arguments.attribute(name)?.as_str()?.to_owned())
+/// The argument that names the file which a data source writes.
+fn written_path(address: &ResourceInstance, arguments: &Value) -> Option<Value> {
+    let ["writes", argument] = row(address)? else { return None };
+    arguments.attribute(argument)
 }
 
 /// A file that a data source wrote while planning.
@@ -38,6 +36,9 @@ pub(crate) struct WrittenFile {
     digest: InputDigest,
     /// Whether the path must not be shown.
     is_sensitive: bool,
+    /// Whether a change depends on it. If not, only a function reads it, and it matters only if an output differs.
+    pub(crate) reaches_change: bool,
+    is_read_by_function: bool,
 }
 
 /// How a written file compares with the plan.
@@ -57,8 +58,13 @@ impl WrittenFile {
         if self.is_sensitive { "(sensitive path)" } else { &self.path }
     }
 
-    pub(crate) fn is_missing(&self, files: &dyn FileSystem) -> bool {
+    fn is_missing(&self, files: &dyn FileSystem) -> bool {
         files.kind(Path::new(&self.path)).is_err_and(|error| error.kind() == ErrorKind::NotFound)
+    }
+
+    /// Whether validation builds the file again. Outside an apply, it does so only if it has to read the file.
+    pub(crate) fn is_needed(&self, files: &dyn FileSystem, is_within_apply: bool) -> bool {
+        (is_within_apply || self.is_read_by_function) && self.is_missing(files)
     }
 
     pub(crate) fn state(&self, files: &dyn FileSystem) -> WrittenState {
@@ -70,52 +76,58 @@ impl WrittenFile {
     }
 }
 
-/// The written files that changes read, or wait for with `depends_on`.
-pub(super) fn written_by(plan: &Plan, files: &dyn FileSystem) -> BTreeMap<String, WrittenFile> {
+/// The written files that changes read or wait for with `depends_on`, and those that functions have read.
+pub(super) fn written_by(
+    plan: &Plan,
+    files: &dyn FileSystem,
+    digests: &FileDigests,
+) -> BTreeMap<String, WrittenFile> {
     let read = &plan.reads.instances;
     let data = read.keys().filter(|address| address.resource.mode == ResourceMode::Data);
     let read_blocks: BTreeSet<_> = data.map(ResourceInstance::config).collect();
     let keeps_object = plan.effective_changes().filter(|change| !change.after.is_null());
     let awaited: BTreeSet<_> = keeps_object.flat_map(|change| change.dependencies.iter()).collect();
     let written = plan.refreshed.iter().filter_map(|(address, planned)| {
-        let (["writes", argument], arguments) = row(address, planned)? else { return None };
-        let block = address.config();
+        let argument = written_path(address, planned.configuration.as_ref()?)?;
+        let (path, block) = (argument.as_str()?.to_owned(), address.config());
         let is_awaited = awaited.contains(&block) && !read_blocks.contains(&block);
-        let path =
-            text(arguments, argument).filter(|_| read.contains_key(address) || is_awaited)?;
-        let digest = of_bytes(&files.read(Path::new(&path)).ok()?);
-        let is_sensitive = arguments.attribute(argument)?.marks().is_secret();
-        Some((address.to_string(), WrittenFile { path, digest, is_sensitive }))
+        let reaches_change = read.contains_key(address) || is_awaited;
+        let is_read_by_function = digests.has_content(&path);
+        let content = (reaches_change || is_read_by_function).then(|| files.read(Path::new(&path)));
+        let (digest, is_sensitive) = (of_bytes(&content?.ok()?), argument.marks().is_secret());
+        let file = WrittenFile { path, digest, is_sensitive, reaches_change, is_read_by_function };
+        Some((address.to_string(), file))
     });
     written.collect()
 }
 
 impl PlanInputs {
-    /// Whether a data source that the plan has read must not be read again.
-    pub(crate) fn is_read_once(
-        &self,
-        address: &ResourceInstance,
-        planned: &RefreshedInstance,
-    ) -> bool {
-        let has_effects = match row(address, planned) {
-            Some((["unless", argument, harmless @ ..], arguments)) => text(arguments, argument)
-                .is_some_and(|value| !harmless.iter().any(|it| it.eq_ignore_ascii_case(&value))),
+    /// Whether reading a data source with these arguments has effects.
+    pub(super) fn has_effects(&self, address: &ResourceInstance, arguments: &Value) -> bool {
+        let is_listed = match row(address) {
+            Some(["unless", argument, harmless @ ..]) => {
+                let value = arguments.attribute(argument);
+                let value = value.as_ref().and_then(Value::as_str);
+                value.is_some_and(|value| !harmless.iter().any(|it| it.eq_ignore_ascii_case(value)))
+            }
             row => row.is_some(),
         };
-        has_effects
-            || planned.configuration.is_some() && self.read_once.contains(&*address.resource.ty)
+        is_listed || self.read_once.contains(&*address.resource.ty)
     }
 
-    /// Whether a data source must be read again after all, because the file that it wrote is missing. Validation outside an
-    /// apply needs the file only if a function reads it.
+    /// Whether a data source must be read again after all, because these arguments write a planned file that is missing.
     pub(crate) fn needs_rebuilding(
         &self,
         address: &ResourceInstance,
+        arguments: &Value,
         files: &dyn FileSystem,
         is_within_apply: bool,
     ) -> bool {
         self.written.get(&address.to_string()).is_some_and(|file| {
-            file.is_missing(files) && (is_within_apply || self.files.has_content(&file.path))
+            arguments.is_wholly_known()
+                && written_path(address, arguments)
+                    .is_some_and(|it| it.as_str() == Some(&file.path))
+                && file.is_needed(files, is_within_apply)
         })
     }
 }

@@ -1,13 +1,14 @@
 //! Digests of the files that functions such as `file` and `fileset` read for a plan.
 
 use super::{InputDigest, Parts};
-use crate::locking::{read, write};
+use crate::locking::write;
 use language::files::{DirectoryEntry, FileKind, FileSystem};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
-use std::sync::{Arc, RwLock};
+use std::sync::RwLock;
 
 /// The result of each request to the file system, by path.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -15,6 +16,8 @@ pub(crate) struct FileDigests {
     contents: Parts,
     listings: Parts,
     kinds: Parts,
+    /// The function calls that read a content, each with its path.
+    calls: BTreeSet<String>,
 }
 
 impl FileDigests {
@@ -34,9 +37,14 @@ impl FileDigests {
 
     /// Whether a function read the content of this file.
     pub(super) fn has_content(&self, path: &str) -> bool {
-        let plain = |path| Path::new(path).strip_prefix(".").unwrap_or(Path::new(path));
-        self.contents.keys().any(|read| plain(read.as_str()) == plain(path))
+        self.contents.contains_key(&key(Path::new(path)))
     }
+}
+
+/// A path without a leading `./`, unless that is all of it.
+fn key(path: &Path) -> String {
+    let plain = path.strip_prefix(".").ok().filter(|rest| !rest.as_os_str().is_empty());
+    plain.unwrap_or(path).to_string_lossy().into_owned()
 }
 
 /// Stands for a request that failed.
@@ -62,21 +70,19 @@ fn of_kind(kind: &io::Result<FileKind>) -> InputDigest {
     kind.as_ref().map_or_else(|_| failure(), |kind| of_bytes(&[*kind as u8]))
 }
 
-/// Keeps the first result of each request.
-pub(super) struct RecordedFiles {
-    files: Arc<dyn FileSystem>,
-    digests: RwLock<FileDigests>,
+/// Identifies a function call and the path that it reads.
+fn call_key(site: &str, path: &str) -> String {
+    format!("{site} {path}")
 }
 
-impl RecordedFiles {
-    pub(super) fn new(files: Arc<dyn FileSystem>) -> RecordedFiles {
-        RecordedFiles { files, digests: RwLock::default() }
-    }
+/// The files of one function call while planning. The first result of each request is kept.
+pub(super) struct RecordedFiles<'a> {
+    pub(super) files: &'a dyn FileSystem,
+    pub(super) digests: &'a RwLock<FileDigests>,
+    pub(super) site: String,
+}
 
-    pub(super) fn digests(&self) -> FileDigests {
-        read(&self.digests).clone()
-    }
-
+impl RecordedFiles<'_> {
     fn keep<T>(
         &self,
         table: fn(&mut FileDigests) -> &mut Parts,
@@ -84,18 +90,21 @@ impl RecordedFiles {
         result: T,
         digest: fn(&T) -> InputDigest,
     ) -> T {
-        let path = path.to_string_lossy().into_owned();
-        if !table(&mut write(&self.digests)).contains_key(&path) {
+        let path = key(path);
+        if !table(&mut write(self.digests)).contains_key(&path) {
             let digest = digest(&result);
-            table(&mut write(&self.digests)).entry(path).or_insert(digest);
+            table(&mut write(self.digests)).entry(path).or_insert(digest);
         }
         result
     }
 }
 
-impl FileSystem for RecordedFiles {
+impl FileSystem for RecordedFiles<'_> {
     fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
-        self.keep(|all| &mut all.contents, path, self.files.read(path), of_content)
+        let content =
+            self.keep(|all| &mut all.contents, path, self.files.read(path), of_content)?;
+        write(self.digests).calls.insert(call_key(&self.site, &key(path)));
+        Ok(content)
     }
 
     fn read_directory(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>> {
@@ -107,32 +116,23 @@ impl FileSystem for RecordedFiles {
     }
 }
 
-/// Refuses to read a file whose content differs from the plan. Validation cannot see an edit that is made during the apply.
-pub(super) struct GuardedFiles {
-    files: Arc<dyn FileSystem>,
-    contents: Parts,
+/// The files of one function call during an apply. A file that the same call read while planning must not have changed, since
+/// validation cannot see an edit that is made later.
+pub(super) struct GuardedFiles<'a> {
+    pub(super) files: &'a dyn FileSystem,
+    pub(super) planned: &'a FileDigests,
+    /// The paths at which validation has found a change that does not matter.
+    pub(super) exempt: &'a BTreeSet<String>,
+    pub(super) site: String,
 }
 
-impl GuardedFiles {
-    pub(super) fn new(
-        files: Arc<dyn FileSystem>,
-        planned: &FileDigests,
-        exempt: &[String],
-    ) -> GuardedFiles {
-        let mut contents = planned.contents.clone();
-        contents.retain(|_, digest| *digest != failure());
-        for path in exempt {
-            contents.remove(path);
-        }
-        GuardedFiles { files, contents }
-    }
-}
-
-impl FileSystem for GuardedFiles {
+impl FileSystem for GuardedFiles<'_> {
     fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
-        let content = self.files.read(path)?;
-        match self.contents.get(&*path.to_string_lossy()) {
-            Some(planned) if *planned != of_bytes(&content) => Err(io::Error::other(
+        let (content, path) = (self.files.read(path)?, key(path));
+        let is_guarded = self.planned.calls.contains(&call_key(&self.site, &path))
+            && !self.exempt.contains(&path);
+        match self.planned.contents.get(&path) {
+            Some(planned) if is_guarded && *planned != of_bytes(&content) => Err(io::Error::other(
                 "the file has changed since the plan was made; run `plumb plan` again to use its new content",
             )),
             _ => Ok(content),

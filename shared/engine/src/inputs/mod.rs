@@ -18,6 +18,7 @@ pub(crate) use recording::{InputTracking, record};
 use crate::saved_plan::{Bundle, ChangeKey, SavedPlan, SavedPlanError};
 use files::FileDigests;
 use language::evaluate::residual::Digest;
+use recording::UsedDirectories;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use values::address::{ProviderConfigAddress, ResourceInstance};
@@ -48,10 +49,11 @@ pub struct PlanInputs {
     /// The provider configurations that changes and invocations use.
     pub(crate) providers: Providers,
     pub(crate) files: FileDigests,
-    /// By data source instance: the files that were written while planning and that a change depends on.
+    /// By data source instance: the files that were written while planning and that are used.
     written: BTreeMap<String, WrittenFile>,
     /// Types of data source that the user has declared to have effects.
     read_once: BTreeSet<String>,
+    directories: UsedDirectories,
 }
 
 impl PlanInputs {
@@ -114,7 +116,7 @@ impl SavedPlan {
             (key, Digest::of("", [provider, own].into_iter().chain(files)).0)
         };
         let mut written = BTreeMap::<_, Vec<_>>::new();
-        for (address, file) in inputs.written_files() {
+        for (address, file) in inputs.written_files().filter(|(_, file)| file.reaches_change) {
             written.entry(address.config()).or_default().push(file.digest());
         }
         let written: BTreeMap<_, _> =
@@ -134,7 +136,7 @@ impl SavedPlan {
 }
 
 impl PlanInputs {
-    /// The files that data sources wrote while planning, and that a change depends on.
+    /// The files that data sources wrote while planning.
     pub(crate) fn written_files(&self) -> impl Iterator<Item = (ResourceInstance, &WrittenFile)> {
         self.written.iter().filter_map(|(address, file)| Some((address.parse().ok()?, file)))
     }

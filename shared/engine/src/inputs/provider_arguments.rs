@@ -104,7 +104,7 @@ fn credential_source(
     let names = arguments.credentials.iter().filter_map(|path| path.split(['.', '[']).nth(1));
     let names: BTreeSet<_> = names.collect();
     let (module, data) = (&module_of_provider(address), &RepetitionData::default());
-    let place = Place { module, data, for_each: block.for_each.as_ref() };
+    let place = Place::new(module, data, block.for_each.as_ref());
     let credentials =
         source.reduce(place, |it| it.body(&block.config, &|it| names.contains(it)))?;
     Some(source.digester.digest(&credentials).into())
@@ -126,8 +126,8 @@ fn instances(
     };
     let body = interpreted(&block.config, schema);
     let instance = |key: InstanceKey| {
-        let place =
-            Place { module, data: &expansion.data(&key), for_each: block.for_each.as_ref() };
+        let data = &expansion.data(&key);
+        let place = Place::new(module, data, block.for_each.as_ref());
         let mut arguments = ProviderArguments::default();
         for (name, argument) in tracer.reduce(place, |it| it.body(&body, &|_| true))?.members()? {
             arguments.add(tracer, format!(".{name}"), &argument, Shape::of(schema).member(&name));

@@ -9,12 +9,12 @@ use language::evaluate::Memo;
 use language::evaluate::residual::{
     Digest, Digester, Pending, Reducer, Residual, ResidualCache, ResidualScope, Secrets, step_name,
 };
-use language::files::Memory;
+use language::files::{FileSystem, Memory};
 use language::functions::{CallError, FunctionContext};
 use language::module::Repetition;
 use language::reference::{Reference, Subject};
 use language::scope::{ProviderFunction, ProviderFunctionName, Scope};
-use language::source::Sources;
+use language::source::{Sources, Span};
 use language::syntax::ast::{Expression, TraversalStep, with_stack};
 use language::typeexpr::{Defaults, TypeConstraint};
 use std::cell::RefCell;
@@ -52,6 +52,18 @@ pub(super) struct Place<'p> {
     pub(super) module: &'p ModuleInstance,
     pub(super) data: &'p RepetitionData,
     pub(super) for_each: Option<&'p Expression>,
+    /// The value of `self`, in a provisioner.
+    pub(super) this: Option<&'p Value>,
+}
+
+impl<'p> Place<'p> {
+    pub(super) fn new(
+        module: &'p ModuleInstance,
+        data: &'p RepetitionData,
+        for_each: Option<&'p Expression>,
+    ) -> Place<'p> {
+        Place { module, data, for_each, this: None }
+    }
 }
 
 pub(super) fn for_each(repetition: &Repetition) -> Option<&Expression> {
@@ -67,10 +79,12 @@ impl<'a> Tracer<'a> {
 
     fn with_view(context: &'a EvalContext, secrets: Secrets, view: View<'a>) -> Tracer<'a> {
         let environment = &context.environment;
-        let home = environment.home_directory.as_deref();
+        let used = context.inputs.directories();
+        let working = used.working.then_some(&*environment.working_directory);
+        let home = environment.home_directory.as_deref().filter(|_| used.home);
         Tracer {
             context,
-            digester: Digester::new(secrets, &environment.working_directory, home),
+            digester: Digester::new(secrets, working, home),
             view,
             memo: Memo::default(),
             caches: RefCell::default(),
@@ -144,8 +158,8 @@ impl<'a> Tracer<'a> {
 
     fn follow_named(&self, module: &ModuleInstance, name: &Named) -> Option<Pending> {
         let declarations = &self.context.node(&module.path())?.module;
-        let by_source = || self.source().definition(module, Definition::Named(name.clone()));
-        let here = Place { module, data: &RepetitionData::default(), for_each: None };
+        let data = &RepetitionData::default();
+        let here = Place::new(module, data, None);
         let (residual, conversion) = match name {
             Named::Local(name) => {
                 let expression = &declarations.locals.get(name)?.expression;
@@ -153,9 +167,6 @@ impl<'a> Tracer<'a> {
             }
             Named::Output(name) => {
                 let output = declarations.outputs.get(name)?;
-                if output.ephemeral && !self.is_source() {
-                    return Some(by_source());
-                }
                 let defaults = output.constraint.as_ref().and_then(|it| self.defaults(it));
                 (
                     self.reduce(here, |it| it.expression(&output.expression))?,
@@ -165,9 +176,6 @@ impl<'a> Tracer<'a> {
             Named::Variable(name) if module.is_root() => return Some(Pending::of(name, [])),
             Named::Variable(name) => {
                 let variable = declarations.variables.get(name)?;
-                if variable.ephemeral && !self.is_source() {
-                    return Some(by_source());
-                }
                 let default = variable.default.as_ref();
                 let for_null = default.filter(|_| !variable.nullable);
                 let for_null = for_null.map(|value| self.digester.value(value));
@@ -176,6 +184,15 @@ impl<'a> Tracer<'a> {
                 (given, self.defaults(&variable.constraint).into_iter().chain(for_null).collect())
             }
         };
+        let (is_ephemeral, is_sensitive) = match name {
+            Named::Variable(name) => declarations.variables.get(name).map(|it| (it.ephemeral, it.sensitive))?,
+            Named::Output(name) => declarations.outputs.get(name).map(|it| (it.ephemeral, it.sensitive))?,
+            Named::Local(_) => (false, false),
+        };
+        // If a part is ephemeral anyway, `ephemeral = true` is required, and does not make the other parts credentials.
+        if is_ephemeral && (is_sensitive || residual.value.is_wholly_known()) && !self.is_source() {
+            return Some(self.source().definition(module, Definition::Named(name.clone())));
+        }
         let value = self.named_value(module, name);
         Some(residual.converted(value, &conversion, &self.digester).pending)
     }
@@ -185,7 +202,7 @@ impl<'a> Tracer<'a> {
         let calls = &self.context.node(&parent.path())?.module.module_calls;
         let call = calls.get(&module.0.last()?.name)?;
         let data = &self.context.working.call_data(module);
-        let place = Place { module: &parent, data, for_each: for_each(&call.repetition) };
+        let place = Place::new(&parent, data, for_each(&call.repetition));
         let expression = &call.config.attribute(name)?.expression;
         self.reduce(place, |it| it.expression(expression))
     }
@@ -211,7 +228,7 @@ impl<'a> Tracer<'a> {
     fn follow_ephemeral(&self, module: &ModuleInstance, resource: &Resource) -> Option<Pending> {
         let block = self.context.node(&module.path())?.module.resources.get(resource)?;
         let data = &RepetitionData::default();
-        let place = Place { module, data, for_each: for_each(&block.repetition) };
+        let place = Place::new(module, data, for_each(&block.repetition));
         let arguments = self.reduce(place, |it| it.body(&block.config, &|_| true))?;
         Some(Pending::of(&resource.to_string(), [self.digester.digest(&arguments)]))
     }
@@ -302,8 +319,8 @@ impl Scope for TracingScope<'_, '_> {
             Subject::Path(_) | Subject::Terraform(_) => {
                 without_ephemeral(&self.inner.value(reference)?)
             }
-            Subject::Resource(Resource { mode: ResourceMode::Ephemeral, .. })
-            | Subject::SelfObject => Value::dynamic(),
+            Subject::Resource(Resource { mode: ResourceMode::Ephemeral, .. }) => Value::dynamic(),
+            Subject::SelfObject => self.place.this.cloned().unwrap_or_else(Value::dynamic),
             _ if self.tracer.is_source() => Value::dynamic(),
             _ => without_ephemeral(&self.inner.value(reference)?),
         })
@@ -336,6 +353,16 @@ impl Scope for TracingScope<'_, '_> {
                 FunctionContext { files: no_files, plan_timestamp: None, ..context }
             }
         }
+    }
+
+    fn context_of_call(&self, function: &str) -> FunctionContext<'_> {
+        // The inner scope notes which directories the function uses.
+        let FunctionContext { random, .. } = self.inner.context_of_call(function);
+        FunctionContext { random, ..self.function_context() }
+    }
+
+    fn files_of_call(&self, site: Span) -> Option<Box<dyn FileSystem + '_>> {
+        self.inner.files_of_call(site).filter(|_| !self.tracer.is_source())
     }
 
     fn sources(&self) -> &Sources {

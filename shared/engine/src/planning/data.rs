@@ -30,7 +30,8 @@ pub(crate) async fn plan(
     if !validate_configuration(walk, declared, address, &config).await {
         return false;
     }
-    let pending = dependency_pending(walk, declared, address);
+    let pending = dependency_pending(walk, declared, address)
+        || walk.context.inputs.forbids_reading(address, &config);
     let known = config.is_wholly_known();
     if known && !pending {
         return read_now(walk, declared, address, data, &config).await;

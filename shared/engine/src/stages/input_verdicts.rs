@@ -85,5 +85,5 @@ pub(super) fn written_files(
         // It names no address, because `-accept-drift` cannot restore a file.
         Some(Verdict { message: format!("the file of {address}: {}", verdict.message), ..verdict })
     };
-    inputs.written_files().filter_map(verdict).collect()
+    inputs.written_files().filter(|(_, file)| file.reaches_change).filter_map(verdict).collect()
 }

@@ -85,15 +85,18 @@ impl Replanning {
         new_context: &(dyn Fn() -> EvalContext + Sync),
     ) -> (Replanning, Diagnostics) {
         let EvalContext { inputs: tracking, environment, .. } = new_context();
-        let (files, recorded) = (&*environment.files, tracking.planned.as_deref());
-        let inputs = FreshInputs::new(configuration, &saved.plan, recorded, waivers.to_vec());
-        let none = PlanInputs::default();
-        let recorded = recorded.unwrap_or(&none);
+        let (files, none) = (&*environment.files, PlanInputs::default());
+        let recorded = tracking.planned.as_deref().unwrap_or(&none);
+        let inputs = FreshInputs::new(configuration, &saved.plan, waivers.to_vec());
         let changed_files = recorded.files.changed(files);
-        let rebuilt = recorded.written_files().map(|(address, _)| address);
-        let rebuilt =
-            rebuilt.filter(|at| recorded.needs_rebuilding(at, files, tracking.is_within_apply));
-        let rebuilt: BTreeSet<_> = rebuilt.collect();
+        let missing = |reaches_change: bool| {
+            let written = recorded.written_files().filter(|(_, file)| {
+                file.reaches_change == reaches_change
+                    && file.is_needed(files, tracking.is_within_apply)
+            });
+            written.map(|(address, _)| address).collect::<BTreeSet<_>>()
+        };
+        let rebuilt = missing(true);
         let mut validation = Validation {
             inputs: Arc::new(inputs),
             planned: with_inputs(saved.canonical_changes(), &recorded.changes),
@@ -112,7 +115,7 @@ impl Replanning {
         findings.extend(input_verdicts::written_files(recorded, files, &rebuilt));
         if !changed_files.is_empty() && !recorded.outputs.is_empty() && errors.is_empty() {
             let pass =
-                Box::pin(validation.walk(Goal::Outputs, Basis::Planned, BTreeSet::new())).await;
+                Box::pin(validation.walk(Goal::Outputs, Basis::Planned, missing(false))).await;
             findings.extend(input_verdicts::outputs(&recorded.outputs, &pass.outputs));
             errors.extend(pass.errors);
         }

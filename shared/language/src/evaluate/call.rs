@@ -9,7 +9,8 @@ use super::{Evaluator, Locals};
 use crate::Dialect;
 use crate::diagnostics::{Diagnostic, FunctionCallNote, FunctionParameter, FunctionSignature};
 use crate::dialect::HOW_TO_SELECT_OPENTOFU;
-use crate::functions::{self, CallError, Function, Parameter, ParameterType};
+use crate::functions::{self, CallError, Function, FunctionContext, Parameter, ParameterType};
+use crate::scope::Scope;
 use crate::source::Span;
 use crate::syntax::ast::{Expression, FunctionCall};
 use crate::syntax::suggest;
@@ -117,13 +118,13 @@ impl Evaluator<'_> {
                     return Value::dynamic();
                 }
                 match (function.name, values.as_slice()) {
-                    ("templatefile", [path, vars]) => self.template_file(path, vars),
+                    ("templatefile", [path, vars]) => {
+                        self.template_file(call.name_span, path, vars)
+                    }
                     ("templatestring", [text, vars]) => self.template_text(text, vars),
                     ("type", [value]) => Ok(self.type_of(value)),
                     _ => match self.scope {
-                        Some(scope) => {
-                            function.call(&scope.context_of_call(function.name), &values)
-                        }
+                        Some(scope) => call_at(scope, call.name_span, function, &values),
                         None => Ok(Value::dynamic()),
                     },
                 }
@@ -357,6 +358,19 @@ impl Evaluator<'_> {
             false => Value::unknown(Type::Bool),
         }
     }
+}
+
+/// Calls a built-in function with the context that the scope has for this call.
+pub(super) fn call_at(
+    scope: &dyn Scope,
+    site: Span,
+    function: &Function,
+    arguments: &[Value],
+) -> Result<Value, CallError> {
+    let context = scope.context_of_call(function.name);
+    let files = function.name.starts_with("file").then(|| scope.files_of_call(site)).flatten();
+    let files = files.as_deref().unwrap_or(context.files);
+    function.call(&FunctionContext { files, ..context }, arguments)
 }
 
 fn note(call: &FunctionCall, function: &'static Function) -> FunctionCallNote {

@@ -1,19 +1,19 @@
 //! `templatefile` and `templatestring`, whose templates can see only the variables passed to them.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::sync::Arc;
 
 use values::convert::convert;
 use values::{Kind, Type, Value};
 
-use super::call::Argument;
+use super::call::{Argument, call_at};
 use super::{Binding, Evaluator, Frame, Locals};
 use crate::Dialect;
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::functions::CallError;
 use crate::reference::traversals_in;
 use crate::scope::Scope;
+use crate::source::Span;
 use crate::syntax::ast::{Expression, ExpressionKind};
 use crate::syntax::{is_identifier, parse_template};
 
@@ -31,7 +31,12 @@ fn other(message: impl Into<String>) -> CallError {
 }
 
 impl Evaluator<'_> {
-    pub(super) fn template_file(&mut self, path: &Value, vars: &Value) -> Result<Value> {
+    pub(super) fn template_file(
+        &mut self,
+        site: Span,
+        path: &Value,
+        vars: &Value,
+    ) -> Result<Value> {
         let Some(scope) = self.scope else { return Ok(Value::dynamic()) };
         if self.template_depth > 0 && self.dialect() == Dialect::Terraform {
             return Err(other(
@@ -47,7 +52,7 @@ impl Evaluator<'_> {
         let Some(name) = path.as_str().filter(|_| vars.is_known()) else {
             return Ok(Value::dynamic().with_marks(marks | vars.deep_marks()));
         };
-        let text = read_text(scope, name)?;
+        let text = read_text(scope, site, name)?;
         let template = parse(scope, name, text.as_bytes())
             .map_err(|errors| other(first_error(scope, &errors)))?;
         // Marks of the variables reach the result even where the template does not use them.
@@ -245,21 +250,10 @@ fn is_reference(expression: &Expression) -> bool {
     }
 }
 
-pub(super) fn read_text(scope: &dyn Scope, name: &str) -> Result<Arc<str>> {
-    let context = scope.function_context();
-    let Some(file) = crate::functions::lookup("file") else {
-        return read_plainly(&context, name);
-    };
-    match file.call(&context, &[Value::string(name)]) {
+pub(super) fn read_text(scope: &dyn Scope, site: Span, name: &str) -> Result<Arc<str>> {
+    let file = crate::functions::lookup("file").ok_or_else(|| other("files cannot be read"))?;
+    match call_at(scope, site, file, &[Value::string(name)]) {
         Ok(value) => Ok(value.as_str().unwrap_or_default().into()),
         Err(error) => Err(argument(0, error.to_string())),
     }
-}
-
-fn read_plainly(context: &crate::functions::FunctionContext<'_>, name: &str) -> Result<Arc<str>> {
-    let path = context.base_directory.join(Path::new(name));
-    let bytes = context.files.read(&path).map_err(|error| argument(0, error.to_string()))?;
-    String::from_utf8(bytes)
-        .map(Arc::from)
-        .map_err(|_| argument(0, format!("contents of {name:?} are not valid UTF-8")))
 }

@@ -31,7 +31,7 @@ pub(super) fn restrict(
     goal: Goal,
 ) -> Graph<Vertex> {
     let mut wanted: Vec<VertexId> = Vec::new();
-    for (resource, work) in work {
+    for (resource, work) in work.iter().filter(|_| goal == Goal::Changes) {
         wanted.push(graph.add(Vertex::Resource(resource.clone())));
         if work.evaluates_arguments() {
             wanted.extend(graph.id(&Vertex::Triggers(resource.clone())));

@@ -54,7 +54,7 @@ pub(crate) enum Basis {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Goal {
     Changes,
-    /// The root outputs. Nothing is read or planned.
+    /// The root outputs. Nothing is planned, and a member is visited only if an output needs it.
     Outputs,
 }
 

@@ -243,9 +243,11 @@ impl Walk {
         let Some(config) = data::configure(walk, declared, address, repetition).await else {
             return false;
         };
+        let read_once = self.read_once(declared, address, &config).await;
         let Basis::Fresh { reuse, adjust } = &self.pass.basis else { return true };
-        let read_once = self.read_once(declared, address).await;
-        if read_once.is_none() && !config.is_wholly_known() {
+        let is_readable =
+            config.is_wholly_known() && !walk.context.inputs.forbids_reading(address, &config);
+        if read_once.is_none() && !is_readable {
             working.set_instance(address, Value::unknown(declared.schema.ty().clone()));
             return true;
         }
@@ -270,13 +272,16 @@ impl Walk {
         &self,
         declared: &Declared,
         address: &ResourceInstance,
+        config: &Value,
     ) -> Option<RefreshedInstance> {
         let EvalContext { inputs, environment, .. } = &*self.plan.context;
-        let recorded = inputs.planned.as_ref()?;
-        let planned = self.pass.saved.plan.refreshed.get(address);
-        let planned = planned.filter(|planned| recorded.is_read_once(address, planned))?;
-        if recorded.needs_rebuilding(address, &*environment.files, inputs.is_within_apply) {
-            self.read_data_source(declared, address, planned.configuration.clone()?).await;
+        let planned = self.pass.saved.plan.refreshed.get(address)?;
+        if !inputs.forbids_reading(address, planned.configuration.as_ref()?) {
+            return None;
+        }
+        let (recorded, files) = (inputs.planned.as_ref()?, &*environment.files);
+        if recorded.needs_rebuilding(address, config, files, inputs.is_within_apply) {
+            self.read_data_source(declared, address, config.clone()).await;
         }
         Some(planned.clone())
     }

@@ -14,7 +14,6 @@ use crate::evaluation::{EvalContext, named_values};
 use crate::graph::vertex::Vertex;
 use crate::graph::{Graph, VertexId, Walked, walk};
 use crate::hashing::{HashMap, HashSet};
-use crate::inputs::PlanInputs;
 use crate::locking::{read, write};
 use crate::plan::Plan;
 use crate::planning::PlannedValues;
@@ -49,8 +48,8 @@ pub(crate) struct FreshInputs {
     graph: Graph<Vertex>,
     /// Data resources of which planning read an instance.
     readable: HashSet<ConfigResource>,
-    /// Data source instances that the plan reads during the apply, or whose read has effects.
-    not_read: HashSet<ResourceInstance>,
+    /// Data source instances that the plan reads during the apply.
+    deferred: HashSet<ResourceInstance>,
     progress: RwLock<Progress>,
 }
 
@@ -72,24 +71,16 @@ struct Scoped {
 }
 
 impl FreshInputs {
-    pub(crate) fn new(
-        configuration: &Configuration,
-        plan: &Plan,
-        recorded: Option<&PlanInputs>,
-        waivers: Vec<Waiver>,
-    ) -> Self {
+    pub(crate) fn new(configuration: &Configuration, plan: &Plan, waivers: Vec<Waiver>) -> Self {
         let read_by_plan = plan.refreshed.iter().filter(|(_, seen)| seen.configuration.is_some());
         let readable = read_by_plan.map(|(address, _)| address.config()).collect();
         let changed = plan.changes.resources.iter().map(|change| &change.address);
         let deferred = changed.filter(|address| address.resource.mode == ResourceMode::Data);
-        let read_once = plan.refreshed.iter().filter(|(address, planned)| {
-            recorded.is_some_and(|recorded| recorded.is_read_once(address, planned))
-        });
         FreshInputs {
             planned: PlannedValues::of(plan),
             graph: value_graph(configuration, &readable),
             readable,
-            not_read: deferred.chain(read_once.map(|(address, _)| address)).cloned().collect(),
+            deferred: deferred.cloned().collect(),
             progress: RwLock::new(Progress { waivers, ..Progress::default() }),
         }
     }

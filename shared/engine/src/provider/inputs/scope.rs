@@ -140,7 +140,7 @@ impl Scope {
         address: &ResourceInstance,
         data: RepetitionData,
     ) -> Option<Option<Value>> {
-        if self.inputs.not_read.contains(address) {
+        if self.inputs.deferred.contains(address) {
             return Some(None);
         }
         let config = {
@@ -152,7 +152,7 @@ impl Scope {
             })
             .await?
         };
-        if !config.is_wholly_known() {
+        if !config.is_wholly_known() || self.context.inputs.forbids_reading(address, &config) {
             return Some(None);
         }
         let provider = declared.provider_of(&self.context, address);
@@ -174,7 +174,7 @@ impl Scope {
         let mut value = fresh.clone();
         for path in changed_paths(Some(&declared.schema.block), planned, &fresh) {
             let parts = [planned, &fresh].into_iter().filter_map(|value| path.get(value));
-            if parts.into_iter().any(|part| part.deep_marks().is_secret()) {
+            if parts.into_iter().any(|part| part.deep_marks().is_sensitive()) {
                 continue;
             }
             let mut kept = progress.waivers.iter().chain(&progress.arguments.kept);

@@ -1,18 +1,14 @@
-//! Residuals of function calls.
+//! Residuals of function calls. A function that only rearranges elements passes on the residual of each, so that an unknown
+//! element does not depend on its neighbours.
 
 use std::collections::BTreeMap;
 
 use values::Value;
 
-use super::{Pending, Reducer, Residual, key_name, position};
+use super::{Reducer, Residual, key_name, position};
 use crate::evaluate::template_functions::{parse, read_text};
 use crate::evaluate::{Binding, Frame, Locals};
-use crate::syntax::ast::FunctionCall;
-
-/// Functions that only rearrange elements: if the shape of the result is known, its unknown elements do not depend on the
-/// known elements of the same collections.
-const REARRANGING: [&str; 9] =
-    ["chunklist", "concat", "flatten", "reverse", "slice", "tolist", "tomap", "values", "zipmap"];
+use crate::syntax::ast::{FunctionCall, with_stack};
 
 /// How deeply templates that call templates are followed. Below that, only their text counts.
 const DEEPEST_TEMPLATE: usize = 8;
@@ -45,18 +41,27 @@ impl Reducer<'_> {
             ("lookup", [map, key, default @ ..]) => lookup(map, &key.value, default.first()),
             ("merge", maps) => merge(maps),
             ("templatefile", [path, variables]) => path.value.as_str().and_then(|path| {
-                self.template_call(path, &read_text(self.scope, path).ok()?, variables)
+                self.template_call(
+                    path,
+                    &read_text(self.scope, call.name_span, path).ok()?,
+                    variables,
+                )
             }),
             ("templatestring", [text, variables]) => {
                 text.value.as_str().and_then(|text| self.template_call(name, text, variables))
             }
-            _ if REARRANGING.contains(&name) && value.is_known() => {
-                let operands = arguments.iter().map(|it| match it.value.is_wholly_known() {
-                    true => self.digester.digest(it),
-                    false => it.pending.digest,
-                });
-                Some(Residual { value: value.clone(), pending: Pending::of(name, operands) })
+            ("concat", lists) => {
+                let lists: Option<Vec<_>> = lists.iter().map(items).collect();
+                lists.map(|lists| Residual::tuple(lists.concat()))
             }
+            ("flatten", [list]) if value.is_known() => Some(Residual::tuple(flattened(list))),
+            ("reverse", [list]) => {
+                items(list).map(|all| Residual::tuple(all.into_iter().rev().collect()))
+            }
+            ("slice", [list, start, end]) => slice(list, &start.value, &end.value),
+            ("tolist" | "tomap", [collection]) => Some(collection.clone()),
+            ("values", [map]) => items(map).map(Residual::tuple),
+            ("zipmap", [keys, values]) => zipmap(&keys.value, values),
             _ => None,
         };
         precise.unwrap_or_else(|| self.operation(&format!("{name}()"), &arguments))
@@ -84,7 +89,7 @@ impl Reducer<'_> {
 }
 
 fn element(list: &Residual, index: &Value) -> Option<Residual> {
-    let index = usize::try_from(index.as_number()?.to_u64()?).ok()?;
+    let index = whole_number(index)?;
     Some(list.member(&position(index.checked_rem(list.value.as_slice()?.len())?)))
 }
 
@@ -100,4 +105,27 @@ fn merge(maps: &[Residual]) -> Option<Residual> {
     let maps = maps.iter().filter(|map| !map.value.is_null());
     let members: Vec<_> = maps.map(Residual::members).collect::<Option<_>>()?;
     Some(Residual::object(members.into_iter().flatten().collect()))
+}
+
+fn slice(list: &Residual, start: &Value, end: &Value) -> Option<Residual> {
+    let range = whole_number(start)?..whole_number(end)?.min(list.value.as_slice()?.len());
+    Some(Residual::tuple(range.map(|at| list.member(&position(at))).collect()))
+}
+
+fn zipmap(keys: &Value, values: &Residual) -> Option<Residual> {
+    let keys: Vec<_> = keys.as_slice()?.iter().map(key_name).collect::<Option<_>>()?;
+    Some(Residual::object(keys.into_iter().zip(items(values)?).collect()))
+}
+
+fn flattened(list: &Residual) -> Vec<Residual> {
+    let Some(items) = list.value.as_slice() else { return vec![list.clone()] };
+    (0..items.len()).flat_map(|at| with_stack(|| flattened(&list.member(&position(at))))).collect()
+}
+
+fn items(collection: &Residual) -> Option<Vec<Residual>> {
+    Some(collection.members()?.into_iter().map(|(_, member)| member).collect())
+}
+
+fn whole_number(value: &Value) -> Option<usize> {
+    usize::try_from(value.as_number()?.to_u64()?).ok()
 }

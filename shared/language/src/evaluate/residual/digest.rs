@@ -47,9 +47,9 @@ pub struct Digester {
 }
 
 impl Digester {
-    /// Paths below the working or the home directory get the same digest wherever those are.
-    pub fn new(secrets: Secrets, working: &Path, home: Option<&Path>) -> Digester {
-        let directories = [(Some(working), "\0cwd"), (home, "\0home")].into_iter();
+    /// Paths below the given working and home directories get the same digest wherever those are.
+    pub fn new(secrets: Secrets, working: Option<&Path>, home: Option<&Path>) -> Digester {
+        let directories = [(working, "\0cwd"), (home, "\0home")].into_iter();
         let directories = directories.filter_map(|(directory, placeholder)| {
             let directory = directory.filter(|it| it.is_absolute() && it.parent().is_some())?;
             Some((directory.to_str()?.to_owned(), placeholder))
@@ -59,7 +59,7 @@ impl Digester {
 
     /// Whether the value is a secret that digests ignore.
     pub fn hides(&self, value: &Value) -> bool {
-        self.secrets == Secrets::Ignored && value.marks().is_secret()
+        self.secrets == Secrets::Ignored && value.marks().is_sensitive()
     }
 
     /// The digest of both the known and the unknown parts.
@@ -104,7 +104,7 @@ impl Digester {
     }
 
     /// A text with placeholders for the working and the home directory.
-    pub fn portable(&self, text: &str) -> String {
+    fn portable(&self, text: &str) -> String {
         let directories = self.directories.iter();
         directories.fold(text.to_owned(), |text, (path, placeholder)| {
             let mut pieces = text.split(path.as_str());

@@ -122,10 +122,10 @@ impl Residual {
         if value.is_wholly_known() || digester.hides(&value) {
             return Residual::known(value);
         }
+        if conversion.is_empty() && has_same_unknowns(&value, &self.value, digester) {
+            return Residual { value, pending: self.pending.clone() };
+        }
         let is_aligned = match (value.kind(), self.value.kind()) {
-            (Kind::Unknown(..), Kind::Unknown(..)) if conversion.is_empty() => {
-                return Residual { value, pending: self.pending.clone() };
-            }
             (Kind::Map(..) | Kind::Object(_), Kind::Map(..) | Kind::Object(_)) => true,
             (Kind::List(_, to) | Kind::Tuple(to), Kind::List(_, from) | Kind::Tuple(from)) => {
                 to.len() == from.len()
@@ -143,6 +143,27 @@ impl Residual {
             }
         };
         Residual { pending, ..whole }
+    }
+}
+
+/// Whether two values are unknown in the same places. It takes constant time if they share their elements.
+fn has_same_unknowns(a: &Value, b: &Value, digester: &Digester) -> bool {
+    let same = |a, b| with_stack(|| has_same_unknowns(a, b, digester));
+    match (a.kind(), b.kind()) {
+        _ if a.is_wholly_known() || b.is_wholly_known() => {
+            a.is_wholly_known() == b.is_wholly_known()
+        }
+        _ if digester.hides(a) != digester.hides(b) => false,
+        (Kind::Unknown(..), Kind::Unknown(..)) => true,
+        (Kind::List(_, a) | Kind::Tuple(a), Kind::List(_, b) | Kind::Tuple(b)) => {
+            Arc::ptr_eq(a, b)
+                || a.len() == b.len() && a.iter().zip(b.iter()).all(|(a, b)| same(a, b))
+        }
+        (Kind::Map(_, a) | Kind::Object(a), Kind::Map(_, b) | Kind::Object(b)) => {
+            Arc::ptr_eq(a, b)
+                || a.keys().eq(b.keys()) && a.values().zip(b.values()).all(|(a, b)| same(a, b))
+        }
+        _ => false,
     }
 }
 

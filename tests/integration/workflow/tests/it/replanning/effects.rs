@@ -119,3 +119,33 @@ fn validation_builds_a_missing_archive_that_a_function_reads() {
     delete_archive(&estate);
     succeed(&estate, &["validate", "-plan=plan.bin"]);
 }
+
+#[test]
+fn validation_makes_no_request_that_the_plan_did_not() {
+    let estate = Estate::new(
+        r#"
+data "http" "ticket" {
+  provider = test
+  for_each = fileset("teams", "*")
+  method   = "POST"
+}
+resource "test_thing" "summary" {
+  name = join(",", values(data.http.ticket)[*].result)
+}
+"#,
+    );
+    estate.write("teams/first", "");
+    succeed(&estate, &["plan", "-out=plan.bin"]);
+    estate.write("teams/second", "");
+    run(&estate, &["apply", "plan.bin"]).assert_failed(&["test_thing.summary"]);
+    assert_eq!(estate.started("data"), 1);
+}
+
+#[test]
+fn a_missing_archive_that_only_an_output_reads_is_built_again() {
+    let output = "output \"hash\" {\n  value = filesha256(data.archive_file.code.output_path)";
+    let estate = archived(&format!("name = \"function\"\n}}\n{output}"));
+    delete_archive(&estate);
+    succeed(&estate, &["apply", "plan.bin"]);
+    assert_eq!(archive(&estate).as_deref(), Some("reviewed"));
+}

@@ -158,3 +158,64 @@ resource "test_thing" "login" {
     estate.write("used.txt", "edited");
     assert_eq!(validate(&estate, &[]).status.code(), Some(4));
 }
+
+#[test]
+fn a_file_that_a_provisioner_finds_through_self_refuses_the_plan() {
+    let estate = planned(
+        r#"
+resource "test_thing" "builder" {
+  name = "used.txt"
+  provisioner "local-exec" {
+    command = "echo ${file(self.name)} ${self.id}"
+  }
+}
+"#,
+    );
+    estate.write("used.txt", "edited");
+    assert_refused(&estate, "test_thing.builder", "test_thing.builder.provisioner[0]");
+}
+
+#[test]
+fn a_call_that_the_plan_could_not_make_reads_a_file_that_the_apply_has_rewritten() {
+    let estate = planned(
+        r#"
+resource "terraform_data" "build" {
+  input            = "used.txt"
+  triggers_replace = filemd5("used.txt")
+  provisioner "local-exec" {
+    command = "printf rewritten > used.txt"
+  }
+}
+resource "test_thing" "user" {
+  name = file(terraform_data.build.output)
+}
+"#,
+    );
+    estate.succeed(&["apply", "plan.bin"]);
+    assert!(estate.names().contains(&"rewritten".to_owned()));
+}
+
+#[test]
+fn a_literal_path_is_the_same_under_another_home_directory() {
+    let estate = Estate::new("");
+    let script = format!("\"echo ${{test_thing.bucket.id}} > {}/id\"", estate.path().display());
+    estate.configure(&format!(
+        "{BUCKET}resource \"test_thing\" \"server\" {{\n  name = {script}\n}}\n"
+    ));
+    add_unmanaged(&estate, "settings", json!({}));
+    save_plan(&estate, &[]);
+    assert_holds(&estate.copy(), &[]);
+}
+
+#[test]
+fn an_unknown_element_does_not_depend_on_its_neighbours() {
+    let estate = planned(
+        r#"
+resource "test_thing" "policy" {
+  name = join(",", [for thing in concat([data.test_thing.settings], [test_thing.bucket]) : thing.id])
+}
+"#,
+    );
+    estate.drift("settings", "tags", json!({"used": "2"}));
+    assert_holds(&estate, &[]);
+}

@@ -155,6 +155,19 @@ fn the_checks_inside_an_apply_use_the_role_of_the_apply_and_compare_it() {
 }
 
 #[test]
+fn an_account_in_an_ephemeral_output_is_compared_too() {
+    let estate = in_account("\"first\"");
+    let module = "variable \"account\" {}\noutput \"role\" {\n  ephemeral = true\n  value = terraform.applying ? var.account : \"reader\"\n}\n";
+    estate.write("role/main.tf", module);
+    let root = std::fs::read_to_string(estate.path().join("main.tf")).unwrap();
+    let call = "module \"role\" {\n  source = \"./role\"\n  account = data.test_thing.accounts.tags.own\n}\n";
+    estate.write("main.tf", &(root.replace("\"first\"", "module.role.role") + call));
+    save_plan(&estate, &[]);
+    estate.drift("accounts", "tags", json!({"own": "second"}));
+    estate.run(&["apply", "plan.bin"]).assert_failed(&["so world of provider"]);
+}
+
+#[test]
 fn an_account_that_changes_after_validation_is_not_used() {
     let estate = Estate::new(
         r#"
