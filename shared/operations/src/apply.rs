@@ -14,8 +14,8 @@ use engine::record::body::{Phase, UNSAVED};
 use engine::saved_plan::{ENGINE_VERSION, PlanVerifier, SavedPlan, UnverifiedPlan};
 use engine::stages::verdict::{RejectCode, Stage, Verdict};
 use engine::stages::{
-    AuthenticityFacts, Waiver, World, authenticate, check_lineage, check_resources, check_serial,
-    check_upstream,
+    AuthenticityFacts, Replanning, Waiver, World, authenticate, check_lineage, check_resources,
+    check_serial, check_upstream,
 };
 use engine::transaction::Spill;
 use engine::transaction::{Begun, Committed, Progress, Transaction, TransactionRequest, members};
@@ -243,6 +243,7 @@ async fn apply_with(
         )
         .with_estimator(estimator.clone())
     };
+    let mut replanning = None;
     let mut executing = match begun {
         Begun::Decided(resumed) => {
             let executing = resumed.go_on(members(&saved), spill).await?;
@@ -267,6 +268,7 @@ async fn apply_with(
                 }
             };
             verdicts.extend(checked.verdicts);
+            replanning = checked.replanning;
             let passes = !verdicts.iter().any(Verdict::is_reject);
             let Some(reading) = checked.reading.filter(|_| passes) else {
                 match may_pass_later(&verdicts) {
@@ -281,7 +283,10 @@ async fn apply_with(
     };
     options.waivers.extend(executing.volatile_inputs().await);
     let inputs = if reread { ProviderInputs::Fresh } else { ProviderInputs::Planned };
-    let context = workplace.context().with_provider_inputs(inputs);
+    let mut context = workplace.context().with_provider_inputs(inputs);
+    if reread {
+        context = context.with_validation(&saved, replanning.take().as_ref());
+    }
     let (mut applied, found) =
         context.execute(&source.configuration, plan.clone(), &executing, options, &schedule).await;
     executing.record_durations(schedule.observed());
@@ -439,6 +444,7 @@ struct Check<'a> {
 struct Checked {
     /// What the records say; `None` where the write set could not be claimed.
     reading: Option<EstateReading>,
+    replanning: Option<Replanning>,
     verdicts: Vec<Verdict>,
     diagnostics: Diagnostics,
 }
@@ -450,7 +456,7 @@ impl Check<'_> {
         let mut diagnostics = Diagnostics::new();
         let verdicts = transaction.claim(members(saved), Some(&self.settler)).await?;
         if !verdicts.is_empty() {
-            return Ok(Checked { reading: None, verdicts, diagnostics });
+            return Ok(Checked { reading: None, replanning: None, verdicts, diagnostics });
         }
         let (reading, records) = transaction.verify(saved, Some(&self.settler)).await?;
         // Where the records reject, the world is not asked.
@@ -465,12 +471,13 @@ impl Check<'_> {
         verdicts.extend(records);
         verdicts.extend(check_resources(saved, read, waivers));
         verdicts.extend(check_upstream(saved, read, waivers));
+        let (replanning, errors) = world.unzip();
         if verdicts.iter().any(Verdict::is_reject) {
-            diagnostics.extend(world.map(|(_, found)| found).unwrap_or_default());
-        } else if let Some((replanning, _)) = &world {
+            diagnostics.extend(errors.unwrap_or_default());
+        } else if let Some(replanning) = &replanning {
             transaction.store_volatile_inputs(replanning.volatile_provider_inputs()).await?;
         }
-        Ok(Checked { reading: Some(reading), verdicts, diagnostics })
+        Ok(Checked { reading: Some(reading), replanning, verdicts, diagnostics })
     }
 }
 

@@ -247,7 +247,10 @@ impl Target {
         if self.record_made(change, object).await.is_err() {
             return false;
         }
-        self.walk.context.working.set_instance(&self.address, plan.planned.clone());
+        self.walk
+            .context
+            .working
+            .set_instance(&self.address, self.for_dependents(change, &plan.planned));
         self.postconditions(plan.planned).await
     }
 
@@ -258,7 +261,7 @@ impl Target {
         value: Value,
     ) -> bool {
         self.count(change);
-        self.walk.context.working.set_instance(&self.address, value.clone());
+        self.walk.context.working.set_instance(&self.address, self.for_dependents(change, &value));
         self.postconditions(value).await
     }
 

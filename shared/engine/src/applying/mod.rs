@@ -20,6 +20,7 @@ mod pausing;
 mod placement;
 mod planned_calls;
 mod provisioning;
+mod rebase;
 mod relocation;
 mod remaining;
 mod request_token;
@@ -34,6 +35,7 @@ mod telling;
 pub(crate) use adoption::complete_adopted;
 pub(crate) use graph::rehearse;
 pub use placement::{TimeBudget, long_calls};
+pub(crate) use rebase::ValidatedUpdates;
 pub(crate) use settling::Settling;
 pub use takeover::ProviderSettler;
 pub(crate) use takeover::{Takeover, asked, settle, settled_without_asking};
@@ -172,6 +174,7 @@ pub(crate) struct Invocation {
     pub(crate) impure: Option<Arc<StoredImpureValues>>,
     /// Whether the invocation before it finished nothing.
     pub(crate) is_stalled: bool,
+    pub(crate) validated: Arc<ValidatedUpdates>,
 }
 
 /// One apply.
@@ -200,6 +203,7 @@ pub(crate) struct ApplyWalk {
     pub(crate) waivers: Vec<Waiver>,
     /// `None` if providers are configured with planned values.
     fresh_inputs: Option<Arc<FreshInputs>>,
+    validated: Arc<ValidatedUpdates>,
     schedule: Arc<CallSchedule>,
     /// `None` without a deadline.
     pausing: Option<Pausing>,
@@ -329,7 +333,7 @@ pub(crate) async fn apply(
     plan: Arc<Plan>,
     recorder: Arc<dyn Recorder>,
     options: ApplyOptions,
-    Invocation { schedule, impure, is_stalled }: Invocation,
+    Invocation { schedule, impure, is_stalled, validated }: Invocation,
     pass: Pass,
     inputs: ProviderInputs,
 ) -> (Option<Applied>, Diagnostics) {
@@ -416,6 +420,7 @@ pub(crate) async fn apply(
         members,
         waivers: options.waivers,
         fresh_inputs,
+        validated,
         schedule,
         pausing,
         lost,

@@ -3,6 +3,7 @@
 
 use super::ApplyWalk;
 use super::drift::Intent;
+use super::rebase::Rebase;
 use crate::durations::PlannedCall;
 use crate::environment::hooks::HookObject;
 use crate::evaluation::{CheckedObject, RepetitionData, Site, check_rules, evaluating};
@@ -22,7 +23,7 @@ use language::module::{ModuleNode, ResourceBlock};
 use language::source::Span;
 use language::syntax::ast::Body;
 use providers::{Provider, ProviderDiagnostic, TypedSchema};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use values::address::ResourceInstance;
 use values::schema::{Attribute, AttributeType, Block};
 use values::{Path, Value};
@@ -38,6 +39,8 @@ pub(super) struct Target {
     pub(super) schema: TypedSchema,
     node: Arc<ModuleNode>,
     pub(super) data: RepetitionData,
+    /// The object as a resumed apply read it before changing it.
+    reading: OnceLock<Object>,
 }
 
 /// Something went wrong, which was reported.
@@ -94,6 +97,7 @@ impl Target {
             provider,
             schema: schema.clone(),
             data: expansion.data(&address.key),
+            reading: OnceLock::new(),
         })
     }
 
@@ -182,29 +186,63 @@ impl Target {
         change: &ResourceInstanceChange,
         config: &Value,
     ) -> Option<FinalPlan> {
-        let block = self.block()?;
-        let schema = &self.schema;
-        let known = match change.action {
+        let schema = &self.schema.block;
+        let seen = match change.action {
             Action::Update => Some(self.refreshed()?),
             _ => None,
         };
+        // Values that were unknown while planning have not been validated yet. The plan has reported the warnings.
+        let (ty, unmarked) = (&self.address.resource.ty, config.unmark_deep());
+        let valid = accepted(self.provider.validate_resource_config(ty, &unmarked, true).await);
+        valid.map_err(|failure| self.report_failure(failure)).ok()?;
+        let ignore = &self.block()?.lifecycle.ignore_changes;
+        let ignored = seen.map(|it| ignored_paths(ignore, schema, &it.value)).unwrap_or_default();
+        let fresh = seen.and(self.reading.get().or(self.walk.validated.reading(&self.address)));
+        let mut rebase = fresh.and_then(|it| Rebase::new(schema, change, config, &ignored, it));
+        while let Some(tried) = rebase {
+            let plan = self.plan_from(Some(&tried.prior()), config, &ignored).await?;
+            match inconsistencies(schema, &tried.expected(&plan.planned), &plan).first() {
+                None => return Some(plan),
+                Some(_) if tried.can_narrow() => rebase = tried.narrowed(&plan.planned),
+                Some(problem) => {
+                    self.fail_on_ignored_value(problem);
+                    return None;
+                }
+            }
+        }
+        let plan = self.plan_from(seen, config, &ignored).await?;
+        let problems = inconsistencies(schema, &change.after, &plan);
+        for problem in &problems {
+            let detail = format!(
+                "When expanding the plan for {} to include new values learned so far during apply, provider {:?} {problem}.\n\nThis is a bug in the provider, which should be reported in the provider's own issue tracker.",
+                self.address,
+                self.provider_name()
+            );
+            self.fail("Provider produced inconsistent final plan", detail);
+        }
+        problems.is_empty().then_some(plan)
+    }
+
+    /// Has the provider plan the change of an object, or a create if there is none. Returns `None` after an error.
+    async fn plan_from(
+        &self,
+        known: Option<&Object>,
+        config: &Value,
+        ignored: &[Path],
+    ) -> Option<FinalPlan> {
+        let schema = &self.schema;
         let (prior, private) = match known {
             Some(object) => (object.value.clone(), object.private.clone()),
             None => (schema.null(), Arc::default()),
         };
         let identity = known.and_then(|object| object.identity_value(schema));
-        // What was not known while planning has not been validated yet. Warnings were told then.
-        let (ty, unmarked) = (&self.address.resource.ty, config.unmark_deep());
-        let valid = accepted(self.provider.validate_resource_config(ty, &unmarked, true).await);
-        valid.map_err(|failure| self.report_failure(failure)).ok()?;
-        let ignored = ignored_paths(&block.lifecycle.ignore_changes, &schema.block, &prior);
         let request = PlanRequest {
             provider: &*self.provider,
             schema,
-            ty,
+            ty: &self.address.resource.ty,
             prior: &prior,
             config,
-            ignored: &ignored,
+            ignored,
             private,
             identity: identity.clone(),
         };
@@ -226,9 +264,6 @@ impl Target {
         let response = answer.response;
         let mut requires_replace = response.requires_replace;
         requires_replace.retain(|path| !prior.is_null() && changes_at(path, &prior, &planned));
-        if !self.is_consistent(change, &planned, &requires_replace) {
-            return None;
-        }
         let identity = response.planned_identity.filter(|planned| !planned.is_null()).or(identity);
         Some(FinalPlan {
             config: answer.effective,
@@ -240,31 +275,14 @@ impl Target {
         })
     }
 
-    /// Whether the final plan is the one that was approved, with more of it known; else it is reported. As in Terraform,
-    /// the legacy SDK is not exempt from this.
-    fn is_consistent(
-        &self,
-        change: &ResourceInstanceChange,
-        planned: &Value,
-        requires_replace: &[Path],
-    ) -> bool {
-        let violations = assert_object_compatible(&self.schema.block, &change.after, planned);
-        let mut problems: Vec<String> = violations
-            .iter()
-            .map(|violation| format!("produced an invalid new value for {violation}"))
-            .collect();
-        problems.extend(requires_replace.first().map(|path| {
-            format!("changed the planned action from an update to a replacement, because of {path}")
-        }));
-        for problem in &problems {
-            let detail = format!(
-                "When expanding the plan for {} to include new values learned so far during apply, provider {:?} {problem}.\n\nThis is a bug in the provider, which should be reported in the provider's own issue tracker.",
-                self.address,
-                self.provider_name()
-            );
-            self.fail("Provider produced inconsistent final plan", detail);
-        }
-        problems.is_empty()
+    /// Fails an update that can be made as planned only by reverting a value under `ignore_changes`.
+    fn fail_on_ignored_value(&self, problem: &str) {
+        let detail = format!(
+            "A value of {} under ignore_changes has changed since the plan was made. Given the new value, provider {:?} {problem}.\n\nThe planned update could write the old value back, so this resource and its dependents were skipped. Plan and apply again.",
+            self.address,
+            self.provider_name()
+        );
+        self.fail("Remote object changed since the plan", detail);
     }
 
     /// The current object as the plan saw it.
@@ -296,20 +314,18 @@ impl Target {
         Ok(now)
     }
 
-    /// Whether the world is still as the plan saw it; what is not was reported.
+    /// Reads the object again, and returns whether the change may still be made. Reports the differences if not.
     pub(super) async fn is_as_planned(
         &self,
         change: &ResourceInstanceChange,
         config: &Value,
     ) -> bool {
         let Some(planned) = self.refreshed() else { return true };
-        let recorded = match self.recorded().await {
-            Ok(Some(recorded)) => recorded,
-            // Another part of the change has deleted it, having looked at it before.
-            Ok(None) => return true,
-            Err(Reported) => return false,
-        };
-        let actual = match self.read_world(&recorded).await {
+        if self.walk.records.get(&self.address).current.is_none() {
+            // Another part of the change has checked and deleted it.
+            return true;
+        }
+        let actual = match self.read_world(planned).await {
             Ok(actual) => actual,
             Err(failure) => {
                 self.report_failure(failure);
@@ -320,8 +336,20 @@ impl Target {
             Action::Update => Intent::Update(config),
             _ => Intent::Delete(None),
         };
-        !self.walk.has_drifted(&self.address, intent, &self.schema, planned, actual.as_ref())
+        let actual = actual.map(|actual| self.reading.get_or_init(|| actual));
+        !self.walk.has_drifted(&self.address, intent, &self.schema, planned, actual)
     }
+}
+
+/// How a final plan contradicts the approved values. As in Terraform, the legacy SDK is not exempt from this check.
+fn inconsistencies(schema: &Block, approved: &Value, plan: &FinalPlan) -> Vec<String> {
+    let violations = assert_object_compatible(schema, approved, &plan.planned).into_iter();
+    let values =
+        violations.map(|violation| format!("produced an invalid new value for {violation}"));
+    let replacement = plan.requires_replace.first().map(|path| {
+        format!("changed the planned action from an update to a replacement, because of {path}")
+    });
+    values.chain(replacement).collect()
 }
 
 fn has_write_only(block: &Block) -> bool {

@@ -1,15 +1,25 @@
 //! Runs one invocation of a decided transaction.
 
 use super::Context;
-use crate::applying::{Applied, ApplyOptions, Invocation, Pass};
+use crate::applying::{Applied, ApplyOptions, Invocation, Pass, ValidatedUpdates};
 use crate::durations::CallSchedule;
 use crate::plan::Plan;
+use crate::saved_plan::SavedPlan;
+use crate::stages::Replanning;
 use crate::transaction::Executing;
 use language::diagnostics::Diagnostics;
 use language::module::Configuration;
 use std::sync::Arc;
 
 impl Context {
+    /// The same, but [`Context::execute`] starts the plan's updates from the objects as validation read them. `replanning`
+    /// is `None` in a resumed apply, which reads each object before it changes it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_validation(self, saved: &SavedPlan, replanning: Option<&Replanning>) -> Context {
+        Context { validated: Arc::new(ValidatedUpdates::new(saved, replanning)), ..self }
+    }
+
     /// Like [`Context::apply`], but a provider call starts only if `schedule` has time for it. If a provider dies during a create
     /// whose object can be looked up, the provider is started again to find it.
     pub async fn execute(
@@ -22,7 +32,8 @@ impl Context {
     ) -> (Applied, Diagnostics) {
         let impure = Some(Arc::new(executing.impure_values().await));
         let is_stalled = executing.attempts_without_progress().await > 0;
-        let invocation = Invocation { schedule: schedule.clone(), impure, is_stalled };
+        let validated = self.validated.clone();
+        let invocation = Invocation { schedule: schedule.clone(), impure, is_stalled, validated };
         let run = |options, pass| {
             let (recorder, invocation) = (executing.recorder(), invocation.clone());
             self.apply_pass(configuration, plan.clone(), recorder, options, invocation, pass)

@@ -5,7 +5,7 @@ mod importing;
 mod observing;
 mod replanning;
 
-use crate::applying::{self, Applied, ApplyOptions, Invocation, Pass, Takeover};
+use crate::applying::{self, Applied, ApplyOptions, Invocation, Pass, Takeover, ValidatedUpdates};
 use crate::doubles::Doubles;
 use crate::durations::has_remote_effects;
 use crate::environment::Environment;
@@ -51,6 +51,7 @@ pub struct Context {
     stop: Stop,
     doubles: Arc<Doubles>,
     provider_inputs: ProviderInputs,
+    validated: Arc<ValidatedUpdates>,
     busy: Mutex<()>,
 }
 
@@ -62,6 +63,7 @@ impl Context {
             stop,
             doubles: Arc::default(),
             provider_inputs: ProviderInputs::default(),
+            validated: Arc::default(),
             busy: Mutex::new(()),
         }
     }

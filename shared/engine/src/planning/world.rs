@@ -9,13 +9,14 @@ use crate::graph::vertex::Vertex;
 use crate::graph::{Walked, walk};
 use crate::hashing::HashMap;
 use crate::moving::Moves;
-use crate::object::Object;
 use crate::object::codec::resource_schema;
+use crate::object::{DeposedKey, Object, ObjectStatus, StoredObject};
 use crate::plan::deferral::Deferral;
 use crate::plan::{Plan, PlanMode, RefreshedInstance, Seen};
 use crate::provider::meta::running_at;
 use futures::stream::{self, StreamExt};
 use language::diagnostics::Diagnostics;
+use providers::{Provider, TypedSchema};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use values::address::{
@@ -213,7 +214,7 @@ impl Reading {
     }
 }
 
-/// Reads the objects of a managed instance as planning did; `None` after an error.
+/// Reads the objects of a managed instance again; `None` after an error.
 pub(super) async fn read_managed(
     walk: &PlanWalk,
     plan: &Plan,
@@ -230,25 +231,58 @@ pub(super) async fn read_managed(
         current: None,
         deposed: BTreeMap::new(),
     };
+    let reader = ObjectReader { walk, provider: &*provider, schema, address };
     if plan.is_taken_over(address) {
-        // No record has the object in this form: what planning found is read again.
-        if let Some(object) = &planned.current {
-            let object = object.clone();
-            let found = read_object(walk, &*provider, schema, address, None, object).await?;
-            instance.current = found.now;
-        }
+        // No record has an imported or converted object in this form.
+        instance.current = reader.read(None, planned.current.as_ref(), None).await?;
         return Some(instance);
     }
     let recorded = plan.prior.instances.get(address)?;
-    if let Some(stored) = &recorded.current {
-        let found = refresh(walk, &*provider, schema, address, None, stored).await?;
-        instance.current = found.now;
-    }
+    instance.current =
+        reader.read(None, planned.current.as_ref(), recorded.current.as_ref()).await?;
     for (key, stored) in &recorded.deposed {
-        let found = refresh(walk, &*provider, schema, address, Some(key), stored).await?;
-        if let Some(object) = found.now {
+        if let Some(object) = reader.read(Some(key), planned.deposed.get(key), Some(stored)).await?
+        {
             instance.deposed.insert(key.clone(), object);
         }
     }
     Some(instance)
+}
+
+/// Reads the objects of one managed instance.
+struct ObjectReader<'a> {
+    walk: &'a PlanWalk,
+    provider: &'a dyn Provider,
+    schema: &'a TypedSchema,
+    address: &'a ResourceInstance,
+}
+
+impl ObjectReader<'_> {
+    /// `None` after an error; `Some(None)` if there is no object.
+    ///
+    /// The provider is given the object that the plan read, not the recorded one. It keeps the given form of a value that
+    /// means the same, such as a policy whose principals come back in another order.
+    async fn read(
+        &self,
+        key: Option<&DeposedKey>,
+        seen: Option<&Object>,
+        stored: Option<&StoredObject>,
+    ) -> Option<Option<Object>> {
+        let ObjectReader { walk, provider, schema, address } = *self;
+        let Some(seen) = seen else {
+            // The plan found no object, but the recorded one may be there again.
+            let Some(stored) = stored else { return Some(None) };
+            return Some(refresh(walk, provider, schema, address, key, stored).await?.now);
+        };
+        if seen.status == ObjectStatus::Incomplete {
+            return Some(Some(seen.clone()));
+        }
+        let mut now = read_object(walk, provider, schema, address, key, seen.clone()).await?.now;
+        if let Some((now, stored)) = now.as_mut().zip(stored)
+            && !stored.sensitive_paths.is_empty()
+        {
+            now.value = stored.marked(&now.value, &schema.block);
+        }
+        Some(now)
+    }
 }

@@ -12,6 +12,7 @@ use super::effects::Effects;
 use super::upstream::is_upstream;
 use super::{Waiver, unexplained};
 use crate::evaluation::EvalContext;
+use crate::object::Object;
 use crate::plan::RefreshedInstance;
 use crate::planning::replanning::{Basis, Pass, Readings, Replanned};
 use crate::provider::inputs::FreshInputs;
@@ -44,6 +45,11 @@ impl Replanning {
     /// be given these in addition to its waivers, so that it keeps their planned values.
     pub fn volatile_provider_inputs(&self) -> &[Waiver] {
         &self.volatile_inputs
+    }
+
+    /// The current object of an instance, as it was read.
+    pub(crate) fn reading(&self, address: &ResourceInstance) -> Option<&Object> {
+        self.readings.get(address)?.current.as_ref()
     }
 
     /// Hides the values that were read of the selected instances.

@@ -6,6 +6,7 @@ mod plan_request;
 mod plan_valid;
 mod proposed;
 mod storable;
+mod unset;
 
 pub(crate) use compatible::assert_object_compatible;
 pub(crate) use ignore_changes::{all_configurable, ignore_changes};
@@ -14,6 +15,7 @@ pub(crate) use plan_valid::assert_plan_valid;
 pub(crate) use proposed::planned_unknown;
 use proposed::proposed_new;
 pub(crate) use storable::{assert_write_only_null, with_empty_blocks, without_write_only};
+pub(crate) use unset::{Untouched, changed_unset_paths, is_empty};
 
 use std::collections::BTreeSet;
 use values::{Path, Value};

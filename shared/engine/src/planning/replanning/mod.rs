@@ -6,6 +6,7 @@
 
 mod graph;
 mod resource;
+mod unset;
 
 use super::read_set::{Readers, readers};
 use super::{Forgotten, Outcome, PlanOptions, PlanWalk, Rehearsed};

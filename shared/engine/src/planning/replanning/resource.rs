@@ -1,5 +1,6 @@
 //! One resource in a pass: its expansion, the instances that are read, and the changes that are planned again.
 
+use super::unset::with_saved_unset_values;
 use super::{Basis, Walk, Work};
 use crate::evaluation::declared::Declared;
 use crate::evaluation::{Expansion, Reader, RepetitionData, evaluating};
@@ -156,7 +157,7 @@ impl Walk {
                 }
                 (_, Some((declared, data))) => {
                     let planned = data::plan(&self.plan, declared, address, &data).await;
-                    self.keep_change(address, changes.first(), planned)
+                    self.keep_change(address, changes.first(), planned, |change| change)
                 }
             }
         })
@@ -194,9 +195,17 @@ impl Walk {
                     recorded: object.clone(),
                     now: Some(object.clone()),
                 });
+                let Some(config) = data::configure(&self.plan, declared, address, data).await
+                else {
+                    ok = false;
+                    continue;
+                };
+                let given = Some(config.clone());
                 let planned =
-                    managed::plan_from(&self.plan, declared, address, data, current, None).await;
-                ok &= self.keep_change(address, Some(change), planned);
+                    managed::plan_from(&self.plan, declared, address, data, current, given).await;
+                ok &= self.keep_change(address, Some(change), planned, |fresh| {
+                    with_saved_unset_values(&declared.schema.block, &config, change, fresh)
+                });
             }
         }
         ok
@@ -208,11 +217,12 @@ impl Walk {
         address: &ResourceInstance,
         saved: Option<&ResourceInstanceChange>,
         succeeded: bool,
+        adjust: impl FnOnce(ResourceInstanceChange) -> ResourceInstanceChange,
     ) -> bool {
         if let Some(change) = self.plan.outcome.planned(address).filter(|_| succeeded) {
             // Moves follow from the configuration and the records, which are the plan's.
             let previous_address = saved.and_then(|saved| saved.previous_address.clone());
-            let change = ResourceInstanceChange { previous_address, ..(*change).clone() };
+            let change = adjust(ResourceInstanceChange { previous_address, ..(*change).clone() });
             write(&self.found).changes.push(change);
         }
         succeeded

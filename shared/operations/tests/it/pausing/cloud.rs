@@ -21,12 +21,28 @@ pub(super) struct World {
     /// By id: the arguments of each `cloud_thing`, with its password and the content of its file.
     pub(super) things: BTreeMap<String, BTreeMap<String, String>>,
     pub(super) disk: BTreeMap<String, String>,
+    /// By id: the `children` that the last create or update sent.
+    pub(super) sent_children: BTreeMap<String, String>,
+    /// The `members` of every thing, as letters. Each read returns them in another order.
+    pub(super) members: String,
     pub(super) calls: usize,
     /// How many seconds the next call takes. Later ones take one.
     pub(super) next_call: i64,
     /// Runs during the next call.
     pub(super) meanwhile: Option<Box<dyn FnOnce() + Send>>,
     passwords: usize,
+}
+
+impl World {
+    /// Like a provider that normalises a policy, this keeps the order that the object has.
+    fn with_members(&mut self, object: &Value) -> Value {
+        if self.members.is_empty() || text(object, "members").is_some() {
+            return object.clone();
+        }
+        let first = self.members.remove(0);
+        self.members.push(first);
+        with(object, "members", Value::string(&self.members))
+    }
 }
 
 #[derive(Clone)]
@@ -58,6 +74,7 @@ fn schema() -> ProviderSchema {
     thing.push(("password", Attribute { write_only: true, ..text().optional() }));
     // Like the rules of a security group, this is filled by other resources.
     thing.push(("children", text().optional().computed()));
+    thing.push(("members", text().optional().computed()));
     let file = optional(&["name", "kind"]);
     ProviderSchema {
         provider: flat(vec![("token", text().optional())]),
@@ -104,10 +121,13 @@ impl Provider for Running {
     }
 
     async fn read_resource(&self, request: ReadResourceRequest) -> Answer<ReadResourceResponse> {
-        let (world, id) = (self.0.world.lock().unwrap(), text(&request.current, "id").unwrap());
+        let (mut world, id) = (self.0.world.lock().unwrap(), text(&request.current, "id").unwrap());
         let children = world.things.values().filter(|it| it.get("parent") == Some(&id)).count();
         let state = match world.things.contains_key(&id) || world.disk.contains_key(&id) {
-            true => with(&request.current, "children", Value::string(children.to_string())),
+            true => {
+                let current = world.with_members(&request.current);
+                with(&current, "children", Value::string(children.to_string()))
+            }
             false => Value::null(request.current.ty()),
         };
         let private = request.private;
@@ -149,6 +169,7 @@ impl Provider for Running {
         } else {
             let id = ["name", "kind"].map(|name| text(&state, name).unwrap_or_default()).join("/");
             state = with(&state, "id", Value::string(&id));
+            world.sent_children.extend(text(&state, "children").map(|sent| (id.clone(), sent)));
             let names = request.config.as_map().unwrap().keys();
             let mut sent: BTreeMap<_, _> = names
                 .filter_map(|name| Some((name.to_string(), text(&request.config, name)?)))

@@ -2,6 +2,7 @@
 
 mod cloud;
 mod property;
+mod updates;
 
 use crate::usual_requests::{to_apply, to_plan};
 use cloud::{Cloud, World};

@@ -91,8 +91,8 @@ fn of_what_is_changed_all_is_compared_and_of_what_is_read_what_was_looked_at() {
     let found = assert_drifted(&validate(&estate, &[]), "test_thing.network", ".tags[\"team\"]");
     assert_eq!((&found["planned"], &found["actual"]), (&json!("\"a\""), &json!("\"other\"")));
     estate.drift("network", "tags", json!({"team": "a", "env": "b"}));
-    estate.drift("server", "zone", json!("zone-z"));
-    assert_drifted(&validate(&estate, &[]), "test_thing.server", ".zone");
+    estate.drift("server", "token", json!("added"));
+    assert_drifted(&validate(&estate, &[]), "test_thing.server", ".token");
 }
 
 #[test]

@@ -3,6 +3,7 @@
 mod digest;
 mod property;
 mod providers;
+mod updates;
 mod volatile;
 
 use crate::estate::{Estate, Ran, THING};

@@ -2,6 +2,8 @@
 //!
 //! Validation reads only the write set and the read set, so it cannot know of changes that a new plan would add for other
 //! resources. The resources that these plans leave alone therefore ignore their own drift.
+//!
+//! The digest covers the unset `zone` of an updated object, which validation disregards. The new plan does not see its drift.
 
 use super::{add_unmanaged, change_digest, remove, save_plan, validate};
 use crate::estate::Estate;
@@ -134,14 +136,23 @@ fn check(seed: u64) -> Vec<bool> {
     let targets = STABLE.map(|name| format!("-target=test_thing.{name}"));
     planned.succeed(&["apply", "-auto-approve", &targets[0], &targets[1]]);
     planned.succeed(&["apply", "-auto-approve"]);
-    save_plan(&planned, &["-var=generation=2"]);
+    let actions =
+        planned.succeed(&["plan", "-json", "-var=generation=2", "-out=plan.bin"]).planned();
+    let is_updated = |name: &String| {
+        let address = format!("test_thing.{}]", name.replace('-', "["));
+        actions.contains(&(address, "update".to_owned()))
+    };
     let saved = change_digest(&planned, "plan.bin");
     let trial = |_| {
         let estate = planned.copy();
         let drifts: Vec<_> = (0..=random.below(3)).map(|_| drift(random, &estate)).collect();
         let validated = validate(&estate, &[]);
-        estate.succeed(&["plan", "-var=generation=2", "-out=new.bin"]);
-        let same = change_digest(&estate, "new.bin") == saved;
+        let reference = estate.copy();
+        for name in estate.names().into_iter().filter(is_updated) {
+            reference.drift(&name, "zone", planned.thing(&name)["zone"].clone());
+        }
+        save_plan(&reference, &["-var=generation=2"]);
+        let same = change_digest(&reference, "plan.bin") == saved;
         let case = format!("seed {seed}, {drifts:?}\n{configuration}");
         assert_eq!(
             validated.status.code(),

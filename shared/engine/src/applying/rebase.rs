@@ -1,0 +1,154 @@
+//! Starts the updates of a validated plan from the objects as they are now.
+//!
+//! Many providers send the whole object with an update. A value under `ignore_changes`, or one that the configuration does
+//! not set, may have changed since the plan without refusing it. An update from the object that the plan read would then
+//! write the old value back.
+
+use super::target::Target;
+use crate::hashing::HashMap;
+use crate::object::Object;
+use crate::object::change::{Untouched, changed_unset_paths, ignore_changes, is_empty};
+use crate::plan::changes::{Action, ResourceInstanceChange};
+use crate::plan::reads::LookedAt;
+use crate::saved_plan::{SavedPlan, configurable_attributes};
+use crate::stages::{Replanning, changed_paths, restore_path};
+use values::address::ResourceInstance;
+use values::schema::Block;
+use values::{Path, PathStep, Value};
+
+/// The updates of a validated plan. Empty if the plan was just made.
+#[derive(Default)]
+pub(crate) struct ValidatedUpdates(HashMap<ResourceInstance, ValidatedUpdate>);
+
+struct ValidatedUpdate {
+    /// The object as validation read it; `None` if an earlier invocation validated the plan.
+    reading: Option<Object>,
+    /// The parts of the object that the plan's changes use.
+    used: LookedAt,
+}
+
+impl ValidatedUpdates {
+    pub(crate) fn new(saved: &SavedPlan, replanning: Option<&Replanning>) -> ValidatedUpdates {
+        let updates = saved.plan.changes.resources.iter().filter(|it| it.action == Action::Update);
+        let updates = updates.filter_map(|ResourceInstanceChange { address, .. }| {
+            let reading = replanning.and_then(|it| it.reading(address)).cloned();
+            let used = saved.write_set.get(address)?.looked_at.clone();
+            Some((address.clone(), ValidatedUpdate { reading, used }))
+        });
+        ValidatedUpdates(updates.collect())
+    }
+
+    pub(super) fn reading(&self, address: &ResourceInstance) -> Option<&Object> {
+        self.0.get(address)?.reading.as_ref()
+    }
+}
+
+/// The values that one update takes from a fresh read. There is always at least one.
+pub(super) struct Rebase<'a> {
+    schema: &'a Block,
+    change: &'a ResourceInstanceChange,
+    fresh: &'a Object,
+    /// The paths under `ignore_changes` that have changed. They are never given up.
+    ignored: Vec<Path>,
+    /// The unset paths that have changed, and how the saved update treats them. Computed-only attributes are included,
+    /// because a provider may derive them from the other values.
+    unset: Vec<(Path, Untouched)>,
+}
+
+impl<'a> Rebase<'a> {
+    /// `None` if no ignored or unset argument has changed.
+    pub(super) fn new(
+        schema: &'a Block,
+        change: &'a ResourceInstanceChange,
+        config: &Value,
+        ignored: &[Path],
+        fresh: &'a Object,
+    ) -> Option<Rebase<'a>> {
+        let (old, new) = (change.before.unmark_deep(), fresh.value.unmark_deep());
+        let has_changed =
+            |path: &&Path| ignore_changes(&new, &old, std::slice::from_ref(*path)) != old;
+        let ignored: Vec<Path> = ignored.iter().filter(has_changed).cloned().collect();
+        let unset = changed_unset_paths(schema, config, &old, &new).into_iter();
+        let unset = unset.filter(|path| !ignored.iter().any(|other| path.starts_with(other)));
+        let unset = unset.filter_map(|path| {
+            let untouched = Untouched::at(&path, &old, &change.after)?;
+            Some((path, untouched))
+        });
+        let unset = unset.collect();
+        Rebase { schema, change, fresh, ignored, unset }.if_needed()
+    }
+
+    /// If only computed-only attributes have changed, the plan's are used: a provider may rely on a revision or an entity
+    /// tag to detect a concurrent change.
+    fn if_needed(self) -> Option<Self> {
+        let [old, new] = [&self.change.before, &self.prior().value]
+            .map(|value| configurable_attributes(self.schema, &value.unmark_deep()));
+        (old != new).then_some(self)
+    }
+
+    /// The object that the update starts from. Other differences, such as accepted drift, keep their planned values.
+    pub(super) fn prior(&self) -> Object {
+        let fresh = &self.fresh.value;
+        let value = ignore_changes(fresh, &self.change.before, &self.ignored);
+        let value =
+            self.unset.iter().fold(value, |value, (path, _)| restore_path(&value, fresh, path));
+        Object { value, ..self.fresh.clone() }
+    }
+
+    /// The saved update's planned values, changed to those that the provider may plan from [`Rebase::prior`].
+    pub(super) fn expected(&self, planned: &Value) -> Value {
+        let mut expected = ignore_changes(planned, &self.change.after, &self.ignored);
+        for path in &self.ignored {
+            // A map that has lost its only key may be planned as null or as empty.
+            let Some((PathStep::Key(_), map)) = path.0.split_last() else { continue };
+            let map = Path(map.to_vec());
+            if [&expected, planned].iter().all(|value| map.get(value).is_some_and(is_empty)) {
+                expected = restore_path(&expected, planned, &map);
+            }
+        }
+        let kept = self.unset.iter().filter(|(_, untouched)| *untouched == Untouched::Kept);
+        kept.fold(expected, |expected, (path, _)| restore_path(&expected, &self.fresh.value, path))
+    }
+
+    /// Whether an unset value can still be given up.
+    pub(super) fn can_narrow(&self) -> bool {
+        !self.unset.is_empty()
+    }
+
+    /// The rebase to try after the provider has planned a different update from this one. It gives up the unset values that
+    /// the provider did not carry over, or else all of them. `None` if nothing is left.
+    pub(super) fn narrowed(mut self, planned: &Value) -> Option<Self> {
+        let count = self.unset.len();
+        self.unset.retain(|(path, untouched)| {
+            let now = Untouched::at(path, &self.fresh.value, planned);
+            now == Some(Untouched::Kept) || now == Some(*untouched)
+        });
+        if self.unset.len() == count {
+            self.unset.clear();
+        }
+        self.if_needed()
+    }
+}
+
+impl Target {
+    /// The result of a change as other changes see it. They were reviewed with the planned values, so they keep these
+    /// if a validated update has carried a newer argument, or accepted drift, into its result.
+    pub(super) fn for_dependents(&self, change: &ResourceInstanceChange, result: &Value) -> Value {
+        let update = self.walk.validated.0.get(&self.address);
+        let Some(update) = update.filter(|update| update.used.is_compared()) else {
+            return result.clone();
+        };
+        let [planned, actual] = [&change.after, result].map(Value::unmark_deep);
+        let arguments =
+            [&planned, &actual].map(|value| configurable_attributes(&self.schema.block, value));
+        let is_argument = |path: &Path| arguments.iter().any(|value| path.get(value).is_some());
+        let is_accepted =
+            |path: &Path| self.walk.waivers.iter().any(|it| it.accepts(&self.address, Some(path)));
+        let paths = changed_paths(None, &planned, &actual).into_iter().filter(|path| {
+            update.used.covers(path)
+                && Untouched::at(path, &change.before, &planned) == Some(Untouched::Kept)
+                && (is_argument(path) || is_accepted(path))
+        });
+        paths.fold(result.clone(), |value, path| restore_path(&value, &change.after, &path))
+    }
+}
