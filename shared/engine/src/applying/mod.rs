@@ -321,6 +321,10 @@ impl ApplyWalk {
     pub(crate) fn is_unmoved(&self, address: &ResourceInstance) -> bool {
         self.unmoved.contains(address)
     }
+    /// The changes that this invocation has finished.
+    fn summary(&self) -> Summary {
+        *self.summary.lock().unwrap_or_else(PoisonError::into_inner)
+    }
     pub(crate) fn count(&self, count: impl FnOnce(&mut Summary)) {
         count(&mut self.summary.lock().unwrap_or_else(PoisonError::into_inner));
     }
@@ -463,7 +467,7 @@ pub(crate) async fn apply(
             not updated. Plan and apply again until nothing is deferred.";
         diagnostics.push(Diagnostic::warning("Some changes were deferred", detail));
     }
-    let summary = *walk_state.summary.lock().unwrap_or_else(PoisonError::into_inner);
+    let summary = walk_state.summary();
     let checks = check_results::results(&walk_state);
     if ending != Ending::Continue {
         // Of what is gone nothing is left to be told.

@@ -7,13 +7,14 @@
 use super::target::Target;
 use crate::hashing::HashMap;
 use crate::object::Object;
-use crate::object::change::{Untouched, changed_unset_paths, ignore_changes, is_empty};
-use crate::plan::changes::{Action, ResourceInstanceChange};
+use crate::object::change::{Untouched, changed_unset_paths, changes_at, ignore_changes, is_empty};
+use crate::object::read::read_unobserved;
+use crate::plan::changes::{Action, ResourceInstanceChange, Summary};
 use crate::plan::reads::LookedAt;
 use crate::saved_plan::{SavedPlan, configurable_attributes};
 use crate::stages::{Replanning, changed_paths, restore_path};
 use values::address::ResourceInstance;
-use values::schema::Block;
+use values::schema::{Attribute, AttributeType, Block};
 use values::{Path, PathStep, Value};
 
 /// The updates of a validated plan. Empty if the plan was just made.
@@ -36,10 +37,6 @@ impl ValidatedUpdates {
             Some((address.clone(), ValidatedUpdate { reading, used }))
         });
         ValidatedUpdates(updates.collect())
-    }
-
-    pub(super) fn reading(&self, address: &ResourceInstance) -> Option<&Object> {
-        self.0.get(address)?.reading.as_ref()
     }
 }
 
@@ -131,8 +128,30 @@ impl<'a> Rebase<'a> {
 }
 
 impl Target {
+    /// The object as it is now, for an update of a validated plan. `seen` is the object that the plan read.
+    ///
+    /// Validation's reading is current until the apply has changed something. Later updates read their objects again, as in
+    /// a resumed apply. If that fails, validation's reading is used: the update may be what makes the object readable again,
+    /// for example by replacing a key that this apply has deleted.
+    pub(super) async fn fresh_object(&self, seen: &Object, ignored: &[Path]) -> Option<&Object> {
+        if let Some(reading) = self.reading.get() {
+            return Some(reading);
+        }
+        let update = self.walk.validated.0.get(&self.address)?;
+        let mut reading = None;
+        if self.walk.summary() != Summary::default()
+            && (!ignored.is_empty() || may_have_unset_values(&self.schema.block))
+        {
+            let context = &self.walk.context;
+            let read = read_unobserved(context, &*self.provider, &self.schema, &self.address, seen);
+            reading = read.await.ok().and_then(|(now, _)| now);
+        }
+        let reading = reading.or_else(|| update.reading.clone())?;
+        Some(self.reading.get_or_init(|| reading))
+    }
+
     /// The result of a change as other changes see it. They were reviewed with the planned values, so they keep these
-    /// if a validated update has carried a newer argument, or accepted drift, into its result.
+    /// if a validated update has only carried newer ones into its result.
     pub(super) fn for_dependents(&self, change: &ResourceInstanceChange, result: &Value) -> Value {
         let update = self.walk.validated.0.get(&self.address);
         let Some(update) = update.filter(|update| update.used.is_compared()) else {
@@ -144,11 +163,20 @@ impl Target {
         let is_argument = |path: &Path| arguments.iter().any(|value| path.get(value).is_some());
         let is_accepted =
             |path: &Path| self.walk.waivers.iter().any(|it| it.accepts(&self.address, Some(path)));
+        let reading = self.reading.get().map(|object| &object.value);
+        let was_read = |path: &Path| reading.is_some_and(|read| !changes_at(path, read, &actual));
         let paths = changed_paths(None, &planned, &actual).into_iter().filter(|path| {
             update.used.covers(path)
                 && Untouched::at(path, &change.before, &planned) == Some(Untouched::Kept)
-                && (is_argument(path) || is_accepted(path))
+                && (is_argument(path) || was_read(path) || is_accepted(path))
         });
         paths.fold(result.clone(), |value, path| restore_path(&value, &change.after, &path))
     }
+}
+
+fn may_have_unset_values(schema: &Block) -> bool {
+    let is_or_has = |attribute: &Attribute| {
+        attribute.optional && attribute.computed || matches!(attribute.ty, AttributeType::Nested(_))
+    };
+    !schema.blocks.is_empty() || schema.attributes.values().any(is_or_has)
 }

@@ -39,8 +39,8 @@ pub(super) struct Target {
     pub(super) schema: TypedSchema,
     node: Arc<ModuleNode>,
     pub(super) data: RepetitionData,
-    /// The object as a resumed apply read it before changing it.
-    reading: OnceLock<Object>,
+    /// The object as it was last read before its change.
+    pub(super) reading: OnceLock<Object>,
 }
 
 /// Something went wrong, which was reported.
@@ -197,7 +197,10 @@ impl Target {
         valid.map_err(|failure| self.report_failure(failure)).ok()?;
         let ignore = &self.block()?.lifecycle.ignore_changes;
         let ignored = seen.map(|it| ignored_paths(ignore, schema, &it.value)).unwrap_or_default();
-        let fresh = seen.and(self.reading.get().or(self.walk.validated.reading(&self.address)));
+        let fresh = match seen {
+            Some(seen) => self.fresh_object(seen, &ignored).await,
+            None => None,
+        };
         let mut rebase = fresh.and_then(|it| Rebase::new(schema, change, config, &ignored, it));
         while let Some(tried) = rebase {
             let plan = self.plan_from(Some(&tried.prior()), config, &ignored).await?;

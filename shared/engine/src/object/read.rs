@@ -19,16 +19,29 @@ pub(crate) async fn read_object(
     known: &Object,
 ) -> Result<(Option<Object>, Vec<ProviderDiagnostic>), CallFailure> {
     context.environment.hook(|h| h.pre_refresh(object, &known.value));
-    let request = read_request(context, schema, object.address, known);
+    let (now, warnings) = read_unobserved(context, provider, schema, object.address, known).await?;
+    let after = now.as_ref().map_or_else(|| schema.null(), |now| now.value.clone());
+    context.environment.hook(|h| h.post_refresh(object, &known.value, &after));
+    Ok((now, warnings))
+}
+
+/// Like [`read_object`], but hooks are not called.
+pub(crate) async fn read_unobserved(
+    context: &EvalContext,
+    provider: &dyn Provider,
+    schema: &TypedSchema,
+    address: &ResourceInstance,
+    known: &Object,
+) -> Result<(Option<Object>, Vec<ProviderDiagnostic>), CallFailure> {
+    let request = read_request(context, schema, address, known);
     let (answer, warnings) = accepted(provider.read_resource(request).await)?;
     not_deferred(answer.deferred)?;
-    check_storable(provider, schema, object.address, &answer.state)?;
+    check_storable(provider, schema, address, &answer.state)?;
     let state = with_empty_blocks(&schema.block, &answer.state);
     let sensitive = known.value.marked_paths();
     let sensitive = sensitive.iter().filter(|(_, marks)| marks.is_sensitive());
     let after = state.mark_paths(sensitive.map(|(path, _)| (path, Marks::SENSITIVE)));
     let after = mark_by_schema(schema, &after);
-    context.environment.hook(|h| h.post_refresh(object, &known.value, &after));
     let now = (!after.is_null()).then(|| Object {
         value: after,
         private: answer.private,

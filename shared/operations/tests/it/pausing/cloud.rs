@@ -25,6 +25,8 @@ pub(super) struct World {
     pub(super) sent_children: BTreeMap<String, String>,
     /// The `members` of every thing, as letters. Each read returns them in another order.
     pub(super) members: String,
+    /// The id of a thing to which another user adds a child during the next call.
+    pub(super) added_by_next_call: Option<String>,
     pub(super) calls: usize,
     /// How many seconds the next call takes. Later ones take one.
     pub(super) next_call: i64,
@@ -161,6 +163,9 @@ impl Provider for Running {
         world.calls += 1;
         self.0.clock.advance(std::mem::replace(&mut world.next_call, 1));
         world.meanwhile.take().into_iter().for_each(|meanwhile| meanwhile());
+        if let Some(parent) = world.added_by_next_call.take() {
+            world.things.insert("added".into(), [("parent".into(), parent)].into());
+        }
         let mut state = request.planned_state;
         if state.is_null() {
             let id = text(&request.prior_state, "id").unwrap();

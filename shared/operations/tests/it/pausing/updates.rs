@@ -3,15 +3,21 @@
 use super::{PAST_THE_FIRST_THIRD, Scene, chain, errors};
 
 #[tokio::test]
-async fn a_resumed_update_starts_from_its_own_read() {
-    let mut scene = Scene::new(10);
-    scene.apply(&chain(2, "note = \"old\"")).await;
-    let plan = scene.plan(&chain(2, "note = \"new\"")).await;
-    assert!(scene.invoke(&plan, PAST_THE_FIRST_THIRD).await.is_to_be_continued());
-    scene.world().things.insert("child".into(), [("parent".into(), "t1/".into())].into());
-    assert_eq!(errors(&scene.invoke(&plan, 1).await), "");
-    assert_eq!(scene.world().things["t1/"]["note"], "new");
-    assert_eq!(scene.world().sent_children["t1/"], "1");
+async fn an_update_keeps_what_was_added_during_the_apply() {
+    for first_call in [1, PAST_THE_FIRST_THIRD] {
+        let mut scene = Scene::new(10);
+        scene.apply(&chain(2, "note = \"old\"")).await;
+        let plan = scene.plan(&chain(2, "note = \"new\"")).await;
+        scene.world().added_by_next_call = Some("t1/".into());
+        let mut outcome = scene.invoke(&plan, first_call).await;
+        assert_eq!(outcome.is_to_be_continued(), first_call > 1);
+        if outcome.is_to_be_continued() {
+            outcome = scene.invoke(&plan, 1).await;
+        }
+        assert_eq!(errors(&outcome), "");
+        assert_eq!(scene.world().things["t1/"]["note"], "new");
+        assert_eq!(scene.world().sent_children["t1/"], "1");
+    }
 }
 
 #[tokio::test]
