@@ -6,7 +6,7 @@ mod inputs;
 mod observing;
 mod replanning;
 
-use crate::applying::{self, Applied, ApplyOptions, Invocation, Pass, Takeover};
+use crate::applying::{self, Applied, ApplyOptions, Invocation, Pass, Takeover, ValidatedUpdates};
 use crate::doubles::Doubles;
 use crate::durations::has_remote_effects;
 use crate::environment::Environment;
@@ -54,6 +54,7 @@ pub struct Context {
     doubles: Arc<Doubles>,
     provider_inputs: ProviderInputs,
     inputs: InputTracking,
+    validated: Arc<ValidatedUpdates>,
     busy: Mutex<()>,
 }
 
@@ -66,6 +67,7 @@ impl Context {
             doubles: Arc::default(),
             provider_inputs: ProviderInputs::default(),
             inputs: InputTracking::default(),
+            validated: Arc::default(),
             busy: Mutex::new(()),
         }
     }

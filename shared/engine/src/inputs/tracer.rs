@@ -185,8 +185,12 @@ impl<'a> Tracer<'a> {
             }
         };
         let (is_ephemeral, is_sensitive) = match name {
-            Named::Variable(name) => declarations.variables.get(name).map(|it| (it.ephemeral, it.sensitive))?,
-            Named::Output(name) => declarations.outputs.get(name).map(|it| (it.ephemeral, it.sensitive))?,
+            Named::Variable(name) => {
+                declarations.variables.get(name).map(|it| (it.ephemeral, it.sensitive))?
+            }
+            Named::Output(name) => {
+                declarations.outputs.get(name).map(|it| (it.ephemeral, it.sensitive))?
+            }
             Named::Local(_) => (false, false),
         };
         // If a part is ephemeral anyway, `ephemeral = true` is required, and does not make the other parts credentials.

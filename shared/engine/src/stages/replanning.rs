@@ -16,6 +16,7 @@ use super::upstream::is_upstream;
 use super::{Waiver, input_verdicts, unexplained};
 use crate::evaluation::EvalContext;
 use crate::inputs::PlanInputs;
+use crate::object::Object;
 use crate::plan::RefreshedInstance;
 use crate::planning::replanning::{Basis, Goal, Pass, Readings, Replanned};
 use crate::provider::inputs::FreshInputs;
@@ -55,6 +56,11 @@ impl Replanning {
     #[doc(hidden)]
     pub fn changed_files(&self) -> &[String] {
         &self.changed_files
+    }
+
+    /// The current object of an instance, as it was read.
+    pub(crate) fn reading(&self, address: &ResourceInstance) -> Option<&Object> {
+        self.readings.get(address)?.current.as_ref()
     }
 
     /// Hides the values that were read of the selected instances.

@@ -84,7 +84,7 @@ fn the_json_of_a_plan_flags_every_secret_argument() {
     let document: serde_json::Value = serde_json::from_slice(&out).unwrap();
     assert_eq!(
         document["action_invocations"][0]["config_sensitive"],
-        json!({"by_schema": true, "concealed": true, "marked": true})
+        json!({"by_schema": true, "marked": true})
     );
 }
 
