@@ -424,6 +424,7 @@ Resources:
               - {Fn::Sub: "${Bucket.Arn}/artifacts/*/plans/*"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/*/clean"}
               - {Fn::Sub: "${Bucket.Arn}/runs/~events/index/*"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/~events/directory"}
               - {Fn::Sub: "${Bucket.Arn}/runs/~events/marks/*"}
             Condition: {ArnEquals: {aws:PrincipalArn: {Fn::GetAtt: [PlanRole, Arn]}}}
           - Sid: PlanWrites
@@ -969,6 +970,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/*/plans/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/*/clean"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~events/index/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~events/directory"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~events/marks/*"}
               - Sid: WriteObjects
                 Effect: Allow

@@ -2,6 +2,7 @@
 
 use crate::context::OperationContext;
 use crate::contract;
+use crate::drift::unaccepted;
 use crate::error::RunError;
 use crate::plan::in_doubt;
 use crate::source;
@@ -276,6 +277,7 @@ async fn apply_with(
                 let diagnostics = checked.diagnostics;
                 return Ok(ApplyOutcome { diagnostics, ..rejected(saved, verdicts) });
             };
+            unaccepted::update(workplace, &source.configuration, &saved.plan, &reading).await?;
             transaction.execute(reading, spill).await?
         }
     };

@@ -7,6 +7,8 @@ pub mod aws;
 pub mod backends;
 mod context;
 pub mod contract;
+#[doc(hidden)]
+pub mod drift;
 mod error;
 pub mod plan;
 pub mod policy;

@@ -135,6 +135,7 @@ async fn make_plan(
     let (mut plan, mut diagnostics, skipped) =
         refresh.plan(workplace, configuration, variables, &reading, options, suspected).await;
     diagnostics.extend(noticed);
+    crate::drift::unaccepted::show(&mut plan, &reading);
     let verdicts = check_snapshot(&workplace.estate, &reading).await;
     let module = &configuration.root.module;
     let ephemeral_variables = module

@@ -8,8 +8,9 @@ use crate::plan::query::{ListRequested, Listing};
 use jiff::Timestamp;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use values::Value;
 use values::address::ResourceInstance;
+use values::schema::Block;
+use values::{Path, Value};
 
 /// Whether the engine goes on after a hook.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
@@ -60,6 +61,16 @@ pub trait Hook: Send + Sync {
     /// An object that an instance takes over was recorded.
     fn post_import(&self, address: &ResourceInstance, key: &ImportKey) -> HookAction {
         HookAction::Continue
+    }
+    /// The configuration of a managed instance was evaluated for a plan. `ignored` has the paths of `ignore_changes`.
+    #[doc(hidden)]
+    fn configured(
+        &self,
+        address: &ResourceInstance,
+        schema: &Block,
+        config: &Value,
+        ignored: &[Path],
+    ) {
     }
     /// A change is about to be planned.
     fn pre_diff(&self, object: &HookObject<'_>) -> HookAction {

@@ -20,6 +20,7 @@ mod snapshot;
 mod sweep;
 mod taking_over;
 mod transaction_config;
+mod unaccepted_drift;
 mod workspaces;
 
 #[doc(hidden)]

@@ -273,6 +273,7 @@ async fn plan_change(
     let ignored = ignored_paths(&block.lifecycle.ignore_changes, &schema.block, &prior);
     let request = Request { walk, declared, address };
     let hooks = &walk.context.environment;
+    hooks.hooks.iter().for_each(|h| h.configured(address, &schema.block, config, &ignored));
     hooks.hook(|h| h.pre_diff(&HookObject { address, deposed: None }));
     let whole = now.filter(|_| tainted.is_none());
     let private = whole.map(|object| object.private.clone()).unwrap_or_default();

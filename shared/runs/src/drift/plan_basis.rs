@@ -48,7 +48,9 @@ impl PlanBasis {
 
     /// Whether applying the plan overwrites an outside change.
     pub(super) fn reverts(&self, finding: &Finding) -> bool {
-        self.written.contains(&finding.address) && self.has_seen(finding)
+        self.written.contains(&finding.address)
+            && self.has_seen(finding)
+            && !finding.is_unconfigured()
     }
 
     fn has_seen(&self, finding: &Finding) -> bool {
@@ -56,9 +58,11 @@ impl PlanBasis {
     }
 }
 
-/// Muting or acknowledging a finding does not make a plan valid again.
+/// Muting or acknowledging a finding does not make a plan valid again. A change of an unset attribute does not usually invalidate one.
 pub(crate) fn is_outside_change_since(finding: &Finding, time: i64) -> bool {
-    matches!(finding.kind, FindingKind::Changed | FindingKind::Deleted) && finding.since >= time
+    matches!(finding.kind, FindingKind::Changed | FindingKind::Deleted)
+        && !finding.is_unconfigured()
+        && finding.since >= time
 }
 
 /// The instances that a waiting run's plan reads or writes, and that have drifted since it was made.

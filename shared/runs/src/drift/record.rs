@@ -184,7 +184,8 @@ impl FindingsRecord {
                 // The change was accepted into the records, and the configuration still has to follow.
                 Some(other)
                     if found.kind == FindingKind::Pending
-                        && other.finding.kind != FindingKind::Pending =>
+                        && other.finding.kind != FindingKind::Pending
+                        && !other.finding.is_unconfigured() =>
                 {
                     entry.finding.configuration = other.finding.configuration;
                 }

@@ -61,7 +61,7 @@ impl Reverts {
         let (mut targets, mut findings, mut room) =
             (BTreeSet::new(), BTreeSet::new(), TARGETS_ROOM);
         // A deleted object would come back empty, and someone may have deleted it on purpose.
-        for finding in new.filter(|finding| finding.kind == FindingKind::Changed) {
+        for finding in new.filter(|it| it.kind == FindingKind::Changed && !it.is_unconfigured()) {
             if self.is_exhausted(finding, &run, now) {
                 finding.automatic_revert = Some(AutomaticRevert::LimitReached { limit: LIMIT });
                 continue;

@@ -2,7 +2,7 @@
 
 use super::masks::Masks;
 use super::output::{StepOutput, counts};
-use super::{Step, StepError};
+use super::{Step, StepError, unconfigured_drift};
 use crate::deployment::Deployment;
 use crate::drift::Check;
 use crate::run::artifact;
@@ -10,6 +10,8 @@ use crate::run::reference::Answer;
 use crate::run::rendering::NOTES;
 use crate::run::state::Status;
 use engine::saved_plan::SavedPlan;
+use operations::OperationContext;
+use operations::drift::UnsetAttributes;
 use std::collections::BTreeSet;
 use views::PlanView;
 use views::findings::{self, Finding, FindingKind};
@@ -17,12 +19,18 @@ use views::findings::{self, Finding, FindingKind};
 pub(super) async fn conclude(
     step: &mut Step<'_>,
     deployment: &Deployment,
+    context: &OperationContext,
     saved: &SavedPlan,
+    unset: &UnsetAttributes,
     output: StepOutput,
 ) -> Result<Answer, StepError> {
+    let (unconfigured, warnings) =
+        unconfigured_drift::find(step, deployment, context, saved, unset).await?;
+    let output = warnings.iter().fold(output, |output, warning| output.line(warning));
     let plan = Masks::of(&saved.plan, &step.discretion).applied_to(&saved.plan);
     let mut masked = SavedPlan { plan, ..saved.clone() };
     let mut found = findings::classify(&masked);
+    findings::add_unconfigured(&mut found, unconfigured);
     for finding in &mut found {
         finding.muted = deployment.drift.mutes(&step.run.estate.0, finding);
     }

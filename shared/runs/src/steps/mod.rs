@@ -28,6 +28,7 @@ mod run_status;
 mod state_mirror;
 mod state_source;
 mod sweep;
+mod unconfigured_drift;
 mod validate;
 mod variables;
 mod workload;

@@ -23,11 +23,13 @@ use engine::stages::verdict::Outcome;
 use engine::state::existing_state::NewEstate;
 use engine::{AbsentInstances, PlanOptions};
 use operations::RunError;
+use operations::drift::UnsetAttributes;
 use operations::plan::PlanRequest;
 use operations::policy::PolicyGate;
 use operations::project::Refresh;
 use operations::refresh::{IndexAccess, RefreshSettings, SuspectedDrift};
 use operations::source;
+use std::sync::Arc;
 use views::PlanView;
 use views::verdicts::PlanVerdicts;
 
@@ -136,6 +138,10 @@ pub(super) async fn make_plan(
         RefreshScope::All => SuspectedDrift::default(),
         _ => events::suspected_drift(&step.states, &step.run.estate).await,
     };
+    let unset = Arc::new(UnsetAttributes::default());
+    if step.run.mode == Mode::Drift {
+        workplace.environment.hooks.push(unset.clone());
+    }
     let outcome = operations::plan::plan_suspecting(&workplace, request, refresh, &suspected).await;
     step.redact(&inputs);
     refuse_interrupted(&workplace)?;
@@ -219,7 +225,9 @@ pub(super) async fn make_plan(
         return Ok(Answer::Rejected { run: step.run.clone(), code });
     }
     if step.run.mode == Mode::Drift {
-        return Box::pin(drift_check::conclude(step, &deployment, &outcome.saved, told)).await;
+        let saved = &outcome.saved;
+        return Box::pin(drift_check::conclude(step, &deployment, &workplace, saved, &unset, told))
+            .await;
     }
     let has_work = applyable || options.unresolved().is_some();
     let goes_on = has_work && !settings.read_only && step.run.mode == Mode::Deploy;

@@ -33,13 +33,18 @@ pub fn classify(saved: &SavedPlan) -> Vec<Finding> {
     classifier.outputs();
     let mut findings = classifier.findings;
     fold_default_tags(&mut findings);
+    sort(&mut findings);
+    findings
+}
+
+/// Puts the most urgent first, and keeps one finding for each ID.
+pub(super) fn sort(findings: &mut Vec<Finding>) {
     findings.sort_by(|a, b| {
         (a.kind, &a.address, &a.attribute).cmp(&(b.kind, &b.address, &b.attribute))
     });
     // A deposed object has the address of the current one.
     let mut seen = BTreeSet::new();
     findings.retain(|finding| seen.insert(finding.id.clone()));
-    findings
 }
 
 /// The `id` and `fingerprint` that a drift check would give each outside change that a plan has read, if an apply reverted it. The
@@ -60,7 +65,7 @@ pub fn outside_changes(saved: &SavedPlan) -> BTreeSet<(String, String)> {
     found
 }
 
-struct Classifier<'a> {
+pub(super) struct Classifier<'a> {
     saved: &'a SavedPlan,
     view: PlanView<'a>,
     findings: Vec<Finding>,
@@ -73,7 +78,7 @@ struct Classifier<'a> {
 }
 
 impl Classifier<'_> {
-    fn new(saved: &SavedPlan) -> Classifier<'_> {
+    pub(super) fn new(saved: &SavedPlan) -> Classifier<'_> {
         Classifier {
             saved,
             view: PlanView::new(&saved.plan),
@@ -223,7 +228,7 @@ impl Classifier<'_> {
             || is_marked(&change.after)
     }
 
-    fn finding(
+    pub(super) fn finding(
         &self,
         kind: FindingKind,
         change: &ResourceInstanceChange,

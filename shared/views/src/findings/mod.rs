@@ -5,11 +5,15 @@ mod attribution;
 mod classify;
 mod configuration_edit;
 mod difference;
+mod unconfigured;
 
 pub use attribution::Attribution;
 pub use classify::{classify, outside_changes};
 pub use configuration_edit::ConfigurationEdit;
 pub use difference::{changed_paths, overlaps};
+pub(crate) use unconfigured::LABEL as UNCONFIGURED_LABEL;
+#[doc(hidden)]
+pub use unconfigured::{UnconfiguredChange, add_unconfigured, unconfigured};
 
 use crate::diff::DiffRow;
 use crate::visible::named;
@@ -25,7 +29,7 @@ use std::io::{self, Write};
 pub enum FindingKind {
     /// The object was deleted outside Plumbline, and an apply would create it again.
     Deleted,
-    /// An attribute was changed outside Plumbline, and an apply would revert it.
+    /// An attribute was changed outside Plumbline, and an apply would revert it unless the finding's action is `NoOp`.
     Changed,
     /// The configuration or one of its inputs differs from what was applied.
     Pending,
@@ -180,7 +184,7 @@ pub fn write_text(findings: &[Finding], out: &mut dyn Write) -> io::Result<()> {
         } else if finding.acknowledgement.is_some() {
             acknowledged += 1;
         } else {
-            let (kind, since) = (finding.kind.label(), moment(finding.since));
+            let (kind, since) = (finding.label(), moment(finding.since));
             let effect = match (finding.kind, finding.action) {
                 (_, Action::DeleteThenCreate | Action::CreateThenDelete) => {
                     ", an apply replaces it"
@@ -210,6 +214,10 @@ fn write_details(finding: &Finding, out: &mut dyn Write) -> io::Result<()> {
         writeln!(out, "    {}", revert.description())?;
     }
     if let Some(ConfigurationEdit { instruction, hcl, .. }) = &finding.configuration {
+        if finding.is_unconfigured() {
+            unconfigured::write_rows(&finding.rows, out)?;
+            return writeln!(out, "    {}", named(instruction));
+        }
         writeln!(out, "    To keep this change, edit the configuration. {}", named(instruction))?;
         for line in hcl.iter().flat_map(|hcl| hcl.lines()) {
             writeln!(out, "      {}", named(line))?;

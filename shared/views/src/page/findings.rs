@@ -7,6 +7,7 @@ use super::site::{Link, Site};
 use crate::drift_report::DriftReport;
 use crate::findings::{
     Acknowledgement, Attribution, AutomaticRevert, ConfigurationEdit, Finding, FindingKind,
+    UNCONFIGURED_LABEL,
 };
 use engine::plan::changes::Action;
 use maud::{Markup, html};
@@ -81,7 +82,7 @@ impl FindingList<'_> {
                 summary {
                     @match silenced_by(finding) {
                         Some(label) => { span class="pill neutral" { (label) } }
-                        None => { (kind_pill(finding.kind, finding.kind.label())) }
+                        None => { (kind_pill(finding.kind, finding.label())) }
                     }
                     span class="w" {
                         code { (finding.address) }
@@ -97,14 +98,17 @@ impl FindingList<'_> {
                     }
                 }
                 p class="note" {
-                    (explanation(finding.kind)) " First found " (time(finding.since)) "."
+                    (explanation(finding)) " First found " (time(finding.since)) "."
                     @if let Some(event) = finding.attribution.as_ref().and_then(|it| it.event.as_ref()) {
                         " CloudTrail event " code { (event) } "."
                     }
                 }
                 @if let Some(revert) = &finding.automatic_revert { p class="note" { (self.automatic_revert(revert)) } }
                 @if !finding.rows.is_empty() { (rows(&finding.rows)) }
-                @if let Some(edit) = &finding.configuration { (configuration_edit(edit)) }
+                @if let Some(edit) = &finding.configuration {
+                    @if finding.is_unconfigured() { div class="keep" { p { (with_code(&edit.instruction)) } } }
+                    @else { (configuration_edit(edit)) }
+                }
                 (self.forms(finding))
             }
         }
@@ -135,17 +139,22 @@ impl FindingList<'_> {
 pub(super) fn totals(report: &DriftReport) -> Markup {
     let findings = || report.estates.iter().flat_map(|estate| &estate.findings);
     let kinds = [
-        (FindingKind::Deleted, "An apply creates the object again."),
-        (FindingKind::Changed, "An apply reverts the change."),
-        (FindingKind::Pending, "The branch or an input is not applied yet."),
+        (FindingKind::Deleted, FindingKind::Deleted.label(), "An apply creates the object again."),
+        (FindingKind::Changed, FindingKind::Changed.label(), "An apply reverts the change."),
+        (FindingKind::Changed, UNCONFIGURED_LABEL, "No apply reverts the change."),
+        (
+            FindingKind::Pending,
+            FindingKind::Pending.label(),
+            "The branch or an input is not applied yet.",
+        ),
     ];
     html! {
         @if findings().any(Finding::needs_attention) {
             ul class="totals" aria-label="Findings that need attention" {
-                @for (kind, meaning) in kinds {
-                    @let count = findings().filter(|it| it.kind == kind && it.needs_attention()).count();
+                @for (kind, label, meaning) in kinds {
+                    @let count = findings().filter(|it| it.label() == label && it.needs_attention()).count();
                     @if count > 0 {
-                        li { (kind_pill(kind, &format!("{count} {}", kind.label()))) span class="y" { (meaning) } }
+                        li { (kind_pill(kind, &format!("{count} {label}"))) span class="y" { (meaning) } }
                     }
                 }
             }
@@ -185,8 +194,11 @@ fn loss(finding: &Finding) -> Option<&'static str> {
     }
 }
 
-fn explanation(kind: FindingKind) -> &'static str {
-    match kind {
+fn explanation(finding: &Finding) -> &'static str {
+    match finding.kind {
+        _ if finding.is_unconfigured() => {
+            "No resource that Plumbline manages accounts for this change."
+        }
         FindingKind::Deleted => "The object no longer exists, and an apply would create it again.",
         FindingKind::Changed => {
             "This is the change from the recorded value to the real one. An apply would revert it."
@@ -210,9 +222,7 @@ fn configuration_edit(ConfigurationEdit { instruction, hcl, .. }: &Configuration
         div class="keep" {
             p {
                 strong { "To keep this change, edit the configuration." } " "
-                @for (index, part) in instruction.split('`').enumerate() {
-                    @if index % 2 == 1 { code { (part) } } @else { (part) }
-                }
+                (with_code(instruction))
             }
             @if let Some(hcl) = hcl {
                 div class="cmd" {
@@ -221,6 +231,15 @@ fn configuration_edit(ConfigurationEdit { instruction, hcl, .. }: &Configuration
                 }
             }
             p class="y" { "Until then, the next apply reverts the change, even if you accept it into the records." }
+        }
+    }
+}
+
+/// Text in which backticks enclose code.
+fn with_code(text: &str) -> Markup {
+    html! {
+        @for (index, part) in text.split('`').enumerate() {
+            @if index % 2 == 1 { code { (part) } } @else { (part) }
         }
     }
 }

@@ -10,35 +10,82 @@ use engine::PlanOptions;
 use engine::environment::identifiers::RunId;
 use engine::plan::clean::RefreshScope;
 use engine::state::existing_state::NewEstate;
+use operations::drift::{Question, Suspect, UnsetAttributes, suspects};
 use operations::plan::{PlanOutcome, PlanRequest};
 use operations::refresh::{IndexAccess, RefreshSettings};
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use views::PlanView;
 use views::drift_report::{DriftLook, DriftOutcome, EstateDrift};
-use views::findings::classify;
-use views::run_report::PlanReport;
+use views::findings::{Finding, add_unconfigured, classify, unconfigured};
+use views::run_report::{ChangeReport, PlanReport};
 
-/// Prints the estate's part of the report as JSON.
+/// The result of one estate's process, before other estates have been consulted.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Checked {
+    /// The estate's name in `plumb.toml`, which the parent process sets.
+    #[serde(skip)]
+    pub(super) target: String,
+    /// The estate's name, with its workspace.
+    estate: String,
+    check: DriftLook,
+    drift: Vec<ChangeReport>,
+    findings: Vec<Finding>,
+    /// Each is a finding if its question stays open.
+    pub(super) suspects: Vec<(Finding, Question)>,
+}
+
+impl Checked {
+    pub(super) fn failed(session: &Session, estate: &str) -> Checked {
+        let code = Some("plan".to_owned());
+        let check = DriftLook { code, ..new_check(session, DriftOutcome::NotChecked) };
+        let (target, estate) = (String::new(), estate.to_owned());
+        Checked {
+            target,
+            estate,
+            check,
+            drift: Vec::new(),
+            findings: Vec::new(),
+            suspects: Vec::new(),
+        }
+    }
+
+    /// The estate's part of the report.
+    pub(super) fn conclude(self) -> EstateDrift {
+        let Checked { estate, mut check, mut drift, mut findings, suspects, .. } = self;
+        let open = suspects.into_iter().filter(|(_, question)| question.is_open());
+        add_unconfigured(&mut findings, open.map(|(finding, _)| finding).collect());
+        let urgent = findings.iter().filter(|finding| finding.needs_attention());
+        let addresses: BTreeSet<&str> = urgent.map(|finding| finding.address.as_str()).collect();
+        drift.retain(|change| addresses.contains(change.address.as_str()));
+        if !addresses.is_empty() {
+            (check.outcome, check.objects) = (DriftOutcome::Drifted, addresses.len());
+        }
+        EstateDrift { findings, ..EstateDrift::new(&estate, vec![(check, drift)]) }
+    }
+}
+
+/// Prints a [`Checked`] as JSON, for the parent process.
 pub(super) async fn run(session: &Session) -> Result<u8, Failure> {
-    let outcome = plan(session).await?;
-    let findings = classify(&outcome.saved);
-    let urgent = findings.iter().filter(|finding| finding.needs_attention());
-    let addresses: BTreeSet<&str> = urgent.map(|finding| finding.address.as_str()).collect();
-    let mut drifted = PlanReport::new(&PlanView::new(outcome.plan())).drift;
-    drifted.retain(|change| addresses.contains(change.address.as_str()));
-    let result = if addresses.is_empty() { DriftOutcome::Clean } else { DriftOutcome::Drifted };
-    let check = new_check(session, result, addresses.len());
-    let name = session.project()?.estate.name;
-    let estate =
-        EstateDrift { findings, ..EstateDrift::new(name.as_str(), vec![(check, drifted)]) };
-    session.reporter.write(|out| Ok(serde_json::to_writer(out, &estate)?));
+    let (outcome, suspects) = plan(session).await?;
+    let suspected = unconfigured(&outcome.saved, suspects.iter().map(|suspect| &suspect.change));
+    let checked = Checked {
+        target: String::new(),
+        estate: session.project()?.estate.name.as_str().to_owned(),
+        check: new_check(session, DriftOutcome::Clean),
+        drift: PlanReport::new(&PlanView::new(outcome.plan())).drift,
+        findings: classify(&outcome.saved),
+        suspects: suspected.into_iter().zip(suspects.into_iter().map(|it| it.question)).collect(),
+    };
+    session.reporter.write(|out| Ok(serde_json::to_writer(out, &checked)?));
     Ok(0)
 }
 
 /// A check that ends now.
-pub(super) fn new_check(session: &Session, outcome: DriftOutcome, objects: usize) -> DriftLook {
+fn new_check(session: &Session, outcome: DriftOutcome) -> DriftLook {
     let (run, at) = (RunId::new(&*session.random).to_string(), session.clock.seconds());
-    DriftLook { run, at, outcome, objects, code: None, link: None }
+    DriftLook { run, at, outcome, objects: 0, code: None, link: None }
 }
 
 /// The usual advice for a missing value names flags that `plumb drift` does not have.
@@ -55,8 +102,8 @@ fn without_variable_flags(mut failure: Failure) -> Failure {
     failure
 }
 
-/// A complete plan, which is neither shown nor saved.
-async fn plan(session: &Session) -> Result<PlanOutcome, Failure> {
+/// A complete plan, which is neither shown nor saved, and the changes of unset attributes that it has read.
+async fn plan(session: &Session) -> Result<(PlanOutcome, Vec<Suspect>), Failure> {
     if !session.directory.has_configuration() {
         return Err(no_configuration(
             "A drift check plans the estate, which needs its configuration.",
@@ -68,7 +115,10 @@ async fn plan(session: &Session) -> Result<PlanOutcome, Failure> {
     let (variables, found) = values.map_err(without_variable_flags)?;
     diagnostics.extend(found);
     let sources = source.configuration.sources.clone();
-    let estate = session.workplace(Purpose::Preview, NewEstate::NotDeclared, PARALLELISM).await?;
+    let mut estate =
+        session.workplace(Purpose::Preview, NewEstate::NotDeclared, PARALLELISM).await?;
+    let unset = Arc::new(UnsetAttributes::default());
+    estate.context.environment.hooks.push(unset.clone());
     let request = PlanRequest {
         source,
         variables,
@@ -87,5 +137,6 @@ async fn plan(session: &Session) -> Result<PlanOutcome, Failure> {
         return Err(Failure::Diagnostics(diagnostics, sources));
     }
     session.reporter.diagnostics(&diagnostics, &sources);
-    Ok(outcome)
+    let suspects = suspects(&estate.context, outcome.plan(), &unset).await?;
+    Ok((outcome, suspects))
 }

@@ -1,30 +1,46 @@
 //! Checks the estates of a project. Each gets a process of its own, because providers run in the process's working directory.
 
-use super::ONE_ESTATE;
+use super::check::Checked;
+use super::{ONE_ESTATE, other_estates};
 use crate::commands::remote;
 use crate::failure::Failure;
 use crate::flags::UsageError;
 use crate::project;
 use crate::reporter::to_stderr;
 use crate::session::Session;
-use std::path::Path;
+use std::path::PathBuf;
 use std::process::Stdio;
 use tokio::process::Command;
-use views::drift_report::{DriftOutcome, EstateDrift};
+use views::drift_report::EstateDrift;
+
+/// An estate to run a command in.
+pub(super) struct Target {
+    pub(super) name: String,
+    directory: PathBuf,
+    /// Whether `plumb.toml` defines it.
+    is_defined: bool,
+}
 
 /// Checks the estate that `-estate` names, or else all of `plumb.toml`, or else the working directory.
 pub(super) async fn check(session: &Session) -> Result<Vec<EstateDrift>, Failure> {
     let (root, project) = project::locate(&session.directory.path, &session.environment)?;
     let selected = session.names_estate().then(|| session.deployed_estate()).transpose()?;
     if project.estates.is_empty() && session.directory.has_configuration() {
-        let name = session.project()?.estate.name;
-        return Ok(vec![check_one(session, &session.directory.path, None, name.as_str()).await]);
+        let name = session.project()?.estate.name.as_str().to_owned();
+        let target = Target { name, directory: session.directory.path.clone(), is_defined: false };
+        return Ok(vec![check_one(session, &target).await.conclude()]);
     }
+    let targets = project.estates.iter().map(|(name, estate)| Target {
+        name: name.clone(),
+        directory: root.join(&estate.directory),
+        is_defined: true,
+    });
+    let targets: Vec<_> = targets.collect();
     let mut found = Vec::new();
-    for (name, estate) in &project.estates {
+    for target in &targets {
         // The selected estate may be a workspace of this one.
-        if selected.as_ref().is_none_or(|it| it.as_str().split("..").next() == Some(name)) {
-            found.push(check_one(session, &root.join(&estate.directory), Some(name), name).await);
+        if selected.as_ref().is_none_or(|it| it.as_str().split("..").next() == Some(&target.name)) {
+            found.push(check_one(session, target).await);
         }
     }
     if found.is_empty() {
@@ -34,28 +50,34 @@ pub(super) async fn check(session: &Session) -> Result<Vec<EstateDrift>, Failure
         );
         return Err(UsageError::other("No deployment specified", detail).into());
     }
-    Ok(found)
+    other_estates::explain(session, &targets, &mut found).await;
+    Ok(found.into_iter().map(Checked::conclude).collect())
 }
 
-/// The process writes its errors to standard error, and its result to standard output.
-async fn check_one(
+async fn check_one(session: &Session, target: &Target) -> Checked {
+    let output =
+        output_of(session, target, &["drift", "-no-color", &format!("-{ONE_ESTATE}")]).await;
+    let checked = output.and_then(|output| serde_json::from_slice(&output).ok());
+    let mut checked = checked.unwrap_or_else(|| {
+        to_stderr(&format!("The estate {} could not be checked.\n", target.name));
+        Checked::failed(session, &target.name)
+    });
+    checked.target.clone_from(&target.name);
+    checked
+}
+
+/// Runs a command of this program in an estate. Returns its standard output if it succeeds. Its errors go to standard error.
+pub(super) async fn output_of(
     session: &Session,
-    directory: &Path,
-    estate: Option<&str>,
-    name: &str,
-) -> EstateDrift {
+    target: &Target,
+    arguments: &[&str],
+) -> Option<Vec<u8>> {
     let mut command = Command::new(&session.environment.program);
-    command.arg(format!("-chdir={}", directory.display()));
-    command.args(estate.map(|estate| format!("-estate={estate}")));
-    command.args(["drift", "-no-color", &format!("-{ONE_ESTATE}")]);
+    command.arg(format!("-chdir={}", target.directory.display()));
+    command.args(target.is_defined.then(|| format!("-estate={}", target.name)));
+    command.args(arguments);
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::inherit()).kill_on_drop(true);
     let output = async { command.spawn()?.wait_with_output().await }.await;
     let output = output.inspect_err(|error| to_stderr(&format!("Cannot start plumb: {error}.\n")));
-    let succeeded = output.ok().filter(|output| output.status.success());
-    succeeded.and_then(|output| serde_json::from_slice(&output.stdout).ok()).unwrap_or_else(|| {
-        to_stderr(&format!("The estate {name} could not be checked.\n"));
-        let mut check = super::check::new_check(session, DriftOutcome::NotChecked, 0);
-        check.code = Some("plan".to_owned());
-        EstateDrift::new(name, vec![(check, Vec::new())])
-    })
+    output.ok().filter(|output| output.status.success()).map(|output| output.stdout)
 }

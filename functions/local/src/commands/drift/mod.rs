@@ -2,6 +2,7 @@
 
 mod check;
 mod estates;
+mod other_estates;
 
 use super::remote;
 use crate::environment::ProcessEnvironment;

@@ -75,7 +75,9 @@ impl Forms<'_> {
             FindingKind::Pending => offered.push((&[Plan], self.plan_branch())),
             _ if self.settings.read_only => notes.push(READ_ONLY.to_owned()),
             _ => {
-                offered.push((&[Plan, Target], self.revert(finding)));
+                if !finding.is_unconfigured() {
+                    offered.push((&[Plan, Target], self.revert(finding)));
+                }
                 offered.push((&[Plan, Target, Refresh], self.accept(finding)));
             }
         }

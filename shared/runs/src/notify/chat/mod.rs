@@ -86,5 +86,5 @@ fn with_cause(finding: &Finding) -> String {
     let cause = finding.attribution.as_ref().map(|it| format!(" {}", it.description()));
     let revert = finding.automatic_revert.as_ref().map(|it| format!(". {}", it.description()));
     let (cause, revert) = (cause.unwrap_or_default(), revert.unwrap_or_default());
-    format!("{}, {}{cause}{revert}", finding.title(), finding.kind.label())
+    format!("{}, {}{cause}{revert}", finding.title(), finding.label())
 }

@@ -42,4 +42,5 @@ mod served;
 mod slices;
 mod soak;
 mod unanswered;
+mod unconfigured_drift;
 mod upgrades;

@@ -7,7 +7,7 @@ use engine::saved_plan::SavedPlan;
 use runs::run::reference::{Answer, Mode, Outcome, RunReference};
 use runs::run::state::{Author, Status};
 use serde_json::json;
-use views::findings::{Finding, FindingKind, classify};
+use views::findings::{ConfigurationEdit, Finding, FindingKind, classify};
 
 const ENABLED: &str = "auto_revert = true\n";
 /// What really exists. The branch and, in the plans, the record of `a` say `recorded`.
@@ -78,7 +78,10 @@ async fn only_new_outside_changes_of_an_estate_that_opted_in_start_a_revert() {
     let estate = Estate::applied("", REAL).await;
     let muted = format!("{ENABLED}[[drift.mute]]\naddress = 'terraform_data.a'");
     let of_kind = |kind| Finding { kind, ..changed("a") };
+    let advice = ConfigurationEdit { instruction: "Undo it.".to_owned(), hcl: None, sensitive: false };
+    let unconfigured = Finding { action: Action::NoOp, configuration: Some(advice), ..changed("a") };
     for (settings, finding) in [
+        (ENABLED, unconfigured),
         ("", changed("a")),
         ("auto_revert = true\nread_only = true", changed("a")),
         (&muted, changed("a")),

@@ -1,0 +1,52 @@
+//! Drops the suspected changes that another estate of the project has made.
+
+use super::check::Checked;
+use super::estates::{Target, output_of};
+use crate::reporter::to_stderr;
+use crate::session::Session;
+use operations::drift::Explanations;
+use values::Value;
+
+/// Reads each estate's state at most once, and only while another estate has a question.
+pub(super) async fn explain(session: &Session, project: &[Target], checks: &mut [Checked]) {
+    for estate in project {
+        let others = checks.iter_mut().filter(|check| check.target != estate.name);
+        let suspects = others.flat_map(|check| &mut check.suspects);
+        let mut questions: Vec<_> = suspects.map(|(_, it)| it).filter(|it| it.is_open()).collect();
+        if questions.is_empty() {
+            continue;
+        }
+        let Some(state) = output_of(session, estate, &["state", "pull"]).await else {
+            to_stderr(&format!(
+                "Warning: the state of estate {} could not be read. Changes that its applies made may be reported as drift.\n",
+                estate.name
+            ));
+            continue;
+        };
+        let mut explanations = Explanations::for_questions(questions.iter().map(|it| &**it));
+        // An estate without a state prints nothing.
+        if let Ok(state) = values::json::decode(&state) {
+            add_state_file(&mut explanations, &state);
+        }
+        questions.iter_mut().for_each(|question| explanations.answer_for_other_estate(question));
+    }
+}
+
+fn add_state_file(explanations: &mut Explanations, state: &Value) {
+    let list = |object: &Value, name: &str| {
+        object
+            .attribute(name)
+            .and_then(|it| it.as_slice().map(<[Value]>::to_vec))
+            .unwrap_or_default()
+    };
+    for resource in list(state, "resources") {
+        let (mode, ty) = (resource.attribute("mode"), resource.attribute("type"));
+        let is_managed = mode.is_some_and(|mode| mode.as_str() == Some("managed"));
+        let Some(ty) = ty.as_ref().and_then(Value::as_str).filter(|_| is_managed) else { continue };
+        for record in
+            list(&resource, "instances").iter().filter_map(|it| it.attribute("attributes"))
+        {
+            explanations.add(ty, &record);
+        }
+    }
+}

@@ -1,0 +1,53 @@
+//! Describes attributes that separate resources fill, such as the rules of a security group.
+
+use values::Value;
+
+/// An attribute of a parent object, and the resource types that manage its entries.
+pub(super) struct Part {
+    pub(super) parents: &'static [&'static str],
+    pub(super) attribute: &'static str,
+    pub(super) form: Form,
+    pub(super) children: &'static [Child],
+}
+
+/// How an attribute is split into entries.
+pub(super) enum Form {
+    /// Security group rules: an entry for each protocol, port range and source.
+    Rules,
+    /// An entry for each element. Its key is the first of these members that is set, or the element itself if there are none.
+    Elements(&'static [&'static str]),
+    /// One entry, which is removed together with its resource.
+    Document,
+    /// One entry, which may outlast its resource. The function recognises the value that the service gives it by default.
+    Setting(fn(parent: &Value, value: &Value) -> bool),
+}
+
+/// A resource type that manages entries of a parent.
+pub(super) struct Child {
+    pub(super) ty: &'static str,
+    /// The attribute that has the ID or ARN of the parent, or of several.
+    pub(super) parent: &'static str,
+    pub(super) manages: Manages,
+    /// An attribute and the value that it must have, if the type serves several attributes.
+    pub(super) only_if: Option<(&'static str, &'static str)>,
+}
+
+/// The entries that a child manages.
+pub(super) enum Manages {
+    /// All of them. The child's own drift shows any change.
+    All,
+    /// The security group rules that it describes.
+    Rules,
+    /// The entry whose key is the first of these attributes that is set.
+    Element(&'static [&'static str]),
+}
+
+impl Child {
+    pub(super) const fn new(ty: &'static str, parent: &'static str, manages: Manages) -> Child {
+        Child { ty, parent, manages, only_if: None }
+    }
+
+    pub(super) const fn only_if(self, attribute: &'static str, value: &'static str) -> Child {
+        Child { only_if: Some((attribute, value)), ..self }
+    }
+}

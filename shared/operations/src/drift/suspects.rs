@@ -1,0 +1,206 @@
+//! Finds the changes of unset attributes that the estate's own records do not explain.
+
+use super::aws::{is_filled_by_service, parts_of};
+use super::entries::{content, strings, with_attribute, with_elements};
+use super::explanations::{Explanations, Question, type_key, value_key};
+use super::parts::Part;
+use super::unset::UnsetAttributes;
+use crate::context::OperationContext;
+use crate::error::RunError;
+use engine::plan::Plan;
+use engine::plan::changes::{Action, ResourceInstanceChange};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use values::schema::{Block, Nesting};
+use values::{Kind, Path, Value};
+use views::findings::{UnconfiguredChange, changed_paths};
+
+/// An outside change that is a finding unless another estate explains it.
+pub struct Suspect {
+    /// The change as it would be reported.
+    pub change: UnconfiguredChange,
+    /// The parts of it that need an explanation.
+    pub question: Question,
+}
+
+/// The suspects of a normal plan that has refreshed, and that `unset` has observed.
+///
+/// # Errors
+/// If the estate's record cannot be read.
+pub async fn suspects(
+    context: &OperationContext,
+    plan: &Plan,
+    unset: &UnsetAttributes,
+) -> Result<Vec<Suspect>, RunError> {
+    let has_parts = plan.refreshed.keys().any(|it| parts_of(&it.resource.ty).next().is_some());
+    let header = if has_parts { context.estate.read_header().await? } else { None };
+    let unaccepted = header.map(|header| header.unaccepted_drift()).unwrap_or_default();
+    let drift: BTreeMap<_, _> = plan.drift.iter().map(|it| (&it.address, &it.before)).collect();
+    let mut found = Vec::new();
+    for change in &plan.changes.resources {
+        // A replacement or a delete ends any change, and an import has no earlier value.
+        if !matches!(change.action, Action::NoOp | Action::Update)
+            || plan.imports.contains_key(&change.address)
+        {
+            continue;
+        }
+        let resource = &change.address.resource;
+        let recorded = drift.get(&change.address).copied();
+        let schema = plan.schemas.get(&change.provider.provider, resource.mode, &resource.ty);
+        let may_differ = recorded.is_some() || parts_of(&resource.ty).next().is_some();
+        let Some(schema) = schema.filter(|_| may_differ) else { continue };
+        let instance = Instance::new(change, recorded.unwrap_or(&change.before), &schema.block);
+        for attribute in unset.of(&change.address).iter().filter(|it| is_kept(change, it)) {
+            match parts_of(&resource.ty).find(|part| part.attribute == &**attribute) {
+                Some(part) => found.extend(instance.new_entries(part, &unaccepted)),
+                None => found.extend(instance.new_value(attribute)),
+            }
+        }
+    }
+    if !found.is_empty() {
+        let mut own = Explanations::for_questions(found.iter().map(|it| &it.question));
+        add_plan(&mut own, plan);
+        found.iter_mut().for_each(|suspect| own.answer(&mut suspect.question));
+        found.retain(|suspect| suspect.question.is_open());
+    }
+    Ok(found)
+}
+
+/// Adds the records and the real values. A rule that was edited outside is a finding of its own resource, and not of its group too.
+pub(super) fn add_plan(explanations: &mut Explanations, plan: &Plan) {
+    explanations.add_state(&plan.prior);
+    let imported =
+        plan.changes.resources.iter().filter(|it| plan.imports.contains_key(&it.address));
+    let real = plan.drift.iter().map(|it| (it, &it.after));
+    for (change, value) in real.chain(imported.map(|it| (it, &it.before))) {
+        explanations.add(&change.address.resource.ty, &value.unmark_deep());
+    }
+}
+
+/// Whether a planned change leaves an attribute as it is, or lets the provider read it again.
+pub(super) fn is_kept(change: &ResourceInstanceChange, attribute: &str) -> bool {
+    let [before, after] = [&change.before, &change.after].map(|it| it.attribute(attribute));
+    change.action == Action::NoOp
+        || before.zip(after).is_some_and(|(before, after)| {
+            changed_paths(&before.unmark_deep(), &after.unmark_deep()).is_empty()
+        })
+}
+
+struct Instance<'a> {
+    change: &'a ResourceInstanceChange,
+    schema: &'a Block,
+    marked_record: &'a Value,
+    recorded: Value,
+    real: Value,
+}
+
+impl<'a> Instance<'a> {
+    fn new(change: &'a ResourceInstanceChange, record: &'a Value, schema: &'a Block) -> Self {
+        let (recorded, real) = (record.unmark_deep(), change.before.unmark_deep());
+        Instance { change, schema, marked_record: record, recorded, real }
+    }
+
+    /// The entries that the record lacks, or has only because an apply copied them. A removed entry is not reported here: if a
+    /// resource managed it, that resource is reported as deleted.
+    fn new_entries(&self, part: &Part, unaccepted: &BTreeSet<String>) -> Vec<Suspect> {
+        let recorded = part.entries(&self.recorded).into_iter().map(|entry| entry.digest);
+        let accepted: BTreeSet<_> = recorded.filter(|it| !unaccepted.contains(it)).collect();
+        let (Some(old), Some(new)) = self.values(part.attribute) else { return Vec::new() };
+        let entries = part.entries(&self.real).into_iter();
+        let suspects = entries.filter(|entry| !accepted.contains(&entry.digest)).map(|entry| {
+            let open = vec![part.explaining_keys(&entry)];
+            let is_entry = entry.shown.is_some();
+            let values = match entry.shown {
+                Some(element) => {
+                    (with_elements(&new, Vec::new()), with_elements(&new, vec![element]))
+                }
+                None if content(&old) == content(&new) => (Value::null(new.ty()), new.clone()),
+                None => (old.clone(), new.clone()),
+            };
+            self.suspect(part.attribute, values, is_entry, open)
+        });
+        suspects.collect()
+    }
+
+    /// The change of an attribute that no known resource type fills.
+    fn new_value(&self, attribute: &Arc<str>) -> Option<Suspect> {
+        let ty = &*self.change.address.resource.ty;
+        let (Some(old), Some(new)) = self.values(attribute) else { return None };
+        if old == new || is_filled_by_service(ty, attribute) || self.is_first_value(attribute, &old)
+        {
+            return None;
+        }
+        // By convention, `TYPE_ATTRIBUTE` manages that attribute of `TYPE`.
+        let suffix = if attribute.ends_with("policies") { "policy" } else { attribute };
+        let manager = type_key(&format!("{ty}_{suffix}"));
+        let computed = self.schema.attribute_paths(&self.real, &|it| !it.optional && !it.required);
+        let mut open = Vec::new();
+        for path in changed_paths(&old, &new) {
+            let whole =
+                Path(Path::attribute(attribute.clone()).0.into_iter().chain(path.0).collect());
+            if computed.iter().any(|it| whole.starts_with(it)) {
+                continue;
+            }
+            for values in additions(whole.get(&self.recorded), whole.get(&self.real)) {
+                let keys = values.iter().map(|value| value_key(value));
+                open.push(keys.chain([manager.clone()]).collect());
+            }
+        }
+        (!open.is_empty()).then(|| self.suspect(attribute, (old, new), false, open))
+    }
+
+    /// Whether the service, or a newer provider, has filled in an attribute or a single block that the record has no value for.
+    fn is_first_value(&self, attribute: &str, old: &Value) -> bool {
+        let is_list =
+            self.schema.blocks.get(attribute).is_some_and(|it| it.nesting == Nesting::List);
+        old.is_null() || is_list && old.as_slice().is_some_and(<[Value]>::is_empty)
+    }
+
+    fn values(&self, attribute: &str) -> (Option<Value>, Option<Value>) {
+        (self.recorded.attribute(attribute), self.real.attribute(attribute))
+    }
+
+    fn suspect(
+        &self,
+        attribute: &str,
+        (old, new): (Value, Value),
+        is_entry: bool,
+        open: Vec<Vec<String>>,
+    ) -> Suspect {
+        let marks = self.marked_record.attribute(attribute).map(|it| it.deep_marks());
+        let object = |value: Value| {
+            with_attribute(
+                &self.change.before,
+                attribute,
+                &value.with_marks(marks.unwrap_or_default()),
+            )
+        };
+        let difference = ResourceInstanceChange {
+            action: Action::Update,
+            before: object(old),
+            after: object(new),
+            ..self.change.clone()
+        };
+        Suspect {
+            change: UnconfiguredChange { difference, attribute: attribute.to_owned(), is_entry },
+            question: Question::new(&self.change.address.resource.ty, &self.real, open),
+        }
+    }
+}
+
+/// The new strings in each thing that was added or changed. Removals and first values do not count: deleting an attachment
+/// causes the former, and leaves no record that could explain it.
+fn additions(old: Option<Value>, new: Option<Value>) -> Vec<BTreeSet<String>> {
+    let Some(new) = new.filter(|it| it.as_bool().is_some() || !content(it).is_empty()) else {
+        return Vec::new();
+    };
+    let Some(old) = old else { return vec![strings(&new)] };
+    match new.kind() {
+        _ if old.is_null() => Vec::new(),
+        Kind::Set(_, elements) | Kind::List(_, elements) => {
+            let known: BTreeSet<_> = old.as_slice().into_iter().flatten().map(content).collect();
+            elements.iter().filter(|it| !known.contains(&content(it))).map(strings).collect()
+        }
+        _ => vec![strings(&new)],
+    }
+}

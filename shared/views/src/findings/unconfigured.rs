@@ -1,0 +1,111 @@
+//! Findings about attributes that the configuration does not set. They need attention, although no apply would revert them.
+//!
+//! [`FindingKind`] and [`Finding`] cannot grow, and earlier versions must still read stored findings and count these as drift. Such
+//! a finding therefore has the kind `changed` and the action `no-op`, which no other finding of a check combines.
+
+use super::classify::{Classifier, sort};
+use super::{ConfigurationEdit, Finding, FindingKind, short_digest};
+use crate::diff::{DiffRow, Mark, RowValue};
+use crate::visible::named;
+use engine::plan::changes::{Action, ResourceInstanceChange};
+use engine::saved_plan::SavedPlan;
+use std::collections::BTreeSet;
+use std::io::{self, Write};
+use values::Path;
+use values::quote::shell_quoted;
+
+pub(crate) const LABEL: &str = "changed outside, not in the configuration";
+
+/// An outside change of an attribute that the configuration does not set.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct UnconfiguredChange {
+    /// The object without and with the change.
+    pub difference: ResourceInstanceChange,
+    /// The top-level attribute or block.
+    pub attribute: String,
+    /// Whether the change is one of several entries that the attribute can have, each of which is a finding.
+    pub is_entry: bool,
+}
+
+impl Finding {
+    /// Whether this is an outside change that no apply would revert, because the configuration does not set the attribute.
+    #[doc(hidden)]
+    pub fn is_unconfigured(&self) -> bool {
+        self.kind == FindingKind::Changed
+            && self.action == Action::NoOp
+            && self.configuration.is_some()
+    }
+
+    /// The name of its kind, for people.
+    #[doc(hidden)]
+    pub fn label(&self) -> &'static str {
+        if self.is_unconfigured() { LABEL } else { self.kind.label() }
+    }
+}
+
+/// A finding for each change, in the same order.
+#[doc(hidden)]
+pub fn unconfigured<'a>(
+    saved: &SavedPlan,
+    changes: impl IntoIterator<Item = &'a UnconfiguredChange>,
+) -> Vec<Finding> {
+    let classifier = Classifier::new(saved);
+    let finding = |UnconfiguredChange { difference, attribute, is_entry }: &UnconfiguredChange| {
+        let path = Path::attribute(attribute.as_str());
+        let mut finding = classifier.finding(FindingKind::Changed, difference, Action::NoOp, &path);
+        if *is_entry {
+            finding.id = short_digest(&[finding.id.as_bytes(), finding.fingerprint.as_bytes()]);
+        }
+        let instruction = format!(
+            "No apply would revert this change, because the configuration does not set `{attribute}`. Undo it where it was \
+             made, add it to the configuration, or accept it by applying with `-refresh-only -target={}`.",
+            shell_quoted(&difference.address)
+        );
+        let edit = ConfigurationEdit { instruction, hcl: None, sensitive: false };
+        Finding { configuration: Some(edit), ..finding }
+    };
+    changes.into_iter().map(finding).collect()
+}
+
+/// Adds such findings to those of [`classify`](super::classify), in place of the `unmanaged` ones of the same attributes.
+#[doc(hidden)]
+pub fn add_unconfigured(findings: &mut Vec<Finding>, unconfigured: Vec<Finding>) {
+    let place = |finding: &Finding| {
+        let attribute = finding.attribute.as_deref().and_then(|it| it.split('.').next());
+        (finding.address.clone(), attribute.map(str::to_owned))
+    };
+    let places: BTreeSet<_> = unconfigured.iter().map(place).collect();
+    findings.retain(|it| it.kind != FindingKind::Unmanaged || !places.contains(&place(it)));
+    findings.extend(unconfigured);
+    sort(findings);
+}
+
+/// Writes the changed values, which no plan shows and which distinguish the findings of one attribute.
+pub(super) fn write_rows(rows: &[DiffRow], out: &mut dyn Write) -> io::Result<()> {
+    for row in rows {
+        let value = match &row.value {
+            RowValue::Hidden(..) => continue,
+            RowValue::Change(before, after) => format!("{before} -> {after}"),
+            RowValue::Note(text) => format!("# {text}"),
+            RowValue::Text(text)
+            | RowValue::Open(text)
+            | RowValue::Close(text)
+            | RowValue::Line(text) => text.clone(),
+        };
+        let mark = match row.mark {
+            _ if matches!(row.value, RowValue::Close(_)) => ' ',
+            Mark::Same => ' ',
+            Mark::Add => '+',
+            Mark::Remove => '-',
+            Mark::Change => '~',
+        };
+        let line = match (row.name.as_str(), row.block) {
+            ("", _) => value,
+            (name, true) => format!("{name} {value}"),
+            (name, false) => format!("{name} = {value}"),
+        };
+        writeln!(out, "    {}{mark} {}", "  ".repeat(row.depth), named(&line))?;
+    }
+    Ok(())
+}

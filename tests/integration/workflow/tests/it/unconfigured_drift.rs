@@ -1,0 +1,94 @@
+//! `plumb drift` reports outside changes of attributes that the configuration does not set. `zone` is optional and computed.
+
+use crate::estate::Estate;
+use serde_json::{Value, json};
+
+const SERVER: &str = r#"
+variable "zone" {
+  type    = string
+  default = null
+}
+
+resource "test_thing" "server" {
+  name = "server"
+  zone = var.zone
+}
+"#;
+
+fn applied(configuration: &str) -> Estate {
+    let estate = Estate::new(configuration);
+    estate.succeed(&["apply", "-auto-approve"]);
+    estate
+}
+
+/// The findings that need attention, which also decide the exit code.
+#[track_caller]
+fn findings(estate: &Estate, options: &[&str]) -> Vec<Value> {
+    let ran = estate.run(&[options, &["drift", "-json", "-detailed-exitcode"]].concat());
+    let estates = ran.json()["estates"].as_array().unwrap().clone();
+    let all = estates.iter().flat_map(|estate| estate["findings"].as_array().unwrap());
+    let found: Vec<_> = all.filter(|it| it["kind"] != "unmanaged").cloned().collect();
+    assert_eq!(ran.status.code(), Some(if found.is_empty() { 0 } else { 2 }), "{}", ran.said());
+    found
+}
+
+/// A resource that refers to the server and has the value, as an attachment would.
+fn attachment(id: &Value, zone: &str) -> String {
+    format!("resource \"terraform_data\" \"attachment\" {{\n  input = [{id}, \"{zone}\"]\n}}\n")
+}
+
+#[test]
+fn a_change_is_reported_once_until_it_is_accepted() {
+    let estate = applied(SERVER);
+    assert_eq!(findings(&estate, &[]), [] as [Value; 0]);
+    estate.drift("server", "zone", json!("zone-z"));
+    let [found] = findings(&estate, &[]).try_into().unwrap();
+    // Earlier versions read this kind, and count it as drift.
+    assert_eq!((&found["kind"], &found["attribute"]), (&json!("changed"), &json!("zone")));
+    let text = estate.succeed(&["drift"]).stdout;
+    for part in ["not in the configuration", "-> \"zone-z\"", "No apply would revert this change"] {
+        assert!(text.contains(part), "{text}");
+    }
+    assert!(!text.contains("not managed"), "{text}");
+    estate.succeed(&["apply", "-auto-approve", "-refresh-only", "-target=test_thing.server"]);
+    assert_eq!(findings(&estate, &[]), [] as [Value; 0]);
+}
+
+#[test]
+fn ignored_configured_computed_and_first_values_are_quiet() {
+    let ignoring = SERVER.replace("var.zone", "null\n  lifecycle { ignore_changes = [zone] }");
+    let estate = applied(&ignoring);
+    estate.drift("server", "zone", json!("zone-z"));
+    estate.drift("server", "revision", json!(99));
+    assert_eq!(findings(&estate, &[]), [] as [Value; 0]);
+    estate.configure(&SERVER.replace("var.zone", "\"zone-z\""));
+    assert_eq!(findings(&estate, &[]), [] as [Value; 0]);
+
+    estate.configure(SERVER);
+    estate.drift("server", "zone", json!(null));
+    estate.succeed(&["apply", "-auto-approve", "-refresh-only"]);
+    estate.drift("server", "zone", json!("zone-late"));
+    assert_eq!(findings(&estate, &[]), [] as [Value; 0]);
+}
+
+#[test]
+fn a_record_of_any_estate_explains_only_its_own_value() {
+    let estate = applied(SERVER);
+    let id = estate.thing("server")["id"].clone();
+    estate.configure(&format!("{SERVER}{}", attachment(&id, "zone-own")));
+    estate.succeed(&["apply", "-auto-approve"]);
+    estate.drift("server", "zone", json!("zone-own"));
+    assert_eq!(findings(&estate, &[]), [] as [Value; 0]);
+
+    let estate = Estate::new(SERVER);
+    let project = "[store.dir]\npath = \".plumb\"\n[estates.app]\ndirectory = \".\"\n\
+        [estates.other]\ndirectory = \"other\"\n";
+    estate.write("plumb.toml", project);
+    estate.succeed(&["apply", "-auto-approve"]);
+    estate.write("other/main.tf", &attachment(&estate.thing("server")["id"], "zone-other"));
+    estate.succeed(&["-chdir=other", "apply", "-auto-approve"]);
+    estate.drift("server", "zone", json!("zone-other"));
+    assert_eq!(findings(&estate, &["-estate=app"]), [] as [Value; 0]);
+    estate.drift("server", "zone", json!("zone-z"));
+    assert_eq!(findings(&estate, &["-estate=app"]).len(), 1);
+}
