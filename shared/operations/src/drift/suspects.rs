@@ -134,14 +134,14 @@ impl<'a> Instance<'a> {
         let suffix = if attribute.ends_with("policies") { "policy" } else { attribute };
         let manager = type_key(&format!("{ty}_{suffix}"));
         let computed = self.schema.attribute_paths(&self.real, &|it| !it.optional && !it.required);
-        let mut open = Vec::new();
+        let (known, mut open) = (strings(&self.recorded), Vec::new());
         for path in changed_paths(&old, &new) {
             let whole =
                 Path(Path::attribute(attribute.clone()).0.into_iter().chain(path.0).collect());
             if computed.iter().any(|it| whole.starts_with(it)) {
                 continue;
             }
-            for values in additions(whole.get(&self.recorded), whole.get(&self.real)) {
+            for values in additions(whole.get(&self.recorded), whole.get(&self.real), &known) {
                 let keys = values.iter().map(|value| value_key(value));
                 open.push(keys.chain([manager.clone()]).collect());
             }
@@ -189,8 +189,13 @@ impl<'a> Instance<'a> {
 }
 
 /// The new strings in each thing that was added or changed. Removals and first values do not count: deleting an attachment
-/// causes the former, and leaves no record that could explain it.
-fn additions(old: Option<Value>, new: Option<Value>) -> Vec<BTreeSet<String>> {
+/// causes the former, and leaves no record that could explain it. Neither does a block that only repeats `recorded`
+/// strings: an instance lists its root volume in `ebs_block_device` once its last other volume is detached.
+fn additions(
+    old: Option<Value>,
+    new: Option<Value>,
+    recorded: &BTreeSet<String>,
+) -> Vec<BTreeSet<String>> {
     let Some(new) = new.filter(|it| it.as_bool().is_some() || !content(it).is_empty()) else {
         return Vec::new();
     };
@@ -199,7 +204,16 @@ fn additions(old: Option<Value>, new: Option<Value>) -> Vec<BTreeSet<String>> {
         _ if old.is_null() => Vec::new(),
         Kind::Set(_, elements) | Kind::List(_, elements) => {
             let known: BTreeSet<_> = old.as_slice().into_iter().flatten().map(content).collect();
-            elements.iter().filter(|it| !known.contains(&content(it))).map(strings).collect()
+            let old_strings = strings(&old);
+            let is_copy = |it: &Value| {
+                let strings = strings(it);
+                it.as_map().is_some()
+                    && strings.len() > 1
+                    && strings.is_subset(recorded)
+                    && !old_strings.is_superset(&strings)
+            };
+            let added = elements.iter().filter(|it| !known.contains(&content(it)) && !is_copy(it));
+            added.map(strings).collect()
         }
         _ => vec![strings(&new)],
     }

@@ -81,9 +81,14 @@ pub fn add_unconfigured(findings: &mut Vec<Finding>, unconfigured: Vec<Finding>)
     sort(findings);
 }
 
-/// Writes the changed values, which no plan shows and which distinguish the findings of one attribute.
+/// Writes the object's ID and the changed values, which no plan shows and which distinguish the findings of one attribute.
 pub(super) fn write_rows(rows: &[DiffRow], out: &mut dyn Write) -> io::Result<()> {
-    for row in rows {
+    let is_shown = |row: &&DiffRow| {
+        row.mark != Mark::Same
+            || matches!(row.value, RowValue::Note(_))
+            || row.depth == 0 && row.name == "id"
+    };
+    for row in rows.iter().filter(is_shown) {
         let value = match &row.value {
             RowValue::Hidden(..) => continue,
             RowValue::Change(before, after) => format!("{before} -> {after}"),

@@ -3,6 +3,7 @@
 use super::estate::{Estate, add_drift, changed};
 use crate::steps::success;
 use engine::plan::actions::{ActionInvocation, InvocationTrigger};
+use engine::plan::changes::Action;
 use engine::saved_plan::SavedPlan;
 use runs::run::reference::{Answer, Mode, Outcome, RunReference};
 use runs::run::state::{Author, Status};
@@ -78,8 +79,10 @@ async fn only_new_outside_changes_of_an_estate_that_opted_in_start_a_revert() {
     let estate = Estate::applied("", REAL).await;
     let muted = format!("{ENABLED}[[drift.mute]]\naddress = 'terraform_data.a'");
     let of_kind = |kind| Finding { kind, ..changed("a") };
-    let advice = ConfigurationEdit { instruction: "Undo it.".to_owned(), hcl: None, sensitive: false };
-    let unconfigured = Finding { action: Action::NoOp, configuration: Some(advice), ..changed("a") };
+    let advice =
+        ConfigurationEdit { instruction: "Undo it.".to_owned(), hcl: None, sensitive: false };
+    let unconfigured =
+        Finding { action: Action::NoOp, configuration: Some(advice), ..changed("a") };
     for (settings, finding) in [
         (ENABLED, unconfigured),
         ("", changed("a")),
