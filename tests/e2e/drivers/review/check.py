@@ -220,6 +220,17 @@ class AtGitHub(BothHosts, Scenario):
         )
         self.assertNotRegex(run["text"] + str(pull.comments), "hunter2|swordfish")
 
+    def test_a_for_each_value_behind_an_unknown_argument_is_compared(self):
+        def grants(writer, note):
+            grant = "jsonencode({ role = terraform_data.role.id, level = each.value.level })"
+            levels = f'{{ reader = {{ level = "read", note = "{note}" }}, writer = {{ level = "{writer}" }} }}'
+            return change("role", "1") | change("grant", grant, f"  for_each = {levels}\n")
+
+        pull = self.reviewed(grants("write", "reviewed"))
+        self.host.commits[pull.head].files |= grants("admin", "unused")
+        run = self.assert_waits(pull, 'terraform_data.grant["writer"] differs from what was reviewed:\n  Its configuration differs')
+        self.assertNotIn('["reader"] differs', run["text"])
+
     def test_equal_secrets_give_different_digests(self):
         pulls = [self.server.open(change("a", 'sensitive("hunter2")')) for _ in range(2)]
         digests = {re.search("digest `(.*?)`", pull.comments[0]["body"])[1] for pull in pulls}
