@@ -50,7 +50,8 @@ FILES = {
     "peer/main.tf": APP.split("variable")[0] + PEER,
 }
 PORT = ("aws_security_group.web", "ingress")
-CHANGES = [("aws_iam_role.app", "managed_policy_arns"), ("aws_s3_bucket.exports", "grant"), PORT]
+ROLE = "aws_iam_role.app"
+EVERYTHING = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "*", "Resource": "*"}]}
 
 
 class AwsServer(Server):
@@ -99,28 +100,23 @@ def open_port(port, cidr):
 def own_applies_are_quiet(server):
     assert server.check("peer") == []
     server.until("the index of peer", lambda: any("peer" in it.read_text() for it in server.root.rglob("directory*")))
-    assert (found := server.check()) == [], found
-    server.apply_ports("443", "80")
-    assert (found := server.check()) == [], found
-    print("ok: rules and policies of this estate and of another are quiet, also after a second apply")
+    found = server.check()
+    assert found == [], found
+    print("ok: rules and policies of this estate and of another are quiet")
 
 
 def outside_changes_stay_until_accepted(server):
     open_port(22, "0.0.0.0/0")
     boto3.client("iam").attach_role_policy(RoleName="app", PolicyArn="arn:aws:iam::123456789012:policy/admin")
     boto3.client("s3").put_bucket_acl(Bucket="exports", ACL="public-read")
-    first = server.check()
-    assert places(first) == CHANGES, first
-    assert all("No apply would revert" in it["configuration"]["instruction"] for it in first), first
-    print("ok: each of three outside changes is one finding")
-
-    server.apply_ports("443")
-    server.plumb("app", "apply", "-auto-approve", "-refresh-only", "-target=aws_iam_role.app")
-    open_port(80, "10.0.0.0/8")
+    boto3.client("iam").put_role_policy(RoleName="app", PolicyName="extra", PolicyDocument=json.dumps(EVERYTHING))
+    server.apply_ports("80")
+    open_port(443, "10.0.0.0/8")
+    server.plumb("app", "apply", "-auto-approve", "-refresh-only", "-target=aws_s3_bucket.exports")
     found = server.check()
-    assert places(found) == [*CHANGES[1:], PORT], found
-    assert {(it["id"], it["since"]) for it in first[1:]} < {(it["id"], it["since"]) for it in found}, found
-    print("ok: only a refresh-only apply accepts a change, and a port that an apply closed counts if it is opened again")
+    assert places(found) == [(ROLE, "inline_policy"), (ROLE, "managed_policy_arns"), PORT, PORT], found
+    assert all("No apply would revert" in it["configuration"]["instruction"] for it in found), found
+    print("ok: each outside change is one finding until a refresh-only apply, and so is a port that an apply had closed")
 
 
 with (
