@@ -1,4 +1,4 @@
-//! Planning actions: which of them the planned changes invoke, and with what.
+//! Plans action invocations: which actions the planned changes trigger, and with which arguments.
 
 use super::PlanWalk;
 use crate::evaluation::declared_action::{DeclaredAction, expand};
@@ -20,7 +20,8 @@ use values::address::{
 };
 use values::{Type, Value};
 
-/// Adds the vertices of actions: of all while validating, and of what changes or a person may invoke while planning.
+/// Adds the vertices for actions. Validation gets every action. A plan gets only those that a
+/// change can trigger or that `-invoke` names.
 pub(super) fn add_vertices(
     edges: &mut ConfigurationEdges<'_>,
     operation: Operation,
@@ -80,7 +81,7 @@ fn add_trigger(
     }
 }
 
-/// An action: its instances, what is wrong with them while validating, and those that a person invokes.
+/// Expands an action, then validates its instances or plans those that `-invoke` names.
 pub(super) async fn visit(walk: Arc<PlanWalk>, action: ConfigAction) -> Walked {
     let Some(declared) = expand(&walk.context, &action).await else { return Walked::Failed };
     let mut ok = true;
@@ -107,7 +108,7 @@ fn instances(walk: &PlanWalk, action: &ConfigAction) -> Vec<(ActionInstance, Rep
     found
 }
 
-/// Plans what a person invokes.
+/// Plans the action instances that `-invoke` names. An address without a key means all instances.
 async fn invoke(
     walk: &Arc<PlanWalk>,
     declared: &Arc<DeclaredAction>,
@@ -137,7 +138,7 @@ async fn invoke(
     ok
 }
 
-/// Plans what the changes of a resource's instances invoke.
+/// Plans the actions that the changes of a resource's instances trigger.
 pub(super) async fn triggered(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walked {
     let mut ok = true;
     for module in walk.modules(&resource.module).iter() {
@@ -278,7 +279,8 @@ async fn key_of(
     .await
 }
 
-/// What an instance is invoked with, which its provider accepts; `None` after an error.
+/// Evaluates an action instance's configuration and has the provider validate it. Returns `None`
+/// after reporting an error.
 async fn validate(
     walk: &Arc<PlanWalk>,
     declared: &Arc<DeclaredAction>,

@@ -1,4 +1,4 @@
-//! Planning one instance of a data source: read now, or while applying.
+//! Plans one instance of a data source, which is read either now or during the apply.
 
 use super::PlanWalk;
 use super::refresh::report;
@@ -67,7 +67,7 @@ pub(super) async fn configure(
     .await
 }
 
-/// Plans to read while applying.
+/// Plans a read during the apply.
 fn plan_read(
     walk: &PlanWalk,
     declared: &Declared,
@@ -96,7 +96,7 @@ fn plan_read(
     walk.outcome.change(change);
 }
 
-/// Notes what a read gave.
+/// Stores the result of a read in the plan's refreshed instances.
 fn keep_read(
     walk: &PlanWalk,
     declared: &Declared,
@@ -118,17 +118,18 @@ fn keep_read(
     );
 }
 
-/// What stands for a data source that could not be read: its arguments alone.
+/// The placeholder value of a data source that could not be read. It has only the configured
+/// arguments.
 pub(crate) fn unread(schema: &TypedSchema, config: &Value) -> Value {
     let planned = planned_unknown(&schema.block, &config.unmark_deep());
     without_unknowns(&mark_by_configuration(schema, config, &planned))
 }
 
-/// Whether something that it names or depends on is about to change: then what would be read now may
-/// not be what is there afterwards.
+/// Whether a resource that the data source references or depends on has a pending change. If so, a
+/// read during planning could be out of date after the apply.
 fn dependency_pending(walk: &PlanWalk, declared: &Declared, address: &ResourceInstance) -> bool {
     if walk.options.mode == PlanMode::Destroy {
-        // It is read for providers, while what it names is still there.
+        // A destroy plan reads it now to configure providers, while its dependencies still exist.
         return false;
     }
     let Some(depended) = walk.plan_graph.data_depends_on.get(&declared.resource) else {
@@ -192,7 +193,7 @@ async fn read_now(
     walk.context.working.set_instance(address, value.clone());
     keep_read(walk, declared, address, object, config);
     if declared.block().is_some_and(|b| b.check.is_some()) {
-        // What a check looks at is read again once everything is applied.
+        // The data source of a check block is read again at the end of the apply.
         let reason = ActionReason::ReadBecauseCheckNested;
         plan_read(walk, declared, address, value.clone(), reason);
     }
@@ -230,7 +231,8 @@ pub(crate) async fn read(
     Ok((object.value, warnings))
 }
 
-/// The same, as an object whose private data names its [sensitive upstream outputs](upstream_secrets).
+/// Like `read`, but returns an object whose private data names its [sensitive upstream
+/// outputs](upstream_secrets).
 pub(crate) async fn read_with_private(
     provider: &dyn Provider,
     schema: &TypedSchema,
@@ -251,7 +253,7 @@ pub(crate) async fn read_with_private(
         return Err(CallFailure::invalid("Provider produced null object", provider, &what));
     }
     check_storable(provider, schema, address, &answer.state)?;
-    // What a provider answers carries no marks, whatever it was made of.
+    // A provider's response has no marks, even if the arguments had some.
     let value = mark_by_configuration(schema, config, &answer.state.unmark_deep());
     let private = upstream_secrets::private_data(&address.resource, &answer.state);
     Ok((Object { private, ..Object::of(value) }, warnings))

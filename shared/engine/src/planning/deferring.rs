@@ -1,4 +1,4 @@
-//! What follows from the places where a planning walk could not go on.
+//! Removes deferred changes from a plan, together with everything that depends on them.
 
 use super::{PlanWalk, replace_triggers};
 use crate::evaluation::RepetitionData;
@@ -15,11 +15,11 @@ use std::sync::Arc;
 use values::address::{ConfigResource, ModulePath, ResourceInstance};
 use values::quote::shell_quoted;
 
-/// All that waits for what a walk has put off.
+/// Everything that the walk deferred, and everything that depends on it.
 #[derive(Default)]
 pub(super) struct Behind {
     deferred: DeferredChanges,
-    /// Root outputs.
+    /// The root outputs that depend on something deferred.
     outputs: BTreeSet<Arc<str>>,
 }
 
@@ -38,7 +38,8 @@ impl Behind {
                     pending.extend(graph.id(&vertex));
                     reasons.insert(vertex, reason);
                 }
-                // The other instances of its resource go ahead: it may be one of them that it waits for.
+                // The resource's other instances are still planned, because this one may be waiting
+                // for one of them.
                 Obstacle::Instance(address) => {
                     let resource = graph.id(&Vertex::Resource(address.config()));
                     pending.extend(resource.iter().flat_map(|id| &dependents[id.index()]));
@@ -62,7 +63,7 @@ impl Behind {
                     let reason = own.copied().unwrap_or(DeferralReason::DeferredPrerequisite);
                     behind.deferred.insert(Deferred::Resource(resource.clone()), reason);
                 }
-                // A change is not made without the actions that it invokes.
+                // If a change's actions are deferred, so is the change.
                 Vertex::Triggers(resource) => {
                     pending.extend(graph.id(&Vertex::Resource(resource.clone())))
                 }
@@ -82,7 +83,8 @@ impl Behind {
         behind
     }
 
-    /// The next plan would not know that this one was asked for a replacement, or changed what triggers one.
+    /// Refuses to defer a replacement caused by `-replace` or `replace_triggered_by`, because the
+    /// next plan would not know about it.
     fn refuse_forgotten_replacements(&self, walk: &PlanWalk) {
         for (address, recorded) in &walk.prior.instances {
             let untainted = recorded
@@ -107,7 +109,8 @@ impl Behind {
         }
     }
 
-    /// Takes all of it out of a plan. The errors, where that cannot be done.
+    /// Removes everything deferred from the plan. Returns an error for each move that would have to
+    /// be deferred.
     pub(super) fn leave_out(self, plan: &mut Plan) -> Vec<Diagnostic> {
         let Behind { mut deferred, outputs } = self;
         if deferred.is_empty() {
@@ -146,7 +149,8 @@ impl Behind {
             .outputs
             .retain(|name, change| change.action != Action::Delete && !outputs.contains(name));
         plan.drift.retain(|change| stays(&change.address));
-        // While destroying, providers may be configured with what is not deleted yet.
+        // A destroy plan keeps these values, because provider blocks may reference objects whose
+        // deletion is deferred.
         plan.refreshed.retain(|address, _| stays(address) || plan.mode == PlanMode::Destroy);
         plan.imports.retain(|address, _| stays(address));
         let unmovable = plan.moves.iter().filter(|(now, _)| !stays(now)).map(|(now, was)| {
@@ -164,8 +168,9 @@ impl Behind {
     }
 }
 
-/// What recorded objects of deferred instances depend on, directly or not: they stay as they are, so it is not deleted yet.
-/// Its replacement is made, since that is often what they wait for.
+/// The transitive dependencies of the deferred instances' recorded objects. Those objects stay as
+/// they are, so their dependencies must not be deleted yet. Replacements are still created, because
+/// they are often what the deferred instances wait for.
 fn still_used(plan: &Plan, deferred: &DeferredChanges) -> HashSet<ConfigResource> {
     let mut direct = HashMap::<ConfigResource, BTreeSet<&ConfigResource>>::default();
     let mut pending = Vec::new();

@@ -1,4 +1,4 @@
-//! Planning deletions: of instances that are not wanted any more, and of deposed objects.
+//! Plans the deletion of deposed objects and of instances that are no longer declared.
 
 use super::managed::DeposedObjects;
 use super::refresh::{self, Refreshed, note_drift, refresh};
@@ -21,7 +21,7 @@ use std::sync::Arc;
 use values::Value;
 use values::address::{ConfigResource, ProviderConfigAddress, ResourceInstance, ResourceMode};
 
-/// Plans the deletion of a recorded instance, deposed objects included; whether that worked.
+/// Plans the deletion of a recorded instance and its deposed objects. Returns whether it succeeded.
 pub(crate) async fn plan(
     walk: &PlanWalk,
     address: &ResourceInstance,
@@ -29,7 +29,7 @@ pub(crate) async fn plan(
 ) -> bool {
     let Some(mut stored) = walk.prior.instances.get(address).cloned() else { return true };
     if address.resource.mode == ResourceMode::Data {
-        // There is nothing to delete in the world: the record goes with the commit.
+        // A data source has no remote object. Its record is removed at commit.
         return true;
     }
     let origin = walk.moves.origin(address);
@@ -39,7 +39,7 @@ pub(crate) async fn plan(
         let Some(converted) = Box::pin(converted).await else { return false };
         stored = Arc::new(converted);
     } else if let Some(origin) = origin.filter(|origin| origin.resource.ty != address.resource.ty) {
-        // Nothing declares the target, so that no provider is known that could convert the object.
+        // The move's target is not declared, so no provider is known that could convert the object.
         type_change::refuse(walk, address, &address.resource.implied_provider());
         tracing::debug!(%origin, %address, "moved to a resource type that is not declared");
         return false;
@@ -87,8 +87,8 @@ pub(crate) async fn plan(
     true
 }
 
-/// A destroy plan reads few data sources: the others are shown as they are recorded, which takes their schemas. Those that
-/// are targeted are noted as gone.
+/// Adds the schemas of recorded data sources to a destroy plan, which reads few of them and shows
+/// the rest as recorded. Targeted data sources that were not read are marked as gone.
 pub(super) fn drop_data_sources(walk: &PlanWalk) {
     for (address, instance) in &walk.prior.instances {
         let (mode, ty) = (address.resource.mode, &address.resource.ty);
@@ -115,8 +115,8 @@ pub(super) fn drop_data_sources(walk: &PlanWalk) {
     }
 }
 
-/// Plans the deletion of the deposed objects of an instance. Those found in the world; `None` after
-/// an error.
+/// Plans the deletion of an instance's deposed objects. Returns those that still exist, or `None`
+/// after an error.
 pub(crate) async fn plan_deposed(
     walk: &PlanWalk,
     address: &ResourceInstance,
@@ -139,8 +139,10 @@ pub(crate) async fn plan_deposed(
     Some(found)
 }
 
-/// The provider that deletes an object. A declared resource may have been given another configuration since, but an object of a
-/// provider instance always stays with that instance. `selected` is what the resource instance uses, if it is still wanted.
+/// The provider that deletes an object. A declared resource uses its current provider
+/// configuration, which may differ from the recorded one. But an object that was created by an
+/// instance of a `for_each` provider always stays with that instance. `selected` is the provider of
+/// the resource instance, if that is still declared.
 fn provider_of(
     walk: &PlanWalk,
     address: &ResourceInstance,
@@ -156,7 +158,8 @@ fn provider_of(
     declared.unwrap_or_else(|| configuration.recorded_provider(&object.provider))
 }
 
-/// What outlives an object: as it is recorded, and before a destroy also as it is configured.
+/// The resources that must be deleted after this object: its recorded dependencies and, in a
+/// destroy plan, its configured ones too.
 fn dependencies(
     walk: &PlanWalk,
     address: &ResourceInstance,
@@ -215,7 +218,8 @@ impl Target {
         })
     }
 
-    /// The object as it is. What is only forgotten is not read: whoever forgets it may have lost the permission to.
+    /// Refreshes the object. An object that is only forgotten is not read, because the user may no
+    /// longer have permission to read it.
     async fn find(
         &self,
         walk: &PlanWalk,
@@ -241,7 +245,7 @@ impl Target {
     ) -> bool {
         let block = walk.context.configuration.resource(&address.config());
         let action = removal::action(walk, address);
-        // The record speaks for a block that is gone.
+        // If the block was deleted, the recorded `prevent_destroy` still applies.
         let prevented =
             block.map_or(object.prevent_destroy, |b| b.lifecycle.prevent_destroy == Some(true));
         // A test destroys everything that it created.
@@ -302,7 +306,7 @@ impl Target {
     }
 }
 
-/// The refusal to destroy what is protected.
+/// Reports that `prevent_destroy` forbids the deletion.
 pub(crate) fn refuse_prevented(walk: &PlanWalk, address: &ResourceInstance, place: Option<Span>) {
     let detail = match place {
         Some(_) => format!(

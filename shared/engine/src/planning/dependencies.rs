@@ -1,4 +1,4 @@
-//! What the record of an object says that it depends on.
+//! Computes the dependencies that are stored in an object's record.
 
 use super::PlanWalk;
 use crate::evaluation::Expansion;
@@ -7,8 +7,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use values::address::ConfigResource;
 
-/// The resources that one refers to, once these are planned. What lies behind them follows from their own records; one without
-/// instances has none, so that its dependencies are named too.
+/// The resources that `resource` references directly. Call this once they are planned. Indirect
+/// dependencies follow from their own records, but a resource without instances has no record, so
+/// its dependencies are listed too.
 pub(super) fn to_record(walk: &PlanWalk, resource: &ConfigResource) -> Arc<[ConfigResource]> {
     let graph = &walk.plan_graph;
     let direct = |of| graph.dependencies.get(of).into_iter().flat_map(|all| all.iter());

@@ -1,4 +1,5 @@
-//! Configuration for imported objects that nothing declares, written from what their providers say of them.
+//! Generates configuration for imported objects that have no resource block, from the attributes
+//! that their providers return.
 
 use super::generated_text::resource_block;
 use super::import::{self, target};
@@ -16,19 +17,19 @@ use values::address::{
     InstanceKey, ModuleInstance, ModulePath, ProviderConfigAddress, ResourceInstance,
 };
 
-/// Configuration that was written for an imported object.
+/// The generated configuration of an imported object.
 #[derive(Clone, Debug, PartialEq)]
 pub struct GeneratedResource {
-    /// The instance that takes the object over.
+    /// The instance that the object is imported to.
     pub address: ResourceInstance,
-    /// What its provider knows it by.
+    /// The ID or identity that the provider imports it by.
     pub key: ImportKey,
     /// A `resource` block, without a newline at its end.
     pub text: String,
 }
 
-/// Import blocks of the root module for which configuration can be written: nothing declares their resource, and they
-/// name one instance.
+/// The root module's import blocks for which configuration can be generated: those without
+/// `for_each` whose resource is not declared.
 pub(super) fn without_resource(configuration: &Configuration) -> impl Iterator<Item = &Import> {
     let imports = configuration.root.module.imports.iter();
     imports.filter(|import| {
@@ -38,7 +39,7 @@ pub(super) fn without_resource(configuration: &Configuration) -> impl Iterator<I
     })
 }
 
-/// The provider configuration that imports an object that nothing declares.
+/// The provider configuration for an import block whose resource is not declared.
 pub(super) fn provider_of(
     configuration: &Configuration,
     import: &Import,
@@ -52,9 +53,10 @@ fn implied_provider(import: &Import) -> LocalProviderConfig {
     LocalProviderConfig::default_of(import.target.resource.implied_provider())
 }
 
-/// Walks through the configuration as planning does, so that all that import blocks refer to has its value, and reads the
-/// objects that they name. Without the resources of other import blocks, nothing else is planned that could be used. What
-/// is opened is closed at the end, since providers may be configured with it.
+/// Runs a planning walk so that everything import blocks reference has a value, then reads the
+/// objects that they name. The walk's changes are discarded, because they are incomplete without
+/// the generated resources. Ephemeral resources are closed only at the end, because provider blocks
+/// may use them.
 pub(crate) async fn generate(
     context: EvalContext,
     options: PlanOptions,

@@ -12,8 +12,9 @@ use values::address::Resource;
 use values::schema::{Attribute, AttributeType, Block, NestedAttributes, NestedBlock, Nesting};
 use values::{Type, Value};
 
-/// A resource block, without a newline at its end, that says what can be configured as the object has it. What is
-/// sensitive is left to a person. `provider` is the provider configuration where it is not the one that the type implies.
+/// A resource block, without a trailing newline, with the object's configurable attributes.
+/// Sensitive values are left for the user to fill in. `provider` is set if it differs from the one
+/// that the type implies.
 pub(super) fn resource_block(
     resource: &Resource,
     provider: Option<&LocalProviderConfig>,
@@ -26,7 +27,7 @@ pub(super) fn resource_block(
     if let Some(provider) = provider {
         writer.line(&format!("provider = {provider}"));
     }
-    // Providers of the older kind call this configurable in every resource type.
+    // The legacy SDK declares `id` as optional in every resource type.
     let is_id = |name: &str, attribute: &Attribute| {
         name == "id" && attribute.optional && attribute.computed
     };
@@ -58,7 +59,7 @@ pub fn argument_text(schema: &Block, name: &str, object: &Value) -> Option<Strin
     (!text.is_empty()).then(|| laid_out(text))
 }
 
-/// An import block, without a newline at its end, that takes over what is identified so.
+/// An import block that imports by identity, without a trailing newline.
 pub(super) fn import_block(
     resource: &Resource,
     provider: Option<&LocalProviderConfig>,
@@ -127,7 +128,7 @@ impl Writer<'_> {
             return self.line(&format!("{name} = null # sensitive"));
         }
         let text = match value.as_str() {
-            // Providers of the older kind have no null.
+            // The legacy SDK returns an empty string for an unset argument.
             Some("") if attribute.optional => "null".to_owned(),
             Some(text) => json_call(text, self.style).unwrap_or_else(|| expression_text(&value)),
             None => expression_text(&value),
@@ -229,7 +230,8 @@ impl Writer<'_> {
     }
 }
 
-/// Where a text is a JSON object or array, the call that gives it: people can read that.
+/// Renders a string that holds a JSON object or array as a `jsonencode` call, which is easier to
+/// read.
 fn json_call(text: &str, style: Style) -> Option<String> {
     if !text.trim().starts_with(['{', '[']) {
         return None;

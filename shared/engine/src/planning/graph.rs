@@ -19,26 +19,28 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, RwLock};
 use values::address::{ConfigResource, ProviderConfigAddress, ResourceInstance, ResourceMode};
 
-/// What follows from the shape of the graph.
+/// Facts that planning derives from the dependency graph.
 pub(crate) struct PlanGraph {
     /// Recorded instances by resource.
     pub(crate) recorded: BTreeMap<ConfigResource, Vec<ResourceInstance>>,
-    /// What each resource refers to, not through other resources.
+    /// The resources that each resource references, without following references through other
+    /// resources.
     pub(crate) dependencies: HashMap<ConfigResource, Arc<[ConfigResource]>>,
-    /// The same as records get them, for the resources that have been planned.
+    /// A cache of the dependencies to store in records, for the resources planned so far.
     pub(super) dependencies_to_record: RwLock<HashMap<ConfigResource, Arc<[ConfigResource]>>>,
-    /// Resources whose replacement is created first: because they say so, or something that depends
-    /// on them does.
+    /// Resources that set `create_before_destroy`, or inherit it from a dependent.
     pub(crate) create_before_destroy: HashSet<ConfigResource>,
-    /// The same with dependents that are not planned, as records get it: later deletions are ordered by it.
+    /// Like `create_before_destroy`, but also inherited from dependents that targeting leaves out.
+    /// Records store this value, and it orders later deletions.
     pub(super) create_before_destroy_to_record: HashSet<ConfigResource>,
-    /// For data sources that name managed resources, or depend on them: those that must not be about to change.
+    /// For each data source, the managed resources whose pending changes postpone its read until
+    /// the apply.
     pub(crate) data_depends_on: HashMap<ConfigResource, BTreeSet<ConfigResource>>,
     /// Modules of the configuration whose instances may refer to each other.
     pub(super) self_referring_modules: SelfReferringModules,
-    /// What alone is planned.
+    /// The effect of `-target` and `-exclude`.
     pub(crate) targeting: Targeting,
-    /// Where among the import blocks those of each resource are.
+    /// For each resource, the indices of its import blocks in the root module.
     imports: HashMap<ConfigResource, Vec<usize>>,
 }
 
@@ -79,12 +81,12 @@ pub(crate) fn build(
     let mut resources = Vec::new();
     for resource in &declared {
         let id = edges.graph.add(Vertex::Resource(resource.clone()));
-        // Deleting evaluates nothing of the resource itself, but what providers are configured with
-        // may come from data sources, which are read, and ephemeral resources.
+        // A destroy plan does not evaluate managed resource blocks. It does evaluate data sources
+        // and ephemeral resources, because provider blocks may reference them.
         if !destroying || resource.resource.mode != ResourceMode::Managed {
             edges.add_resource_edges(id, resource);
         }
-        // A configuration that is not there is reported where its resources are planned.
+        // A missing provider configuration is reported when its resources are planned.
         let provider = configuration.provider_for(resource);
         if let Some(address) = provider.filter(|address| is_there(configuration, address)) {
             let provider = edges.add_provider(&address);
@@ -115,7 +117,7 @@ pub(crate) fn build(
         let id = edges.graph.add(vertex);
         let only_deletes = !is_declared || destroying;
         resources.extend(only_deletes.then_some(id));
-        // The order of deletions is the apply graph's; here only the provider must be there.
+        // The apply graph orders deletions. Planning them needs only the provider.
         let providers: BTreeSet<&ProviderConfigAddress> = instances
             .iter()
             .filter_map(|address| previous.instances.get(address))
@@ -174,7 +176,8 @@ pub(crate) fn build(
     (plan_graph, graph)
 }
 
-/// What has left a module's configuration is a change of that module, for a data source that waits for it.
+/// Makes each module wait for the resources that were removed from it, so that a data source that
+/// depends on the module sees their deletion as a pending change.
 fn add_orphans_to_modules(graph: &mut Graph<Vertex>, orphans: &[VertexId]) {
     let edges = orphans.iter().filter_map(|id| {
         let Vertex::Resource(resource) = graph.vertex(*id) else { return None };
@@ -183,14 +186,14 @@ fn add_orphans_to_modules(graph: &mut Graph<Vertex>, orphans: &[VertexId]) {
     graph.connect_where_acyclic(&edges.collect::<Vec<_>>());
 }
 
-/// What it takes to plan the deletion of these resources.
+/// Reduces the graph to the vertices needed to plan the deletion of these resources.
 fn for_deletions(graph: Graph<Vertex>, resources: Vec<VertexId>) -> Graph<Vertex> {
-    // A data source leaves nothing to delete; it is read where a provider needs it.
+    // A data source has nothing to delete. It is read only if a provider needs it.
     let deleting = resources.into_iter().filter(|id| match graph.vertex(*id) {
         Vertex::Resource(r) => r.resource.mode == ResourceMode::Managed,
         _ => false,
     });
-    // Root variables are checked in every mode, as a person who destroys expects.
+    // Root variables are validated in a destroy plan too, as users expect.
     let variables = graph.ids().filter(|id| match graph.vertex(*id) {
         Vertex::Variable(path, _) | Vertex::Validation(path, _) => path.is_root(),
         _ => false,
@@ -261,11 +264,12 @@ fn data_depends_on(
                 _ => through.extend(edges.depended(node, std::slice::from_ref(named))),
             }
         }
-        // Unlike its own `depends_on`, that of a module counts with all that lies behind what it names.
+        // Unlike the data source's own `depends_on`, an enclosing module's includes transitive
+        // dependencies.
         for (caller, named) in edges.module_depends_on(&resource.module) {
             through.extend(edges.depended(&caller, &named));
         }
-        // What it is read by may be known while what it names is not made yet.
+        // A referenced attribute, such as a name, may be known before the object exists.
         direct.extend(references_of_block(block).iter().filter_map(|reference| {
             match &reference.subject {
                 Subject::Resource(on) => Some(on.in_module(&node.path)),
@@ -274,7 +278,7 @@ fn data_depends_on(
         }));
         let lifecycle = &block.lifecycle;
         if !(lifecycle.preconditions.is_empty() && lifecycle.postconditions.is_empty()) {
-            // A change of anything behind it may make a condition hold.
+            // A change to any transitive dependency may decide whether a condition holds.
             through.push(Vertex::Resource(resource.clone()));
         }
         let reached = graph.reached(through.iter().filter_map(|vertex| graph.id(vertex)));
@@ -291,12 +295,12 @@ fn data_depends_on(
     found
 }
 
-/// Whether vertices wait for each other, so that the graph cannot be walked; reported.
+/// Reports the graph's cycles, and returns whether it has any.
 pub(crate) fn has_cycles(context: &EvalContext, graph: &Graph<Vertex>) -> bool {
     let errors = graph.cycles().into_iter().map(|cycle| match cycle.as_slice() {
         [own] => refers_to_itself(&context.configuration, graph.vertex(*own)),
         cycle => {
-            // Vertices that only join others mean nothing to a reader.
+            // Internal join vertices would mean nothing to the user.
             let steps = cycle
                 .iter()
                 .map(|id| graph.vertex(*id))

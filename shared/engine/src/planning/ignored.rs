@@ -1,4 +1,4 @@
-//! What `ignore_changes` names, in terms of a resource type's schema.
+//! Resolves `ignore_changes` against a resource type's schema.
 
 use crate::evaluation::declared::Declared;
 use crate::evaluation::{EvalContext, unsupported_in_block};
@@ -9,7 +9,7 @@ use language::syntax::ast::{IndexKey, TraversalStep};
 use values::schema::Block;
 use values::{Path, PathStep, Type, Value};
 
-/// Whether the resource type has all that its block wants ignored; what it has not is reported.
+/// Reports `ignore_changes` paths that the schema does not have. Returns whether all are valid.
 pub(super) fn check(context: &EvalContext, declared: &Declared) -> bool {
     let Some(block) = declared.block() else { return true };
     let IgnoreChanges::Paths(paths) = &block.lifecycle.ignore_changes else { return true };
@@ -34,14 +34,14 @@ pub(super) fn check(context: &EvalContext, declared: &Declared) -> bool {
     true
 }
 
-/// The attribute that is meant, where no configuration could set it.
+/// The name of the attribute if it is computed-only, so that ignoring it has no effect.
 fn redundant<'s>(steps: &'s [TraversalStep], schema: &Block) -> Option<&'s str> {
     let [TraversalStep::Attribute { name, .. }] = steps else { return None };
     let attribute = schema.attributes.get(name)?;
     (attribute.computed && !attribute.optional).then_some(&**name)
 }
 
-/// The paths whose configuration gives way to the prior object.
+/// The paths at which the prior object's value replaces the configured one.
 pub fn ignored_paths(ignore: &IgnoreChanges, schema: &Block, prior: &Value) -> Vec<Path> {
     match ignore {
         _ if prior.is_null() => Vec::new(),
@@ -54,7 +54,8 @@ pub fn ignored_paths(ignore: &IgnoreChanges, schema: &Block, prior: &Value) -> V
     }
 }
 
-/// A traversal as a path. As in Terraform, `.k` names an attribute alone: in a map it leads nowhere.
+/// Converts a traversal to a path. As in Terraform, `.k` selects only an attribute, and matches
+/// nothing in a map.
 fn typed_path(steps: &[TraversalStep], ty: &Type) -> Option<Path> {
     let mut path = Vec::new();
     let mut ty = ty.clone();

@@ -1,4 +1,4 @@
-//! `import` blocks: which objects are taken over by which instances, and reading them.
+//! Evaluates `import` blocks and reads the objects that they name.
 
 use super::import_key;
 use super::import_targets;
@@ -26,11 +26,11 @@ use values::address::{
 };
 use values::{Kind, Value};
 
-/// By the instance that takes an object, what the object is found by.
+/// The ID or identity to import, by target instance.
 pub(crate) type ImportedObjects = BTreeMap<ResourceInstance, ImportKey>;
 
-/// The objects that a resource's instances take over, without those that are managed already.
-/// `None` after an error.
+/// The objects to import into a resource's instances, except those that are already managed. `None`
+/// after an error.
 pub(super) async fn targets(
     walk: &Arc<PlanWalk>,
     resource: &ConfigResource,
@@ -41,7 +41,7 @@ pub(super) async fn targets(
     });
     let asked: ImportedObjects =
         asked.map(|(a, id)| (a.clone(), ImportKey::Id(id.clone()))).collect();
-    // Blocks are for plans that change something; what a person asks for is only found and read in others, too.
+    // Import blocks apply only in normal mode. Imports that a command requests apply in every mode.
     if walk.options.mode != PlanMode::Normal {
         return Some(asked);
     }
@@ -85,7 +85,8 @@ pub(super) async fn targets(
     .await
 }
 
-/// Whether the import blocks of a resource are right, as far as that is known without planning; else it is reported.
+/// Validates a resource's import blocks as far as possible without planning. Returns `false` after
+/// reporting an error.
 pub(super) async fn validate(walk: &Arc<PlanWalk>, resource: &ConfigResource) -> bool {
     if walk.plan_graph.imports(&walk.context.configuration, resource).next().is_none() {
         return true;
@@ -100,7 +101,7 @@ pub(super) async fn validate(walk: &Arc<PlanWalk>, resource: &ConfigResource) ->
 
 fn validate_block(walk: &PlanWalk, import: &Import) -> Option<()> {
     let (context, root) = (&walk.context, ModuleInstance::root());
-    // Reported before the walk.
+    // This error was already reported before the walk.
     if import_targets::objection(&context.configuration, import).is_some() {
         return None;
     }
@@ -116,8 +117,8 @@ fn validate_block(walk: &PlanWalk, import: &Import) -> Option<()> {
     })
 }
 
-/// Checks the keys of the address, and the references of the identifier, for one element. Plans do so too: validation
-/// sees no element of a `for_each` that it does not know.
+/// Checks the address's keys and the ID's references for one `for_each` element. Planning does this
+/// too, because validation skips a `for_each` that is unknown.
 fn check_element(walk: &PlanWalk, import: &Import, data: &RepetitionData) -> Option<()> {
     walk.context.evaluate(&ModuleInstance::root(), data, None, |evaluation| {
         import_targets::validate_keys(evaluation, &walk.context.configuration, import);
@@ -128,7 +129,7 @@ fn check_element(walk: &PlanWalk, import: &Import, data: &RepetitionData) -> Opt
     })
 }
 
-/// The repetitions of an import block, and what they were made of.
+/// Expands an import block's `for_each`. Also returns the values that the expression read.
 fn repetitions(walk: &PlanWalk, import: &Import) -> Option<(Vec<RepetitionData>, PartReads)> {
     let Some(for_each) = &import.for_each else {
         return Some((vec![RepetitionData::default()], PartReads::default()));
@@ -140,7 +141,7 @@ fn repetitions(walk: &PlanWalk, import: &Import) -> Option<(Vec<RepetitionData>,
     Some((repetitions?, reads.merged()))
 }
 
-/// The instance that takes an object over, and what the object is found by.
+/// Evaluates the target instance and the ID or identity.
 pub(super) fn target(
     evaluation: &mut Evaluation<'_>,
     import: &Import,
@@ -241,7 +242,7 @@ fn assemble(steps: Vec<Step>) -> Option<ResourceInstance> {
     steps.next().is_none().then_some(ResourceInstance { module, resource, key })
 }
 
-/// Blocks whose resource the root module does not declare.
+/// Errors for import blocks whose resource the root module does not declare.
 pub(super) fn without_configuration(
     configuration: &Configuration,
     targets: &[Target],
@@ -270,7 +271,7 @@ pub(super) fn without_configuration(
         .collect()
 }
 
-/// Reports targets that the resource does not expand to.
+/// Reports import targets that are not instances of the resource.
 pub(super) fn report_undeclared(walk: &PlanWalk, addresses: &[ResourceInstance]) {
     walk.context.report(addresses.iter().map(|address| {
         Diagnostic::error(
@@ -306,7 +307,7 @@ pub(super) async fn requested_configuration(
     .await
 }
 
-/// Has the provider find an object, and reads it. `None` after an error.
+/// Imports an object through its provider, then refreshes it. `None` after an error.
 pub(super) async fn read(
     walk: &PlanWalk,
     declared: &Declared,
@@ -379,6 +380,6 @@ pub(super) async fn read(
             ),
         );
     };
-    // Nothing was recorded before: whatever the read added is no drift.
+    // There is no earlier record, so attributes that the refresh added are not drift.
     Some(Refreshed { recorded: now.clone(), now: Some(now) })
 }

@@ -1,4 +1,4 @@
-//! By what an `import` block names its object: an identifier or an identity.
+//! Evaluates the `id` or `identity` of an `import` block.
 
 use crate::plan::ImportKey;
 use language::diagnostics::{Cause, Diagnostic};
@@ -8,7 +8,7 @@ use providers::TypedSchema;
 use values::convert::convert;
 use values::{Type, Value};
 
-/// Why a value names no object.
+/// The reason why a value is not a valid ID or identity.
 type Unsuitable = (&'static str, Option<Cause>);
 
 /// `None` after an error, which is among the evaluation's diagnostics.
@@ -34,7 +34,7 @@ pub(super) fn evaluate(evaluation: &mut Evaluation<'_>, by: &ImportBy) -> Option
     None
 }
 
-/// The same while validating, where what is not known yet may still do.
+/// Like `evaluate`, but accepts values that are not known yet.
 pub(super) fn validate(evaluation: &mut Evaluation<'_>, by: &ImportBy) {
     if value_of(evaluation, by).is_wholly_known() && evaluation.diagnostics.is_empty() {
         evaluate(evaluation, by);
@@ -43,7 +43,7 @@ pub(super) fn validate(evaluation: &mut Evaluation<'_>, by: &ImportBy) {
 
 fn value_of(evaluation: &mut Evaluation<'_>, by: &ImportBy) -> Value {
     match by {
-        // Numbers and bools have a text, which is what providers get.
+        // Numbers and bools are converted to strings, as providers expect.
         ImportBy::Id(id) => evaluation.expression_as(id, &Type::String),
         ImportBy::Identity(identity) => evaluation.expression(identity),
     }
@@ -91,14 +91,14 @@ fn identity(value: Value) -> Result<ImportKey, Unsuitable> {
     })
 }
 
-/// An identity in the type that its provider takes, or what is wrong with it.
+/// Converts an identity to the type of the provider's identity schema, or explains why it cannot.
 pub(super) fn conforming(given: &Value, schema: &TypedSchema) -> Result<Value, String> {
     let Some(schema) = schema.identity() else {
         return Err(
             "This resource type does not support import by identity. Use \"id\" instead.".into()
         );
     };
-    // A misspelt attribute that is passed over might find another object.
+    // Ignoring a misspelt attribute could import the wrong object.
     let mut names = given.as_map().into_iter().flat_map(|given| given.keys());
     if let Some(name) = names.find(|name| !schema.attributes.contains_key(*name)) {
         let known: Vec<&str> = schema.attributes.keys().map(|name| &**name).collect();

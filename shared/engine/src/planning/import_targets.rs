@@ -1,4 +1,4 @@
-//! What is wrong with the addresses that import blocks name, before anything is planned.
+//! Validates the `to` addresses of import blocks before planning.
 
 use super::import_key::INVALID_ID;
 use crate::graph::vertex::computed_keys;
@@ -11,23 +11,23 @@ use values::Kind;
 
 const MISSING: &str = "Configuration for import target does not exist";
 
-/// With which key an address ends, as far as that is written.
+/// The kind of key at the end of an address.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum LastKey {
     None,
     Number,
     Text,
-    /// It has to be evaluated.
+    /// An expression that must be evaluated.
     Computed,
 }
 
-/// Addresses that nothing can be imported to, whatever their keys come to.
+/// Errors for import addresses that are invalid whatever their keys evaluate to.
 pub(crate) fn impossible(configuration: &Configuration) -> Diagnostics {
     let imports = configuration.root.module.imports.iter();
     imports.filter_map(|import| objection(configuration, import)).collect()
 }
 
-/// The same for one block.
+/// Like `impossible`, for one block.
 pub(super) fn objection(configuration: &Configuration, import: &Import) -> Option<Diagnostic> {
     let is_computed = !computed_keys(&import.to).is_empty();
     let (key, is_repeated) = (last_key(&import.to), import.for_each.is_some());
@@ -113,7 +113,7 @@ fn unsuitable_target(
 ) -> Option<Diagnostic> {
     let target = &import.target;
     let block = configuration.resource(target);
-    // What the root module lacks may be generated.
+    // A resource that is missing from the root module may still be generated.
     if block.is_none() && !target.module.is_root() {
         let detail = match configuration.get(&target.module) {
             None => format!(

@@ -1,4 +1,4 @@
-//! Querying: what the `list` blocks of the root module find in the world. What they refer to is planned, and nothing else.
+//! Runs the `list` blocks of the root module. Only the values that they reference are planned.
 
 use super::generated_text::{import_block, resource_block};
 use super::{PlanOptions, PlanWalk, Rehearsed, Target, walked};
@@ -25,11 +25,11 @@ use values::address::{
 };
 use values::{Kind, Type, Value};
 
-/// How many objects are wanted where a block does not say it.
+/// The limit of a `list` block that sets none.
 const USUAL_LIMIT: i64 = 100;
 
-/// Finds what the configuration's `list` blocks ask for. Diagnostics of what failed are beside what was found all the
-/// same.
+/// Runs the configuration's `list` blocks. If some fail, the results of the others are still
+/// returned.
 pub(crate) async fn query(
     context: EvalContext,
     query: QueryOptions,
@@ -45,7 +45,7 @@ pub(crate) async fn query(
     (walk.outcome.take_listings(), diagnostics)
 }
 
-/// All instances of a `list` block, which are only looked at while validating.
+/// Runs all instances of a `list` block. A validation walk only checks them.
 pub(super) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walked {
     let Some(list) = List::of(&walk, &resource) else { return Walked::Failed };
     let list = Arc::new(list);
@@ -76,14 +76,14 @@ pub(super) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
     Walked::Done
 }
 
-/// What all instances of a `list` block have in common.
+/// The data shared by all instances of a `list` block.
 struct List {
     walk: Arc<PlanWalk>,
     declared: Arc<Declared>,
-    /// Of the objects that are found.
+    /// The schema of the listed objects.
     object: TypedSchema,
     identity: IdentitySchema,
-    /// Whether the provider says what of an object can be configured.
+    /// Whether the provider can generate an object's configuration itself.
     provider_generates: bool,
 }
 
@@ -121,14 +121,14 @@ struct Instance {
     list: Arc<List>,
     address: ResourceInstance,
     data: RepetitionData,
-    /// Among the instances of its block.
+    /// Its index among the instances of its block.
     place: usize,
 }
 
-/// What it asks for.
+/// The evaluated arguments of a `list` instance.
 struct ListQuery {
     config: Value,
-    /// Unknown only while validating, as is the limit.
+    /// `None` if unknown, which is allowed only during validation. The same holds for `limit`.
     include_resource: Option<bool>,
     limit: Option<i64>,
 }
@@ -188,7 +188,7 @@ impl Instance {
         self.list.walk.fail(&self.address, diagnostic);
     }
 
-    /// What the provider says of it; whether it may go on.
+    /// Reports the provider's diagnostics. Returns `false` if one is an error.
     fn report(&self, said: Vec<ProviderDiagnostic>) -> bool {
         let (body, place) = self.list.declared.place();
         let placed = in_body(said, body, place, &self.address.to_string());
@@ -259,7 +259,8 @@ impl Instance {
         true
     }
 
-    /// What the provider finds, up to the limit, with identities; `None` after an error.
+    /// The objects that the provider lists, up to the limit, with their identities. `None` after an
+    /// error.
     async fn found(
         &self,
         config: &Value,
@@ -268,7 +269,7 @@ impl Instance {
     ) -> Option<Vec<(Value, ListedObject)>> {
         let enough = usize::try_from(limit).unwrap_or(usize::MAX);
         let mut found = Vec::new();
-        // Not every provider takes a limit of nothing for one.
+        // Some providers treat a limit of zero as no limit.
         if enough == 0 {
             return Some(found);
         }
@@ -286,7 +287,7 @@ impl Instance {
             }
             match listed.identity.take().filter(|identity| !identity.is_null()) {
                 Some(identity) => found.push((identity, listed)),
-                // What is said may be of nothing that was found.
+                // An event may carry only diagnostics and no object.
                 None if speaks => {}
                 None => {
                     nameless = true;
@@ -363,7 +364,7 @@ impl Instance {
         })
     }
 
-    /// What expressions see: the results, and what they were asked for with.
+    /// The value that expressions see: the results and the query's configuration.
     fn value(&self, config: Value, results: &[ListResult]) -> Value {
         let element = Type::object([
             ("display_name", Type::String),
@@ -383,7 +384,8 @@ impl Instance {
     }
 }
 
-/// An argument's value of a type, if it has one; it is not known while validating alone. `None` after an error.
+/// Evaluates an argument and converts it to `ty`. Returns `Some(None)` if it is unknown, which is
+/// allowed only during validation, and `None` after an error.
 fn argument(
     evaluation: &mut Evaluation<'_>,
     expression: &Expression,

@@ -25,7 +25,7 @@ use std::sync::Arc;
 use values::address::{InstanceKey, ResourceInstance};
 use values::{Path, Value};
 
-/// Reads, evaluates and plans one instance; whether that worked.
+/// Refreshes, evaluates and plans one instance. Returns whether it succeeded.
 pub(crate) async fn plan(
     walk: &Arc<PlanWalk>,
     declared: &Arc<Declared>,
@@ -123,7 +123,7 @@ async fn keep_as_recorded(
     };
     let instance = RefreshedInstance {
         provider: declared.provider_address.clone(),
-        // If validation comes to depend on it, then it must use a fresh read, as for any other object.
+        // If plan validation depends on this object, it must read it again, like any other.
         seen: Seen::InTheWorld,
         configuration: None,
         current: Some(object.clone()),
@@ -133,7 +133,8 @@ async fn keep_as_recorded(
     conclude(walk, declared, address, data, change, Some(object)).await
 }
 
-/// Plans one instance from the object that was read; whether that worked. `config` is given if it is evaluated already.
+/// Plans one instance from its refreshed object, and returns whether it succeeded. `config` is set
+/// if it was already evaluated.
 pub(super) async fn plan_from(
     walk: &Arc<PlanWalk>,
     declared: &Arc<Declared>,
@@ -186,7 +187,7 @@ async fn conclude(
         let object = CheckedObject::ResourcePostcondition(&address);
         let (reader, context) = (Reader::Instance(address.clone()), &walk.context);
         if !changes {
-            // Nothing rests on what led to no change.
+            // The reads of an instance without a change are not part of the read set.
             context.logs.forget(&reader);
             return check_rules(context, &address.module, &data, Some(&kept), object, rules);
         }
@@ -198,7 +199,7 @@ async fn conclude(
     .await
 }
 
-/// Where nothing is planned, what an instance promises is checked against what is there.
+/// Checks an instance's conditions against its current object, for a refresh-only plan.
 async fn check_conditions(
     walk: &Arc<PlanWalk>,
     declared: &Arc<Declared>,
@@ -221,7 +222,8 @@ async fn check_conditions(
     .await
 }
 
-/// What provisioners will be run with is looked at now, so that the plan rests on it. `this` is `self`.
+/// Evaluates the arguments of creation-time provisioners so that their reads enter the read set.
+/// `this` is the value of `self`.
 fn look_at_provisioners(
     context: &EvalContext,
     reader: &Reader,
@@ -303,8 +305,8 @@ async fn plan_change(
     };
     let mut before = prior.clone();
     if action.is_replace() {
-        // The object to create is planned from nothing, so that what the provider computes is
-        // unknown again. What is ignored counts for an existing object only.
+        // Plan the replacement from a null prior state, so that computed attributes become unknown
+        // again. `ignore_changes` applies only to an existing object.
         let private = answer.planned_private.clone();
         (answer, planned) = request.ask(&schema.null(), config, private, None, &[]).await?;
     }
@@ -357,7 +359,7 @@ fn no_change(
     }
 }
 
-/// What is asked of the provider for one instance.
+/// A planning request to the provider for one instance.
 struct Request<'a> {
     walk: &'a PlanWalk,
     declared: &'a Declared,
@@ -365,8 +367,8 @@ struct Request<'a> {
 }
 
 impl Request<'_> {
-    /// Has the provider plan from a prior object to a configuration, and checks its answer; the planned
-    /// object has the marks of the configuration that it came from, and its schema's.
+    /// Has the provider plan the change from `prior` to `config`, and checks the response. The
+    /// planned value gets the marks of the configuration and of the schema.
     async fn ask(
         &self,
         prior: &Value,
@@ -394,7 +396,7 @@ impl Request<'_> {
         Some((answer.response, planned))
     }
 
-    /// The paths among those that the provider named which really change.
+    /// The provider's `requires_replace` paths, reduced to those that change or are write-only.
     fn requires_replace(
         &self,
         prior: &Value,
@@ -430,5 +432,5 @@ impl Request<'_> {
     }
 }
 
-/// The objects of an instance that a plan leaves as they are.
+/// The deposed objects of an instance, by key.
 pub(crate) type DeposedObjects = BTreeMap<crate::object::DeposedKey, Object>;

@@ -76,50 +76,51 @@ use std::sync::Arc;
 use values::address::{ActionInstance, ModuleInstance, ModulePath, ResourceInstance};
 use values::{Type, Value};
 
-/// How to plan.
+/// The options of a plan.
 #[derive(Clone, Debug)]
 pub struct PlanOptions {
-    /// What kind of plan.
+    /// Whether this is a normal, refresh-only or destroy plan.
     pub mode: PlanMode,
-    /// Whether to read the world first; without, the records are believed.
+    /// Whether to refresh remote objects first. If not, the records are taken as current.
     pub refresh: bool,
-    /// Instances to be replaced whether or not their provider would.
+    /// Instances to replace even if their provider would not.
     pub replace: Vec<ResourceInstance>,
-    /// What alone is planned, with what it depends on; empty for everything.
+    /// Limits the plan to these targets and their dependencies. Empty means everything.
     pub targets: Vec<Target>,
-    /// What is left out of the plan, with all that depends on it. It cannot be combined with `targets`.
+    /// Leaves out these targets and everything that depends on them. It cannot be combined with
+    /// `targets`.
     pub excludes: Vec<Target>,
-    /// Objects that instances take over, as import blocks say it, by the identifiers that their providers know them by.
+    /// Objects to import, as if by import blocks: the provider's ID for each target instance.
     pub imports: BTreeMap<ResourceInstance, Arc<str>>,
-    /// Set where nothing is planned for its own sake, and only what the targets find is asked for.
+    /// Set for a query, which only runs the targeted `list` blocks and produces no plan.
     pub query: Option<QueryOptions>,
-    /// An action that is invoked, with nothing else: with no key, all its instances.
+    /// An action to invoke, with no other changes. Without a key, all its instances are invoked.
     pub invoke: Option<ActionInstance>,
-    /// What conditions come to that do not hold.
+    /// How failed conditions are reported.
     pub conditions: UnmetConditions,
-    /// What a refresh-only plan makes of instances without an object.
+    /// How a refresh-only plan treats instances that have no object.
     pub absent: AbsentInstances,
-    /// Whether what cannot be planned yet is left to a later plan.
+    /// Whether changes that cannot be planned yet are deferred to a later plan.
     pub deferral: Deferral,
 }
 
-/// What conditions come to that do not hold.
+/// How failed preconditions and postconditions are reported.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum UnmetConditions {
-    /// Errors, but where nothing is about to change: a refresh-only plan warns of them.
+    /// Warnings in a refresh-only plan, and errors in other plans.
     #[default]
     WarnWhereNothingChanges,
     /// Errors in every plan.
     Fail,
 }
 
-/// What expressions see of instances that `count` or `for_each` declares, and that are not created yet or gone.
+/// How expressions see an instance that `count` or `for_each` declares but that has no object.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum AbsentInstances {
-    /// Nothing, as in Terraform: it is an error to name one.
+    /// It is omitted, as in Terraform, so referencing it is an error.
     #[default]
     LeftOut,
-    /// Unknown values, so that they keep nothing else from being read.
+    /// It is unknown, so that it does not stop other objects from being refreshed.
     Unknown,
 }
 
@@ -129,7 +130,8 @@ impl PlanOptions {
         !self.targets.is_empty() || !self.excludes.is_empty()
     }
 
-    /// The targets of a query are its lists, and that of an import is its instance. No one named them, and no plan comes of it.
+    /// Whether the targets come from the user. A query targets its lists and an import targets its
+    /// instance, and neither produces a plan.
     fn has_named_targets(&self) -> bool {
         self.query.is_none() && self.imports.is_empty()
     }
@@ -141,7 +143,7 @@ impl PlanOptions {
         (self.has_named_targets() && self.is_targeted()).then(|| targeting::warning(option))
     }
 
-    /// What is wrong with options together.
+    /// An error if the options conflict.
     pub(crate) fn contradiction(&self) -> Option<Diagnostic> {
         if !self.excludes.is_empty() && (!self.targets.is_empty() || self.invoke.is_some()) {
             let detail = "-exclude cannot be combined with -target or -invoke. Use one of them.";
@@ -152,7 +154,7 @@ impl PlanOptions {
                 be deferred.";
             return Some(Diagnostic::error("Invalid arguments", detail));
         }
-        // Other modes plan neither no-ops nor updates, which alone can become replacements.
+        // Only no-ops and updates can become replacements, and other modes plan neither.
         (self.mode != PlanMode::Normal && !self.replace.is_empty()).then(|| {
             Diagnostic::error(
                 "Unsupported plan mode",
@@ -161,7 +163,7 @@ impl PlanOptions {
         })
     }
 
-    /// That the action to be invoked is not there.
+    /// An error if the action to invoke is not declared.
     fn undeclared_action(&self, configuration: &Configuration) -> Option<Diagnostic> {
         let invoke = self.invoke.as_ref()?;
         configuration.action(&invoke.config()).is_none().then(|| {
@@ -195,7 +197,7 @@ impl Default for PlanOptions {
 pub(crate) struct PlanWalk {
     pub(crate) context: Arc<EvalContext>,
     pub(crate) options: PlanOptions,
-    /// The records, with moves made.
+    /// The records, with moves applied.
     pub(crate) prior: Arc<State>,
     pub(crate) moves: Moves,
     pub(crate) forgotten: Forgotten,
@@ -204,7 +206,8 @@ pub(crate) struct PlanWalk {
     pub(crate) rehearsed: Rehearsed,
 }
 
-/// `removed` and `import` blocks that contradict what is declared, where a plan with these options would carry them out.
+/// Errors for `removed` and `import` blocks that contradict the declared resources, if a plan with
+/// these options would act on them.
 pub(crate) fn contradicting_blocks(
     configuration: &Configuration,
     options: &PlanOptions,
@@ -217,8 +220,8 @@ pub(crate) fn contradicting_blocks(
     found
 }
 
-/// Makes a plan. Diagnostics are in the context; after errors the plan is incomplete and shows what
-/// could be planned.
+/// Makes a plan. After errors the plan is incomplete, and shows only the part that could be
+/// planned.
 pub(crate) async fn plan(
     context: EvalContext,
     options: PlanOptions,
@@ -289,16 +292,17 @@ pub(crate) async fn plan(
     (plan, diagnostics)
 }
 
-/// A walk that has come to its end.
+/// A finished planning walk.
 struct Planning {
     walk: Arc<PlanWalk>,
-    /// Whether it could not be made as a whole.
+    /// Whether an error, such as a cycle, kept the walk from starting.
     errored: bool,
     behind: Behind,
 }
 
-/// Walks through the configuration: afterwards all that is named has its value. Diagnostics are in the context. `close`
-/// adds to the graph what closes what is opened, where the caller has no more use for it.
+/// Walks the configuration and evaluates every named value. Diagnostics are left in the context.
+/// `close` adds the vertices that close ephemeral resources and providers, unless the caller still
+/// needs them.
 async fn walked(
     mut context: EvalContext,
     options: PlanOptions,
@@ -354,7 +358,8 @@ async fn walked(
     Planning { behind: Behind::find(&walk_state, &graph), walk: walk_state, errored }
 }
 
-/// Adds what is wrong with moves. Such mistakes stand alone, since they may be the cause of others.
+/// Adds the diagnostics of `moved` blocks. Their errors replace all others, which they may have
+/// caused.
 fn with_moves(walk: &PlanWalk, mut diagnostics: Diagnostics) -> Diagnostics {
     let found = walk.moves.validate(&walk.context);
     if found.has_errors() {
@@ -375,7 +380,7 @@ async fn visit(walk: Arc<PlanWalk>, vertex: Vertex) -> Walked {
         }
         Vertex::Close(resource) => ephemeral::close(&walk.context, &resource).await,
         _ if walk.context.stop.is_stopping() => Walked::Failed,
-        // The largest by far, so that the others need not have room for it.
+        // Boxed because this future is by far the largest, and would set the size of every visit.
         Vertex::Resource(resource) => Box::pin(resource::visit(walk, resource)).await,
         Vertex::Provider(address) => named_values::provider(&walk.context, &address).await,
         Vertex::Action(action) => Box::pin(actions::visit(walk, action)).await,
@@ -384,12 +389,12 @@ async fn visit(walk: Arc<PlanWalk>, vertex: Vertex) -> Walked {
     }
 }
 
-/// Vertices that only evaluate.
+/// Visits a vertex that needs only evaluation.
 async fn evaluate(walk: Arc<PlanWalk>, vertex: Vertex) -> Walked {
     evaluating(move || named_value(&walk.context, &vertex)).await
 }
 
-/// The vertices that are the same in every walk.
+/// Visits a vertex that is handled the same way in every kind of walk.
 pub(crate) fn named_value(context: &EvalContext, vertex: &Vertex) -> Walked {
     match vertex {
         Vertex::Variable(path, name) => named_values::variable(context, path, name),
@@ -419,7 +424,7 @@ fn output_changes(walk: &PlanWalk) -> BTreeMap<Arc<str>, OutputChange> {
             output.sensitive || before.as_ref().is_some_and(|b| b.deep_marks().is_sensitive());
         changes.insert(name.clone(), output_change(before, after, sensitive));
     }
-    // What is not planned is not deleted.
+    // A targeted plan deletes no outputs, because it has not evaluated them all.
     let recorded = walk.prior.outputs.iter().map(|(name, output)| (name, &output.value));
     let existing: BTreeMap<_, _> = recorded.chain(&walk.rehearsed.outputs).collect();
     for (name, before) in existing.into_iter().filter(|_| !walk.options.is_targeted()) {
@@ -443,7 +448,7 @@ fn output_changes(walk: &PlanWalk) -> BTreeMap<Arc<str>, OutputChange> {
 
 fn output_change(before: Option<Value>, after: Value, sensitive: bool) -> OutputChange {
     let action = match &before {
-        // What is null is not recorded.
+        // Null outputs are not recorded.
         None if after.is_null() => Action::NoOp,
         None => Action::Create,
         Some(before) if after.is_null() && before.is_null() => Action::NoOp,
@@ -467,12 +472,12 @@ impl PlanWalk {
         self.context.report([diagnostic.for_address(address.to_string())]);
     }
 
-    /// The address under which an instance is recorded, where that is another one.
+    /// The address that the instance moved from, if any.
     pub(crate) fn origin(&self, address: &ResourceInstance) -> Option<ResourceInstance> {
         self.moves.origin(address).cloned()
     }
 
-    /// Where objects come from that this walk has refreshed.
+    /// Whether this walk's objects are read from the provider or taken from the records.
     pub(crate) fn seen(&self) -> Seen {
         match self.options.refresh {
             true => Seen::InTheWorld,

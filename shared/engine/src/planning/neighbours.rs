@@ -53,7 +53,8 @@ impl Group {
     }
 }
 
-/// Stands for a set of record writes. It is a sum of digests, so the order does not matter and a part can be taken out again.
+/// A digest of a set of record writes. It is a sum of digests, so the order does not matter and a
+/// subset can be subtracted.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 struct Writes {
     sum: u128,
@@ -108,14 +109,14 @@ struct Records<'a> {
     /// How many managed instances exist.
     instances: usize,
     dependencies: HashSet<&'a ConfigResource>,
-    /// Those that claims, doubts and strays name. A deleted instance has only these.
+    /// The dependencies listed in claims, doubts and strays. A deleted instance has only these.
     named_dependencies: HashSet<&'a String>,
 }
 
 /// The writes around each resource of an estate.
 pub(super) struct Neighbours {
     graph: Graph<Group>,
-    /// By vertex.
+    /// Indexed by vertex.
     writes: Vec<Writes>,
 }
 
@@ -177,7 +178,8 @@ fn records_by_group(reading: &EstateReading) -> HashMap<Group, Records<'_>> {
     groups
 }
 
-/// Connects groups as both the records and the configuration say. A record keeps its dependencies until its object changes.
+/// Connects groups by both their recorded and their configured dependencies. The two can differ,
+/// because a record keeps its dependencies until its object changes.
 fn connect(records: &HashMap<Group, Records<'_>>, plan_graph: &PlanGraph) -> Graph<Group> {
     let mut graph = Graph::new();
     let mut pending = Vec::new();

@@ -1,4 +1,4 @@
-//! What the vertices of a planning walk found, put together.
+//! Collects the results of a planning walk.
 
 use crate::hashing::{HashMap, HashSet};
 use crate::object::DeposedKey;
@@ -22,9 +22,9 @@ pub(crate) struct Outcome(Mutex<Inner>);
 #[derive(Default)]
 struct Inner {
     changes: BTreeMap<ChangeKey, Arc<ResourceInstanceChange>>,
-    /// In which module instances something of a resource is about to change.
+    /// For each resource, the module instances in which it has a pending change.
     changing: HashMap<ConfigResource, BTreeSet<ModuleInstance>>,
-    /// Resources of which an instance is updated or replaced.
+    /// Resources with an instance that is updated or replaced.
     altered: HashSet<AbsoluteResource>,
     drift: BTreeMap<ResourceInstance, ResourceInstanceChange>,
     refreshed: BTreeMap<ResourceInstance, RefreshedInstance>,
@@ -34,7 +34,7 @@ struct Inner {
     listings: BTreeMap<ResourceInstance, Listing>,
 }
 
-/// All of it, in the order of addresses.
+/// The collected results, in address order.
 pub(crate) struct Found {
     pub(crate) changes: Vec<ResourceInstanceChange>,
     pub(crate) drift: Vec<ResourceInstanceChange>,
@@ -67,7 +67,8 @@ impl Outcome {
     ) -> Option<Arc<ResourceInstanceChange>> {
         self.inner().changes.get(&(address.clone(), None)).cloned()
     }
-    /// Whether an instance of a resource is updated or replaced; `None` where none is planned.
+    /// Whether any instance of a resource is updated or replaced. `None` if no instance was
+    /// planned.
     pub(super) fn is_altered(&self, resource: &AbsoluteResource) -> Option<bool> {
         let inner = self.inner();
         let ((first, _), _) =
@@ -89,7 +90,7 @@ impl Outcome {
     pub(crate) fn listed(&self, listing: Listing) {
         self.inner().listings.insert(listing.address.clone(), listing);
     }
-    /// What queries found, in the order of addresses.
+    /// The query results, in address order.
     pub(crate) fn take_listings(&self) -> Vec<Listing> {
         std::mem::take(&mut self.inner().listings).into_values().collect()
     }
@@ -123,8 +124,9 @@ impl Outcome {
             schemas: inner.schemas,
         }
     }
-    /// Whether any instance of these resources is about to change that an instance in `module` may mean: what is in
-    /// another instance of its own module it cannot refer to.
+    /// Whether any of these resources has a pending change that an instance in `module` can depend
+    /// on. Changes in other instances of the same module do not count, because it cannot reference
+    /// them.
     pub(crate) fn any_change_of(
         &self,
         resources: &BTreeSet<ConfigResource>,

@@ -1,4 +1,4 @@
-//! The values that expressions saw of each instance while a plan was made.
+//! The value that expressions saw for each instance during planning.
 
 use crate::evaluation::{Expansion, Working};
 use crate::hashing::HashMap;

@@ -1,8 +1,8 @@
-//! Flattens the logs of a planning walk, for its changes alone: from each, through locals, variables,
-//! outputs, expansions and data sources, to the attributes of resources.
+//! Computes a plan's read set from the read logs of its walk. Starting at each change, it follows
+//! locals, variables, outputs, expansions and data sources to resource attributes.
 //!
-//! One search over all changes, that visits each part of each log once: sets are never copied from one
-//! value to the next, so that a chain of n values costs n.
+//! All changes share one search, which visits each part of each log once. Sets are never copied
+//! from one value to the next, so a chain of n values costs O(n).
 
 mod readers;
 mod secrets;
@@ -29,32 +29,32 @@ use values::address::{
 };
 use values::{Kind, Path, PathStep, Value};
 
-/// What the value is for.
+/// The purpose for which a value was read.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 enum Use {
-    /// It decides what is planned.
+    /// It affects a planned change.
     Planned,
-    /// It configures a provider or is ephemeral: it decides nothing.
+    /// It configures a provider or is ephemeral, so it does not affect planned changes.
     Configuring,
-    /// It goes into something sensitive.
+    /// It flows into a sensitive value.
     Secret,
 }
 
 type Steps = Vec<ReadStep>;
 
-/// A part of a log to go through.
+/// A part of a read log that is waiting to be searched.
 struct Visit {
     reader: Reader,
     path: Steps,
     extent: Extent,
 }
 
-/// What was looked at of one instance, so far.
+/// The reads of one instance that the search has found so far.
 #[derive(Default)]
 struct Found {
     planned: HashSet<Steps>,
     configuring: HashSet<Steps>,
-    /// Looked at for being there, if for nothing else.
+    /// Whether the plan depends on the instance's existence.
     existence: bool,
 }
 
@@ -65,14 +65,14 @@ struct Search<'a> {
     seen: HashSet<(AbsoluteResource, Steps, Extent, Use)>,
     seen_calls: HashSet<(ModuleInstance, Arc<str>, Steps, Extent, Use)>,
     pending: Vec<Visit>,
-    /// What is for configuring alone waits until all else is found.
+    /// Visits for `Use::Configuring`, which run after all others.
     postponed: Vec<Visit>,
     purpose: Use,
     found: BTreeMap<ResourceInstance, Found>,
     key_sets: BTreeSet<AbsoluteResource>,
 }
 
-/// What the changes, imports and invocations of a plan looked at.
+/// The read set of a plan's changes, imports and invocations.
 pub(super) fn reads(walk: &PlanWalk, plan: &Plan) -> Reads {
     let (changes, invocations) = (&plan.changes.resources, &plan.changes.actions.all);
     let logs = walk.context.logs.take();
@@ -89,8 +89,8 @@ pub(super) fn reads(walk: &PlanWalk, plan: &Plan) -> Reads {
     reads
 }
 
-/// Whether a change belongs to the write set. What a check looks at decides nothing: it may be anything
-/// by then.
+/// Whether a change belongs to the write set. The read of a check block's data source does not,
+/// because no change depends on its result.
 pub(crate) fn is_change(change: &ResourceInstanceChange) -> bool {
     change.reason != Some(ActionReason::ReadBecauseCheckNested)
         && (change.action != Action::NoOp || change.previous_address.is_some())
@@ -129,7 +129,8 @@ impl<'a> Search<'a> {
         self.configured_by(&change.provider);
         self.existence_of(&address.module);
         self.provider_keys_of(&address.module);
-        // Where the resource is still declared, its expansion says that the instance is wanted, or that it is not.
+        // If the resource is still declared, its expansion decides whether the instance should
+        // exist.
         self.visit(Reader::Expansion(address.containing()), Steps::new(), Extent::Keys);
         if change.deposed.is_none() && !matches!(change.action, Action::Delete | Action::Forget) {
             self.visit(Reader::Instance(address.clone()), Steps::new(), Extent::Value);
@@ -145,7 +146,7 @@ impl<'a> Search<'a> {
         self.visit(Reader::Action(address.clone()), Steps::new(), Extent::Value);
     }
 
-    /// What depends on something that goes may not appear or change meanwhile.
+    /// Adds the dependents of deleted objects, which must not appear or change before the apply.
     fn dependents(&mut self, changes: &[ResourceInstanceChange]) {
         let deleted = Leaving::deleted_by(changes, &self.walk.plan_graph.self_referring_modules);
         if deleted.is_empty() {
@@ -209,7 +210,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Whether a value is declared to be of this run alone.
+    /// Whether a variable or output is declared ephemeral.
     fn is_ephemeral(&self, reader: &Reader) -> bool {
         let node = |module: &ModuleInstance| self.walk.context.node(&module.path());
         match reader {
@@ -248,7 +249,7 @@ impl<'a> Search<'a> {
         let Some(attributes) = &log.attributes else {
             return self.part(&reader, &log.common, &path, extent);
         };
-        // Which attributes there are is written down; what they are called may have been evaluated.
+        // The set of attributes is static, but their names may come from expressions.
         self.part(&reader, &log.common, &[], Extent::Value);
         match path.split_first() {
             None if extent == Extent::Keys => {}
@@ -263,7 +264,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// One part of a log, of which `path` was looked at.
+    /// Follows the reads in one part of a log. `path` is the path that was read within that part.
     fn part(&mut self, reader: &Reader, part: &PartLog, path: &[ReadStep], extent: Extent) {
         for (at, read) in part.reads.iter().enumerate() {
             match part.alias == Some(at) {
@@ -301,7 +302,7 @@ impl<'a> Search<'a> {
                     self.visit(expansion, path, extent);
                 }
             }
-            // What was given to this run, or follows from the address.
+            // These are inputs of the run, or follow from the address.
             Subject::Path(_)
             | Subject::Terraform(_)
             | Subject::CountIndex
@@ -312,7 +313,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Outputs of a module.
+    /// Follows a read of a module's outputs.
     fn call(&mut self, parent: &ModuleInstance, name: &Arc<str>, path: Steps, extent: Extent) {
         let key = (parent.clone(), name.clone(), path.clone(), extent, self.purpose);
         if !self.seen_calls.insert(key) {
@@ -347,8 +348,8 @@ impl<'a> Search<'a> {
         self.walk.context.node(&parent.path())?.children.get(name).cloned()
     }
 
-    /// Attributes of a resource's instances: here the search ends, but for data sources, whose values are
-    /// made of what they are configured with.
+    /// Records a read of a resource's attributes. The search ends here, except at a data source,
+    /// whose result depends on its arguments.
     fn resource(&mut self, resource: AbsoluteResource, path: Steps, extent: Extent) {
         if resource.resource.mode == ResourceMode::Ephemeral {
             return self.ephemeral(&resource);
@@ -367,7 +368,8 @@ impl<'a> Search<'a> {
         if data || !keyed {
             self.visit(Reader::Expansion(resource.clone()), Steps::new(), Extent::Keys);
         }
-        // An instance that is named is looked at for what is in it, also where only its keys are.
+        // If only the keys are read and the path ends at the instance, only its existence matters.
+        // A read inside an instance counts as a read of that value.
         let existence = rest.is_empty() && extent == Extent::Keys;
         let rest = rest.to_vec();
         for key in instances {
@@ -394,7 +396,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// An ephemeral resource has no record, and is opened again: what it was made of is evaluated again with it.
+    /// Follows the arguments of an ephemeral resource. It has no record, and the apply evaluates
+    /// its arguments again to open it.
     fn ephemeral(&mut self, resource: &AbsoluteResource) {
         let Some(expansion) = self.walk.context.working.expansion(resource) else { return };
         if !self.seen.insert((resource.clone(), Steps::new(), Extent::Value, self.purpose)) {
@@ -451,12 +454,12 @@ impl Found {
     }
 }
 
-/// In order, without those that are inside another.
+/// Sorts the paths and drops those that are inside another.
 fn outermost(paths: impl Iterator<Item = Path>) -> Vec<Path> {
     let sorted: BTreeSet<Path> = paths.collect();
     let mut kept = Vec::<Path>::new();
     for path in sorted {
-        // What is inside a path comes right after it.
+        // A path sorts directly before the paths inside it.
         if kept.last().is_none_or(|outer| !path.starts_with(outer)) {
             kept.push(path);
         }
@@ -464,7 +467,7 @@ fn outermost(paths: impl Iterator<Item = Path>) -> Vec<Path> {
     kept
 }
 
-/// Steps as a path in a value; they end where nothing is known to be inside.
+/// Converts read steps to a path in `value`. The path stops where the value's structure is unknown.
 fn path_in(value: Option<&Value>, steps: &[ReadStep]) -> Path {
     let mut path = Path::root();
     let mut at = value.cloned();
@@ -492,7 +495,7 @@ fn position(step: &ReadStep) -> Option<usize> {
     }
 }
 
-/// A step as the name of an attribute: numbers are converted where names are wanted.
+/// A step as an attribute name. Numbers are converted to strings.
 fn name_of(step: &ReadStep) -> Arc<str> {
     match step {
         ReadStep::Name(name) => name.clone(),
@@ -500,7 +503,8 @@ fn name_of(step: &ReadStep) -> Arc<str> {
     }
 }
 
-/// The instances that a path begins with, and the rest of it: all of them where it names none that there is.
+/// Splits a path into the instances that it selects and the remaining steps. If it names no
+/// existing instance, it selects all.
 fn instances<'p>(
     expansion: &Expansion,
     path: &'p [ReadStep],

@@ -1,4 +1,4 @@
-//! Reading the world: the object that a record speaks of, as it is now.
+//! Refreshes recorded objects through their providers.
 
 use super::PlanWalk;
 use crate::environment::hooks::HookObject;
@@ -13,13 +13,13 @@ use language::syntax::ast::Body;
 use providers::{Provider, ProviderDiagnostic, TypedSchema};
 use values::address::{ProviderConfigAddress, ResourceInstance, ResourceMode};
 
-/// An object as recorded, and as it is now (`None` where it is gone).
+/// An object as recorded, and as it is now (`None` if it no longer exists).
 pub(crate) struct Refreshed {
     pub(crate) recorded: Object,
     pub(crate) now: Option<Object>,
 }
 
-/// Where what a provider says of an instance belongs, if it is still declared.
+/// The body and span for provider diagnostics about an instance, if it is still declared.
 fn place_of<'w>(
     walk: &'w PlanWalk,
     address: &ResourceInstance,
@@ -43,7 +43,7 @@ pub(crate) fn report(
     }
 }
 
-/// Reports why a call came to nothing, unless that is a deferral that is allowed.
+/// Reports a failed provider call, unless the failure is an allowed deferral.
 pub(crate) fn report_failure(walk: &PlanWalk, address: &ResourceInstance, failure: CallFailure) {
     if !walk.context.deferrals.grant(address, &failure) {
         let (body, place) = place_of(walk, address);
@@ -51,7 +51,8 @@ pub(crate) fn report_failure(walk: &PlanWalk, address: &ResourceInstance, failur
     }
 }
 
-/// What a provider answered, once its warnings are reported; `None` where that was [nothing](report_failure).
+/// Reports the provider's warnings and returns its response. Returns `None` after a
+/// [failure](report_failure).
 pub(crate) fn answered<T>(
     walk: &PlanWalk,
     address: &ResourceInstance,
@@ -63,7 +64,8 @@ pub(crate) fn answered<T>(
     Some(answer)
 }
 
-/// Decodes a recorded object and, where the plan refreshes, reads it from the world.
+/// Decodes a recorded object and, unless refreshing is off, reads its current state from the
+/// provider.
 pub(crate) async fn refresh(
     walk: &PlanWalk,
     provider: &dyn Provider,
@@ -118,7 +120,7 @@ pub(crate) async fn recorded(
     }
 }
 
-/// Reads an object from the world.
+/// Reads an object's current state from the provider.
 pub(crate) async fn read_object(
     walk: &PlanWalk,
     provider: &dyn Provider,
@@ -132,7 +134,7 @@ pub(crate) async fn read_object(
     Some(Refreshed { now: answered(walk, address, read)?, recorded })
 }
 
-/// Notes that an object is not as recorded any more, if so.
+/// Records drift if the object differs from its record or has moved.
 pub(crate) fn note_drift(
     walk: &PlanWalk,
     provider: &ProviderConfigAddress,
@@ -141,7 +143,7 @@ pub(crate) fn note_drift(
     refreshed: &Refreshed,
 ) {
     if walk.options.mode == PlanMode::Destroy {
-        // Nobody asks how what is about to go differs from its record.
+        // A destroy plan does not report drift.
         return;
     }
     let before = &refreshed.recorded.value;

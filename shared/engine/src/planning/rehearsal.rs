@@ -1,4 +1,4 @@
-//! The normal plan that precedes a destroy plan, as in Terraform. Nobody sees it.
+//! The normal plan that precedes a destroy plan, as in Terraform. It is not shown to the user.
 
 use super::{PlanOptions, contradicting_blocks, plan};
 use crate::evaluation::EvalContext;
@@ -11,24 +11,26 @@ use std::sync::Arc;
 use values::Value;
 use values::address::{ConfigResource, ResourceInstance};
 
-/// What it found.
+/// The results of that plan which the destroy plan reuses.
 #[derive(Default)]
 pub(crate) struct Rehearsed {
-    /// Whether the walk is that plan itself.
+    /// Whether the current walk is the preliminary plan itself.
     pub(super) is_under_way: bool,
-    /// What was read from the world, which need not be read again.
+    /// The refreshed objects, which the destroy plan need not read again.
     pub(super) refreshed: BTreeMap<ResourceInstance, RefreshedInstance>,
-    /// Root outputs whose values are known, which are shown as what is destroyed; null where there is none.
+    /// Root outputs with known values, which the destroy plan shows as deleted. Null if an output
+    /// has no value.
     pub(super) outputs: BTreeMap<Arc<str>, Value>,
-    /// What resources depend on by now, which orders their deletions too.
+    /// The currently configured dependencies of each resource, which also order its deletion.
     pub(super) dependencies: BTreeMap<ConfigResource, Arc<[ConfigResource]>>,
 }
 
-/// Plans as if nothing were to be destroyed. What is about to go need not meet its conditions any more, and nothing
-/// is imported.
+/// Makes the normal plan that precedes a destroy plan. Failed conditions are only warnings, because
+/// the objects are about to be deleted, and nothing is imported.
 ///
 /// # Errors
-/// Those of the plan: a validation may be all that tells of a wrong variable.
+/// The plan's errors. They are kept because a failed validation may be the only sign of a wrong
+/// variable.
 pub(crate) async fn rehearse(
     context: EvalContext,
     options: PlanOptions,
@@ -40,7 +42,7 @@ pub(crate) async fn rehearse(
         plan(context, options, previous, Rehearsed { is_under_way: true, ..Rehearsed::default() })
             .await;
     errors(diagnostics)?;
-    // What is not configured any more is as it is recorded.
+    // Outputs and resources that are no longer configured keep their recorded values.
     let outputs =
         plan.changes.outputs.into_iter().filter(|(_, change)| {
             change.action != Action::Delete && change.after.is_wholly_known()

@@ -1,4 +1,4 @@
-//! `removed` blocks: what is deleted with its block, and what is only forgotten.
+//! `removed` blocks, which decide whether an undeclared object is deleted or only forgotten.
 
 use super::PlanWalk;
 use crate::hashing::HashSet;
@@ -9,14 +9,14 @@ use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::{Configuration, RemovedSubject};
 use values::address::{ConfigResource, ModulePath, ResourceInstance};
 
-/// What is left alone in the world when its record goes.
+/// The resources and modules whose records are removed without deleting their remote objects.
 #[derive(Default)]
 pub(crate) struct Forgotten {
     resources: HashSet<ConfigResource>,
     modules: HashSet<ModulePath>,
 }
 
-/// What a block names, from the root.
+/// The block's `from` address, made relative to the root module.
 pub(crate) fn subject(declaring: &ModulePath, subject: &RemovedSubject) -> RemovedSubject {
     let inside =
         |rest: &ModulePath| ModulePath(declaring.0.iter().chain(rest.0.iter()).cloned().collect());
@@ -50,10 +50,10 @@ impl Forgotten {
     }
 }
 
-/// What becomes of an object that nothing declares.
+/// Whether an object that is no longer wanted is deleted or forgotten.
 pub(crate) fn action(walk: &PlanWalk, address: &ResourceInstance) -> Action {
     let declared = walk.context.configuration.resource(&address.config()).is_some();
-    // Whoever destroys everything means this too.
+    // A destroy plan deletes everything, even objects that a `removed` block would forget.
     let forgets = !declared && walk.options.mode == PlanMode::Normal;
     match forgets && walk.forgotten.contains(address) {
         true => Action::Forget,
@@ -61,7 +61,7 @@ pub(crate) fn action(walk: &PlanWalk, address: &ResourceInstance) -> Action {
     }
 }
 
-/// Blocks that name what is still declared.
+/// Errors for `removed` blocks whose subject is still declared.
 pub(crate) fn still_declared(configuration: &Configuration) -> Diagnostics {
     let mut found = Diagnostics::new();
     for node in configuration.modules() {
@@ -92,7 +92,7 @@ pub(crate) fn still_declared(configuration: &Configuration) -> Diagnostics {
     found
 }
 
-/// The warning that names what nobody will manage any more.
+/// The warning that lists the objects that will be forgotten.
 pub(crate) fn warning(changes: &[ResourceInstanceChange], dialect: Dialect) -> Option<Diagnostic> {
     let forgotten = changes.iter().filter(|change| change.action == Action::Forget);
     let mut names: Vec<String> = forgotten

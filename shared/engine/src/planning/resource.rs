@@ -1,5 +1,5 @@
-//! Planning one resource: its expansion, each of its instances, and what is recorded but not wanted
-//! any more.
+//! Plans one resource: its expansion, each of its instances, and recorded instances that are no
+//! longer declared.
 
 use super::import::{self, ImportedObjects};
 use super::{
@@ -40,7 +40,7 @@ pub(crate) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
                 walked = Walked::Failed;
             }
         }
-        // Providers may be configured with what is about to go, and with what stays.
+        // Provider blocks may reference these instances, whether or not they are deleted.
         walk.context.working.finish_instances(recorded.iter().chain(&left_alone));
         return walked;
     }
@@ -94,7 +94,8 @@ pub(crate) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
     Walked::Done
 }
 
-/// Instances that are not planned are for others what their records say, while applying too.
+/// Gives instances that targeting leaves out their recorded values, for both the plan and the
+/// apply.
 async fn keep_recorded(
     walk: &PlanWalk,
     declared: &Declared,
@@ -146,8 +147,7 @@ async fn keep_recorded(
     true
 }
 
-/// `-replace` names instances: an address without the key that the resource's instances have
-/// matches none of them.
+/// Warns about a `-replace` address that matches nothing because it lacks an instance key.
 fn warn_of_incomplete_requests(
     walk: &PlanWalk,
     resource: &AbsoluteResource,
@@ -206,7 +206,7 @@ async fn plan_instances(
     wanted: Vec<(ResourceInstance, RepetitionData)>,
     imports: ImportedObjects,
 ) -> bool {
-    // Most resources have one.
+    // Most resources have a single instance.
     if let [(address, data)] = &*wanted {
         return Box::pin(plan_instance(walk, declared, &imports, address, data)).await;
     }
@@ -217,7 +217,8 @@ async fn plan_instances(
     .await
 }
 
-/// Plans so many instances, as many at once as may be worked on; whether that worked for all.
+/// Runs `plan` for `count` instances, up to the parallelism limit at once. Returns whether all
+/// succeeded.
 pub(super) async fn all_succeed<F: Future<Output = bool>>(
     walk: &PlanWalk,
     count: usize,
@@ -248,7 +249,7 @@ async fn plan_instance(
     }
 }
 
-/// Plans the deletion of instances that nothing wants any more.
+/// Plans the deletion of these instances.
 async fn delete_all(walk: &Arc<PlanWalk>, addresses: Vec<ResourceInstance>) -> Walked {
     let addresses = &addresses;
     let delete = |at: usize| async move {
@@ -297,14 +298,14 @@ pub(crate) fn configuration(
     let config = walk.context.evaluate_for(&reader, &address.module, data, None, |e| {
         e.body(&block.config, &declared.schema.block)
     })?;
-    // What is ephemeral is not stored, and may be made of what is ephemeral too.
+    // An ephemeral resource is never stored, so its arguments may be ephemeral.
     let storable = address.resource.mode == ResourceMode::Ephemeral
         || walk.context.can_be_stored(&config, block.span)
             && stores_nothing_ephemeral(walk, declared, address, &config);
     storable.then_some(config)
 }
 
-/// Whether no ephemeral value would have to be stored; else it is reported.
+/// Reports ephemeral values outside write-only attributes. Returns whether there are none.
 fn stores_nothing_ephemeral(
     walk: &PlanWalk,
     declared: &Declared,
@@ -351,7 +352,7 @@ pub(crate) async fn validate_configuration(
         }
         ResourceMode::Data => declared.provider.validate_data_config(ty, &config).await,
         ResourceMode::Ephemeral => declared.provider.validate_ephemeral_config(ty, &config).await,
-        // These are validated with their limits, where they are listed.
+        // `listing` validates these, together with their limits.
         ResourceMode::List => return true,
     };
     refresh::answered(walk, address, accepted(response)).is_some()

@@ -1,4 +1,5 @@
-//! Resources that name themselves. Whether that can work depends on their instances, which the graph does not know.
+//! Checks resources that reference themselves. The graph cannot, because the answer depends on
+//! their instances.
 
 use crate::evaluation::{Expansion, written_key};
 use crate::graph::vertex::{references_in_body, references_in_provisioners};
@@ -8,8 +9,8 @@ use language::reference::{Reference, Subject};
 use std::collections::BTreeSet;
 use values::address::{AbsoluteResource, InstanceKey};
 
-/// Why the instances of a block cannot be planned. Arguments never name their own resource; provisioners and `depends_on`
-/// may name one instance, for which the others wait.
+/// Errors for a block's references to itself. Arguments may never reference their own resource.
+/// Provisioners and `depends_on` may reference one instance, which the others then wait for.
 pub(super) fn refusals(
     block: &ResourceBlock,
     resource: &AbsoluteResource,

@@ -84,7 +84,7 @@ impl CleanTracker {
         self.observe(address, None);
     }
 
-    /// The observations, and the skipped instances.
+    /// Takes the observations and the skipped instances.
     pub(crate) fn take(&self) -> (CleanIndex, BTreeMap<ResourceInstance, i64>) {
         (std::mem::take(&mut *write(&self.observed)), std::mem::take(&mut *write(&self.skipped)))
     }
@@ -100,7 +100,7 @@ impl CleanTracker {
         (!walk.options.replace.contains(address)).then_some(Candidate { last, object })
     }
 
-    /// Whether a candidate with this configuration is skipped, which is then noted.
+    /// Decides whether to skip a candidate with this configuration, and records the skip.
     pub(super) fn skips(
         &self,
         walk: &PlanWalk,
@@ -175,7 +175,8 @@ impl CleanTracker {
     }
 }
 
-/// The only object of an instance that stays where it is, if its record can be decoded without the provider.
+/// The recorded object of an instance that has not moved and has no deposed objects, if it can be
+/// decoded without the provider.
 fn recorded_object(
     walk: &PlanWalk,
     declared: &Declared,
@@ -195,7 +196,7 @@ fn recorded_object(
     Some(stored.decoded(&value, &schema.block))
 }
 
-/// A digest of fields that cannot run into each other.
+/// A digest of length-prefixed fields.
 #[derive(Default)]
 struct Fields(Sha256);
 

@@ -16,10 +16,10 @@ use values::address::{
     ResourceMode, Spelling, WrittenInstance,
 };
 
-/// What a person wants planned.
+/// An address given to `-target` or `-exclude`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Target {
-    /// A module with all that it holds. Without a key at its end, every instance of it.
+    /// A module and everything in it. Without a final key, it means every instance of the module.
     Module(ModuleInstance),
     /// All instances of a resource.
     Resource(AbsoluteResource),
@@ -75,7 +75,7 @@ impl Target {
         }
     }
 
-    /// Whether all instances of the resource are meant, in all instances of its module.
+    /// Whether the target includes every instance of the resource, in every instance of its module.
     fn covers(&self, resource: &ConfigResource) -> bool {
         let module = match self {
             Target::Module(module) => module,
@@ -85,7 +85,7 @@ impl Target {
         self.concerns(resource) && module.0.iter().all(|step| step.key == InstanceKey::None)
     }
 
-    /// Whether some instance of the resource may be meant.
+    /// Whether the target may include some instance of the resource.
     pub(super) fn concerns(&self, resource: &ConfigResource) -> bool {
         match self {
             Target::Module(module) => resource.module.0.starts_with(&module.path().0),
@@ -104,7 +104,8 @@ pub(crate) struct Targeting {
     excluded: HashSet<ConfigResource>,
     /// Resources of which only the targeted instances are planned.
     direct: HashSet<ConfigResource>,
-    /// In a destroy plan the instances that go; others are there for providers alone, and stay.
+    /// In a destroy plan, the instances to delete. Others are in the graph only to configure
+    /// providers, and are kept.
     deleted: Option<HashSet<ResourceInstance>>,
 }
 
@@ -128,12 +129,13 @@ impl Targeting {
         self.excludes.iter().any(|exclude| exclude.contains(address))
     }
 
-    /// Whether its deposed objects are deleted. Not where it is only needed by a target: others may still use them.
+    /// Whether the instance's deposed objects are deleted. They are kept if it is only a dependency
+    /// of a target, because untargeted resources may still use them.
     pub(super) fn includes_deposed(&self, address: &ResourceInstance) -> bool {
         self.targets.is_empty() || self.deleted.is_some() || self.names(address)
     }
 
-    /// Whether it is a target, or within one.
+    /// Whether the instance is a target or is inside one.
     pub(super) fn names(&self, address: &ResourceInstance) -> bool {
         match &self.deleted {
             Some(deleted) if !self.excludes.is_empty() => deleted.contains(address),
@@ -141,7 +143,7 @@ impl Targeting {
         }
     }
 
-    /// What is to be kept of a graph.
+    /// Applies `-target`. Also returns which vertices to keep, by index.
     pub(crate) fn select(
         targets: &[Target],
         graph: &Graph<Vertex>,
@@ -165,7 +167,8 @@ impl Targeting {
         let mut wanted = Vec::new();
         for id in graph.ids() {
             let Vertex::Resource(resource) = graph.vertex(id) else { continue };
-            // Of a data source nothing is in the world: what depends on it goes, and it is read for providers alone.
+            // A data source has no remote object. Its dependents are deleted, and it is read only
+            // if a provider needs it.
             let idle = destroying && resource.resource.mode != ResourceMode::Managed;
             if resources.contains(resource) && !idle {
                 wanted.push(id);
@@ -237,7 +240,7 @@ impl Targeting {
 /// The vertices to keep in order to plan the `wanted` resources.
 fn needed_for(graph: &Graph<Vertex>, mut wanted: Vec<VertexId>, mode: PlanMode) -> Vec<bool> {
     let mut keep = graph.reachable(wanted.iter().copied());
-    // With what is planned come the actions that its changes invoke, and what those need.
+    // Also keep the actions that planned changes trigger, and their dependencies.
     loop {
         let before = wanted.len();
         wanted.extend(graph.ids().filter(|id| match graph.vertex(*id) {
@@ -282,11 +285,11 @@ fn deleted_except(excludes: &[Target], prior: &State) -> HashSet<ResourceInstanc
 struct Dependents<'s> {
     /// Those in other modules, which may depend on every instance of it.
     elsewhere: Vec<&'s ResourceInstance>,
-    /// Those in its own module: each belongs to the resource in the same instance of the module.
+    /// Those in the same module. Each depends only on the resource in its own module instance.
     beside: HashMap<&'s ModuleInstance, Vec<&'s ResourceInstance>>,
 }
 
-/// The instances that are targeted, and those that go first because they depend on them.
+/// The targeted instances and their transitive dependents, which must be deleted first.
 fn deleted(targets: &[Target], prior: &State) -> HashSet<ResourceInstance> {
     let mut by_dependency = HashMap::<&ConfigResource, Dependents<'_>>::default();
     for (address, instance) in &prior.instances {
@@ -313,7 +316,7 @@ fn deleted(targets: &[Target], prior: &State) -> HashSet<ResourceInstance> {
     found.into_iter().cloned().collect()
 }
 
-/// Root outputs that come from planned resources alone are brought up to date with them.
+/// Keeps the root outputs that depend only on planned resources, so that they are updated too.
 fn keep_outputs(graph: &Graph<Vertex>, keep: &mut [bool]) {
     let resources = graph.ids().filter(|id| matches!(graph.vertex(*id), Vertex::Resource(_)));
     let (planned, left_out): (Vec<VertexId>, Vec<VertexId>) =
@@ -329,7 +332,7 @@ fn keep_outputs(graph: &Graph<Vertex>, keep: &mut [bool]) {
     }
 }
 
-/// That not everything is planned.
+/// The warning that the plan is partial.
 pub(super) fn warning(option: &str) -> Diagnostic {
     Diagnostic::warning(
         "Resource targeting is in effect",
@@ -339,7 +342,7 @@ pub(super) fn warning(option: &str) -> Diagnostic {
     )
 }
 
-/// The refusal to plan only one end of a move.
+/// An error if `-target` leaves out either end of a move.
 pub(super) fn moves_excluded(targets: &[Target], moves: &MovedInstances) -> Option<Diagnostic> {
     if targets.is_empty() {
         return None;

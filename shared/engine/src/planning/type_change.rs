@@ -1,5 +1,4 @@
-//! Moves across resource types: the target's provider makes an object of its own type from what is
-//! recorded.
+//! Moves between resource types, in which the target's provider converts the recorded object.
 
 use super::PlanWalk;
 use super::refresh::answered;
@@ -14,7 +13,7 @@ use providers::MoveResourceRequest;
 use std::sync::Arc;
 use values::address::ResourceInstance;
 
-/// The record of an instance, with objects of its type; `None` after an error.
+/// The instance's record, with its objects converted to the instance's type. `None` after an error.
 pub(super) async fn of_own_type(
     walk: &PlanWalk,
     declared: &Declared,
@@ -36,7 +35,7 @@ pub(super) async fn of_own_type(
     Some(state)
 }
 
-/// The refusal of a move that no provider can carry out.
+/// Reports that the provider cannot move objects between these types.
 pub(super) fn refuse(
     walk: &PlanWalk,
     address: &ResourceInstance,

@@ -1,4 +1,5 @@
-//! Validating one resource: its block is looked at once, and a mistake in one part does not hide those in others.
+//! Validates one resource. The block is evaluated once for all instances, and an error in one part
+//! does not hide errors in others.
 
 use super::resource::{configuration, validate_configuration};
 use super::{PlanWalk, ignored, import, replace_triggers};
@@ -37,7 +38,7 @@ pub(super) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walk
     if ok && replace_triggers::check(context, &declared) { Walked::Done } else { Walked::Failed }
 }
 
-/// Whether `count` or `for_each` may come to a suitable value.
+/// Whether `count` or `for_each` is valid, as far as its value is known.
 async fn repetition(walk: &Arc<PlanWalk>, resource: &ConfigResource) -> bool {
     let (walk, resource) = (walk.clone(), resource.clone());
     evaluating(move || {
@@ -52,7 +53,7 @@ async fn repetition(walk: &Arc<PlanWalk>, resource: &ConfigResource) -> bool {
     .await
 }
 
-/// What stands for all instances of a resource, whose keys validation does not know.
+/// A placeholder for all instances of a resource, because validation does not know their keys.
 struct AnyInstance {
     walk: Arc<PlanWalk>,
     declared: Arc<Declared>,
@@ -61,7 +62,7 @@ struct AnyInstance {
 }
 
 impl AnyInstance {
-    /// Whether the arguments, and what is ignored of them, suit the schema and the provider.
+    /// Validates the arguments and `ignore_changes` against the schema, and with the provider.
     async fn arguments(self: &Arc<Self>) -> bool {
         let own = self.clone();
         let config =

@@ -1,4 +1,5 @@
-//! Which change read what, for naming the cause when a change differs.
+//! Maps each read to a change that made it, so that a differing change can be reported with its
+//! cause.
 
 use super::{Search, Use};
 use crate::evaluation::Reader;

@@ -58,7 +58,8 @@ pub(super) fn mark(
     }
 }
 
-/// Whether what a reader read becomes part of a value. Validations and instance keys only decide whether there is one.
+/// Whether a reader's reads become part of a value. Validations and instance keys only decide
+/// whether the value exists.
 pub(super) fn carries_value(reader: &Reader, extent: Extent) -> bool {
     match reader {
         Reader::Validation(..) => false,
