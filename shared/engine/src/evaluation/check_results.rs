@@ -1,4 +1,4 @@
-//! What all conditions came to, once a plan is made.
+//! Collects the results of all conditions at the end of a plan.
 
 use super::{EvalContext, Named};
 use crate::checks::{
@@ -8,13 +8,13 @@ use crate::checks::{
 use crate::plan::PlanMode;
 use values::address::{InstanceKey, ModuleInstance};
 
-/// The results of a planning walk: what it has not come to is unknown.
+/// The check results of a planning walk. Conditions that the walk did not reach are unknown.
 pub(crate) fn planned_checks(context: &EvalContext, mode: PlanMode) -> CheckResults {
     let blocks = blocks_with_rules(&context.configuration);
     let result = |(block, rules): (CheckedBlock, usize)| {
         let instances = match mode {
             PlanMode::Normal | PlanMode::RefreshOnly => instances(context, &block),
-            // What is about to go is not checked. As in Terraform, root outputs are there all the same.
+            // A destroy plan checks nothing. As in Terraform, it still lists root outputs.
             PlanMode::Destroy => root_output(&block).map(|output| vec![output]),
         };
         let found = |instance: CheckedInstance| {
@@ -31,7 +31,7 @@ pub(crate) fn planned_checks(context: &EvalContext, mode: PlanMode) -> CheckResu
     blocks.into_iter().map(result).collect()
 }
 
-/// The objects of a block; `None` where the walk has not come to it in every instance of its module.
+/// The instances of a block. `None` unless the walk reached it in every instance of its module.
 fn instances(context: &EvalContext, block: &CheckedBlock) -> Option<Vec<CheckedInstance>> {
     let working = &context.working;
     if !working.has_expanded(&block.module) {

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use values::Value;
 use values::address::{ModuleInstance, ResourceInstance};
 
-/// What a rule belongs to.
+/// The owner and kind of a condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CheckedObject<'o> {
     /// A precondition of a resource.
@@ -51,7 +51,8 @@ impl CheckedObject<'_> {
     }
 }
 
-/// Evaluates the rules; whether all hold or cannot be known yet, or failures only warn. Failures are reported.
+/// Evaluates the rules and reports failures. Returns `false` after an error. Unknown conditions,
+/// and failures that only warn, count as success.
 pub(crate) fn check_rules(
     context: &EvalContext,
     module: &ModuleInstance,
@@ -68,7 +69,7 @@ pub(crate) fn check_rules(
     })
 }
 
-/// The same, on behalf of a reader whose log is kept.
+/// Like `check_rules`, but logs the reads under `reader`.
 pub(crate) fn check_rules_for(
     reader: &Reader,
     context: &EvalContext,
@@ -86,7 +87,8 @@ pub(crate) fn check_rules_for(
     })
 }
 
-/// Whether the conditions of a resource can be evaluated, with `this` for `self`; mistakes are reported.
+/// Reports errors in a resource's condition expressions, and returns whether there are none. `this`
+/// is the value of `self`.
 pub(crate) fn validate_conditions(
     context: &EvalContext,
     module: &ModuleInstance,
@@ -109,7 +111,8 @@ fn check_rule(
     (place, rule): (usize, &CheckRule),
 ) {
     let outcome = evaluate_rule(evaluation, rule, RuleWords::Condition);
-    // Of other conditions, validation does not ask whether they hold.
+    // Validation reports failures only for output conditions. For others it checks only the
+    // expressions.
     if context.operation == Operation::Validate {
         validate_output_rule(evaluation, rule);
     }

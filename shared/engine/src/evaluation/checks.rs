@@ -11,8 +11,8 @@ use language::variables::{
 use std::sync::Arc;
 use values::address::{ModuleInstance, ModulePath};
 
-/// Evaluates the assertions of a block in every instance of its module. Whatever they come to,
-/// nothing waits for them.
+/// Evaluates a block's assertions in every instance of its module. Their results never block other
+/// vertices.
 pub(crate) fn check(context: &EvalContext, path: &ModulePath, name: &Arc<str>) -> Walked {
     let Some(check) = context.node(path).and_then(|node| node.module.checks.get(name)) else {
         return Walked::Failed;
@@ -64,8 +64,7 @@ fn assert(
     context.checks.add(module, object, Rule::Assertion(place), status, problem);
 }
 
-/// Reports why a data source inside a check block could not be read: the block fails, and nothing
-/// else does.
+/// Reports a failed read of a check block's data source as warnings. Only the check fails.
 pub(crate) fn report_unread_data(
     context: &EvalContext,
     module: &ModuleInstance,

@@ -1,4 +1,5 @@
-//! What the vertices of one walk share, and the only door through which they reach anything.
+//! The state that all vertices of one walk share. Vertices reach providers, values and diagnostics
+//! only through it.
 
 use super::expansion::{MOST_INSTANCES, too_many_instances};
 use super::read_logs::{ReadLogs, Reader};
@@ -28,17 +29,17 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use values::address::{ModuleInstance, ModulePath, ProviderConfigAddress};
 use values::{Extent, Value};
 
-/// Levels of nesting that a record holds: far more than any schema has, and few enough for all that plans, applies and shows
-/// objects to recurse over.
+/// The maximum nesting depth of a stored value. It is far more than any schema needs, and small
+/// enough that recursing over a value cannot overflow the stack.
 const DEEPEST_STORED: u32 = 256;
 
-/// Which walk.
+/// The kind of walk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Operation {
     Validate,
     Plan,
     Apply,
-    /// Answering a person's questions.
+    /// Evaluating expressions for the user, as in the console.
     Inspect,
 }
 
@@ -57,7 +58,8 @@ pub(crate) struct EvalContext {
     pub(crate) variables: BTreeMap<Arc<str>, InputValue>,
     /// When the plan was made; `None` while validating.
     pub(crate) plan_timestamp: Option<Timestamp>,
-    /// Whether preconditions and postconditions that fail are warnings: nothing is about to be changed.
+    /// Whether failed preconditions and postconditions are only warnings, because the walk changes
+    /// nothing.
     pub(crate) conditions_warn: bool,
     /// Set if the walk notes clean instances, and may skip some.
     pub(crate) clean: Option<Arc<CleanTracker>>,
@@ -105,7 +107,8 @@ impl EvalContext {
         }
     }
 
-    /// The provider of a configuration, once its vertex was visited. Validation configures none, so that one will do for all.
+    /// The provider for a configuration whose vertex has been visited. Validation configures no
+    /// provider, so all configurations share one process.
     pub(crate) fn provider(&self, address: &ProviderConfigAddress) -> Option<Arc<dyn Provider>> {
         match self.operation {
             Operation::Validate => self.pool.shared(address),
@@ -113,12 +116,12 @@ impl EvalContext {
         }
     }
 
-    /// Waits until fewer than the allowed number of instances are worked on.
+    /// Waits for a free slot under the parallelism limit.
     pub(crate) async fn permit(&self) -> Option<SemaphorePermit<'_>> {
         self.permits.acquire().await.ok()
     }
 
-    /// Adds what went wrong; whether an error is among it.
+    /// Adds diagnostics, and returns whether any is an error.
     pub(crate) fn report(&self, diagnostics: impl IntoIterator<Item = Diagnostic>) -> bool {
         let mut all = self.diagnostics.lock().unwrap_or_else(PoisonError::into_inner);
         let mut errors = false;
@@ -129,7 +132,7 @@ impl EvalContext {
         errors
     }
 
-    /// Adds what must not be overlooked, before all else.
+    /// Adds diagnostics in front of all others, so that the user cannot miss them.
     pub(crate) fn report_first(&self, diagnostics: impl IntoIterator<Item = Diagnostic>) {
         let mut all = self.diagnostics.lock().unwrap_or_else(PoisonError::into_inner);
         *all = diagnostics.into_iter().chain(std::mem::take(&mut *all)).collect();
@@ -145,7 +148,7 @@ impl EvalContext {
         self.configuration.get(path)
     }
 
-    /// Checks the validations of a variable that has its value; whether they hold.
+    /// Runs the validations of a variable whose value is set. Returns whether they pass.
     pub(crate) fn check_variable(
         &self,
         module: &ModuleInstance,
@@ -165,13 +168,14 @@ impl EvalContext {
         !self.report(diagnostics)
     }
 
-    /// Whether a `depends_on` names what can be waited for; else it is reported. Only validation has to ask.
+    /// Reports invalid references in a `depends_on`, and returns whether there are none. Only a
+    /// validation walk checks this.
     pub(crate) fn check_depends_on(&self, module: &ModulePath, depends_on: &DependsOn) -> bool {
         self.operation != Operation::Validate
             || self.node(module).is_some_and(|node| !self.report(node.check_depends_on(depends_on)))
     }
 
-    /// Whether a value can be stored and read again; else it is reported.
+    /// Whether a value can be stored in a record and read back. Reports an error if not.
     pub(crate) fn can_be_stored(&self, value: &Value, place: Span) -> bool {
         let extent = value.extent();
         let (summary, what) = if extent.depth > DEEPEST_STORED {
@@ -214,8 +218,8 @@ impl EvalContext {
         self.evaluate_reading(reader.as_ref(), Some(site), module, data, None, evaluate)
     }
 
-    /// The instances of a block in one instance of its module; `None` after an error, and where they are not known yet and
-    /// its vertex is put off. While validating, their keys are not known.
+    /// Expands a block in one instance of its module. Returns `None` after an error, or if the keys
+    /// are unknown and the vertex is deferred. In a validation walk the keys are always unknown.
     pub(crate) fn expand(
         &self,
         vertex: Vertex,
@@ -245,7 +249,8 @@ impl EvalContext {
         self.instances.load(Ordering::Relaxed) > MOST_INSTANCES
     }
 
-    /// Whether there may be these instances beside all others; else that is reported. Modules within modules multiply.
+    /// Counts these instances against the walk's limit, and reports an error if it is exceeded. The
+    /// limit is global because nested modules multiply their counts.
     fn has_room_for(&self, expansion: &Expansion, repetition: &Repetition) -> bool {
         let (Repetition::Count(expression) | Repetition::ForEach(expression)) = repetition else {
             return true;
@@ -258,7 +263,7 @@ impl EvalContext {
         before + more <= MOST_INSTANCES
     }
 
-    /// Evaluates what stands in a `check` block, which alone may look at the data source in it.
+    /// Evaluates inside a `check` block, the only scope that can reference the block's data source.
     pub(crate) fn evaluate_in_check<T>(
         &self,
         module: &ModuleInstance,
@@ -283,7 +288,7 @@ impl EvalContext {
         (!errors).then_some(result)
     }
 
-    /// The same as `evaluate`; while planning, what was looked at is kept for `reader`.
+    /// Like `evaluate`, but a planning walk logs the reads under `reader`.
     pub(crate) fn evaluate_for<T>(
         &self,
         reader: &Reader,
@@ -295,8 +300,8 @@ impl EvalContext {
         self.evaluate_reading(Some(reader), None, module, data, this, evaluate)
     }
 
-    /// Evaluates for what is looked at alone, while planning: nothing is reported, since what is wrong is found again
-    /// where the value is needed.
+    /// Evaluates only to log the reads, and only in a planning walk. Errors are dropped, because
+    /// they are found again when the value is needed.
     pub(crate) fn look_for(
         &self,
         reader: &Reader,
@@ -333,7 +338,7 @@ impl EvalContext {
         (!errors).then_some(result)
     }
 
-    /// Keeps what the evaluation of a value looked at, while planning.
+    /// Logs the reads of a value, in a planning walk.
     pub(crate) fn keep_reads(&self, reader: Reader, reads: PartReads) {
         if self.keeps_reads() {
             self.logs.set(reader, reads);

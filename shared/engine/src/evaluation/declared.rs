@@ -1,4 +1,4 @@
-//! A declared resource with its provider and schema: what all its instances have in common.
+//! A declared resource with its provider and schema.
 
 use crate::evaluation::{
     EvalContext, Expansion, Reader, RepetitionData, evaluating, provider_instances,
@@ -18,7 +18,7 @@ use values::address::{
     ResourceInstance, ResourceMode,
 };
 
-/// What all instances of a declared resource have in common.
+/// The data shared by all instances of a declared resource.
 pub(crate) struct Declared {
     pub(crate) resource: ConfigResource,
     pub(crate) node: Arc<ModuleNode>,
@@ -28,14 +28,15 @@ pub(crate) struct Declared {
 }
 
 impl Declared {
-    /// A resource of the configuration whose provider runs; else what is wrong with it is reported.
+    /// Looks up a resource with its running provider and its schema. Returns `None` after reporting
+    /// an error.
     pub(crate) fn of(context: &EvalContext, resource: &ConfigResource) -> Option<Declared> {
         let block = context.node(&resource.module)?.module.resources.get(&resource.resource)?;
         let provider = context.configuration.provider_for(resource)?;
         Declared::with_provider(context, resource, provider, block.type_span)
     }
 
-    /// The same for a resource that need not have a block; `named` is where its type is named.
+    /// Like `of`, for a resource that may have no block. `named` is the span of its type name.
     pub(crate) fn with_provider(
         context: &EvalContext,
         resource: &ConfigResource,
@@ -57,7 +58,7 @@ impl Declared {
         Some(Declared { resource: resource.clone(), node, provider_address, provider, schema })
     }
 
-    /// The provider as one instance meets it.
+    /// The provider to call for one instance, with any test mocks or overrides applied.
     pub(crate) fn provider_of(
         &self,
         context: &EvalContext,
@@ -66,8 +67,8 @@ impl Declared {
         context.pool.doubled(&self.provider_address, &self.provider, instance)
     }
 
-    /// The same with the provider instance that one resource instance selects, if the provider has `for_each`. Until then,
-    /// such a provider is not configured. `None` after an error.
+    /// Selects the provider instance for one resource instance, if the provider has `for_each`.
+    /// Before this selection, `provider` is an unconfigured process. `None` after an error.
     pub(crate) async fn for_instance(
         self: &Arc<Self>,
         context: &Arc<EvalContext>,
@@ -92,7 +93,7 @@ impl Declared {
         self.node.module.resources.get(&self.resource.resource)
     }
 
-    /// Where what the provider says of it belongs.
+    /// The body and span for the provider's diagnostics.
     pub(crate) fn place(&self) -> (Option<&Body>, Option<Span>) {
         let block = self.block();
         (block.map(|block| &*block.config), block.map(|block| block.span))
@@ -119,7 +120,7 @@ impl Declared {
     }
 }
 
-/// That a provider has no such type.
+/// The error for a type that the provider does not support.
 fn unsupported(
     resource: &Resource,
     provider: &ProviderAddress,
@@ -160,14 +161,14 @@ fn unsupported(
     Diagnostic::error(summary, detail)
 }
 
-/// Whether a provider configuration is there: the default one of the root module needs no block,
-/// any other does.
+/// Whether a provider configuration exists. Only the root module's default configurations exist
+/// without a block.
 pub(crate) fn is_there(configuration: &Configuration, address: &ProviderConfigAddress) -> bool {
     let implied = address.alias.is_none() && address.module.is_root();
     implied || configuration.provider_config(address).is_some()
 }
 
-/// Whether a provider configuration [is there](is_there); else it is reported.
+/// Whether a provider configuration [exists](is_there). Reports an error if not.
 pub(crate) fn provider_is_configured(
     context: &EvalContext,
     address: &ProviderConfigAddress,

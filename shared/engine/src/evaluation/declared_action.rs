@@ -1,4 +1,4 @@
-//! A declared action with its provider and schema: what all its instances have in common.
+//! A declared action with its provider and schema.
 
 use crate::evaluation::declared::provider_is_configured;
 use crate::evaluation::{EvalContext, Expansion, Reader, RepetitionData, evaluating};
@@ -15,7 +15,7 @@ use std::sync::Arc;
 use values::address::{ActionInstance, ConfigAction, ModuleInstance, ProviderConfigAddress};
 use values::{PathStep, Value};
 
-/// What all instances of a declared action have in common.
+/// The data shared by all instances of a declared action.
 pub(crate) struct DeclaredAction {
     pub(crate) address: ConfigAction,
     node: Arc<ModuleNode>,
@@ -25,7 +25,8 @@ pub(crate) struct DeclaredAction {
 }
 
 impl DeclaredAction {
-    /// An action of the configuration whose provider runs; else what is wrong with it is reported.
+    /// Looks up an action with its running provider and its schema. Returns `None` after reporting
+    /// an error.
     pub(crate) fn of(context: &EvalContext, address: &ConfigAction) -> Option<DeclaredAction> {
         let node = context.node(&address.module)?.clone();
         let block = node.module.actions.get(&address.action)?;
@@ -71,7 +72,8 @@ impl DeclaredAction {
         .await
     }
 
-    /// What an instance is invoked with, as an object of the schema's type, with marks; `None` after an error.
+    /// Evaluates an instance's configuration to a marked object of the schema's type. `None` after
+    /// an error.
     pub(crate) fn configuration(
         &self,
         context: &EvalContext,
@@ -88,7 +90,8 @@ impl DeclaredAction {
         storable.then(|| self.schema.block.mark_sensitive(&config))
     }
 
-    /// The plan keeps what is not write-only.
+    /// Reports ephemeral values outside write-only attributes, because the plan stores all other
+    /// attributes.
     fn keeps_nothing_ephemeral(
         &self,
         context: &EvalContext,
@@ -118,12 +121,13 @@ impl DeclaredAction {
         reported.is_empty()
     }
 
-    /// A configuration as a plan keeps it: without what is write-only.
+    /// The configuration as a plan stores it, without write-only values.
     pub(crate) fn without_write_only(&self, config: &Value) -> Value {
         without_write_only(&self.schema.block, config)
     }
 
-    /// Places what the provider said of an instance; whether an error is among it.
+    /// Reports the provider's diagnostics at their source locations. Returns whether any is an
+    /// error.
     pub(crate) fn report(
         &self,
         context: &EvalContext,
@@ -146,7 +150,7 @@ impl DeclaredAction {
     }
 }
 
-/// Finds out which instances an action has. `None` after an error.
+/// Expands an action in every instance of its module. `None` after an error.
 pub(crate) async fn expand(
     context: &Arc<EvalContext>,
     address: &ConfigAction,
@@ -165,7 +169,7 @@ pub(crate) async fn expand(
     ok.then_some(declared)
 }
 
-/// As a vertex of a walk that has no more to do with it.
+/// Visits an action's vertex in a walk that only needs to expand it.
 pub(crate) async fn visit(context: &Arc<EvalContext>, address: &ConfigAction) -> Walked {
     match expand(context, address).await {
         Some(_) => Walked::Done,

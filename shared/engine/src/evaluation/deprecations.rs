@@ -66,7 +66,8 @@ fn is_suppressed(context: &EvalContext, node: &ModuleNode, used: Span) -> bool {
         })
 }
 
-/// The steps of a read after the instance key. Validation cannot tell whether a repeated block has instances, so it gets none.
+/// The steps of a read after the instance key. Returns `None` for a repeated block during
+/// validation, which cannot know whether it has instances.
 fn within_instance<'r>(
     context: &EvalContext,
     repetition: &Repetition,

@@ -13,11 +13,11 @@ use values::{Kind, Type, Value};
 /// The instances of a block.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Expansion {
-    /// One, without a key.
+    /// One instance, without a key.
     Single,
-    /// None, because `enabled` is false.
+    /// No instances, because `enabled` is false.
     Disabled,
-    /// So many, with numbers for keys.
+    /// This many instances, with integer keys.
     Count(u64),
     /// One for each key, with its value.
     ForEach(BTreeMap<Arc<str>, Value>),
@@ -25,7 +25,7 @@ pub(crate) enum Expansion {
     Unknown(UnknownExpansion),
 }
 
-/// What is known of an expansion whose keys are not.
+/// The kind of an expansion whose keys are unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum UnknownExpansion {
     Count,
@@ -33,7 +33,7 @@ pub(crate) enum UnknownExpansion {
     Enabled,
 }
 
-/// What `count` and `each` are for one instance.
+/// The values of `count` and `each` for one instance.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct RepetitionData {
     pub(crate) count_index: Option<Value>,
@@ -42,7 +42,8 @@ pub(crate) struct RepetitionData {
 }
 
 impl RepetitionData {
-    /// Of an instance whose block may say by now what it will: the value of `each` is not known.
+    /// The data that follows from an instance key, regardless of the current configuration. It has
+    /// no `each.value`.
     pub(crate) fn of_key(key: &InstanceKey) -> RepetitionData {
         let mut data = RepetitionData::default();
         match key {
@@ -53,7 +54,7 @@ impl RepetitionData {
         data
     }
 
-    /// Of a block of which it is not known how many instances it has, or whether it is repeated at all.
+    /// The data for a block whose instances are unknown, and which may not be repeated at all.
     pub(crate) fn unknown() -> RepetitionData {
         RepetitionData {
             count_index: Some(Value::unknown(Type::Number)),
@@ -64,7 +65,8 @@ impl RepetitionData {
 }
 
 impl Expansion {
-    /// What has these keys, whatever the configuration says by now. The values of `each` are not known.
+    /// An expansion with these keys, regardless of the current configuration. Each `each.value` is
+    /// unknown.
     pub(crate) fn of_keys(keys: impl IntoIterator<Item = InstanceKey>) -> Expansion {
         let keys = Vec::from_iter(keys);
         let kind = match keys.iter().rfind(|key| **key != InstanceKey::None) {
@@ -75,7 +77,8 @@ impl Expansion {
         Expansion::Unknown(kind).with_keys(keys.into_iter())
     }
 
-    /// The same kind with these keys, as far as they are of that kind. Numbers keep their places up to the highest.
+    /// An expansion of the same kind with these keys. Keys of another kind are ignored. A count
+    /// includes every index up to the highest.
     pub(crate) fn with_keys(&self, mut keys: impl Iterator<Item = InstanceKey>) -> Expansion {
         let mut expansion = match self {
             Expansion::Single => return Expansion::Single,
@@ -122,7 +125,7 @@ impl Expansion {
         }
     }
 
-    /// For validation, which looks at a block once, whatever its keys will be.
+    /// The expansion for validation, which evaluates a block once for all keys.
     pub(crate) fn unknown(repetition: &Repetition) -> Expansion {
         match repetition {
             Repetition::Single => Expansion::Single,
@@ -159,7 +162,7 @@ impl Expansion {
         data
     }
 
-    /// The value of all instances together: one, a tuple or an object.
+    /// Combines the instances' values into the block's value: a single value, a tuple or an object.
     pub(crate) fn collect(&self, mut instance: impl FnMut(&InstanceKey) -> Value) -> Value {
         match self {
             Expansion::Single => instance(&InstanceKey::None),
@@ -175,7 +178,7 @@ impl Expansion {
     }
 }
 
-/// The key of an instance that a step spells out.
+/// The instance key in a traversal step, if it is a literal.
 pub(crate) fn written_key(step: &TraversalStep) -> Option<InstanceKey> {
     match step {
         TraversalStep::Index { key: IndexKey::String(key), .. } => {
@@ -198,7 +201,7 @@ pub(crate) fn evaluate_expansion(
     evaluate_expansion_in_parts(evaluation, repetition, may_be_unknown).0
 }
 
-/// The same, with what was looked at by the parts of the collection.
+/// Like `evaluate_expansion`, but also returns the reads for each part of the collection.
 pub(crate) fn evaluate_expansion_in_parts(
     evaluation: &mut Evaluation<'_>,
     repetition: &Repetition,
@@ -220,8 +223,8 @@ pub(crate) fn evaluate_expansion_in_parts(
     (expansion, reads)
 }
 
-/// The `for_each` of an import block. It names no instances, so that any collection will do: the keys of a list are its
-/// positions, those of a set its elements.
+/// Evaluates the `for_each` of an import block. Its keys do not become instance keys, so any
+/// collection is allowed. A list's keys are its indices, and a set's are its elements.
 pub(crate) fn evaluate_import_for_each(
     evaluation: &mut Evaluation<'_>,
     expression: &Expression,
@@ -318,7 +321,7 @@ fn count(
         evaluation.diagnostics.push(Diagnostic::error(SUMMARY, detail).at(expression.span));
         return None;
     }
-    // A sensitive number discloses nothing by being counted to; keys of for_each would.
+    // A sensitive count is allowed, because indices reveal no secret text as `for_each` keys would.
     let value = match values::convert::convert(&raw.unmark(), &Type::Number) {
         Ok(value) => value,
         Err(e) => {

@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use values::address::{ModuleInstance, ProviderConfigAddress, ResourceInstance};
 
-/// All that impure functions have used so far.
+/// The seed and times that impure functions have used so far.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ImpureInputs {
     /// Hexadecimal. It is drawn when the first random byte is needed.
@@ -42,7 +42,7 @@ impl ImpureValues {
 }
 
 impl ImpureInputs {
-    /// Inputs are only ever added, so two counts tell whether there are new ones.
+    /// Inputs are only ever added, so comparing two counts shows whether there are new ones.
     pub(crate) fn count(&self) -> usize {
         self.times.len() + usize::from(self.seed.is_some())
     }

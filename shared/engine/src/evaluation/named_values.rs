@@ -55,8 +55,9 @@ pub(crate) fn validation(context: &EvalContext, path: &ModulePath, name: &Arc<st
     outcome(ok)
 }
 
-/// Validation evaluates blocks that may have no instances, as with `count = var.name == null ? 0 : 1`: they must
-/// not meet the value that keeps them from having any.
+/// Makes a variable unknown during validation. Validation also evaluates blocks that may have no
+/// instances, as with `count = var.name == null ? 0 : 1`, and they must not see the value that
+/// disables them.
 fn forget_while_validating(context: &EvalContext, module: &ModuleInstance, variable: &Variable) {
     if context.operation == Operation::Validate {
         context.working.set_named(
@@ -67,7 +68,7 @@ fn forget_while_validating(context: &EvalContext, module: &ModuleInstance, varia
     }
 }
 
-/// What its declaration alone says of a variable.
+/// An unknown value with the variable's declared type and marks.
 fn any_value(variable: &Variable) -> Value {
     Value::unknown(variable.constraint.ty.without_optional()).with_marks(marks(variable))
 }
@@ -115,7 +116,7 @@ fn argument(context: &EvalContext, module: &ModuleInstance, variable: &Variable)
     let Some(argument) = argument else {
         return final_value(variable, None, &context.configuration.sources).ok();
     };
-    // Whether a call is repeated is asked only when its instances are known.
+    // Validation does not know the call's instances, so it allows both `count` and `each`.
     let data = match context.operation {
         Operation::Validate => RepetitionData::unknown(),
         _ => context.working.call_data(module),
@@ -172,8 +173,8 @@ fn argument(context: &EvalContext, module: &ModuleInstance, variable: &Variable)
     }
 }
 
-/// Whether conversion to this type leaves every part of a value on its own. Elements of collections of any
-/// type are converted to the one type that fits them all.
+/// Whether converting to this type converts each part of a value independently. It does not for a
+/// collection of `any`, whose elements are unified to one type.
 fn keeps_parts(ty: &Type) -> bool {
     match ty {
         Type::List(element) | Type::Set(element) | Type::Map(element) => !element.has_dynamic(),
@@ -351,7 +352,8 @@ pub(crate) fn module(context: &EvalContext, path: &ModulePath) -> Walked {
     outcome(ok & context.check_depends_on(&parent_path, &call.depends_on))
 }
 
-/// Sets the outputs that a test has for an instance of a module; whether it has any. Those that it leaves out are null.
+/// Sets a module instance's outputs from a test's override, and returns whether there is one.
+/// Outputs that the override omits are null.
 fn override_outputs(context: &EvalContext, module: &ModuleInstance) -> bool {
     let Some(given) = context.pool.doubles.of_module(module) else { return false };
     for name in context.node(&module.path()).iter().flat_map(|node| node.module.outputs.keys()) {
@@ -426,7 +428,7 @@ pub(super) async fn configure_provider(
     let shown = address.to_string();
     let placed = |d| crate::provider::diagnostics::in_body(d, body, place, &shown);
     let config = config.unmark_deep();
-    // What a configuration leaves out cannot be required by a provider that nobody configured.
+    // A provider with required arguments needs a provider block.
     let missing = schema.provider.block.attributes.values().any(|a| a.required);
     if context.operation == Operation::Validate && !config.is_wholly_known() {
         return Walked::Done;
@@ -439,7 +441,7 @@ pub(super) async fn configure_provider(
         return Walked::Failed;
     }
     match provider.validate_provider_config(&config).await {
-        // What validation makes of the configuration is not used: Configure gets it as written.
+        // The prepared configuration in the response is ignored. Configure gets the original.
         Ok(response) => {
             if context.report(placed(response.diagnostics)) {
                 return Walked::Failed;

@@ -1,4 +1,4 @@
-//! Functions that providers offer, as evaluation calls them: it is synchronous, they are not.
+//! Calls provider functions, which are asynchronous, from synchronous expression evaluation.
 
 use super::EvalContext;
 use futures::FutureExt;
@@ -13,7 +13,7 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 use values::Value;
 use values::address::ProviderAddress;
 
-/// What a function takes and gives, in the words of one module.
+/// The signature of a function, resolved through the module's local provider names.
 pub(super) fn describe(
     context: &EvalContext,
     node: &ModuleNode,
@@ -57,7 +57,7 @@ pub(super) fn call(
     }
 }
 
-/// The provider of a name, which the module must require.
+/// Resolves the function's provider, which must be in the module's `required_providers`.
 fn provider<'n>(
     node: &'n ModuleNode,
     name: &ProviderFunctionName<'_>,
@@ -83,7 +83,7 @@ fn schema(
     }
 }
 
-/// Starting a provider fails for one reason.
+/// The first error, since a failed provider start has only one cause.
 fn first(errors: Vec<Diagnostic>) -> Diagnostic {
     let none =
         || Diagnostic::error("Failed to load plugin schemas", "The provider gave no reason.");
@@ -106,7 +106,8 @@ fn described(signature: &FunctionSignature) -> ProviderFunction {
 
 const NO_THREAD: &str = "provider functions cannot be called on a single-threaded runtime";
 
-/// Waits for a provider without keeping its runtime from going on; `None` where nothing else could go on meanwhile.
+/// Blocks on a provider call without stalling the runtime. A single-threaded runtime cannot block,
+/// so this returns `None` there unless the result is ready.
 fn wait<T>(answer: impl Future<Output = T>) -> Option<T> {
     let handle = Handle::current();
     match handle.runtime_flavor() {

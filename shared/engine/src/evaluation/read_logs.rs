@@ -1,4 +1,4 @@
-//! What evaluations looked at, kept by what was evaluated.
+//! Logs of the values that each evaluation read.
 
 use super::working::Named;
 use crate::hashing::HashMap;
@@ -30,7 +30,7 @@ pub(crate) enum Reader {
     Action(ActionInstance),
     /// `count` or `for_each` of an action.
     ActionExpansion(AbsoluteAction),
-    /// What an instance's imported object is found by, in the root module.
+    /// The ID or identity of an instance's import block, evaluated in the root module.
     Import(ResourceInstance),
 }
 
@@ -59,7 +59,8 @@ impl ReadLogs {
         std::mem::take(&mut *self.sensitive.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// What the evaluation of a value looked at, part by part; what was added before is common to all parts.
+    /// Sets the log of a value, with its reads by part. Reads that were added earlier become common
+    /// to all parts.
     pub(crate) fn set(&self, reader: Reader, mut reads: PartReads) {
         self.keep_sensitive(&reader, std::mem::take(&mut reads.sensitive));
         let mut logs = self.lock();
@@ -71,7 +72,7 @@ impl ReadLogs {
         logs.insert(reader, Arc::new(reads));
     }
 
-    /// Something more that was looked at on the way.
+    /// Adds reads that are common to all parts of the reader's value.
     pub(crate) fn add(&self, reader: &Reader, mut reads: ReadLog) {
         self.keep_sensitive(reader, reads.take_sensitive());
         if reads.is_empty() {
@@ -82,12 +83,11 @@ impl ReadLogs {
         log.common.reads.extend(reads);
     }
 
-    /// For what turned out to change nothing.
+    /// Drops the log of a reader that turned out to have no change.
     pub(crate) fn forget(&self, reader: &Reader) {
         self.lock().remove(reader);
     }
 
-    /// All logs.
     pub(crate) fn take(&self) -> HashMap<Reader, Arc<PartReads>> {
         std::mem::take(&mut *self.lock())
     }

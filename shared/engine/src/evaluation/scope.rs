@@ -22,16 +22,17 @@ use values::convert::convert;
 use values::schema::{Block, NestedBlock, Nesting};
 use values::{Marks, Type, Value};
 
-/// What expressions see in one module instance, and in one instance of a repeated block there.
+/// The names visible to expressions in one module instance, or in one instance of a repeated block
+/// in it.
 pub(crate) struct ModuleScope<'a> {
     context: &'a EvalContext,
     node: &'a ModuleNode,
     module: &'a ModuleInstance,
     data: &'a RepetitionData,
     this: Option<Value>,
-    /// The instance that is `self`, and is found under the name of its resource.
+    /// The instance that `self` refers to. References to its resource's name also resolve to it.
     own: Option<&'a ResourceInstance>,
-    /// The `check` block that the expression stands in.
+    /// The `check` block that contains the expression.
     check: Option<Arc<str>>,
     /// Set if impure functions must return the same values in every invocation.
     site: Option<SiteValues<'a>>,
@@ -48,19 +49,19 @@ impl<'a> ModuleScope<'a> {
         ModuleScope { context, node, module, data, this, own: None, check: None, site: None }
     }
 
-    /// The same for an expression that later invocations of an apply evaluate again.
+    /// The scope for an expression that later invocations of an apply evaluate again.
     pub(super) fn at(self, site: Site<'a>) -> ModuleScope<'a> {
         let EvalContext { impure, environment, .. } = self.context;
         let site = impure.as_deref().map(|values| SiteValues::new(values, environment, site));
         ModuleScope { site, ..self }
     }
 
-    /// The same for what stands in a `check` block.
+    /// The scope for expressions inside a `check` block.
     pub(crate) fn in_check(self, name: &Arc<str>) -> ModuleScope<'a> {
         ModuleScope { check: Some(name.clone()), ..self }
     }
 
-    /// The same for provisioners of an instance, which may call it by its name.
+    /// The scope for an instance's provisioners, which may reference it by name.
     pub(crate) fn provisioning(self, address: &'a ResourceInstance) -> ModuleScope<'a> {
         ModuleScope { own: Some(address), ..self }
     }
@@ -71,7 +72,7 @@ impl<'a> ModuleScope<'a> {
         diagnostics
     }
 
-    /// Whether the attributes that a reference to a resource names are in its schema.
+    /// An error if a reference names an attribute that the resource's schema does not have.
     fn check_attribute(&self, reference: &Reference) -> Option<Diagnostic> {
         let resource = match &reference.subject {
             Subject::Resource(resource) => resource,
@@ -81,18 +82,19 @@ impl<'a> ModuleScope<'a> {
         unsupported_attribute(self.context, self.node, resource, reference.remaining())
     }
 
-    /// The same for `self`.
+    /// Like `check_attribute`, for `self`.
     fn check_own_attribute(&self, reference: &Reference) -> Option<Diagnostic> {
         let (this, steps) = (self.this.as_ref()?, reference.remaining());
         let [TraversalStep::Attribute { name, span }, ..] = steps else {
-            // No schema has a place for a key.
+            // Indexing a block is an error under any schema, so an empty one will do.
             return unsupported_in_block(&Block::default(), steps);
         };
         unsupported(name, *span, this.ty().attributes()?.keys())
             .or_else(|| follow(this, steps).err().map(|error| *error))
     }
 
-    /// While applying, what names one instance does not wait for the others.
+    /// The value of a resource. During an apply, a reference to one instance does not wait for the
+    /// others.
     fn resource(&self, reference: &Reference, resource: &Resource) -> Value {
         let key = || reference.remaining().first().and_then(written_key);
         if let (Some(own), Some(this)) = (self.own, &self.this)
@@ -121,7 +123,7 @@ impl<'a> ModuleScope<'a> {
         Some(with_unknown_attributes(resource_schema(&schemas, resource.mode, &resource.ty)?.ty()))
     }
 
-    /// What was opened; nothing is known of it where nothing is opened.
+    /// The value of an ephemeral resource. It is unknown in walks that do not open it.
     fn ephemeral(&self, reference: &Reference, resource: &Resource) -> Result<Value, Diagnostics> {
         let unknown = || Value::dynamic().with_marks(Marks::EPHEMERAL);
         if matches!(self.context.operation, Operation::Validate | Operation::Inspect) {
@@ -140,7 +142,8 @@ impl<'a> ModuleScope<'a> {
         Ok(self.context.working.resource(&resource).unwrap_or_else(unknown))
     }
 
-    /// What is known of a call before planning: which outputs it has, and whether it is repeated.
+    /// The value of a module call before planning, when only its output names and its repetition
+    /// are known.
     fn unknown_module_call(&self, name: &Arc<str>, child: &ModuleNode) -> Value {
         let instance = instance_type(child);
         // Without any declared type, Terraform assumes a collection although the instances may differ.
@@ -154,7 +157,7 @@ impl<'a> ModuleScope<'a> {
         }
     }
 
-    /// The object of outputs of each instance of a call, put together.
+    /// The value of a module call: an object of outputs for each instance.
     fn module_call(&self, name: &Arc<str>) -> Value {
         if let Some(value) = self.context.working.call_value(self.module, name) {
             return value;
@@ -185,7 +188,8 @@ impl<'a> ModuleScope<'a> {
             _ => None,
         };
         let value = collection.and_then(|ty| convert(&value, &ty).ok()).unwrap_or(value);
-        // Outputs that nobody waited for may still be missing: then the next reader asks again.
+        // Cache only a complete value. Outputs that this reader did not wait for may still be
+        // missing.
         if whole {
             self.context.working.set_call_value(self.module, name, value.clone());
         }
@@ -209,7 +213,7 @@ fn output_type(output: &Output) -> Type {
     output.constraint.as_ref().map_or(Type::Dynamic, |constraint| constraint.ty.without_optional())
 }
 
-/// That resources of a type have no such attribute as the steps name after a reference to one, where they have none.
+/// An error if the steps after a resource reference name an attribute that its type does not have.
 pub(crate) fn unsupported_attribute(
     context: &EvalContext,
     node: &ModuleNode,
@@ -217,7 +221,7 @@ pub(crate) fn unsupported_attribute(
     steps: &[TraversalStep],
 ) -> Option<Diagnostic> {
     if resource.mode == ResourceMode::List {
-        // Its schema is of what is asked for, and not of what is found.
+        // A list resource's schema describes its arguments, not its results.
         return None;
     }
     let config = resource.in_module(&node.path);
@@ -240,7 +244,8 @@ pub(crate) fn unsupported_attribute(
     })
 }
 
-/// That a block has no such attribute as the steps name, where it has none; or that what it has cannot be gone into so.
+/// An error if the steps name an attribute that the block does not have, or traverse an attribute
+/// in a way that its type does not allow.
 pub(crate) fn unsupported_in_block(block: &Block, steps: &[TraversalStep]) -> Option<Diagnostic> {
     let (name, span, rest) = match steps {
         [] => return None,
@@ -266,7 +271,7 @@ pub(crate) fn unsupported_in_block(block: &Block, steps: &[TraversalStep]) -> Op
     unsupported(name, span, block.attributes.keys().chain(block.blocks.keys()))
 }
 
-/// The same for what stands after the type of nested blocks.
+/// Like `unsupported_in_block`, for the steps after the name of a nested block type.
 fn unsupported_in_blocks(
     name: &Arc<str>,
     nested: &NestedBlock,
@@ -294,7 +299,7 @@ fn unsupported_in_blocks(
     Some(Diagnostic::error(summary, detail).at(first.span()))
 }
 
-/// That an object has no such attribute, where it has none.
+/// An error if `name` is not among the `known` attributes.
 fn unsupported<'k>(
     name: &Arc<str>,
     at: Span,
@@ -313,7 +318,7 @@ fn unsupported<'k>(
 }
 
 impl Scope for ModuleScope<'_> {
-    /// Every plan validates first, so that later walks need not ask again.
+    /// Every plan validates first, so the plan and apply walks skip this check.
     fn check(&self, reference: &Reference) -> Diagnostics {
         match self.context.operation {
             Operation::Validate | Operation::Inspect => self.check_generated(reference),
@@ -321,7 +326,8 @@ impl Scope for ModuleScope<'_> {
         }
     }
 
-    /// Validation cannot tell whether there will be any; a plan must not leave a mistake to the apply.
+    /// Validation cannot know whether a dynamic block will have instances. A plan checks it anyway,
+    /// so that an error is not left for the apply.
     fn checks_unknown_blocks(&self) -> bool {
         self.context.operation != Operation::Validate
     }
@@ -370,7 +376,7 @@ impl Scope for ModuleScope<'_> {
                 Value::bool(*operation == Operation::Apply || inputs.is_within_apply)
                     .with_marks(Marks::EPHEMERAL)
             }
-            // Names of tests, whose scope answers for them.
+            // These exist only in test files, which have their own scope.
             Subject::Output(_) | Subject::Run(_) => Value::dynamic(),
             Subject::CountIndex => self.data.count_index.clone().ok_or_else(|| {
                 Self::missing(

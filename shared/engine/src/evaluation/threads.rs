@@ -1,5 +1,5 @@
-//! Where evaluation runs: on the runtime's threads, one of which is always left to those who wait for providers and
-//! keep the lease.
+//! Runs evaluations on the runtime's threads, and always leaves one free for provider calls and
+//! lease renewal.
 
 use std::num::NonZeroUsize;
 use std::sync::LazyLock;
@@ -7,27 +7,29 @@ use std::thread::available_parallelism;
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::Semaphore;
 
-/// How many evaluations run at once: more would only share the cores.
+/// The number of concurrent evaluations. More would only compete for the cores.
 static CORES: LazyLock<usize> =
     LazyLock::new(|| available_parallelism().map_or(1, NonZeroUsize::get));
 
 static EVALUATIONS: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(*CORES));
 
-/// How many threads a runtime needs so that evaluations run on them: one more than they can take. In one that has fewer,
-/// each is handed to a thread of its own, which costs more than most of them take.
+/// The number of worker threads that a runtime needs to run evaluations inline: one more than
+/// evaluations can occupy. With fewer, each evaluation moves to a blocking thread, which usually
+/// costs more than the evaluation itself.
 pub fn worker_threads() -> usize {
     *CORES + 1
 }
 
-/// Runs an evaluation, which may take long, without keeping the runtime from its other work. A runtime that has chosen
-/// to have one thread gets no second one: what happens in it has an order.
+/// Runs a possibly long evaluation without blocking the runtime's other work. A single-threaded
+/// runtime runs it inline, which keeps its order deterministic.
 pub(crate) async fn evaluating<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
     let runtime = Handle::current();
     if runtime.runtime_flavor() == RuntimeFlavor::CurrentThread {
         return work();
     }
     if runtime.metrics().num_workers() >= worker_threads() {
-        // Never closed; the permit is kept until the end of the work.
+        // The semaphore is never closed, so this cannot fail. The permit is held until the work
+        // ends.
         let _permit = EVALUATIONS.acquire().await;
         return work();
     }
@@ -35,7 +37,7 @@ pub(crate) async fn evaluating<T: Send + 'static>(work: impl FnOnce() -> T + Sen
         Ok(result) => result,
         Err(e) => match e.try_into_panic() {
             Ok(panic) => std::panic::resume_unwind(panic),
-            // The runtime is going away, and this task with it.
+            // The runtime is shutting down and will drop this task.
             Err(_) => std::future::pending().await,
         },
     }

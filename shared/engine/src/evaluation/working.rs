@@ -1,5 +1,5 @@
-//! What a walk has found so far: the values of variables, locals, outputs and resources, by module
-//! instance, and how modules and resources expand.
+//! The results of a walk so far: the values of variables, locals, outputs and resources by module
+//! instance, and the expansions of modules and resources.
 
 use super::expansion::{Expansion, RepetitionData};
 use crate::hashing::HashMap;
@@ -25,7 +25,7 @@ pub(crate) struct Working {
     kept: RwLock<HashMap<AbsoluteResource, Vec<InstanceKey>>>,
 }
 
-/// How the calls in one module instance expand, by their names.
+/// The expansions of the module calls in one module instance, by call name.
 type CallExpansions = HashMap<Arc<str>, Arc<Expansion>>;
 
 /// A named value of a module.
@@ -37,7 +37,7 @@ pub(crate) enum Named {
 }
 
 impl Working {
-    /// Nothing known but the root module.
+    /// Starts with only the root module instance.
     pub(crate) fn new() -> Working {
         let working = Working::default();
         write(&working.modules).insert(ModulePath::root(), Arc::new(vec![ModuleInstance::root()]));
@@ -59,7 +59,7 @@ impl Working {
     pub(crate) fn has_expanded(&self, path: &ModulePath) -> bool {
         read(&self.modules).contains_key(path)
     }
-    /// The expansion of a call in one instance of the calling module.
+    /// Sets the expansion of a call in one instance of the calling module.
     pub(crate) fn set_call(&self, parent: &ModuleInstance, name: &Arc<str>, expansion: Expansion) {
         write(&self.calls)
             .entry(parent.clone())
@@ -69,11 +69,11 @@ impl Working {
     pub(crate) fn call(&self, parent: &ModuleInstance, name: &str) -> Option<Arc<Expansion>> {
         read(&self.calls).get(parent)?.get(name).cloned()
     }
-    /// All instances of a module, once its call is expanded in every instance of its caller.
+    /// Sets all instances of a module, once its call is expanded in every instance of its caller.
     pub(crate) fn set_module_instances(&self, path: ModulePath, instances: Vec<ModuleInstance>) {
         write(&self.modules).insert(path, Arc::new(instances));
     }
-    /// Whether every call on the way to a module instance has the key that leads there.
+    /// Whether a module instance exists: every call on its path has the instance's key.
     pub(crate) fn has_module(&self, module: &ModuleInstance) -> bool {
         let calls = read(&self.calls);
         let mut parent = ModuleInstance::root();
@@ -86,7 +86,7 @@ impl Working {
         }
         true
     }
-    /// What `count` and `each` are in the arguments of the call that made this instance.
+    /// The values of `count` and `each` in the arguments of the call that made this instance.
     pub(crate) fn call_data(&self, module: &ModuleInstance) -> RepetitionData {
         let (Some(step), Some(parent)) = (module.0.last(), module.parent()) else {
             return RepetitionData::default();
@@ -97,7 +97,6 @@ impl Working {
         }
     }
 
-    /// The instances of an action.
     pub(crate) fn set_action_expansion(&self, action: AbsoluteAction, expansion: Expansion) {
         write(&self.action_expansions).insert(action, Arc::new(expansion));
     }
@@ -105,7 +104,7 @@ impl Working {
         read(&self.action_expansions).get(action).cloned()
     }
 
-    /// The value of a module call, once computed whole.
+    /// The cached value of a module call, if all its outputs are evaluated.
     pub(crate) fn call_value(&self, parent: &ModuleInstance, name: &Arc<str>) -> Option<Value> {
         read(&self.call_values).get(&(parent.clone(), name.clone())).cloned()
     }
@@ -119,11 +118,12 @@ impl Working {
     pub(crate) fn expansion(&self, resource: &AbsoluteResource) -> Option<Arc<Expansion>> {
         read(&self.expansions).get(resource).cloned()
     }
-    /// What expressions see of one instance.
+    /// Sets the value that expressions see for one instance.
     pub(crate) fn set_instance(&self, address: &ResourceInstance, value: Value) {
         write(&self.instances).insert(address.clone(), value);
     }
-    /// The same for one that stays whether or not its resource still expands to it.
+    /// Like `set_instance`, for an instance that stays visible even if its resource no longer
+    /// expands to it.
     pub(crate) fn keep_instance(&self, address: &ResourceInstance, value: Value) {
         write(&self.kept).entry(address.containing()).or_default().push(address.key.clone());
         self.set_instance(address, value);
@@ -131,8 +131,8 @@ impl Working {
     pub(crate) fn instance(&self, address: &ResourceInstance) -> Option<Value> {
         read(&self.instances).get(address).cloned()
     }
-    /// Puts the instances of a resource together, so that references cost nothing more. Those that are neither there nor
-    /// planned are left out.
+    /// Combines a resource's instances into one cached value, so that references are cheap.
+    /// Instances without a value are left out.
     pub(crate) fn finish_resource(&self, resource: &AbsoluteResource) {
         let Some(expansion) =
             self.expansion(resource).filter(|known| !matches!(**known, Expansion::Unknown(_)))
@@ -150,7 +150,7 @@ impl Working {
         };
         self.set_resource(resource.clone(), value);
     }
-    /// Puts together resources of which only the instances are known.
+    /// Like `finish_resource`, but derives each resource's expansion from the given instances.
     pub(crate) fn finish_instances<'a>(
         &self,
         instances: impl IntoIterator<Item = &'a ResourceInstance>,
@@ -167,7 +167,8 @@ impl Working {
     pub(crate) fn set_resource(&self, resource: AbsoluteResource, value: Value) {
         write(&self.resources).insert(resource, value);
     }
-    /// A value of a resource that is not finished, for who looks at the instance with this key alone.
+    /// A partial value of an unfinished resource, valid only for a reference to the instance with
+    /// this key.
     pub(crate) fn resource_at(
         &self,
         resource: &AbsoluteResource,
