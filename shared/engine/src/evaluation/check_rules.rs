@@ -111,8 +111,7 @@ fn check_rule(
     (place, rule): (usize, &CheckRule),
 ) {
     let outcome = evaluate_rule(evaluation, rule, RuleWords::Condition);
-    // Validation reports failures only for output conditions. For others it checks only the
-    // expressions.
+    // Validation evaluates only output preconditions, and adds these checks to them.
     if context.operation == Operation::Validate {
         validate_output_rule(evaluation, rule);
     }

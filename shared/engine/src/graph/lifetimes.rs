@@ -1,11 +1,11 @@
-//! Where in a graph what was opened or started ends.
+//! Adds the vertices that close ephemeral resources and stop providers.
 
 use crate::ephemeral;
 use crate::graph::Graph;
 use crate::graph::vertex::Vertex;
 
-/// Adds the vertices that close ephemeral resources after their last use; and those that end providers, where there are
-/// more of them than are to run at once.
+/// Adds vertices that close each ephemeral resource after its last use. If there are more provider
+/// processes than `parallelism`, also adds vertices that stop each after its last use.
 pub(crate) fn end_after_use(graph: &mut Graph<Vertex>, parallelism: usize) {
     ephemeral::close_after_use(graph);
     let processes = graph.ids().filter_map(|id| match graph.vertex(id) {
@@ -23,7 +23,7 @@ pub(crate) fn end_after_use(graph: &mut Graph<Vertex>, parallelism: usize) {
         while let Some(user) = users.pop() {
             graph.connect(retire, user);
             match graph.vertex(user) {
-                // These only prepare the calls of what waits for them.
+                // These make no calls themselves. Their dependents use the provider.
                 Vertex::Provider(_) | Vertex::Expansion(_) | Vertex::Action(_) => {
                     users.extend(&dependents[user.index()])
                 }

@@ -67,7 +67,7 @@ impl<V: Clone + Eq + Hash> Graph<V> {
         self.dependencies[from.index()].insert(on);
     }
 
-    /// Adds these edges, but for those that would close a cycle; earlier ones go first.
+    /// Adds these edges, except those that would create a cycle. Earlier edges take priority.
     pub(crate) fn connect_where_acyclic(&mut self, edges: &[(VertexId, VertexId)]) {
         let edges: Vec<_> = edges
             .iter()
@@ -79,7 +79,7 @@ impl<V: Clone + Eq + Hash> Graph<V> {
         for (from, on) in &edges {
             self.connect(*from, *on);
         }
-        // Only an edge within a cycle needs a search of its own.
+        // Only edges that lie in a cycle need a reachability search each.
         let mut cycle_of = vec![None; self.len()];
         for (number, cycle) in self.cycles().iter().enumerate() {
             cycle.iter().for_each(|id| cycle_of[id.index()] = Some(number));
@@ -97,7 +97,7 @@ impl<V: Clone + Eq + Hash> Graph<V> {
         }
     }
 
-    /// Lets `from` go on without `on`.
+    /// Removes the edge that makes `from` wait for `on`.
     pub(crate) fn disconnect(&mut self, from: VertexId, on: VertexId) {
         self.dependencies[from.index()].remove(&on);
     }
@@ -117,7 +117,7 @@ impl<V: Clone + Eq + Hash> Graph<V> {
         dependents
     }
 
-    /// All that depends on the given vertices, directly or not, themselves included.
+    /// Marks the given vertices and their transitive dependents, by index.
     pub(crate) fn depending(&self, mut pending: Vec<VertexId>) -> Vec<bool> {
         let (dependents, mut seen) = (self.dependents(), vec![false; self.len()]);
         while let Some(id) = pending.pop() {
@@ -128,7 +128,7 @@ impl<V: Clone + Eq + Hash> Graph<V> {
         seen
     }
 
-    /// All that the given vertices depend on, directly or not, themselves included.
+    /// Marks the given vertices and their transitive dependencies, by index.
     pub(crate) fn reachable(&self, from: impl IntoIterator<Item = VertexId>) -> Vec<bool> {
         let mut seen = vec![false; self.vertices.len()];
         let mut pending: Vec<VertexId> = from.into_iter().collect();
@@ -141,7 +141,7 @@ impl<V: Clone + Eq + Hash> Graph<V> {
         seen
     }
 
-    /// The same one by one, at a cost that does not grow with the rest of the graph.
+    /// Like `reachable`, but as an iterator whose cost does not depend on the rest of the graph.
     pub(crate) fn reached(
         &self,
         from: impl IntoIterator<Item = VertexId>,
@@ -174,8 +174,9 @@ impl<V: Clone + Eq + Hash> Graph<V> {
         kept
     }
 
-    /// Vertices that wait for each other: each group of more than one, and each vertex that waits
-    /// for itself. Iterative, so that long chains do not exhaust the stack.
+    /// The cycles: strongly connected components of more than one vertex, and vertices that depend
+    /// on themselves. This is Tarjan's algorithm, made iterative so that long chains do not
+    /// overflow the stack.
     pub(crate) fn cycles(&self) -> Vec<Vec<VertexId>> {
         let n = self.vertices.len();
         let mut index = vec![u32::MAX; n];

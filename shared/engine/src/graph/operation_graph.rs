@@ -1,4 +1,4 @@
-//! The graph that an operation would walk, for people to look at.
+//! The graph of a plan or an apply, in a form for display.
 
 use crate::graph::Graph;
 use crate::graph::vertex::Vertex;
@@ -9,24 +9,24 @@ use language::module::Configuration;
 /// The steps of an operation.
 #[derive(Clone, Debug)]
 pub struct OperationGraph {
-    /// In no order that means anything.
+    /// The steps, in no particular order.
     pub steps: Vec<Step>,
 }
 
-/// One piece of work.
+/// One vertex of the graph.
 #[derive(Clone, Debug)]
 pub struct Step {
-    /// What it is called; no other step has this name.
+    /// Its unique name.
     pub name: String,
-    /// What it works on.
+    /// The kind of thing that it works on.
     pub subject: StepSubject,
-    /// Positions of the steps that it waits for.
+    /// The indices of the steps that it waits for.
     pub after: Vec<usize>,
-    /// Steps that wait for each other have the same number.
+    /// The number of the cycle that it is part of, if any.
     pub cycle: Option<usize>,
 }
 
-/// What a step works on.
+/// The kind of thing that a step works on.
 #[derive(Clone, Debug)]
 pub enum StepSubject {
     /// The resource, or the instance, of this address.
@@ -35,7 +35,7 @@ pub enum StepSubject {
     Provider,
     /// A variable of the root module.
     Variable,
-    /// Values on their way, and the order of other steps.
+    /// An intermediate value, or a step that only orders others.
     Other,
 }
 
@@ -49,7 +49,8 @@ impl OperationGraph {
         OperationGraph::new(graph, "expand")
     }
 
-    /// `whole` says what is done with a resource as a whole, which may have the address of its one instance.
+    /// `whole` is the suffix for a vertex of a whole resource, whose address may equal that of its
+    /// only instance.
     fn new(graph: &Graph<Vertex>, whole: &str) -> OperationGraph {
         let step = |id| {
             let vertex = graph.vertex(id);
@@ -69,7 +70,7 @@ impl OperationGraph {
             Step { name, subject, after, cycle: None }
         };
         let mut steps: Vec<Step> = graph.ids().map(step).collect();
-        // Vertices that only order others may read the same.
+        // Join vertices can have the same name, so repeats are numbered.
         let mut times = HashMap::<String, usize>::default();
         for step in &mut steps {
             let times = times.entry(step.name.clone()).or_default();

@@ -1,4 +1,4 @@
-//! The vertices of the engine's graphs, and the edges that the configuration gives.
+//! The vertices of the engine's graphs, and the edges that follow from the configuration.
 
 use crate::evaluation::declared::is_there;
 use crate::evaluation::written_key;
@@ -14,12 +14,12 @@ use values::address::{
     ProviderConfigAddress, ResourceInstance, ResourceMode,
 };
 
-/// One piece of work.
+/// One unit of work in a walk.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Vertex {
     /// The values of a variable in all instances of its module.
     Variable(ModulePath, Arc<str>),
-    /// The validations of a variable, which what refers to it waits for.
+    /// The validations of a variable. References to the variable wait for them.
     Validation(ModulePath, Arc<str>),
     /// The values of a local in all instances of its module.
     Local(ModulePath, Arc<str>),
@@ -27,20 +27,20 @@ pub(crate) enum Vertex {
     Output(ModulePath, Arc<str>),
     /// The expansion of a module's call.
     Module(ModulePath),
-    /// All that is in a module, and below it, is done: what refers to it as a whole waits for this.
+    /// The completion of a module and its descendants. References to the whole module wait for it.
     WholeModule(ModulePath),
     /// The assertions of a check block in all instances of its module.
     Check(ModulePath, Arc<str>),
-    /// Applying: all changes are made, so that check blocks may look at what came of them.
+    /// Applying: the end of all changes, after which check blocks read their data sources.
     Settled,
     /// Configuring a provider.
     Provider(ProviderConfigAddress),
-    /// A provider is not needed any more: its process ends.
+    /// Stopping a provider's process after its last use.
     Retire(ProviderConfigAddress),
-    /// Planning: all instances of a resource. Applying: their values together, once all are there. An ephemeral
-    /// resource is opened in both.
+    /// Planning: all instances of a resource. Applying: combining their values once all are
+    /// applied. Both walks open an ephemeral resource here.
     Resource(ConfigResource),
-    /// An ephemeral resource is not needed any more: all its instances are closed.
+    /// Closing all instances of an ephemeral resource after their last use.
     Close(ConfigResource),
     /// The expansion of an action, after all that its configuration refers to.
     Action(ConfigAction),
@@ -48,17 +48,18 @@ pub(crate) enum Vertex {
     Triggers(ConfigResource),
     /// Applying: the actions that follow the change of an instance.
     InvokedAfter(ResourceInstance),
-    /// Applying: an action that is invoked for itself.
+    /// Applying: an action that `-invoke` names.
     Invoked(ActionInstance),
     /// Applying: the expansion of a resource.
     Expansion(ConfigResource),
-    /// Applying: create, update, read, or take as it is.
+    /// Applying: creating, updating or reading an instance, or accepting it unchanged.
     Change(ResourceInstance),
     /// Applying: delete the current or a deposed object.
     Destroy(ResourceInstance, Option<DeposedKey>),
-    /// Applying: the instances of a resource that have this key are changed. What names the key waits for no others.
+    /// Applying: the completion of a resource's instances with this key. A reference with that key
+    /// waits for no other instances.
     Keyed(ConfigResource, InstanceKey),
-    /// Applying: all work of one kind at these instances is done.
+    /// Applying: the completion of one kind of work on these instances.
     Done(Instances, Work),
 }
 
@@ -69,7 +70,7 @@ pub(crate) struct Instances {
     pub(crate) module: Option<ModuleInstance>,
 }
 
-/// What is done to an object.
+/// The kind of work on an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) enum Work {
     /// It is created, updated or read.
@@ -92,7 +93,7 @@ impl Vertex {
         )
     }
 
-    /// When it is visited.
+    /// How the walk schedules this vertex.
     pub(crate) fn role(&self) -> Role {
         match self {
             Vertex::Provider(address) if !address.provider.is_builtin() => Role::TakesSlot,
@@ -112,7 +113,7 @@ pub(crate) enum Replaced {
     After,
 }
 
-/// As Terraform names vertices in messages about cycles.
+/// Uses the names that Terraform gives vertices in cycle errors.
 impl fmt::Display for Vertex {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut within = |module: &ModulePath| match module.is_root() {
@@ -171,7 +172,7 @@ pub(crate) struct ConfigurationEdges<'a> {
 }
 
 impl ConfigurationEdges<'_> {
-    /// Variables, locals, outputs and module calls, with all that they refer to.
+    /// Adds variables, locals, outputs, checks and module calls, with edges for their references.
     pub(crate) fn add_named_values(&mut self) {
         let nodes: Vec<Arc<ModuleNode>> = self.configuration.modules().cloned().collect();
         for node in &nodes {
@@ -203,7 +204,7 @@ impl ConfigurationEdges<'_> {
                     self.refer(id, node, &rule.condition);
                     self.refer(id, node, &rule.error_message);
                 }
-                // Without it, there is nothing to assert.
+                // The assertions need the block's data source.
                 if let Some(data) = &check.data {
                     let data = Vertex::Resource(data.in_module(&node.path));
                     let on = self.graph.add(data);
@@ -216,7 +217,7 @@ impl ConfigurationEdges<'_> {
                 for expression in call.meta_expressions() {
                     self.refer(id, node, expression);
                 }
-                // Whoever uses an output of the module waits for what the module waits for.
+                // Users of the module's outputs inherit its `depends_on` through this vertex.
                 self.depend(id, node, &call.depends_on);
             }
         }
@@ -225,7 +226,8 @@ impl ConfigurationEdges<'_> {
         }
     }
 
-    /// What is ephemeral is opened for those alone who use it, and what checks read is read last of all: neither is waited for.
+    /// Adds the vertex for a module's completion. It does not wait for ephemeral resources, which
+    /// are opened only for their users, or for the data sources of checks, which are read last.
     fn add_whole_module(&mut self, node: &ModuleNode) {
         let (path, module) = (&node.path, &node.module);
         let resources = module
@@ -241,8 +243,9 @@ impl ConfigurationEdges<'_> {
         self.wait_for(id, parts);
     }
 
-    /// Makes whole modules wait for what nothing else in them needs, too: variables, locals, and checks that read nothing. Not
-    /// for destroying, which evaluates as little as it can.
+    /// Makes each module's completion also wait for its variables, its locals and its checks
+    /// without a data source, even if nothing uses them. A destroy skips this, to evaluate as
+    /// little as possible.
     pub(crate) fn complete_modules(&mut self) {
         for node in self.configuration.modules() {
             let (path, module) = (&node.path, &node.module);
@@ -262,7 +265,7 @@ impl ConfigurationEdges<'_> {
             let validation = self.graph.add(Vertex::Validation(node.path.clone(), name.clone()));
             self.refer(validation, node, &rule.condition);
             self.refer(validation, node, &rule.error_message);
-            // It alone looks at its variable before that is valid.
+            // Only the validation may read its variable before the variable is validated.
             self.graph.disconnect(validation, validation);
             self.graph.connect(validation, id);
         }
@@ -274,7 +277,7 @@ impl ConfigurationEdges<'_> {
         }
     }
 
-    /// Makes a vertex wait for a module's expansion.
+    /// The vertex of a module's expansion. The root module has none.
     pub(crate) fn module_vertex(&mut self, path: &ModulePath) -> Option<VertexId> {
         (!path.is_root()).then(|| self.graph.add(Vertex::Module(path.clone())))
     }
@@ -307,7 +310,7 @@ impl ConfigurationEdges<'_> {
         self.wait_for(id, self.depended(node, depends));
     }
 
-    /// What `depends_on` names: of a module, also what is ephemeral.
+    /// The vertices that a `depends_on` names. For a module, this includes its ephemeral resources.
     pub(crate) fn depended(&self, node: &ModuleNode, depends: &[Arc<Traversal>]) -> Vec<Vertex> {
         let mut found = self.targets(node, depends.iter().filter_map(|t| Reference::parse(t).ok()));
         let modules = found.iter().filter_map(|vertex| match vertex {
@@ -346,14 +349,15 @@ impl ConfigurationEdges<'_> {
                         Some(output) if child.module.outputs.contains_key(&**output) => {
                             found.push(Vertex::Output(child.path.clone(), output.clone()));
                         }
-                        // As in Terraform, whoever does not name an output waits for the whole module.
+                        // As in Terraform, a reference that names no output waits for the whole
+                        // module.
                         _ => found.push(Vertex::WholeModule(child.path.clone())),
                     }
                 }
                 _ => {}
             }
         }
-        // What is not declared has no vertex; static validation has reported it.
+        // Undeclared names get no vertex. Static validation has already reported them.
         found.retain(|target| self.is_declared(target));
         found
     }
@@ -372,7 +376,8 @@ impl ConfigurationEdges<'_> {
         }
     }
 
-    /// All edges of a resource's block. Destroying evaluates no configuration and needs none of them.
+    /// Adds all edges of a resource's block. A deletion evaluates no configuration and needs none
+    /// of them.
     pub(crate) fn add_resource_edges(&mut self, id: VertexId, resource: &ConfigResource) {
         let Some(node) = self.configuration.get(&resource.module).cloned() else { return };
         let own = self.module_vertex(&node.path);
@@ -398,7 +403,7 @@ impl ConfigurationEdges<'_> {
                 self.refer_body(id, &node, &block.config)
             }
         }
-        // Whether it can name itself depends on its instances.
+        // Self-references get no edge, because their validity depends on the instances.
         let targets = self
             .targets(&node, references)
             .into_iter()
@@ -406,7 +411,7 @@ impl ConfigurationEdges<'_> {
         self.wait_for(id, targets.filter(|target| !target.is_value_of(resource)));
     }
 
-    /// Makes resources wait for what the identifiers of their imported objects refer to.
+    /// Makes import targets wait for everything that their import blocks reference.
     pub(crate) fn add_import_edges(&mut self) {
         let root = self.configuration.root.clone();
         for import in &root.module.imports {
@@ -419,7 +424,7 @@ impl ConfigurationEdges<'_> {
         }
     }
 
-    /// The `depends_on` of every call on the way to a module, with the module that makes it.
+    /// The `depends_on` of every call on the path to a module, each with its calling module.
     pub(crate) fn module_depends_on(
         &self,
         path: &ModulePath,
@@ -438,7 +443,7 @@ impl ConfigurationEdges<'_> {
         found
     }
 
-    /// An action's vertex with its provider and all that its block refers to.
+    /// Adds an action's vertex, with edges to its provider and its references.
     pub(crate) fn add_action(&mut self, address: &ConfigAction) -> VertexId {
         let vertex = Vertex::Action(address.clone());
         if let Some(id) = self.graph.id(&vertex) {
@@ -463,7 +468,7 @@ impl ConfigurationEdges<'_> {
         id
     }
 
-    /// A provider's vertex with all that its configuration refers to.
+    /// Adds a provider's vertex, with edges to its references.
     pub(crate) fn add_provider(&mut self, address: &ProviderConfigAddress) -> VertexId {
         let vertex = Vertex::Provider(address.without_key());
         if let Some(id) = self.graph.id(&vertex) {
@@ -485,14 +490,15 @@ impl ConfigurationEdges<'_> {
     }
 }
 
-/// All that a body refers to, whatever its schema.
+/// All references in a body, found without a schema.
 pub(crate) fn references_in_body(body: &Body) -> Vec<Reference> {
     let own = body.attributes.iter().flat_map(|attribute| references_in(&attribute.expression));
     let inner = body.blocks.iter().flat_map(|block| references_in_body(&block.body));
     own.flatten().chain(inner).collect()
 }
 
-/// All that is referred to once an object is created. What runs while it is destroyed refers to nothing but itself.
+/// The references in creation-time provisioners and their connections. Destroy-time provisioners
+/// may reference only their own instance.
 pub(crate) fn references_in_provisioners(block: &ResourceBlock) -> Vec<Reference> {
     let created = block.provisioners.iter().filter(|p| p.when == ProvisionerWhen::Create);
     let connections = created.clone().filter_map(|p| p.connection.as_ref());
@@ -503,8 +509,8 @@ pub(crate) fn references_in_provisioners(block: &ResourceBlock) -> Vec<Reference
         .collect()
 }
 
-/// The resources that a vertex depends on, itself or through values, providers and ephemeral resources, but not
-/// through other resources.
+/// The resources that a vertex depends on, directly or through values, providers and ephemeral
+/// resources, but not through other resources.
 pub(crate) fn direct_resources(graph: &Graph<Vertex>, of: VertexId) -> Vec<ConfigResource> {
     let mut seen = crate::hashing::HashSet::default();
     let mut found = std::collections::BTreeSet::new();
@@ -549,7 +555,7 @@ fn output_named(steps: &[TraversalStep]) -> Option<&Arc<str>> {
     }
 }
 
-/// After which vertex a variable may be used.
+/// The vertex that a reference to the variable must wait for.
 fn valid_variable(node: &ModuleNode, name: &Arc<str>) -> Vertex {
     match node.module.variables.get(name).is_none_or(|variable| variable.validations.is_empty()) {
         true => Vertex::Variable(node.path.clone(), name.clone()),
@@ -557,7 +563,7 @@ fn valid_variable(node: &ModuleNode, name: &Arc<str>) -> Vertex {
     }
 }
 
-/// Those of a module and all below it.
+/// The ephemeral resources of a module and its descendants.
 fn ephemeral_resources(node: &ModuleNode) -> Vec<Vertex> {
     let own =
         node.module.resources.keys().filter(|resource| resource.mode == ResourceMode::Ephemeral);

@@ -1,4 +1,4 @@
-//! The concurrent walk: every vertex after all that it depends on.
+//! Walks a graph concurrently, visiting each vertex after its dependencies.
 
 use super::{Graph, VertexId};
 use std::collections::VecDeque;
@@ -10,33 +10,33 @@ use tokio::task::JoinSet;
 /// How the visit of one vertex ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Walked {
-    /// Go on with what depends on it.
+    /// Its dependents may be visited.
     Done,
-    /// It failed or was deferred, or something that it depends on was: nothing that depends on it is visited.
+    /// It or one of its dependencies failed or was deferred, so its dependents are skipped.
     Failed,
 }
 
-/// What decides when a vertex is visited, beside its edges.
+/// Scheduling rules for a vertex in addition to its edges.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Role {
-    /// Nothing.
+    /// No further rules.
     Works,
-    /// It is visited whatever became of what it waits for.
+    /// It is visited even if its dependencies failed.
     CleansUp,
-    /// In a graph that frees slots, it waits until one is free and another vertex waits for it alone. Where nothing else
-    /// can go on, it goes without.
+    /// If the graph frees slots, it waits until a slot is free and it is the last thing that some
+    /// other vertex waits for. If nothing else can run, it starts regardless.
     TakesSlot,
-    /// It cleans up after one that has taken a slot.
+    /// Like `CleansUp`, and it frees the slot that another vertex took.
     FreesSlot,
 }
 
-/// Visits that need no permit, or wait for one: enough to keep those busy that have one. Each costs memory, and more would
-/// only wait.
+/// How many visits may be in flight beyond `parallelism`. They need no permit or are waiting for
+/// one, and are enough to keep the permits in use. More would only wait and cost memory.
 const WAITING: usize = 64;
 
-/// Visits all vertices, each after what it depends on; `shared` is what all visits have. What bounds the work in flight
-/// to `parallelism` is inside `visit`. There are as many slots. Dependents of a failed vertex are not visited, but
-/// for those that clean up.
+/// Visits every vertex after its dependencies, passing `shared` to each visit. `visit` itself must
+/// limit its work to `parallelism`, which is also the number of slots. Dependents of a failed
+/// vertex are skipped, except those that clean up.
 ///
 /// The graph must have no cycles. Returns when nothing is left to visit or in flight.
 pub(crate) async fn walk<V, S, F>(
@@ -51,7 +51,8 @@ pub(crate) async fn walk<V, S, F>(
     F: Future<Output = Walked> + Send + 'static,
 {
     let (graph, shared): (Arc<Graph<V>>, _) = (graph.into(), shared.clone());
-    // A task of its own: the caller may be on a thread outside the runtime, which the end of every visit would have to wake.
+    // Schedule in a task, because the caller may be on a thread outside the runtime, which every
+    // finished visit would have to wake.
     let mut scheduling = JoinSet::new();
     scheduling.spawn(async move {
         let mut schedule = Schedule::new(&graph, parallelism, role);
@@ -71,21 +72,21 @@ pub(crate) async fn walk<V, S, F>(
     next_to_end(&mut scheduling).await;
 }
 
-/// `None` where no task is left, or the runtime is going away.
+/// `None` if no task is left or the runtime is shutting down.
 async fn next_to_end<T: 'static>(tasks: &mut JoinSet<T>) -> Option<T> {
     match tasks.join_next().await? {
         Ok(result) => Some(result),
-        // A panic in a vertex is a bug of ours: it must not pass for a finished walk.
+        // A panic in a visit is a bug, and must not look like a finished walk.
         Err(error) => std::panic::resume_unwind(error.try_into_panic().ok()?),
     }
 }
 
-/// Which vertex is next.
+/// Decides which vertex to visit next.
 struct Schedule<'g, V> {
     graph: &'g Graph<V>,
     roles: Vec<Role>,
     dependents: Vec<Vec<VertexId>>,
-    /// For how many vertices each still waits.
+    /// The number of unfinished dependencies of each vertex.
     waiting: Vec<usize>,
     failed: Vec<bool>,
     ready: VecDeque<VertexId>,
@@ -95,9 +96,9 @@ struct Schedule<'g, V> {
 struct Slots {
     limit: usize,
     taken: usize,
-    /// Ready but for a slot.
+    /// Vertices that wait only for a slot.
     queued: VecDeque<VertexId>,
-    /// Of each vertex that is not over, whether another one waits for it alone.
+    /// For each unfinished vertex, whether it is the last dependency of some other vertex.
     needed: Vec<bool>,
 }
 
@@ -119,7 +120,7 @@ impl<'g, V: Clone + Eq + Hash> Schedule<'g, V> {
         schedule
     }
 
-    /// Looks at a vertex whenever it waits for fewer than before.
+    /// Updates a vertex's readiness. Called whenever its number of unfinished dependencies drops.
     fn consider(&mut self, id: VertexId) {
         match (self.waiting[id.index()], self.roles[id.index()], &mut self.slots) {
             (0, Role::TakesSlot, Some(slots)) => slots.queued.push_back(id),
@@ -131,7 +132,7 @@ impl<'g, V: Clone + Eq + Hash> Schedule<'g, V> {
         }
     }
 
-    /// `idle` where no visit is in flight.
+    /// `idle` is true if no visit is in flight.
     fn next(&mut self, idle: bool) -> Option<VertexId> {
         loop {
             let id = self.ready.pop_front().or_else(|| self.slots.as_mut()?.take(idle))?;
