@@ -1,7 +1,8 @@
-//! Invoking actions: before and after changes, and for themselves.
+//! Invokes actions, before or after a change or because `-invoke` names them.
 //!
-//! An action changes no record, and reaches outside: the transaction says that it begins before it does, and what came of
-//! it afterwards. What was begun and whose end nobody knows is never invoked again by the same plan.
+//! An action changes no record but has external effects, so the transaction records its start
+//! beforehand and its result afterwards. An action that was started and has no known result is
+//! never invoked again by the same plan.
 
 use super::ApplyWalk;
 use crate::durations::PlannedCall;
@@ -21,10 +22,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use values::Value;
 use values::address::{ActionInstance, ResourceInstance};
 
-/// What stands for a secret that an action repeats.
+/// The text that replaces a secret in an action's output.
 const HIDDEN: &str = "(sensitive value)";
 
-/// Adds what is invoked to the graph. What precedes a change is a part of it, and what follows waits for it.
+/// Adds the plan's invocations to the graph. Actions before a change run in the change's vertex.
+/// Actions after it get a vertex that waits for it.
 pub(super) fn add_invocations(edges: &mut ConfigurationEdges<'_>, plan: &Plan) {
     for invocation in &plan.changes.actions.all {
         let action = edges.add_action(&invocation.address.config());
@@ -43,7 +45,8 @@ pub(super) fn add_invocations(edges: &mut ConfigurationEdges<'_>, plan: &Plan) {
             }
             continue;
         }
-        // Of a replacement that deletes first, nothing is to be deleted before it.
+        // A delete-first replacement runs these actions before its deletion, so that waits for them
+        // too.
         let deletion = edges.graph.id(&Vertex::Destroy(resource, None));
         let parts: [Option<VertexId>; 2] = [change, deletion];
         for part in parts.into_iter().flatten() {
@@ -52,7 +55,7 @@ pub(super) fn add_invocations(edges: &mut ConfigurationEdges<'_>, plan: &Plan) {
     }
 }
 
-/// What came of the invocations of this process.
+/// Whether each invocation of this process succeeded, by id.
 #[derive(Default)]
 pub(super) struct Invoked(Mutex<BTreeMap<String, bool>>);
 
@@ -65,7 +68,7 @@ impl Invoked {
     }
 }
 
-/// What follows the change of an instance.
+/// Invokes the actions that follow the change of an instance.
 pub(super) async fn visit_after(walk: Arc<ApplyWalk>, resource: ResourceInstance) -> Walked {
     let Some(_permit) = walk.context.permit().await else { return Walked::Failed };
     match walk.invoke_all(&resource, false).await {
@@ -74,7 +77,7 @@ pub(super) async fn visit_after(walk: Arc<ApplyWalk>, resource: ResourceInstance
     }
 }
 
-/// What a person invokes.
+/// Invokes an action that `-invoke` named.
 pub(super) async fn visit(walk: Arc<ApplyWalk>, address: ActionInstance) -> Walked {
     let Some(_permit) = walk.context.permit().await else { return Walked::Failed };
     let mut all = walk.plan.changes.actions.all.iter();
@@ -93,8 +96,8 @@ impl ApplyWalk {
         self.invoke_all(resource, true).await
     }
 
-    /// Invokes what precedes, or follows, the change of an instance, one after the other until one fails; whether all
-    /// came to their end.
+    /// Invokes the actions before or after an instance's change, in order, and stops at the first
+    /// failure. Returns whether all succeeded.
     async fn invoke_all(self: &Arc<Self>, resource: &ResourceInstance, before: bool) -> bool {
         let invocations: Vec<_> = self.plan.changes.actions.at(resource, before).cloned().collect();
         for invocation in &invocations {
@@ -137,7 +140,7 @@ fn place(walk: &ApplyWalk, invocation: &ActionInvocation) -> Option<Span> {
 
 async fn invoke(walk: &Arc<ApplyWalk>, invocation: &ActionInvocation) -> bool {
     let id = invocation.id();
-    // A replacement comes here twice.
+    // A replacement gets here twice: before its delete and before its create.
     if let Some(ok) = walk.invoked.get(&id) {
         return ok;
     }
@@ -242,7 +245,7 @@ async fn invoke(walk: &Arc<ApplyWalk>, invocation: &ActionInvocation) -> bool {
     ok
 }
 
-/// Reports what the provider said; the first error, for hooks.
+/// Reports the provider's diagnostics with secrets hidden. Returns the first error, for hooks.
 fn refused(
     walk: &ApplyWalk,
     invocation: &ActionInvocation,
@@ -268,7 +271,7 @@ fn refused(
     first
 }
 
-/// That nobody knows what an action has done.
+/// The error for an action whose result is unknown.
 fn in_doubt(invocation: &ActionInvocation, why: &str) -> Diagnostic {
     Diagnostic::error(
         "An action is in doubt",
@@ -280,7 +283,8 @@ fn in_doubt(invocation: &ActionInvocation, why: &str) -> Diagnostic {
     )
 }
 
-/// The action and what it is invoked with, now that everything is known; else what is wrong is reported.
+/// Evaluates the action's final configuration and checks it against the plan. Returns `None` after
+/// reporting an error.
 async fn configured(
     walk: &Arc<ApplyWalk>,
     invocation: &ActionInvocation,
@@ -329,7 +333,7 @@ async fn configured(
     violations.is_empty().then_some((declared, config))
 }
 
-/// The texts of a configuration that must not be told.
+/// The sensitive and ephemeral strings in a configuration.
 fn secrets(config: &Value) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     let mut open = vec![(config.clone(), false)];
@@ -346,7 +350,7 @@ fn secrets(config: &Value) -> BTreeSet<String> {
 
 fn concealed(secrets: &BTreeSet<String>, text: &str) -> String {
     let mut found: Vec<&String> = secrets.iter().filter(|s| text.contains(s.as_str())).collect();
-    // One that holds another goes first.
+    // Replace longer secrets first, because one may contain another.
     found.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
     found.iter().fold(text.to_owned(), |text, secret| text.replace(secret.as_str(), HIDDEN))
 }

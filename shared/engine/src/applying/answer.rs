@@ -1,4 +1,4 @@
-//! What a provider answered to a change: checked and recorded.
+//! Checks and records a provider's response to a create or update.
 
 use super::ApplyWalk;
 use super::adoption::Objection;
@@ -18,19 +18,19 @@ use std::future::Future;
 use std::sync::Arc;
 use values::Value;
 
-/// A provider's answer; `None` where it was waited for no longer.
+/// A provider's response. `None` if the call was abandoned.
 pub(super) type Answer = Option<Result<Response<ApplyResourceResponse>, ProviderError>>;
 
-/// What hooks are told of a call that we stopped.
+/// The error that hooks get for a call that we stopped.
 pub(super) const STOPPED: &str =
     "stopped before it finished; the next attempt of this apply resumes it";
 
 const INVALID_RESULT: &str = "Provider returned invalid result object after apply";
 
-/// What a change came to.
+/// The result of a change.
 pub(super) struct Taken {
     pub(super) ok: bool,
-    /// The object now.
+    /// The object's value after the call.
     pub(super) value: Value,
     /// An error, for hooks.
     pub(super) error: Option<String>,
@@ -43,7 +43,7 @@ impl Taken {
 }
 
 impl ApplyWalk {
-    /// Waits for a provider's answer for as long as there is time.
+    /// Waits for a provider's response, or returns `None` at a hard stop.
     pub(super) async fn answer<T>(&self, call: impl Future<Output = T>) -> Option<T> {
         tokio::select! {
             biased;
@@ -57,7 +57,7 @@ impl ApplyWalk {
         self.context.stop.level() >= StopLevel::Graceful
     }
 
-    /// Whether that was because the deadline is near.
+    /// Whether calls were cancelled because the deadline is near.
     pub(super) fn has_cut_short(&self) -> bool {
         self.has_cancelled() && self.context.stop.cause() == Some(StopCause::Deadline)
     }
@@ -184,8 +184,9 @@ impl Target {
         }
     }
 
-    /// Ends a call that failed and returned no object. An error does not prove that a create made nothing, so its key is looked
-    /// up, at once: an ordinary failure must not wait.
+    /// Ends a call that failed and returned no object. An error does not prove that a create made
+    /// nothing, so its key is looked up. The lookup is immediate, so that an ordinary failure is
+    /// not delayed.
     async fn settle_without_result(&self, change: &ResourceInstanceChange, plan: &FinalPlan) {
         let settling = self.settling(change);
         let claim = self.walk.recorder.claim(&self.address).filter(|claim| {
@@ -200,7 +201,8 @@ impl Target {
             Some(Lookup::Absent | Lookup::NoKey | Lookup::Refused(_)) => self.restore(true).await,
             // The token proves whose object it is, so the recovery pass may adopt it.
             _ if claim.token.is_some() => self.walk.members.leave_in_flight(&self.address),
-            // The same error results if the provider's own retry, or somebody else, took the name. Their object may be identical.
+            // A create also fails if the provider's own retry or another client took the name, and
+            // their object may be identical.
             Some(Lookup::Found(found)) => {
                 let candidate = Objection::CreateFailed.against(found.shown_id(&claim));
                 self.doubt(&claim, vec![candidate]).await;
@@ -211,21 +213,22 @@ impl Target {
         }
     }
 
-    /// The call was cut off and left nothing to hold on to: its record keeps saying that it is in flight, and
-    /// the next invocation finds out what came of it.
+    /// Handles a call that was stopped without returning an object. Its record still shows it as in
+    /// flight, and the next invocation settles it.
     fn put_off(&self, plan: &FinalPlan) -> Taken {
         self.walk.leave();
         Taken::failed(plan.prior.clone(), STOPPED)
     }
 
-    /// The provider may have done what it was asked to, and nobody knows: its record keeps saying that the call is in
-    /// flight, which the next invocation settles, or the end of the transaction.
+    /// Handles a call that the provider may or may not have carried out. Its record still shows it
+    /// as in flight, until the next invocation or the end of the transaction settles it.
     fn leave_in_flight(&self, plan: &FinalPlan, error: String) -> Taken {
         self.walk.members.leave_in_flight(&self.address);
         Taken::failed(plan.prior.clone(), error)
     }
 
-    /// After a call that made nothing: an object that was put aside for it is current again.
+    /// Records a failed call that created nothing. An object that was deposed for it becomes
+    /// current again.
     pub(super) async fn restore(&self, creates: bool) {
         let step = self.walk.members.step(&self.address, false);
         let aside = self.walk.deposed_key(&self.address).filter(|_| creates);

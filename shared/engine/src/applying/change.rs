@@ -1,4 +1,4 @@
-//! Making one change: create, update, or read while applying.
+//! Applies one change: a create, an update or a data source read.
 
 use super::adoption::PlannedObject;
 use super::lookup::{NewObject, Search};
@@ -47,7 +47,7 @@ async fn change(walk: &Arc<ApplyWalk>, address: &ResourceInstance) -> bool {
             false
         }
         (Place::ToDo { .. } | Place::ToProvision, _) if walk.pass == Pass::Recovery => false,
-        // What a check looks at may have left no record.
+        // The data source of a check block may have no record.
         (Place::Done, ResourceMode::Data) if walk.records.get(address).current.is_none() => true,
         (Place::Done, _) => target.take_recorded(change).await,
         (Place::ToProvision, _) => target.provision_left(change).await,
@@ -60,13 +60,15 @@ async fn change(walk: &Arc<ApplyWalk>, address: &ResourceInstance) -> bool {
     }
 }
 
-/// What is left to do for a change.
+/// The remaining work of a change.
 pub(super) enum Work {
-    /// A call of the provider.
+    /// A provider call.
     Call { plan: FinalPlan, config: Value, token: Option<String> },
-    /// To record what the world has: an earlier call came to it, or only its sensitivity changes.
+    /// Record this object without a call, because an earlier call made it or only its sensitivity
+    /// changes.
     Accept(Box<Object>),
-    /// None: what was not known while planning came to what there is.
+    /// No change: the values that were unknown during planning turned out to equal the current
+    /// ones.
     Nothing(FinalPlan),
 }
 
@@ -76,7 +78,7 @@ impl Target {
         let Some(config) = this.configuration().await else { return false };
         let environment = &this.walk.context.environment;
         environment.hook(|h| h.pre_read(&this.address));
-        // What was not known while planning has not been validated yet.
+        // Arguments that were unknown during planning have not been validated yet.
         let valid = this
             .provider
             .validate_data_config(&this.address.resource.ty, &config.unmark_deep())
@@ -116,7 +118,8 @@ impl Target {
                 report_unread_data(context, &this.address.module, check, diagnostics);
                 let value = unread(&this.schema, &config);
                 context.working.set_instance(&this.address, value.clone());
-                // As in Terraform, it is recorded by its arguments only where planning has tried it, too.
+                // As in Terraform, its arguments are recorded only if planning also tried to read
+                // it.
                 let tried = this.walk.plan.refreshed.contains_key(&this.address);
                 return this
                     .record_current(tried.then(|| read_object(value, change)).as_ref(), Step::Done)
@@ -147,7 +150,7 @@ impl Target {
         }
     }
 
-    /// Another invocation made the change: its result is what dependents need.
+    /// Loads the result of a change that an earlier invocation made, for its dependents.
     async fn take_recorded(self: &Arc<Self>, change: &ResourceInstanceChange) -> bool {
         let Ok(recorded) = self.recorded().await else { return false };
         let Some(object) = recorded else {
@@ -199,7 +202,7 @@ impl Target {
         }
     }
 
-    /// The change as it was planned, with what is known now.
+    /// Plans the change again with the values known now, and returns the work that is left.
     pub(super) async fn as_planned(
         &self,
         change: &ResourceInstanceChange,
@@ -210,11 +213,12 @@ impl Target {
         if change.action != Action::Update || !plan.changes_nothing() {
             return Some(Work::Call { plan, config: config.clone(), token });
         }
-        // What the provider planned for itself was for a call that is not made.
+        // No call is made, so the private data that the provider planned does not apply.
         let plan = FinalPlan { private: self.refreshed()?.private.clone(), ..plan };
         Some(match plan.is_no_change() {
             true => Work::Nothing(plan),
-            // What is sensitive is the record's to know, and no provider's.
+            // Only the sensitive marks differ. They are stored in the record, and the provider
+            // never sees them.
             false => Work::Accept(Box::new(self.answered(
                 plan.planned,
                 plan.private,
@@ -240,7 +244,7 @@ impl Target {
         made.is_ok() && self.made(change, value).await
     }
 
-    /// Records an object that stays as it is; nobody is told of a change.
+    /// Records an unchanged object, without notifying hooks.
     async fn keep(self: &Arc<Self>, change: &ResourceInstanceChange, plan: FinalPlan) -> bool {
         let kept = self.answered(plan.planned.clone(), plan.private, plan.identity.as_ref());
         let object = self.object(change, kept, ObjectStatus::Ready);
@@ -251,7 +255,7 @@ impl Target {
         self.postconditions(plan.planned).await
     }
 
-    /// The change is made and recorded: others may use its result.
+    /// Counts a recorded change, publishes its value to dependents and checks its postconditions.
     pub(super) async fn made(
         self: &Arc<Self>,
         change: &ResourceInstanceChange,
@@ -262,9 +266,10 @@ impl Target {
         self.postconditions(value).await
     }
 
-    /// Announces a call; `false` where it must not be made.
+    /// Records that a call is about to start. Returns `false` if it must not be made.
     pub(super) async fn begin(&self, call: &Call) -> bool {
-        // An interrupt may have come while the call was prepared, and would then wait for all of it.
+        // An interrupt may have arrived while the call was prepared, and would otherwise have to
+        // wait for the whole call.
         if self.walk.context.stop.cause() == Some(StopCause::Interrupt) {
             self.walk.leave();
             return false;
@@ -334,7 +339,7 @@ impl Target {
         taken.ok && self.made(change, taken.value).await
     }
 
-    /// A call with all by which its outcome can be found out later.
+    /// Describes a call for its claim, with everything needed to find its outcome later.
     async fn described(
         &self,
         change: &ResourceInstanceChange,
@@ -382,7 +387,7 @@ impl Target {
         Ok(Call { action: ClaimedAction::Create, put_aside, token, import_identity, ..update })
     }
 
-    /// An object as its provider tells of it.
+    /// Builds an object from a provider's response.
     pub(super) fn answered(
         &self,
         value: Value,
@@ -413,7 +418,7 @@ impl Target {
     }
 }
 
-/// What is recorded of a data source.
+/// The object to record for a data source.
 fn read_object(value: Value, change: &ResourceInstanceChange) -> Object {
     Object { dependencies: change.dependencies.clone(), ..Object::of(value) }
 }

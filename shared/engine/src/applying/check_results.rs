@@ -1,5 +1,5 @@
-//! What all conditions came to, once a plan is applied; and those of what does not change, where the plan could not
-//! know them.
+//! Collects the results of all conditions after an apply, and checks those of unchanged instances
+//! that were unknown in the plan.
 
 use super::ApplyWalk;
 use crate::checks::{
@@ -14,7 +14,7 @@ use crate::transaction::ClaimStatus;
 use std::collections::{BTreeMap, HashSet};
 use values::address::{ConfigResource, ResourceInstance, ResourceMode};
 
-/// Instances that stay as they are, and whose conditions depend on what changes.
+/// Unchanged instances whose conditions depend on something that changes.
 pub(super) type Unchecked = BTreeMap<ConfigResource, Vec<ResourceInstance>>;
 
 pub(super) fn unchecked(plan: &Plan) -> Unchecked {
@@ -61,11 +61,11 @@ pub(super) fn check_unchanged(walk: &ApplyWalk, resource: &ConfigResource) -> Wa
     if hold { Walked::Done } else { Walked::Failed }
 }
 
-/// The results of an apply: of the objects that the plan knows, what they are now.
+/// The check results after an apply, for the objects that the plan lists.
 pub(super) fn results(walk: &ApplyWalk) -> CheckResults {
     let plan = &walk.plan;
     if plan.mode == PlanMode::RefreshOnly {
-        // Nothing changes, so that the plan has said all.
+        // Nothing changes, so the plan's results are final.
         return plan.checks.clone();
     }
     let rules = blocks_with_rules(&walk.context.configuration);
@@ -85,7 +85,7 @@ pub(super) fn results(walk: &ApplyWalk) -> CheckResults {
     plan.checks.iter().map(result).collect()
 }
 
-/// Of what this invocation had no reason to look at.
+/// The result for conditions that this invocation did not evaluate.
 fn not_evaluated(
     walk: &ApplyWalk,
     block: &CheckedBlock,
@@ -100,7 +100,7 @@ fn not_evaluated(
     }
     let members = walk.members.resumed().map(|progress| &progress.members);
     match members.and_then(|members| members.get(&address)).map(|member| &member.standing) {
-        // Else an earlier invocation would have noted that something failed.
+        // A failed condition would have made the earlier invocation mark the change as failed.
         Some(ClaimStatus::Done { failed: false }) => CheckResult::default(),
         _ => CheckResult::unknown(),
     }

@@ -1,4 +1,4 @@
-//! The end of an apply: outputs, and what was learned about instances that nothing changed.
+//! The end of an apply: writes the outputs and the refreshed values of unchanged instances.
 
 use super::instance_records::stored;
 use super::{ApplyWalk, Ending, outputs};
@@ -12,7 +12,7 @@ use std::sync::Arc;
 use values::Value;
 use values::address::{ConfigResource, ResourceInstance, ResourceMode};
 
-/// Writes refreshed values and outputs; the outputs, where they could be evaluated.
+/// Writes refreshed values and outputs. Returns the outputs if they could be evaluated.
 pub(crate) async fn commit(
     walk: &Arc<ApplyWalk>,
     ending: Ending,
@@ -22,7 +22,8 @@ pub(crate) async fn commit(
     outputs::write(walk, ending).await
 }
 
-/// What a plan left out knows what has moved by its old address, and would not keep it from being deleted.
+/// Updates the recorded dependencies of instances that a partial plan left out. Otherwise they
+/// would name a moved resource by its old address, and would not keep it from being deleted.
 async fn follow_moves(walk: &ApplyWalk) {
     let plan = &walk.plan;
     if !plan.is_partial()
@@ -53,7 +54,7 @@ async fn write_refreshed(walk: &ApplyWalk) {
                 None => !plan.refreshed.contains_key(address),
             }
     };
-    // A data source that nothing reads any more leaves nothing behind in the world.
+    // Drop the records of data sources that are no longer read. They have no remote object.
     for address in walk.plan.prior.instances.keys().filter(|address| is_dropped(address)) {
         if !walk.records.is_touched(address) {
             refresh(walk, address, InstanceState::default()).await;
@@ -61,7 +62,8 @@ async fn write_refreshed(walk: &ApplyWalk) {
     }
     for (address, refreshed) in &walk.plan.refreshed {
         let (change, is_touched) = (walk.change(address), walk.records.is_touched(address));
-        // Moving it, importing it or deleting a deposed object has recorded nothing of its configuration.
+        // A move, an import or the deletion of a deposed object writes the record without its
+        // configured settings, so those are still written here.
         let stays = change.is_some_and(|change| change.action == Action::NoOp);
         if (is_touched && !stays) || walk.is_unmoved(address) || is_dropped(address) {
             continue;
@@ -74,7 +76,7 @@ async fn write_refreshed(walk: &ApplyWalk) {
         if let Some(object) = &refreshed.current {
             let mut object = object.clone();
             if let Some(change) = change.filter(|c| !c.after.is_null()) {
-                // An object whose change was not made still refers to what it did.
+                // If the change was not made, the object keeps its old dependencies.
                 if change.action == Action::NoOp {
                     object.dependencies = change.dependencies.clone();
                 }
@@ -107,7 +109,8 @@ async fn write_refreshed(walk: &ApplyWalk) {
     }
 }
 
-/// What the objects that a destroy has left depend on, directly or not: the next one is ordered through these records.
+/// The transitive dependencies of the objects that survived a destroy. Their records are kept,
+/// because they order the next destroy.
 fn dependencies_of_survivors(walk: &ApplyWalk) -> BTreeSet<&ConfigResource> {
     let (mut pending, mut behind) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
     for (address, instance) in &walk.plan.prior.instances {
@@ -142,7 +145,7 @@ async fn refresh(walk: &ApplyWalk, address: &ResourceInstance, mut state: Instan
     }
 }
 
-/// The schema of an instance's resource, as its provider has it or the plan kept it.
+/// The schema of an instance's type, from its provider or else from the plan.
 pub(super) fn schema(
     walk: &ApplyWalk,
     address: &ResourceInstance,

@@ -75,7 +75,7 @@ async fn delete(
         Some(key) => state.deposed.get(key),
         None => state.current.as_ref(),
     };
-    // A create that failed has put the object back: then there is nothing to delete.
+    // A failed create has restored the deposed object, so there is nothing to delete.
     let Some(recorded) = recorded else { return true };
     let deletion = Deletion { walk, address, deposed, change };
     if change.action == Action::Forget {
@@ -109,7 +109,7 @@ async fn delete(
         Subject::Object(object) => object,
     };
     let may_start = match is_new {
-        // What precedes a replacement keeps it from being begun.
+        // A replacement does not start if an action that precedes it fails.
         true => {
             change.action != Action::DeleteThenCreate
                 || walk.invoke_before(address).await && admit()
@@ -119,7 +119,6 @@ async fn delete(
     may_start && deletion.call(&*provider, schema, recorded, *object, &call).await
 }
 
-/// One deletion.
 struct Deletion<'a> {
     walk: &'a Arc<ApplyWalk>,
     address: &'a ResourceInstance,
@@ -127,13 +126,12 @@ struct Deletion<'a> {
     change: &'a ResourceInstanceChange,
 }
 
-/// What there is to delete.
+/// The object to delete, if any.
 enum Subject {
-    /// This.
     Object(Box<Object>),
-    /// It is gone already: an earlier call came to it.
+    /// An earlier call has already deleted it.
     Gone,
-    /// It cannot be told, or may not be deleted; reported.
+    /// Its state is unknown or it must not be deleted. The reason has been reported.
     Nothing,
 }
 
@@ -155,8 +153,8 @@ impl Deletion<'_> {
         HookObject { address: self.address, deposed: self.deposed }
     }
 
-    /// What there is to delete. It is read from the world where an earlier invocation may have deleted it,
-    /// and where the world may have moved since the plan was checked.
+    /// Finds the object to delete. It is read from the provider if an earlier invocation may have
+    /// deleted it, or if it may have drifted since the plan was validated.
     async fn subject(
         &self,
         provider: &dyn Provider,
@@ -172,7 +170,7 @@ impl Deletion<'_> {
                 return Subject::Nothing;
             }
         };
-        // What waits for its deletion after its replacement was looked at before that.
+        // An object that this plan's replacement deposed was already checked before the create.
         let own = self.deposed.is_some() && self.walk.deposed_key(self.address) == self.deposed;
         let again = matches!(place, Place::ToDo { again: true });
         if matches!(place, Place::ToDo { .. }) && (own || !again) {
@@ -279,7 +277,7 @@ impl Deletion<'_> {
         stopwatch.stop(matches!(left, Left::Known(_, None)));
         let (left, error) = match left {
             Left::Known(left, error) => (left, error),
-            // The record keeps saying that the call is in flight.
+            // The record still shows the call as in flight.
             Left::CutShort => {
                 walk.leave();
                 self.not_deleted(&object, STOPPED);
@@ -315,7 +313,8 @@ impl Deletion<'_> {
         ok
     }
 
-    /// The provisioners that precede the deletion of a current object that is whole, and the module whose they are.
+    /// The destroy-time provisioners of a current, untainted object, and the module in which they
+    /// are evaluated.
     fn provisioners(&self, recorded: &StoredObject) -> Option<(ModuleInstance, Vec<Provisioner>)> {
         let whole = self.deposed.is_none() && recorded.status != ObjectStatus::Tainted;
         whole
@@ -325,8 +324,8 @@ impl Deletion<'_> {
             .flatten()
     }
 
-    /// Runs the provisioners that precede the deletion. Then the lease is looked at
-    /// again, since they may have taken long.
+    /// Runs the destroy-time provisioners. Then checks the lease again, since they may have taken
+    /// long.
     async fn provision(
         &self,
         recorded: &StoredObject,
@@ -346,7 +345,7 @@ impl Deletion<'_> {
         }
     }
 
-    /// The object stays, since its provisioners have not done what precedes its deletion.
+    /// Keeps the object, because its destroy-time provisioners did not complete.
     async fn keep(&self, object: &Object, why: Unprovisioned) -> bool {
         let error = match why {
             Unprovisioned::Failed(error) => {
@@ -367,14 +366,14 @@ impl Deletion<'_> {
         false
     }
 
-    /// Tells hooks that the object was not deleted, as far as is known, and why.
+    /// Notifies hooks that the object is not known to be deleted, and why.
     fn not_deleted(&self, object: &Object, why: &str) {
         let hooks = &self.walk.context.environment;
         let hooked = self.hooked();
         hooks.hook(|h| h.post_apply(&hooked, Action::Delete, &object.value, Some(why)));
     }
 
-    /// What the call has left of the object.
+    /// Interprets the provider's response to a delete.
     fn left(
         &self,
         provider: &dyn Provider,
@@ -416,7 +415,8 @@ impl Deletion<'_> {
                         mark_by_configuration(schema, &object.value, &without_unknowns(&state));
                     Some(Object { value, private: answer.private, ..object.clone() })
                 }
-                // An error beside no object does not say that it is gone: providers answer so when they fail early.
+                // An error with a null object does not prove deletion, because providers return
+                // that when they fail early.
                 _ => error.is_some().then(|| object.clone()),
             },
         };
@@ -435,13 +435,13 @@ impl Deletion<'_> {
     }
 }
 
-/// What a call has left of an object.
+/// The result of a delete call.
 enum Left {
-    /// This, or nothing; and an error.
+    /// The remaining object, if any, and the error, if any.
     Known(Option<Object>, Option<String>),
-    /// We stopped the provider; the next invocation finds out.
+    /// We stopped the provider. The next invocation settles the call.
     CutShort,
-    /// The provider may still delete it, and nobody knows: why.
+    /// The call failed with this error, but the provider may still delete the object.
     Unanswered(String),
 }
 
@@ -454,7 +454,7 @@ impl ApplyWalk {
     }
 }
 
-/// The change that this deletion is, or is a part of.
+/// The planned change that this deletion belongs to.
 fn planned_change<'w>(
     walk: &'w ApplyWalk,
     address: &ResourceInstance,
@@ -466,7 +466,7 @@ fn planned_change<'w>(
     }
 }
 
-/// The object to delete, as it was read from the world while planning where it was.
+/// The object to delete: the plan's refreshed object if it has one, and otherwise the recorded one.
 async fn current_object(
     deletion: &Deletion<'_>,
     provider: &dyn Provider,

@@ -1,8 +1,9 @@
-//! The order around deletions, by what objects depend on, directly or not: as it is recorded, and as it is configured by now.
+//! Orders deletions against other work, by both recorded and configured dependencies, direct or
+//! transitive.
 //!
-//! A dependent is deleted before what it depends on; a dependency is changed after its dependents are deleted, and
-//! deleted before its dependents are changed. Where the replacement comes first, the deletion waits for those changes,
-//! unless they in turn wait for it.
+//! A dependent is deleted before its dependencies. A dependency is changed after its dependents are
+//! deleted, and deleted before its dependents are changed. With `create_before_destroy`, the
+//! deletion waits for those changes, unless they in turn wait for it.
 
 use crate::graph::vertex::{Instances, Replaced, Vertex, Work};
 use crate::graph::{Graph, VertexId};
@@ -15,7 +16,7 @@ use values::address::{ConfigResource, InstanceKey, ProviderConfigAddress, Resour
 const DELETED_FIRST: Work = Work::Deletion(Replaced::After);
 const DELETED_LAST: Work = Work::Deletion(Replaced::Before);
 
-/// Which work of a dependency waits for which of its dependent.
+/// Pairs of (work on a dependency, work on its dependent that it waits for).
 const DEPENDENCY_WAITS: [(Work, Work); 6] = [
     (DELETED_FIRST, DELETED_FIRST),
     (DELETED_FIRST, DELETED_LAST),
@@ -25,11 +26,12 @@ const DEPENDENCY_WAITS: [(Work, Work); 6] = [
     (Work::Change, DELETED_FIRST),
 ];
 
-/// Which work of a dependent waits for which of its dependency.
+/// Pairs of (work on a dependent, work on its dependency that it waits for).
 const DEPENDENT_WAITS: [(Work, Work); 1] = [(Work::Change, DELETED_FIRST)];
 
-/// The same, if it closes no cycle. A dependent that has left the configuration no longer makes its dependency
-/// `create_before_destroy`, so it has to go before the dependency is replaced.
+/// Like `DEPENDENT_WAITS`, but only if the edge creates no cycle. A dependent that has left the
+/// configuration no longer makes its dependency `create_before_destroy`, so it has to be deleted
+/// before the dependency is replaced.
 const DEPENDENT_PREFERS: [(Work, Work); 1] = [(DELETED_LAST, Work::Change)];
 
 /// A vertex that changes or deletes an object.
@@ -39,7 +41,7 @@ pub(super) struct Part<'a> {
     pub(super) change: &'a ResourceInstanceChange,
 }
 
-/// What is done to some instances of one resource.
+/// The work on some instances of one resource.
 struct Group<'a> {
     parts: BTreeMap<Work, Vec<VertexId>>,
     provider: &'a ProviderConfigAddress,
@@ -49,7 +51,7 @@ type Groups<'a> = BTreeMap<Instances, Group<'a>>;
 type Edges = Vec<(VertexId, VertexId)>;
 type Neighbours = HashMap<ConfigResource, BTreeSet<ConfigResource>>;
 
-/// What resources depend on, in both directions.
+/// The dependencies between resources, in both directions.
 #[derive(Default)]
 struct Relations {
     dependencies: Neighbours,
@@ -57,7 +59,7 @@ struct Relations {
 }
 
 impl Relations {
-    /// Whether any of it is new.
+    /// Adds dependencies, and returns whether any is new.
     fn add(&mut self, address: &ResourceInstance, dependencies: &[ConfigResource]) -> bool {
         let mut is_new = false;
         for dependency in dependencies {
@@ -70,7 +72,7 @@ impl Relations {
     }
 }
 
-/// Adds the edges. The graph has all others already.
+/// Adds the edges that order deletions. The graph must already have all other edges.
 pub(super) fn order(graph: &mut Graph<Vertex>, plan: &Plan, parts: &[Part<'_>]) {
     if parts.iter().all(|part| part.work == Work::Change) {
         return;
@@ -91,12 +93,12 @@ pub(super) fn order(graph: &mut Graph<Vertex>, plan: &Plan, parts: &[Part<'_>]) 
                 required.into_iter().for_each(|(from, on)| graph.connect(from, on));
                 preferred.extend(optional);
             }
-            // A provider whose configuration comes from what is replaced may leave no order at all: then what providers need
-            // goes first.
+            // If a provider's configuration comes from a replaced resource, these edges may form a
+            // cycle. The provider's own edges then take priority.
             false => where_possible.extend(required.into_iter().chain(optional)),
         }
     }
-    // The configuration may have turned a dependency round: then the records go first.
+    // The configuration may have reversed a dependency. The recorded direction then takes priority.
     let mut has_new = false;
     for change in &plan.changes.resources {
         has_new |= relations.add(&change.address, &change.dependencies);
@@ -112,7 +114,8 @@ pub(super) fn order(graph: &mut Graph<Vertex>, plan: &Plan, parts: &[Part<'_>]) 
     graph.connect_where_acyclic(&preferred);
 }
 
-/// An object that an earlier apply has deposed may be the last that works: it stays until its successor is in place.
+/// An object that an earlier apply deposed may be the only one that works, so it is kept until its
+/// successor is in place.
 fn deposed_after_change(graph: &Graph<Vertex>, parts: &[Part<'_>]) -> Vec<(VertexId, VertexId)> {
     let deposed = parts.iter().filter(|part| part.change.deposed.is_some());
     deposed
@@ -120,7 +123,8 @@ fn deposed_after_change(graph: &Graph<Vertex>, parts: &[Part<'_>]) -> Vec<(Verte
         .collect()
 }
 
-/// What waits for a whole module waits for what leaves it, too.
+/// A dependent of a whole module also waits for the deletion of resources that were removed from
+/// it.
 fn modules_after_deletions(graph: &Graph<Vertex>, parts: &[Part<'_>]) -> Vec<(VertexId, VertexId)> {
     let deletions =
         parts.iter().filter(|part| part.work == DELETED_FIRST && part.change.after.is_null());
@@ -131,7 +135,7 @@ fn modules_after_deletions(graph: &Graph<Vertex>, parts: &[Part<'_>]) -> Vec<(Ve
         .collect()
 }
 
-/// What waits for what between two groups: the required edges, and the preferred ones.
+/// The required and the preferred edges between two groups.
 fn edges(
     graph: &mut Graph<Vertex>,
     groups: &Groups<'_>,
@@ -155,7 +159,7 @@ fn edges(
     (required, between(dependent, dependency, &DEPENDENT_PREFERS))
 }
 
-/// One vertex to wait for instead of many, so that m parts wait for n by m + n edges.
+/// A join vertex for `parts`, so that m vertices can wait for n with m + n edges.
 fn joined(graph: &mut Graph<Vertex>, vertex: Vertex, parts: &[VertexId]) -> VertexId {
     graph.id(&vertex).unwrap_or_else(|| {
         let id = graph.add(vertex);
@@ -212,8 +216,8 @@ struct Search<'g, 'a> {
 }
 
 impl<'g> Search<'g, '_> {
-    /// The groups in one direction from a deletion. It ends at deletions of the same kind, whose own edges lead further:
-    /// a chain of n costs n.
+    /// The groups reachable in one direction from a deletion. The search stops at deletions of the
+    /// same kind, which have their own edges, so a chain of n costs O(n).
     fn around(
         &self,
         own: &Instances,
@@ -228,7 +232,7 @@ impl<'g> Search<'g, '_> {
             if !seen.insert(resource) {
                 continue;
             }
-            // Instances of one module know nothing of each other: there, each is ordered by itself.
+            // Instances of one module do not depend on each other, so each is ordered separately.
             let repeated = self.repeated.contains(resource);
             let by_instance = repeated && resource.module == own.resource.module;
             let other = Instances { resource: resource.clone(), module: own.module.clone() };

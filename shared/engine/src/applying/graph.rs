@@ -1,5 +1,5 @@
-//! The graph of an apply: changes in the order of what refers to what, deletions in the opposite
-//! order, and both around replacements.
+//! Builds the graph of an apply. Changes follow their references, deletions go in the opposite
+//! order, and replacements combine both.
 
 use super::actions::add_invocations;
 use super::check_results::unchecked;
@@ -19,13 +19,13 @@ use language::module::Configuration;
 use std::collections::BTreeSet;
 use values::address::{ConfigResource, InstanceKey, ResourceInstance, ResourceMode};
 
-/// The graph, and the keys under which replaced objects wait for their deletion.
+/// The graph, and the deposed keys of the objects that create-first replacements will delete.
 pub(crate) struct ApplyGraph {
     pub(crate) graph: Graph<Vertex>,
     pub(crate) deposed: HashMap<ResourceInstance, DeposedKey>,
 }
 
-/// Where an earlier invocation has put an object aside, its key is used again.
+/// Builds the graph. If an earlier invocation has already deposed an object, its key is reused.
 pub(crate) fn build(context: &EvalContext, plan: &Plan, resumed: Option<&Progress>) -> ApplyGraph {
     let random = &context.environment.random;
     assemble(&context.configuration, plan, resumed, || {
@@ -35,7 +35,8 @@ pub(crate) fn build(context: &EvalContext, plan: &Plan, resumed: Option<&Progres
     })
 }
 
-/// The graph without keys that anybody may use: for the question whether a plan can be applied.
+/// The graph with placeholder deposed keys. It is for analysing a plan, and must not be walked to
+/// apply one.
 pub(crate) fn rehearse(configuration: &Configuration, plan: &Plan) -> Graph<Vertex> {
     assemble(configuration, plan, None, || DeposedKey::new([0; 4])).graph
 }
@@ -55,7 +56,7 @@ fn assemble(
         edges.complete_modules();
     }
     let unchecked = unchecked(plan);
-    // Also what nothing uses is checked, as in Terraform.
+    // As in Terraform, conditions are checked even on values that nothing uses.
     let checks_all = !destroying && !plan.is_partial();
     let changed: BTreeSet<ConfigResource> = plan
         .changes
@@ -84,7 +85,7 @@ fn assemble(
     }
     add_invocations(&mut edges, plan);
     follow_leading_instances(configuration, &mut graph);
-    // No deletion can wait for what is read after all of them.
+    // The data sources of checks are read after all deletions, so no deletion can wait for them.
     parts.retain(|part| !is_in_check(configuration, &part.change.address));
     deletion_order::order(&mut graph, plan, &parts);
     settle_before_checks(configuration, &mut graph);
@@ -98,7 +99,7 @@ fn assemble(
             | Vertex::Destroy(..)
             | Vertex::InvokedAfter(_)
             | Vertex::Invoked(_) => true,
-            // A plan of some resources says nothing about the outputs of others.
+            // A partial plan evaluates only the outputs that it planned.
             Vertex::Output(module, name) => {
                 let planned = plan.changes.outputs.contains_key(name);
                 let output = configuration.get(module).and_then(|n| n.module.outputs.get(name));
@@ -109,7 +110,8 @@ fn assemble(
                 }
             }
             Vertex::Check(..) | Vertex::Validation(..) => checks_all,
-            // As in Terraform, also what nothing uses: its conditions may say something.
+            // As in Terraform, unused ephemeral resources are opened too, because their conditions
+            // may fail.
             Vertex::Resource(resource) if resource.resource.mode == ResourceMode::Ephemeral => {
                 checks_all
             }
@@ -121,8 +123,8 @@ fn assemble(
     ApplyGraph { graph: graph.retain(&keep), deposed }
 }
 
-/// Lets references wait for the instances of one key, where all of these change. Values of what does not change are put
-/// in place with their whole resource.
+/// Adds vertices that let a reference wait only for the instances of one key, if all of those
+/// change. Unchanged instances get their values only when their whole resource is finished.
 fn add_keyed(graph: &mut Graph<Vertex>, plan: &Plan) {
     let changes = plan.changes.resources.iter().filter(|change| is_change(change.action));
     let changing = changes.map(|change| &change.address).filter(|a| a.key != InstanceKey::None);
@@ -136,7 +138,7 @@ fn add_keyed(graph: &mut Graph<Vertex>, plan: &Plan) {
     }
 }
 
-/// Adds all resources, and what those of which something changes are made of.
+/// Adds a vertex for every resource, and the dependencies of those that have changes.
 pub(super) fn add_resources(
     edges: &mut ConfigurationEdges<'_>,
     changed: &BTreeSet<ConfigResource>,
@@ -147,7 +149,7 @@ pub(super) fn add_resources(
             let resource = resource.in_module(&node.path);
             let whole = edges.graph.add(Vertex::Resource(resource.clone()));
             if resource.resource.mode == ResourceMode::Ephemeral {
-                // Nothing of it is in the plan: it is opened again.
+                // The plan does not store an ephemeral resource, so it is opened again.
                 edges.add_resource_edges(whole, &resource);
                 if let Some(address) = configuration.provider_for(&resource) {
                     let provider = edges.add_provider(&address);
@@ -159,7 +161,7 @@ pub(super) fn add_resources(
             edges.graph.connect(whole, expansion);
             let module = edges.module_vertex(&node.path);
             edges.after(expansion, module);
-            // What does not change needs no evaluation: its values are the plan's.
+            // An unchanged resource is not evaluated. Its values come from the plan.
             if changed.contains(&resource) {
                 edges.add_resource_edges(expansion, &resource);
                 if let Some(address) = configuration.provider_for(&resource) {
@@ -171,8 +173,8 @@ pub(super) fn add_resources(
     }
 }
 
-/// What depends on a resource that does not change still waits for what that depends on. Nothing is evaluated, started or
-/// opened for it, and the order around deletions goes first.
+/// Makes the dependents of an unchanged resource wait for that resource's dependencies. These edges
+/// cause nothing to be evaluated, started or opened, and the order of deletions takes priority.
 fn order_through_unchanged(
     configuration: &Configuration,
     graph: &mut Graph<Vertex>,
@@ -204,7 +206,7 @@ fn order_through_unchanged(
     graph.connect_where_acyclic(&waits);
 }
 
-/// Instances wait for the one of their own resource that they name.
+/// Makes instances that reference a sibling instance wait for it.
 fn follow_leading_instances(configuration: &Configuration, graph: &mut Graph<Vertex>) {
     for id in graph.ids() {
         if let Vertex::Change(address) = graph.vertex(id)
@@ -217,7 +219,7 @@ fn follow_leading_instances(configuration: &Configuration, graph: &mut Graph<Ver
     }
 }
 
-/// What check blocks read is read after all changes, so that it is what came of them.
+/// Makes the data sources of check blocks wait for all changes, so that they see the result.
 fn settle_before_checks(configuration: &Configuration, graph: &mut Graph<Vertex>) {
     let in_check = |address| is_in_check(configuration, address);
     let (reads, changes): (Vec<VertexId>, Vec<VertexId>) = graph

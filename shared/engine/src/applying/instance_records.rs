@@ -1,4 +1,4 @@
-//! The records of the instances that an apply touches, as they are at each moment.
+//! The current records of the instances that an apply touches.
 
 use crate::hashing::HashMap;
 use crate::object::codec::encode;
@@ -11,16 +11,16 @@ use providers::TypedSchema;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use values::address::{ProviderConfigAddress, ResourceInstance};
 
-/// What an instance consists of, starting from what the plan knows.
+/// The in-memory records of an apply, which start from those in the plan.
 pub(crate) struct InstanceRecords {
     plan: Arc<Plan>,
-    /// What was recorded before the first action, where that is not what the plan found.
+    /// Records that a move or import wrote before the first call.
     begun: Mutex<HashMap<ResourceInstance, InstanceState>>,
     touched: Mutex<HashMap<ResourceInstance, InstanceState>>,
 }
 
 impl InstanceRecords {
-    /// Of instances at which earlier invocations were at work, what they left counts.
+    /// Instances that earlier invocations worked on start from the records that those wrote.
     pub(crate) fn new(plan: Arc<Plan>, resumed: Option<&Progress>) -> InstanceRecords {
         let touched = resumed.into_iter().flat_map(|progress| &progress.members);
         let touched = touched.filter(|(_, member)| member.is_begun());
@@ -44,7 +44,7 @@ impl InstanceRecords {
         drop(begun);
         let recorded = self.plan.prior.instances.get(address);
         let mut state = recorded.map(|s| (**s).clone()).unwrap_or_default();
-        // What the world has no more needs no deletion.
+        // Objects that the refresh found missing need no deletion.
         if let Some(refreshed) = self.plan.refreshed.get(address) {
             if refreshed.current.is_none() {
                 state.current = None;
@@ -54,8 +54,8 @@ impl InstanceRecords {
         state
     }
 
-    /// The instance as the plan found it, in place of what is recorded: an object of another type
-    /// that planning has converted.
+    /// The instance as the plan refreshed it. It replaces the record after an import or a move from
+    /// another type.
     pub(crate) fn as_planned(
         &self,
         address: &ResourceInstance,
@@ -76,7 +76,7 @@ impl InstanceRecords {
         Ok(state)
     }
 
-    /// The current object once moves and imports are recorded, and nothing else.
+    /// The current object after moves and imports, and before any other change.
     pub(crate) fn at_first(&self, address: &ResourceInstance) -> Option<StoredObject> {
         match self.plan.is_taken_over(address) {
             true => self.as_planned(address).ok()?.current,
@@ -84,12 +84,12 @@ impl InstanceRecords {
         }
     }
 
-    /// Puts in place what the records of an instance say now.
+    /// Sets the record that an instance's changes start from.
     pub(crate) fn begin_with(&self, address: &ResourceInstance, state: InstanceState) {
         self.begun.lock().unwrap_or_else(PoisonError::into_inner).insert(address.clone(), state);
     }
 
-    /// Notes that the current object was put aside under a key, which is recorded already.
+    /// Notes that the current object was deposed under `key`. The stored record already shows this.
     pub(crate) fn put_aside(&self, address: &ResourceInstance, key: &DeposedKey) {
         let mut state = self.get(address);
         if let Some(object) = state.current.take() {
@@ -104,7 +104,7 @@ impl InstanceRecords {
         self.lock().insert(address.clone(), state);
     }
 
-    /// Whether an action has changed the instance.
+    /// Whether this apply has changed the instance.
     pub(crate) fn is_touched(&self, address: &ResourceInstance) -> bool {
         self.lock().contains_key(address)
     }
@@ -119,13 +119,13 @@ impl InstanceRecords {
     ) -> Result<(), RecordError> {
         let mut state = self.get(address);
         change(&mut state);
-        // The truth in memory is what the world is, also where writing it fails.
+        // Memory must match the remote object, even if the write fails.
         self.lock().insert(address.clone(), state.clone());
         recorder.write(address, &state, step).await
     }
 }
 
-/// Encodes an object, or says why it cannot be kept whole.
+/// Encodes an object for its record.
 pub(crate) fn stored(
     provider: &ProviderConfigAddress,
     schema: &TypedSchema,

@@ -1,4 +1,5 @@
-//! Stops a resumed apply from going on without an input that an earlier invocation had: an ephemeral value or a written file.
+//! Stops a resumed apply from continuing without an input that an earlier invocation had: an
+//! ephemeral value or a written file.
 //!
 //! A pause never comes between their users, but a crash can, and so can calls that overrun their estimates.
 
@@ -46,7 +47,7 @@ impl LostInputs {
                 continue;
             }
             for user in value.users.into_iter().filter(|user| begun != [*user]) {
-                // Nothing is deleted whose replacement would be refused.
+                // Do not delete an object whose replacement would be refused.
                 if let Vertex::Change(address) = graph.vertex(user) {
                     lost.blocked.insert(Vertex::Destroy(address.clone(), None), lost.values.len());
                 }
@@ -68,7 +69,8 @@ impl LostInputs {
         lost
     }
 
-    /// Whether a vertex must not make calls, because it would get another ephemeral value than the other users did.
+    /// Whether a vertex must not make calls, because it could get a different ephemeral value from
+    /// the other users.
     pub(super) fn refuses(&self, vertex: &Vertex) -> bool {
         let Some(index) = self.blocked.get(vertex) else { return false };
         self.values[*index].refused().insert(name(vertex));

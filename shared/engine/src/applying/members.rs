@@ -1,4 +1,5 @@
-//! How far each instance is: what earlier invocations left of it, and what remains to be done.
+//! Tracks each instance's progress: the work that earlier invocations did, and the work that
+//! remains.
 
 use crate::hashing::HashMap;
 use crate::object::{DeposedKey, StoredObject};
@@ -11,7 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::OwnedMutexGuard;
 use values::address::ResourceInstance;
 
-/// One of the things that are done to an instance.
+/// One step of an instance's change. A replacement has two.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Part<'a> {
     /// Its current object is created, updated or read.
@@ -20,49 +21,51 @@ pub(crate) enum Part<'a> {
     Destroy(Option<&'a DeposedKey>),
 }
 
-/// What an earlier invocation left of a part.
+/// The progress of a part, as earlier invocations left it.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Place {
-    /// All of it. `again` where that invocation was not the first: the world may have moved since the plan was
-    /// checked against it.
+    /// Not started. `again` is set in a resumed invocation, because the remote object may have
+    /// changed since the plan was validated.
     ToDo { again: bool },
-    /// Nothing.
+    /// Completed.
     Done,
-    /// Nothing, since something failed.
+    /// Failed, and not retried.
     Failed,
-    /// A provider was asked, and its answer is not recorded.
+    /// A provider call was started, and its result is not recorded.
     InFlight(Box<Claim>),
     /// The object is recorded, but its call did not finish.
     Unfinished,
-    /// The object is made; its provisioners are to be run.
+    /// The object exists, and its provisioners have not started.
     ToProvision,
-    /// The object is made; its provisioners may have run.
+    /// The object exists, and its provisioners may have run.
     Provisioning(Box<Claim>),
 }
 
-/// What remains of an instance.
+/// The remaining work on an instance.
 #[derive(Default)]
 struct Remaining {
     parts: usize,
     failed: bool,
-    /// A call was begun and never answered: its record tells of it until the transaction ends, and can tell of no other.
+    /// A call was started and got no response. The record holds its claim until the transaction
+    /// ends, and has no room for another.
     in_flight: bool,
 }
 
-/// The instances of one apply.
+/// The progress of all instances in one apply.
 pub(crate) struct Members {
     resumed: Option<Progress>,
     remaining: Mutex<HashMap<ResourceInstance, Remaining>>,
-    /// Of instances with several parts: a record tells of one call in flight, so they take turns.
+    /// A lock for each instance with several parts. A record can show only one call in flight, so
+    /// the parts run one at a time.
     turns: HashMap<ResourceInstance, Arc<tokio::sync::Mutex<()>>>,
-    /// What failed in earlier invocations, as far as somebody came upon it.
+    /// The failures of earlier invocations that this walk has reached.
     failed_earlier: Mutex<BTreeSet<ResourceInstance>>,
-    /// What this invocation has found to be in doubt.
+    /// The instances that this invocation found to be in doubt.
     doubts: Mutex<BTreeSet<ResourceInstance>>,
 }
 
 impl Members {
-    /// `parts` has the address of each part once.
+    /// `parts` yields an instance's address once for each of its parts.
     pub(crate) fn new(
         resumed: Option<Progress>,
         parts: impl Iterator<Item = ResourceInstance>,
@@ -82,7 +85,7 @@ impl Members {
         }
     }
 
-    /// What an earlier invocation left; `None` in the first.
+    /// The progress of earlier invocations. `None` in the first.
     pub(crate) fn resumed(&self) -> Option<&Progress> {
         self.resumed.as_ref()
     }
@@ -93,7 +96,7 @@ impl Members {
         member.is_some_and(MemberProgress::is_begun)
     }
 
-    /// Waits until no other part of the instance is at work.
+    /// Waits until no other part of the instance is running.
     pub(crate) async fn turn(&self, address: &ResourceInstance) -> Option<OwnedMutexGuard<()>> {
         match self.turns.get(address) {
             Some(turn) => Some(turn.clone().lock_owned().await),
@@ -105,7 +108,7 @@ impl Members {
         self.remaining.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// How far the instance is once a result of one of its parts is recorded.
+    /// Notes a part's result, and returns the step to record with it.
     pub(crate) fn step(&self, address: &ResourceInstance, ok: bool) -> Step {
         let mut all = self.remaining();
         let Some(remaining) = all.get_mut(address) else { return Step::Done };
@@ -117,19 +120,19 @@ impl Members {
         }
     }
 
-    /// A provider may do what it was asked to, and nobody knows: nothing more is begun at the instance.
+    /// Notes that a call's result is unknown. No further call is started for the instance.
     pub(crate) fn leave_in_flight(&self, address: &ResourceInstance) {
         if let Some(remaining) = self.remaining().get_mut(address) {
             (remaining.failed, remaining.in_flight) = (true, true);
         }
     }
 
-    /// Whether a call of this process was left so.
+    /// Whether this process left a call on the instance in flight.
     pub(crate) fn is_left_in_flight(&self, address: &ResourceInstance) -> bool {
         self.remaining().get(address).is_some_and(|remaining| remaining.in_flight)
     }
 
-    /// How far an instance is that was only recorded at its place so far.
+    /// The step to record with a move or import, before any part has run.
     pub(crate) fn step_before_parts(&self, address: &ResourceInstance) -> Step {
         match self.remaining().contains_key(address) {
             true => Step::Between,
@@ -137,7 +140,7 @@ impl Members {
         }
     }
 
-    /// A part is over, whatever it came to.
+    /// Notes that a part has ended, whatever its result.
     pub(crate) fn end_part(&self, address: &ResourceInstance) {
         if let Some(remaining) = self.remaining().get_mut(address) {
             remaining.parts = remaining.parts.saturating_sub(1);
@@ -150,7 +153,6 @@ impl Members {
         failed.insert(address.clone());
     }
 
-    /// What failed in earlier invocations.
     pub(crate) fn earlier_failures(&self) -> BTreeSet<ResourceInstance> {
         self.failed_earlier.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
@@ -160,12 +162,11 @@ impl Members {
         self.doubts.lock().unwrap_or_else(PoisonError::into_inner).insert(address.clone());
     }
 
-    /// What this invocation has found to be in doubt.
     pub(crate) fn doubts(&self) -> BTreeSet<ResourceInstance> {
         self.doubts.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// What an earlier invocation left of a part. `at_first` is the current object before any part was done.
+    /// The progress of a part. `at_first` returns the current object as it was before any part ran.
     pub(crate) fn place(
         &self,
         change: &ResourceInstanceChange,
@@ -192,14 +193,15 @@ impl Members {
             ClaimStatus::ToDo(_) | ClaimStatus::InFlight(_) | ClaimStatus::Unfinished(_) => {
                 match self.is_done(change, part, member, at_first().as_ref()) {
                     true => Place::Done,
-                    // Begun by us: the record is not what the plan saw, so there is nothing to compare.
+                    // This apply has already changed the record, so it cannot be compared with the
+                    // plan.
                     false => Place::ToDo { again: false },
                 }
             }
         }
     }
 
-    /// Whether a record that was begun shows that this part is done.
+    /// Whether the record of a started instance shows that this part is done.
     fn is_done(
         &self,
         change: &ResourceInstanceChange,
@@ -210,7 +212,8 @@ impl Members {
         let current = member.state.current.as_ref();
         let replaced = current != at_first;
         match (part, change.action) {
-            // Until the replacement has begun, what it replaces is still the current object.
+            // Until the replacement has started, the old object is still current and not yet
+            // deposed.
             (Part::Destroy(Some(_)), Action::CreateThenDelete)
                 if put_aside(&member.standing).is_none() =>
             {
@@ -222,7 +225,7 @@ impl Members {
                 put_aside(&member.standing).is_some() && current.is_some()
             }
             (Part::Change, Action::DeleteThenCreate) => current.is_some() && replaced,
-            // What was begun may be another part, or only that it was recorded here.
+            // The instance may have been started by another part, or only by a move or import.
             (Part::Change, _) => {
                 self.turns.contains_key(&change.address) && current.is_some() && replaced
             }
@@ -230,7 +233,7 @@ impl Members {
     }
 }
 
-/// Where a replacement that creates first has put what it replaces.
+/// The key under which a create-first replacement has deposed the old object.
 pub(crate) fn put_aside(standing: &ClaimStatus) -> Option<DeposedKey> {
     match standing {
         ClaimStatus::ToDo(claim)
@@ -248,7 +251,7 @@ fn is_provisioning(claim: &Claim) -> bool {
     claim.provisioners == Some(ProvisionersStanding::Begun)
 }
 
-/// Whether a claim's call is one of this part.
+/// Whether a claim's call belongs to this part.
 fn concerns(claim: &Claim, part: Part<'_>) -> bool {
     match (&claim.object, part) {
         (ClaimedObject::Current, Part::Change) => claim.action != ClaimedAction::Delete,

@@ -78,34 +78,34 @@ use std::time::Duration;
 use values::Value;
 use values::address::{ConfigResource, ResourceInstance, ResourceMode};
 
-/// What an apply came to.
+/// The result of an apply.
 #[derive(Clone, Debug, Default)]
 pub struct Applied {
     /// Objects created, changed and destroyed.
     pub summary: Summary,
-    /// Root outputs as they are now; `None` where they could not be evaluated.
+    /// The root outputs after the apply. `None` if they could not be evaluated.
     pub outputs: Option<BTreeMap<Arc<str>, Value>>,
-    /// What all conditions came to.
+    /// The results of all conditions.
     pub checks: CheckResults,
     /// How it ended.
     pub ending: Ending,
 }
 
-/// On what terms a plan is applied.
+/// The options of an apply.
 #[derive(Clone, Debug, Default)]
 pub struct ApplyOptions {
-    /// When the answer is due; what cannot be begun by then is left to another call.
+    /// When this invocation must return. Work that cannot start in time is left to the next one.
     pub deadline: Option<Deadline>,
-    /// How far earlier calls came with this plan; `None` in the first.
+    /// The progress of earlier invocations with this plan. `None` in the first.
     pub resumed: Option<Progress>,
     /// Has no effect: interrupted calls are not polled.
     pub progressless_attempts: u32,
-    /// By attempt: before this, seconds since the epoch, a request of it may still reach its provider, and what it
-    /// had in flight is not settled.
+    /// For each earlier attempt, the time in seconds since the epoch until which its requests may
+    /// still take effect. Its calls in flight are not settled before then.
     pub settle_not_before: BTreeMap<u32, i64>,
-    /// Instances of which an object may exist that no record describes.
+    /// Instances that may have an unrecorded object.
     pub in_doubt: BTreeSet<ResourceInstance>,
-    /// Differences of the world that a person accepts.
+    /// The drift that the user has accepted.
     pub waivers: Vec<Waiver>,
     /// Has no effect: interrupted calls are not polled.
     pub patience: PollConfig,
@@ -114,13 +114,14 @@ pub struct ApplyOptions {
 /// Polling intervals. They have no effect, and remain for programs that set them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PollConfig {
-    /// Between the first two reads.
+    /// The interval between the first two reads.
     pub shortest_pause: Duration,
-    /// Between two reads at most.
+    /// The longest interval between two reads.
     pub longest_pause: Duration,
-    /// An object that has not changed for so long is settled: what it lacks is asked for again.
+    /// How long an object had to stay unchanged before its missing work was requested again.
     pub quiet: Duration,
-    /// So many calls without any progress, each as long as `quiet` at least, and the object is in doubt.
+    /// The number of calls without progress, each at least `quiet` long, after which an object was
+    /// in doubt.
     pub attempts: u32,
 }
 
@@ -138,17 +139,18 @@ impl Default for PollConfig {
 /// How an apply ended.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Ending {
-    /// All that could be done was: what failed was reported, and what depends on it was left.
+    /// Everything possible was done. Failures were reported, and their dependents were skipped.
     Done,
-    /// A person stopped it. What was not begun is left.
+    /// The user stopped it. Changes that had not started were not made.
     #[default]
     Interrupted,
-    /// Its time was up. What was not begun, or was stopped on the way, is for another call.
+    /// It ran out of time. Changes that were not started, or were stopped, are left to the next
+    /// invocation.
     Continue,
 }
 
 impl Applied {
-    /// Time was up before anything could be told.
+    /// The result of an invocation that ran out of time before it had anything to report.
     pub(crate) fn continued() -> Applied {
         Applied { ending: Ending::Continue, ..Applied::default() }
     }
@@ -157,7 +159,7 @@ impl Applied {
 /// Which walk of an invocation this is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Pass {
-    /// No other follows.
+    /// No recovery pass follows.
     Only,
     /// A recovery follows if a provider dies during a create whose object can be looked up.
     Main,
@@ -174,28 +176,28 @@ pub(crate) struct Invocation {
     pub(crate) is_stalled: bool,
 }
 
-/// One apply.
+/// The state of one apply walk.
 pub(crate) struct ApplyWalk {
     pub(crate) context: Arc<EvalContext>,
     pub(crate) plan: Arc<Plan>,
     pub(crate) recorder: Arc<dyn Recorder>,
     pub(crate) records: InstanceRecords,
-    /// Where the changes stand in the plan.
+    /// The index of each change in the plan.
     changes: HashMap<(ResourceInstance, Option<DeposedKey>), usize>,
-    /// Resources of which something changes.
+    /// Resources that have changes or unchecked conditions.
     changed: BTreeSet<ConfigResource>,
     unchecked: Unchecked,
     instances: HashMap<ConfigResource, Vec<ResourceInstance>>,
-    /// What runs when resources are destroyed that nothing declares any more.
+    /// The destroy-time provisioners of `removed` blocks.
     removed: RemovedProvisioners,
     plan_facts: PlanFacts,
     deposed: HashMap<ResourceInstance, DeposedKey>,
-    /// Instances whose records are not where the plan wants them, since moving or importing failed.
+    /// Instances whose move or import could not be recorded.
     unmoved: BTreeSet<ResourceInstance>,
     summary: Mutex<Summary>,
     /// Actions that this process has invoked.
     invoked: Invoked,
-    /// How far earlier invocations came, and what remains.
+    /// The progress of each instance.
     pub(crate) members: Members,
     pub(crate) waivers: Vec<Waiver>,
     /// `None` if providers are configured with planned values.
@@ -213,12 +215,12 @@ pub(crate) struct ApplyWalk {
     needs_recovery: AtomicBool,
     settle_not_before: BTreeMap<u32, i64>,
     pub(crate) in_doubt: BTreeSet<ResourceInstance>,
-    /// Whether something was not begun, or not finished, that another invocation goes on with.
+    /// Whether work is left for another invocation.
     left: AtomicBool,
 }
 
 impl ApplyWalk {
-    /// Whether something new may begin; that it may not is remembered.
+    /// Whether new work may start. If not, notes that work is left.
     pub(crate) fn may_begin(&self) -> bool {
         let may = !self.context.stop.is_stopping() && self.recorder.may_begin().is_ok();
         if !may {
@@ -226,7 +228,7 @@ impl ApplyWalk {
         }
         may
     }
-    /// What earlier invocations left of one part of a change.
+    /// The progress of one part of a change.
     pub(crate) fn place(&self, change: &ResourceInstanceChange, part: Part<'_>) -> Place {
         self.members.place(change, part, || self.records.at_first(&change.address))
     }
@@ -234,7 +236,8 @@ impl ApplyWalk {
     fn quiet_from(&self, claim: &Claim) -> i64 {
         self.settle_not_before.get(&claim.attempt).copied().unwrap_or_default()
     }
-    /// Waits until that second for an unanswered call. Returns `false` if there is no time for that.
+    /// Waits until the second `quiet`, after which an unanswered call can be settled. Returns
+    /// `false` if there is no time for that.
     async fn outlast(&self, address: &ResourceInstance, quiet: i64) -> bool {
         let environment = &self.context.environment;
         let unanswered = InFlightCalls::until(address, environment.clock.now(), quiet);
@@ -251,7 +254,7 @@ impl ApplyWalk {
             self.members.note_earlier_failure(address);
         }
     }
-    /// Records a result: what the current, or a deposed, object of a change consists of now.
+    /// Records the new value of a change's current or deposed object.
     pub(crate) async fn record(
         &self,
         change: &ResourceInstanceChange,
@@ -280,7 +283,7 @@ impl ApplyWalk {
         }
         false
     }
-    /// Remembers that something is left to do.
+    /// Notes that work is left for another invocation.
     pub(crate) fn leave(&self) {
         self.left.store(true, Ordering::SeqCst);
         self.schedule.postpone();
@@ -298,15 +301,15 @@ impl ApplyWalk {
         let index = self.changes.get(&(address.clone(), deposed.cloned()))?;
         self.plan.changes.resources.get(*index)
     }
-    /// The key under which a replaced object waits for its deletion.
+    /// The deposed key of the object that a create-first replacement will delete.
     pub(crate) fn deposed_key(&self, address: &ResourceInstance) -> Option<&DeposedKey> {
         self.deposed.get(address)
     }
-    /// Its instances that stay as they are, and whose conditions the plan could not know.
+    /// The resource's unchanged instances whose conditions were unknown in the plan.
     fn unchecked(&self, resource: &ConfigResource) -> &[ResourceInstance] {
         self.unchecked.get(resource).map_or(&[], Vec::as_slice)
     }
-    /// Whether what its instances are made of is evaluated.
+    /// Whether this apply evaluates the resource's block.
     pub(crate) fn is_changed(&self, resource: &ConfigResource) -> bool {
         self.changed.contains(resource)
     }
@@ -322,8 +325,8 @@ impl ApplyWalk {
     }
 }
 
-/// Applies a plan. What was done is recorded as it is done, whatever fails afterwards. There is no result if a
-/// [recovery](Pass::Recovery) must follow.
+/// Applies a plan. Each result is recorded at once, so a later failure cannot lose it. Returns no
+/// `Applied` if a [recovery](Pass::Recovery) must follow.
 pub(crate) async fn apply(
     mut context: EvalContext,
     plan: Arc<Plan>,
@@ -463,7 +466,7 @@ pub(crate) async fn apply(
     let summary = *walk_state.summary.lock().unwrap_or_else(PoisonError::into_inner);
     let checks = check_results::results(&walk_state);
     if ending != Ending::Continue {
-        // Of what is gone nothing is left to be told.
+        // A successful destroy clears the stored check results.
         let gone = walk_state.plan.mode == PlanMode::Destroy && !diagnostics.has_errors();
         let none = CheckResults::new();
         let written = walk_state.recorder.write_checks(if gone { &none } else { &checks }).await;
@@ -472,19 +475,20 @@ pub(crate) async fn apply(
     (Some(Applied { summary, outputs, checks, ending }), diagnostics)
 }
 
-/// What keeps a plan from being applied: deletions and changes that would have to wait for each other.
+/// Reports cycles between deletions and changes, which would keep the plan from being applied.
 pub(crate) fn check_order(context: &EvalContext, plan: &Plan) -> Diagnostics {
     let deletes = |change: &ResourceInstanceChange| {
         change.action == Action::Delete || change.action.is_replace()
     };
-    // What only refers has an order, or there would be no plan.
+    // References cannot form a cycle, or planning would have failed. Only deletions and actions add
+    // edges.
     if plan.changes.resources.iter().any(deletes) || !plan.changes.actions.all.is_empty() {
         has_cycles(context, &graph::rehearse(&context.configuration, plan));
     }
     context.take_diagnostics()
 }
 
-/// That more may be left to do.
+/// The warning after applying a targeted plan.
 fn incomplete() -> Diagnostic {
     Diagnostic::warning(
         "Applied changes may be incomplete",
@@ -517,7 +521,8 @@ async fn visit_vertex(walk: Arc<ApplyWalk>, vertex: Vertex) -> Walked {
                 Some(inputs) => Box::pin(inputs.configure(&walk.context, &address)).await,
                 None => named_values::provider(&walk.context, &address).await,
             };
-            // What an earlier invocation has begun is not over because this one lacks a provider.
+            // Keep the apply resumable: a provider failure here must not abandon work that an
+            // earlier invocation started.
             if matches!(walked, Walked::Failed) && walk.members.resumed().is_some() {
                 walk.leave();
             }
@@ -532,7 +537,7 @@ async fn visit_vertex(walk: Arc<ApplyWalk>, vertex: Vertex) -> Walked {
                 Some(inputs) => Box::pin(inputs.open(&walk.context, &resource)).await,
                 None => ephemeral::open(&walk.context, &resource).await,
             };
-            // Nor because something cannot be opened once more.
+            // Keep the apply resumable here too, as for a provider failure.
             if matches!(walked, Walked::Failed) && walk.members.resumed().is_some() {
                 walk.leave();
             }

@@ -1,8 +1,8 @@
-//! Root outputs at the end of an apply: derived from all records, whoever wrote them.
+//! Writes the root outputs at the end of an apply, derived from the current records of all runs.
 //!
-//! Other runs may have changed instances that this one's plan knew otherwise. What the records say by then counts,
-//! and the outputs are derived again as long as somebody else has been at work: of several runs, the last to write
-//! an output has seen what all of them did.
+//! Concurrent runs may have changed instances since this plan was made. The outputs are therefore
+//! evaluated from the latest records, and again if another run was active in the meantime. So the
+//! last run to write an output has seen the changes of all of them.
 
 use super::graph::add_resources;
 use super::resource::{planned_expansion, value_of};
@@ -28,10 +28,10 @@ use values::{Marks, Value};
 
 type Outputs = BTreeMap<Arc<str>, Value>;
 
-/// How often they are derived while others are at work, before we give up.
+/// The maximum number of attempts to write the outputs while other runs are active.
 const ROUNDS: u32 = 16;
 
-/// Writes the outputs; what they are, where they could be evaluated.
+/// Writes the outputs, and returns them if they could be evaluated.
 pub(super) async fn write(walk: &Arc<ApplyWalk>, ending: Ending) -> Option<Outputs> {
     let own = collect(walk, &walk.context.working, ending)?;
     match derive_and_write(walk, &own, ending).await {
@@ -63,7 +63,7 @@ async fn derive_and_write(
         let left = left_alone(&walk.plan.previous.outputs, own, &outputs);
         match walk.recorder.write_outputs(&left, &outputs).await? {
             OutputsWritten::OthersWereFirst => {}
-            // Somebody may have written an instance while this was written.
+            // Another run may have written an instance during this write.
             OutputsWritten::Written if !now.alone => {}
             OutputsWritten::Written | OutputsWritten::Unchanged => return Ok(outputs),
         }
@@ -76,8 +76,8 @@ async fn derive_and_write(
     })
 }
 
-/// Others may have applied a newer configuration. So outputs that this run has no part in are not derived by its older one, and
-/// what they have made sensitive stays so.
+/// Allows for other runs that applied a newer configuration. Outputs that this run does not affect
+/// are not derived again from its older one, and outputs that others made sensitive stay sensitive.
 fn respect_others(walk: &ApplyWalk, own: &Outputs, now: &State, derived: &mut Outputs) {
     let changes = walk.plan.changes.resources.iter().filter(|change| is_change(change));
     let changed: BTreeSet<ConfigResource> = changes.map(|change| change.address.config()).collect();
@@ -100,8 +100,9 @@ fn respect_others(walk: &ApplyWalk, own: &Outputs, now: &State, derived: &mut Ou
     }
 }
 
-/// Outputs that stay as they are recorded if they are as this run planned from: what it did and what others did has
-/// not changed them, so that whoever changed their expression since is right. And those that are gone.
+/// The previous values of the outputs that other runs' changes did not affect, or that are gone. If
+/// this run did not change one either, its record is kept, because another run may have changed its
+/// expression since.
 fn left_alone(
     previous: &BTreeMap<Arc<str>, OutputState>,
     own: &Outputs,
@@ -111,18 +112,19 @@ fn left_alone(
     previous.iter().filter(|(name, _)| unmoved(name)).map(|(n, o)| (n.clone(), o.clone())).collect()
 }
 
-/// The values as a walk has found them. What failed to evaluate, as its dependencies failed, has its planned value if
-/// that is known, as in Terraform, and else keeps its recorded value.
+/// The output values of a walk. If an output was not evaluated because its dependencies failed, it
+/// takes its planned value if that is known, as in Terraform, and otherwise keeps its recorded
+/// value.
 fn collect(walk: &ApplyWalk, working: &Working, ending: Ending) -> Option<Outputs> {
     let root = &walk.context.configuration.root.module;
     let mut outputs = Outputs::new();
     if walk.plan.is_partial() {
-        // Outputs that were not planned are as they were.
+        // Outputs that were not planned keep their values.
         let recorded = walk.plan.previous.outputs.iter();
         outputs.extend(recorded.map(|(name, output)| (name.clone(), output.value.clone())));
     }
     if walk.plan.mode == PlanMode::Destroy {
-        // What could not be deleted may still be looked up by its outputs.
+        // An unfinished destroy keeps the outputs, which may help to find the remaining objects.
         return (ending == Ending::Done).then_some(outputs);
     }
     let is_idle = !walk.plan.changes_anything();
@@ -139,7 +141,7 @@ fn collect(walk: &ApplyWalk, working: &Working, ending: Ending) -> Option<Output
         };
         let recorded = || walk.plan.previous.outputs.get(name).map(|o| o.value.clone());
         match now.or_else(planned).or_else(recorded) {
-            // What is made of objects that are not there is null.
+            // Values that come from missing objects become null.
             Some(value) if !value.is_wholly_known() => {
                 outputs.insert(name.clone(), without_unknowns(&value));
             }
@@ -154,8 +156,8 @@ fn collect(walk: &ApplyWalk, working: &Working, ending: Ending) -> Option<Output
     Some(outputs)
 }
 
-/// Instances of the configuration that others have changed since the plan was made, by resource; `None` where they
-/// are gone.
+/// The declared instances that other runs have changed since the plan was made, by resource. The
+/// value is `None` if the instance was deleted.
 type Moved = HashMap<ConfigResource, Vec<(ResourceInstance, Option<Value>)>>;
 
 fn moved(walk: &ApplyWalk, now: &State) -> Moved {
@@ -179,8 +181,8 @@ fn moved(walk: &ApplyWalk, now: &State) -> Moved {
     moved
 }
 
-/// The value that a record stands for; `Some(None)` where it stands for none, and `None` where it cannot be read
-/// with the schema at hand: then what the plan knew has to do.
+/// The value of a record. `Some(None)` if it has no current object. `None` if the available schema
+/// cannot decode it, in which case the plan's value is used.
 fn value(
     walk: &ApplyWalk,
     address: &ResourceInstance,
@@ -209,15 +211,15 @@ fn value(
     Some(Some(mark_by_schema(&schema, &value)))
 }
 
-/// Evaluates what outputs are made of once more, with what others have changed in place of what the plan knew. What
-/// goes wrong has been reported before, or concerns what another run is about to do.
+/// Evaluates the outputs again, with other runs' changes in place of the plan's values. Errors are
+/// dropped: they were either reported already, or concern work that another run has yet to do.
 async fn evaluate(apply: &Arc<ApplyWalk>, moved: Moved) -> Working {
     let again = Arc::new(Again { context: again(&apply.context), moved, walk: apply.clone() });
     let graph = graph(apply);
     walk(graph, &again, again.context.environment.parallelism, Again::visit, Vertex::role).await;
     match Arc::try_unwrap(again) {
         Ok(again) => again.context.working,
-        // Every visit has ended.
+        // Cannot happen, because every visit has ended.
         Err(_) => Working::new(),
     }
 }
@@ -243,7 +245,7 @@ fn again(context: &EvalContext) -> EvalContext {
     again
 }
 
-/// What the root outputs are made of.
+/// The graph of the planned root outputs and their dependencies.
 fn graph(walk: &ApplyWalk) -> Graph<Vertex> {
     let configuration = &*walk.context.configuration;
     let mut graph = Graph::new();
@@ -271,11 +273,12 @@ impl Again {
         }
     }
 
-    /// Puts a resource together from what this run has made of it, and what others have.
+    /// Combines a resource's instances from this run's results and other runs' changes.
     fn finish(&self, resource: &ConfigResource) -> Walked {
         let (before, working) = (&self.walk.context.working, &self.context.working);
         if resource.resource.mode == ResourceMode::Ephemeral {
-            // Nothing is opened once more for outputs, which keep nothing of it.
+            // Reuse the earlier value instead of opening it again, since outputs store nothing
+            // ephemeral.
             for module in working.module_instances(&resource.module).iter() {
                 let absolute = resource.resource.absolute(module);
                 if let Some(value) = before.resource(&absolute) {

@@ -77,7 +77,7 @@ impl TimeBudget {
             if let Some(estimate) = &group.estimate
                 && estimate.duration(Duration::ZERO) > self.calls
                 && let Some(call) = group.slowest.and_then(slowest)
-                // Otherwise its one long call says it all.
+                // Otherwise the group's one long call has already been listed.
                 && (call.needs <= self.call || estimate.duration(Duration::ZERO) > call.needs)
             {
                 long.push(call.with_group(estimate));

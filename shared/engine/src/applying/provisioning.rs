@@ -1,7 +1,8 @@
-//! Provisioners: after an object is made, and before one is destroyed.
+//! Runs provisioners after an object is created and before one is destroyed.
 //!
-//! What is made is recorded as tainted, in the same write that says that its provisioners run, and as ready once they have
-//! ended. Whoever finds it in between knows that they may have run, and never runs them again for that object.
+//! A new object is recorded as tainted, in the same write that marks its provisioners as running,
+//! and as ready once they have ended. An invocation that finds the tainted record knows that they
+//! may have run, and never runs them again for that object.
 
 use super::ApplyWalk;
 use super::target::Target;
@@ -24,24 +25,24 @@ use std::sync::Arc;
 use values::Value;
 use values::address::{ConfigResource, ModuleInstance, ModulePath, ResourceInstance};
 
-/// What hooks are told of a change whose provisioners are left to the next invocation.
+/// The error that hooks get for a change whose provisioners are left to the next invocation.
 const LEFT: &str = "its provisioners will run in the next attempt of this apply";
 
-/// What provisioners run on.
+/// The object that provisioners run for.
 pub(super) struct Provisioned {
     pub(super) address: ResourceInstance,
-    /// Where their arguments are evaluated.
+    /// The module instance in which their arguments are evaluated.
     pub(super) scope: ModuleInstance,
     pub(super) data: RepetitionData,
-    /// `self`
+    /// The value of `self`.
     pub(super) object: Value,
 }
 
-/// Not all provisioners have run to their end.
+/// Why the provisioners did not all complete.
 pub(super) enum Unprovisioned {
-    /// One failed, or was stopped; reported. The error, for hooks.
+    /// One failed or was stopped, and that has been reported. Holds the error for hooks.
     Failed(String),
-    /// The lease is over: nothing more is begun here.
+    /// The lease has ended, so nothing more may start.
     NothingMore,
 }
 
@@ -54,7 +55,8 @@ impl ApplyWalk {
     ) -> Result<(), Unprovisioned> {
         let on = Arc::new(on);
         for provisioner in provisioners {
-            // They are one piece of work: it goes on while there is time, and no longer than the lease.
+            // An object's provisioners are one unit of work. It continues past the time for
+            // starting new work, but not past the lease.
             match self.recorder.may_begin() {
                 Ok(()) | Err(NothingMore::TimeIsUp) => {}
                 Err(nothing_more) => {
@@ -154,7 +156,7 @@ fn not_run(address: &ResourceInstance, why: &NothingMore) -> Diagnostic {
     .for_address(address.to_string())
 }
 
-/// Provisioners of `removed` blocks, by the resources that these name, with the module that says so.
+/// The provisioners of `removed` blocks by resource, each with the module that declares the block.
 #[derive(Default)]
 pub(crate) struct RemovedProvisioners(BTreeMap<ConfigResource, (ModulePath, Vec<Provisioner>)>);
 
@@ -204,7 +206,7 @@ impl RemovedProvisioners {
         let resource = address.config();
         let Some(block) = configuration.resource(&resource) else {
             let (declaring, provisioners) = self.0.get(&resource)?;
-            // The module that says so is around the instance's own, which may be gone.
+            // The declaring module encloses the instance's own module, which may no longer exist.
             let scope =
                 ModuleInstance(address.module.0.iter().take(declaring.0.len()).cloned().collect());
             return Some((scope, provisioners.clone()));
@@ -227,7 +229,7 @@ impl Target {
         change.action.creates() && !self.creation_provisioners().is_empty()
     }
 
-    /// How far the provisioners are before the object is made.
+    /// The provisioner status to store in the claim of a create.
     pub(super) fn provisioners_standing(
         &self,
         change: &ResourceInstanceChange,
@@ -235,7 +237,8 @@ impl Target {
         self.is_provisioned(change).then_some(ProvisionersStanding::Pending)
     }
 
-    /// Records an object that was made or changed, and runs the provisioners that follow; an error is for hooks.
+    /// Records a created or updated object, and runs its creation-time provisioners. The error is
+    /// for hooks.
     pub(super) async fn record_made(
         self: &Arc<Self>,
         change: &ResourceInstanceChange,
@@ -263,7 +266,8 @@ impl Target {
         self.provision(object).await
     }
 
-    /// Runs the provisioners of an object whose record says that they run, and records what came of it.
+    /// Runs the provisioners of an object whose record marks them as running, and records the
+    /// result.
     async fn provision(self: &Arc<Self>, object: Object) -> Result<(), Option<String>> {
         let on = Provisioned {
             address: self.address.clone(),
@@ -312,7 +316,8 @@ impl Target {
         done.is_ok() && self.made(change, value).await
     }
 
-    /// Provisioners were at work when an earlier invocation died: nobody knows how far they came.
+    /// Fails a change whose provisioners were running when an earlier invocation died, because
+    /// their progress is unknown.
     pub(super) async fn provisioners_were_cut_off(&self, claim: &Claim) {
         if !self.walk.outlast(&self.address, self.walk.quiet_from(claim)).await {
             return;

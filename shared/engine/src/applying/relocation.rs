@@ -1,5 +1,5 @@
-//! Recording planned moves and imports: before anything else, so that every later write finds the
-//! record at its address.
+//! Records planned moves and imports. This comes first, so that every later write finds the record
+//! at its new address.
 
 use super::instance_records::InstanceRecords;
 use super::members::Members;
@@ -12,10 +12,10 @@ use language::diagnostics::Diagnostic;
 use std::collections::BTreeSet;
 use values::address::ResourceInstance;
 
-/// One move: the new address and the one of the record.
+/// One move: the new address and the old one.
 type Move<'a> = (&'a ResourceInstance, &'a ResourceInstance);
 
-/// What recording moves and imports needs.
+/// The context for recording moves and imports.
 pub(super) struct Relocation<'a> {
     pub(super) context: &'a EvalContext,
     pub(super) plan: &'a Plan,
@@ -25,8 +25,8 @@ pub(super) struct Relocation<'a> {
 }
 
 impl Relocation<'_> {
-    /// Records the moves of a plan. The new addresses of those that could not be recorded, which was
-    /// reported: nothing may be done with them.
+    /// Records the moves of a plan. Reports those that failed and returns their new addresses,
+    /// which the apply must then skip.
     pub(super) async fn record_moves(&self) -> BTreeSet<ResourceInstance> {
         let parallelism = self.context.environment.parallelism.max(1);
         let failed: Vec<Vec<ResourceInstance>> = stream::iter(self.chains())
@@ -37,8 +37,7 @@ impl Relocation<'_> {
         failed.into_iter().flatten().collect()
     }
 
-    /// Moves in order: where one instance goes to an address that another one leaves, the other one
-    /// goes first.
+    /// Orders moves into chains. A move to an occupied address follows the move that vacates it.
     fn chains(&self) -> Vec<Vec<Move<'_>>> {
         let moves = &self.plan.moves;
         let left: BTreeSet<&ResourceInstance> = moves.values().collect();
@@ -59,7 +58,7 @@ impl Relocation<'_> {
     async fn record_chain(&self, chain: Vec<Move<'_>>) -> Vec<ResourceInstance> {
         for (index, (now, origin)) in chain.iter().enumerate() {
             if self.members.is_begun(now) {
-                // Moving comes first of all that is done to an instance.
+                // The move is an instance's first step, so it is already recorded.
                 continue;
             }
             let moved = match self.context.stop.is_stopping() {
@@ -73,7 +72,7 @@ impl Relocation<'_> {
                 let error = Diagnostic::error(e.summary, e.detail);
                 self.context.report([error.for_address(now.to_string())]);
             }
-            // The rest of the chain would take addresses that are not free.
+            // The rest of the chain would move to addresses that are still occupied.
             return chain[index..].iter().map(|(now, _)| (*now).clone()).collect();
         }
         Vec::new()
@@ -89,7 +88,7 @@ impl Relocation<'_> {
             false => self.records.as_planned(now)?,
         };
         match state.current.is_none() && state.deposed.is_empty() {
-            // The world has lost the object: there is nothing to move.
+            // The remote object no longer exists, so only the old record is removed.
             true => self.recorder.write(origin, &InstanceState::default(), Step::Done).await,
             false => {
                 let step = self.members.step_before_parts(now);
@@ -100,8 +99,7 @@ impl Relocation<'_> {
         }
     }
 
-    /// Records the objects that instances take over. The instances of which that failed, which was
-    /// reported.
+    /// Records imported objects. Reports failures and returns their addresses.
     pub(super) async fn record_imports(&self) -> BTreeSet<ResourceInstance> {
         let parallelism = self.context.environment.parallelism.max(1);
         stream::iter(&self.plan.imports)

@@ -8,7 +8,7 @@ use crate::graph::Graph;
 use crate::graph::vertex::Vertex;
 use crate::recorder::{InvocationStanding, Recorder};
 
-/// One vertex.
+/// The remaining work at one vertex.
 #[derive(Default)]
 pub(super) struct Remaining {
     /// The calls that this invocation may make.
@@ -17,7 +17,7 @@ pub(super) struct Remaining {
     pub(super) has_begun: bool,
 }
 
-/// By vertex. Nothing remains of what waits for a failure.
+/// The remaining work, by vertex. Vertices that depend on a failure have none.
 pub(super) async fn remaining(
     graph: &Graph<Vertex>,
     planned: &PlannedCalls<'_>,

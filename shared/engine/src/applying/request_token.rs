@@ -1,9 +1,10 @@
-//! Request tokens: how a provider can tell later what it was asked to create.
+//! Request tokens, which make a create idempotent and let its object be found later.
 //!
-//! A provider that knows them has the string attribute `plumbline_request_token` in its `provider_meta` schema.
-//! Every create then carries a token of its own there: asked again with the same token, the provider answers
-//! with the object of the first call. Import with the id `plumbline_request_token=TOKEN` gives that object, and no
-//! object, without an error, where none was made.
+//! A provider supports them by declaring the string attribute `plumbline_request_token` in its
+//! `provider_meta` schema. Every create then carries a unique token there. A repeated create with
+//! the same token returns the object of the first call. An import with the id
+//! `plumbline_request_token=TOKEN` returns that object, or no object and no error if none was
+//! created.
 
 use crate::environment::random::Random;
 use providers::ProviderSchema;
@@ -13,7 +14,7 @@ use values::{Type, Value};
 
 const ATTRIBUTE: &str = "plumbline_request_token";
 
-/// Whether a provider knows request tokens.
+/// Whether a provider supports request tokens.
 pub(super) fn is_known(schema: &ProviderSchema) -> bool {
     let attributes = schema.provider_meta.as_ref().map(|meta| &meta.block.attributes);
     attributes
@@ -21,7 +22,6 @@ pub(super) fn is_known(schema: &ProviderSchema) -> bool {
         .is_some_and(|attribute| attribute.implied_type() == Type::String)
 }
 
-/// A new token.
 pub(super) fn new(random: &dyn Random) -> String {
     let mut bytes = [0; 16];
     random.fill(&mut bytes);
@@ -36,7 +36,7 @@ pub(super) fn meta(schema: &ProviderSchema, token: &str) -> Option<Value> {
     Some(Value::object(attributes))
 }
 
-/// The id by which what was made with a token is imported.
+/// The import id of the object that was created with a token.
 pub(super) fn import_id(token: &str) -> String {
     format!("{ATTRIBUTE}={token}")
 }

@@ -1,4 +1,4 @@
-//! The expansion of a resource, and its value once all its instances are there.
+//! Expands a resource during an apply, and combines its instances' values once all are applied.
 
 use super::ApplyWalk;
 use super::check_results::check_unchanged;
@@ -14,7 +14,7 @@ use values::address::{
     AbsoluteResource, ConfigResource, InstanceKey, ModuleInstance, ResourceInstance, ResourceMode,
 };
 
-/// Evaluates the expansion where instances change, and takes it from the plan where none does.
+/// Evaluates the expansion of a resource that has changes. Otherwise takes it from the plan.
 pub(crate) async fn expand(walk: Arc<ApplyWalk>, resource: ConfigResource) -> Walked {
     let modules = walk.context.working.module_instances(&resource.module);
     let mut ok = true;
@@ -48,7 +48,8 @@ pub(crate) async fn expand(walk: Arc<ApplyWalk>, resource: ConfigResource) -> Wa
     if ok { Walked::Done } else { Walked::Failed }
 }
 
-/// Provisioners may look at an instance that stays as it is before its resource is put together.
+/// Publishes the value of an unchanged instance early, because the provisioners of its siblings may
+/// reference it before the resource is finished.
 fn show_leading_instance(walk: &ApplyWalk, resource: &AbsoluteResource) {
     let block = walk.context.configuration.resource(&resource.config());
     if let Some(address) = block.and_then(leading_instance).map(|key| resource.instance(key))
@@ -75,8 +76,9 @@ pub(super) fn planned_expansion(
     block.map_or(Expansion::Single, |block| Expansion::unknown(&block.repetition).with_keys(keys))
 }
 
-/// The plan's value of an instance that does not change. One that is deleted is still there for
-/// whoever needs it before that (a provider's configuration), unless others of its resource stay.
+/// The plan's value for an instance that this apply has not changed. In a destroy plan, an instance
+/// keeps its prior value for provider blocks that need it before its deletion. In other plans a
+/// deleted instance has none.
 pub(super) fn value_of(walk: &ApplyWalk, address: &ResourceInstance) -> Option<Value> {
     if let Some(change) = walk.change(address) {
         if !change.after.is_null() {
@@ -88,8 +90,7 @@ pub(super) fn value_of(walk: &ApplyWalk, address: &ResourceInstance) -> Option<V
     Some(walk.plan.refreshed.get(address)?.current.as_ref()?.value.clone())
 }
 
-/// Puts the values of all instances together, and checks those of which only now is known whether they are as they
-/// should be.
+/// Combines the values of all instances, and checks the conditions that were unknown in the plan.
 pub(crate) async fn finish(walk: Arc<ApplyWalk>, resource: ConfigResource) -> Walked {
     put_together(&walk, &resource);
     match walk.unchecked(&resource).is_empty() {
@@ -114,7 +115,7 @@ fn put_together(walk: &ApplyWalk, resource: &ConfigResource) {
     }
 }
 
-/// Of what has a place and is not there, only the type is known.
+/// Fills the gaps between existing instances with unknown values of the resource's type.
 fn stand_in(walk: &ApplyWalk, resource: &ConfigResource, absolute: &AbsoluteResource) {
     let working = &walk.context.working;
     let Some(expansion) = working.expansion(absolute) else { return };

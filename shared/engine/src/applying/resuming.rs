@@ -1,7 +1,8 @@
-//! Continues a create or update whose answer was never recorded.
+//! Resumes a create or update whose response was never recorded.
 //!
-//! An interrupted call is never counted as done, because a read cannot tell whether an object is ready and providers do more
-//! work after their own wait. The exception is a create whose object is found and [adopted](super::adoption).
+//! An interrupted call is never counted as done, because a read cannot show whether an object is
+//! ready, and providers do more work after their own wait. The exception is a create whose object
+//! is found and [adopted](super::adoption).
 
 use super::Pass;
 use super::adoption::{
@@ -24,7 +25,7 @@ use values::quote::shell_quoted;
 
 const INTERRUPTED: &str = "A provider call was interrupted";
 
-/// What an interrupted change leaves, and what to do about it.
+/// Explains the state that an interrupted change leaves, and how to fix it.
 fn consequence(change: &ResourceInstanceChange) -> String {
     match change.action {
         Action::Update => "The update may be incomplete or still in progress, so resources that depend on it were skipped. Once the object is idle, run \"plumb plan\" to see what is left.".into(),
@@ -83,7 +84,7 @@ impl Target {
             Outcome::NotNow(errors) => {
                 walk.context.report(errors);
                 match may_repeat {
-                    // The next invocation asks again.
+                    // The next invocation reads it again.
                     true => walk.leave(),
                     false => walk.members.leave_in_flight(&self.address),
                 }
@@ -114,7 +115,8 @@ impl Target {
             false => walk.quiet_from(claim),
         };
         walk.outlast(&self.address, from).await.then_some(())?;
-        // The stored plan is the one that was sent. Only the configuration at hand has the write-only values.
+        // The stored plan is the one that was sent. Only the current configuration has the
+        // write-only values.
         let stored = intent.values.and_then(|values| PlannedObject::load(&self.schema, &values));
         let planned = match stored {
             Some(stored) => Some(stored.planned),
@@ -149,7 +151,7 @@ impl Target {
         None
     }
 
-    /// Makes the call again, which is safe.
+    /// Repeats a call that is known to be safe to repeat.
     async fn repeat(
         &self,
         change: &ResourceInstanceChange,
@@ -176,8 +178,8 @@ impl Target {
         Work::Accept(Box::new(Object { value, ..found }))
     }
 
-    /// Updates a found object with what its create had left. The update is announced as that create once more, so that it is
-    /// settled in the same way if it is interrupted too.
+    /// Updates a found object to complete its create. The update is claimed as that create again,
+    /// so that it is settled in the same way if it is interrupted too.
     async fn finish(
         &self,
         change: &ResourceInstanceChange,
@@ -215,7 +217,8 @@ impl Target {
         None
     }
 
-    /// Turns an object that an earlier release recorded on the strength of its name into a doubt. Returns whether there was one.
+    /// Puts an object in doubt if an earlier release recorded it only because its name matched.
+    /// Returns whether there was one.
     async fn doubt_found_object(&self, claim: &Claim) -> bool {
         let current = self.walk.records.get(&self.address).current;
         let Some(candidate) = claim.found_object(current.as_ref()) else { return false };
@@ -259,7 +262,7 @@ impl Target {
         self.walk.context.report([stopped_at_deadline(change, verb, &consequence(change))]);
     }
 
-    /// The object that an earlier call was changing no longer exists.
+    /// Fails a change whose object no longer exists, and removes the object from the record.
     pub(super) async fn is_gone(&self) {
         self.record_current(None, self.walk.members.step(&self.address, false)).await;
         self.fail(
@@ -268,7 +271,7 @@ impl Target {
         );
     }
 
-    /// Records that the create may have made an object, which a person has to identify.
+    /// Records that the create may have made an object, which the user has to identify.
     pub(super) async fn doubt(&self, claim: &Claim, candidates: Vec<Candidate>) {
         let recorder = &self.walk.recorder;
         self.walk.members.step(&self.address, false);

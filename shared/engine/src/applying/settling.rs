@@ -17,11 +17,11 @@ use values::address::{ProviderConfigAddress, ResourceInstance};
 pub(crate) enum Outcome {
     There(Box<Object>),
     NotThere,
-    /// The provider could not be asked.
+    /// The provider could not be reached.
     NotNow(Vec<Diagnostic>),
 }
 
-/// The provider to ask about one instance.
+/// The provider and context for settling a call on one instance.
 pub(crate) struct Settling<'a> {
     pub(crate) context: &'a EvalContext,
     pub(crate) provider: &'a dyn Provider,

@@ -22,7 +22,7 @@ use std::sync::Arc;
 use values::Marks;
 use values::address::ProviderConfigAddress;
 
-/// Asks providers, configured as the taker's own plan has them.
+/// Settles calls through providers that are configured from the plan of the run that takes over.
 pub struct ProviderSettler {
     context: Context,
     configuration: Arc<Configuration>,
@@ -32,8 +32,9 @@ pub struct ProviderSettler {
 }
 
 impl ProviderSettler {
-    /// `context` is used for this alone: a provider is started, asked, and ended for each call in flight. Its observers hear of
-    /// waiting, and of no read. What cannot be known before the deadline is left.
+    /// `context` must not be used for anything else, because a provider is started and stopped for
+    /// each call in flight. Its observers see waits but no reads. Calls that cannot be settled
+    /// before the deadline stay in flight.
     pub fn new(
         context: Context,
         configuration: Arc<Configuration>,
@@ -115,7 +116,8 @@ impl Takeover<'_> {
             Decision::Finish(finishing) => finishing,
         };
         let candidate = |objection: Objection| objection.against(finishing.id.clone());
-        // Nothing was checked before the create of a setting, so what exists may be somebody else's.
+        // The create of a setting does not check first that none exists, so the one found may
+        // belong to another owner.
         let was_free = claim.token.is_some() || !settling.is_repeatable(claim);
         let may_update = was_free && mode != PlanMode::RefreshOnly;
         let Some(reservation) = self.reservation.filter(|_| may_update) else {
@@ -153,7 +155,7 @@ impl Takeover<'_> {
         }
     }
 
-    /// The instance with this object in the claimed place.
+    /// The instance's record with `object` as the claimed current or deposed object.
     fn record(&self, settling: &Settling<'_>, object: Object) -> Settled {
         let value = mark_by_schema(settling.schema, &object.value);
         let object = as_claimed(Object { value, ..object }, &self.in_flight.claim);
@@ -185,7 +187,8 @@ fn subject(in_flight: &InFlight) -> (Option<DeposedKey>, Option<&StoredObject>) 
     }
 }
 
-/// Who was asked; `None` where nothing tells any more.
+/// The provider configuration that received the call. `None` if neither the claim, the record nor
+/// the configuration names one.
 pub(crate) fn asked(
     configuration: &Configuration,
     in_flight: &InFlight,
@@ -202,7 +205,8 @@ pub(crate) fn asked(
     recorded.map(current).or_else(declared)
 }
 
-/// What became of a create of which no provider can tell, or whose provider makes nothing outside the record.
+/// Settles a create without a provider call, if it cannot be looked up or its provider has no
+/// remote effects.
 pub(crate) fn settled_without_asking(
     provider: &ProviderConfigAddress,
     in_flight: &InFlight,
@@ -234,7 +238,7 @@ pub(crate) async fn settle(
         .as_ref()
         .and_then(|schemas| resource_schema(schemas, address.resource.mode, &address.resource.ty));
     let (Some(provider), Some(schema)) = (provider, schema) else {
-        // Without a reason, the configuration at hand has no such provider: waiting would not help.
+        // With no error, the current configuration lacks this provider, so a retry would not help.
         return match errors.has_errors() || context.stop.is_stopping() {
             true => not_now(errors).into(),
             false => Settled::InDoubt.into(),
@@ -249,7 +253,7 @@ pub(crate) async fn settle(
     }
 }
 
-/// A create that made nothing: what was put aside for it is current again.
+/// The record after a create that made nothing. An object that was deposed for it is current again.
 fn not_made(recorded: &InstanceState, claim: &Claim) -> InstanceState {
     let mut state = recorded.clone();
     let aside = claim.put_aside.as_deref().map(DeposedKey::from_stored);
@@ -258,7 +262,8 @@ fn not_made(recorded: &InstanceState, claim: &Claim) -> InstanceState {
     state
 }
 
-/// What a create has made, with what its claim says of it and the world does not.
+/// Adds to a created object the facts that only its claim has, such as dependencies and sensitive
+/// paths.
 fn as_claimed(mut object: Object, claim: &Claim) -> Object {
     if claim.action == ClaimedAction::Create {
         let mut addresses = SharedAddresses::default();

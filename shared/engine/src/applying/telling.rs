@@ -1,4 +1,4 @@
-//! What is said at the end: what earlier invocations left, and what is in doubt.
+//! Reports earlier failures and doubts at the end of an apply.
 
 use super::ApplyWalk;
 use crate::recorder::Recorder;
@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use values::address::ResourceInstance;
 
 impl ApplyWalk {
-    /// What failed in earlier invocations, in one error, and all that is in doubt, in another: of many errors, a person
-    /// is shown only the first.
+    /// Reports all failures of earlier invocations in one error, and all doubts in another. They
+    /// are combined because the user is shown only the first few of many errors.
     pub(super) fn tell_of_failures_and_doubts(&self) {
         let (mut doubted, failed): (BTreeSet<_>, BTreeSet<_>) = self
             .members

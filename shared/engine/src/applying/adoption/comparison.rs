@@ -1,7 +1,8 @@
 //! Compares a found object with the plan.
 //!
-//! A contradiction is something that the object has and the plan does not: another value, an extra tag or an extra element. A
-//! blank value is none, because it may be work that the create had not done yet.
+//! A contradiction is something that the object has and the plan does not: another value, an extra
+//! tag or an extra element. A blank value is not a contradiction, because the create may not have
+//! set it yet.
 
 use super::PlannedObject;
 use super::unreadable::Reread;
@@ -93,7 +94,8 @@ impl Settling<'_> {
             Some(if is_blank(&config) && self.starts_empty(name) {
                 !is_blank(&found)
             } else if config.is_null() && is_computed {
-                // The provider chose the value, as it does for default tags. That of a takeover may be configured otherwise.
+                // The provider chose the value, as it does for default tags. In a takeover, the
+                // provider may be configured differently.
                 !is_blank(&planned)
                     && (contradicts(&found, &planned) || contradicts(&updated, &planned))
             } else {

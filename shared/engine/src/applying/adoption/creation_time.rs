@@ -8,7 +8,8 @@ use std::fmt;
 use std::time::Duration;
 use values::Value;
 
-/// The seconds by which the remote system's clock may differ from ours. A larger difference costs only a doubt.
+/// The seconds by which the remote system's clock may differ from ours. A larger difference only
+/// leaves the create in doubt.
 const CLOCK_SKEW: i64 = 5;
 
 /// An epoch time above this is in milliseconds: in seconds, it would be after the year 5000.

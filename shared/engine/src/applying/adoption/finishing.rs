@@ -1,4 +1,4 @@
-//! The update that does what an interrupted create had left.
+//! The update that completes an interrupted create.
 //!
 //! The object is recorded only once this update has succeeded. Until then the record keeps the create's claim or a doubt, so a
 //! crash never leaves a found object tainted, or counted as done.
@@ -73,8 +73,9 @@ impl Settling<'_> {
         })
     }
 
-    /// An update that also sets the arguments that could not be read, since the create may not have reached them. It leaves out
-    /// those that only a create can set. `None` if there are no others.
+    /// An update that also sets the arguments that could not be read, since the create may not have
+    /// reached them. It leaves out those that only a create can set, and is `None` if that leaves
+    /// no arguments.
     pub(super) async fn plan_with_unread(
         &self,
         reread: &Reread,

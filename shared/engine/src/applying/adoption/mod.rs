@@ -59,7 +59,7 @@ pub(super) enum Decision {
     /// The object is adopted once an update has done what the create had left.
     Finish(Box<Finishing>),
     Doubt(Vec<Candidate>, Vec<Diagnostic>),
-    /// The provider could not be asked.
+    /// The provider could not be reached.
     NotNow(Vec<Diagnostic>),
 }
 
@@ -146,7 +146,7 @@ impl Settling<'_> {
             Lookup::Failed(errors) => return Decision::NotNow(errors),
         };
         if let Some(address) = self.recorded_elsewhere(&found.object.value) {
-            // Without an ID, no `plumb adopt` is suggested.
+            // Omit the ID, so that `plumb adopt` is not suggested.
             return Decision::Doubt(vec![Objection::RecordedAt(address).against(None)], Vec::new());
         }
         let id = found.shown_id(create.claim);
@@ -154,7 +154,7 @@ impl Settling<'_> {
             Ok(decision) => decision,
             // This create would have overwritten the setting, so it did not arrive.
             Err(Objection::Contradicts(_)) if self.is_repeatable(create.claim) => Decision::NotMade,
-            // A provider that cannot repeat the lookup either has died, and the next attempt can decide.
+            // If the lookup now fails too, the provider has died, and the next attempt can decide.
             Err(Objection::Unchecked(errors))
                 if self.context.stop.is_stopping()
                     || matches!(self.look_up(create.claim).await, Lookup::Failed(_)) =>
@@ -171,7 +171,8 @@ impl Settling<'_> {
         }
     }
 
-    /// Objections that suggest another owner come first, because a person most needs to know those.
+    /// Objections that suggest another owner are checked first, because they matter most to the
+    /// user.
     async fn judge(
         &self,
         create: &UnansweredCreate<'_>,

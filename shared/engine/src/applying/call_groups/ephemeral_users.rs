@@ -121,7 +121,7 @@ fn add_values(edges: &mut ConfigurationEdges<'_>, node: &ModuleNode) {
     }
 }
 
-/// Adds a vertex of the apply graph if it stands for the block of a managed resource, an action or a provider.
+/// Adds a vertex of the apply graph if it represents a managed resource, action or provider block.
 fn add_consumer(edges: &mut ConfigurationEdges<'_>, vertex: &Vertex) -> Option<VertexId> {
     let configuration = edges.configuration;
     let (module, references) = match vertex {

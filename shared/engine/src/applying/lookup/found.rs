@@ -11,9 +11,9 @@ pub(crate) enum Lookup {
     NoKey,
     /// The provider refused to import an identity, which is how some providers report a missing object.
     Refused(Vec<Diagnostic>),
-    /// The import failed, and asking again would not help.
+    /// The import failed, and a retry would not help.
     Inconclusive(Vec<Diagnostic>),
-    /// The provider could not be asked now.
+    /// The provider could not be reached.
     Failed(Vec<Diagnostic>),
 }
 

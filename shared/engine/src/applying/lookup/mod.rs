@@ -1,4 +1,4 @@
-//! Finds the object of a create whose answer was lost.
+//! Finds the object of a create whose response was lost.
 //!
 //! Before the create, [`Settling::search_for`] works out a key from the configuration and checks that no object has it. The claim
 //! stores the key. An object that has it afterwards may have been made by that create: [`super::adoption`] decides.
@@ -36,7 +36,8 @@ struct Rule {
     is_repeatable: bool,
     /// A set that the remote system fills on creation and the provider then empties.
     cleared: Option<&'static str>,
-    /// Whether the object is read by its id alone, because the import refuses ids of custom endpoints.
+    /// Whether the object is read by its id without an import, because the import refuses ids of
+    /// custom endpoints.
     skips_import: bool,
 }
 
@@ -144,7 +145,8 @@ impl Settling<'_> {
         };
         let is_repeatable = rule.is_some_and(|rule| rule.is_repeatable);
         let Some(locator) = locator else {
-            // Earlier releases would take the claim of such a setting for one with a key, and send its create again.
+            // Earlier releases would mistake the claim of such a setting for one with a key, and
+            // send its create again.
             let can_list = !is_repeatable && self.list_config(None).is_some();
             return if can_list { Search::Listing } else { Search::Impossible };
         };
@@ -237,7 +239,8 @@ impl Settling<'_> {
         }
     }
 
-    /// An import may succeed without asking the remote system.
+    /// An import may succeed without contacting the remote system, so only a read proves that the
+    /// object exists.
     async fn is_readable(&self, imported: &Object) -> Result<bool, CallFailure> {
         Ok(self.read_quietly(imported).await?.is_some())
     }
