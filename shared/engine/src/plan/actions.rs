@@ -1,4 +1,4 @@
-//! Actions: what a provider does beside changing resources, and when it is invoked.
+//! The action invocations of a plan. An action is a provider operation that changes no resource.
 
 pub use language::module::ActionEvent;
 
@@ -17,36 +17,36 @@ pub struct ActionInvocation {
     pub address: ActionInstance,
     /// The provider configuration that carries it out.
     pub provider: ProviderConfigAddress,
-    /// What invokes it.
+    /// The cause of the invocation.
     pub trigger: InvocationTrigger,
-    /// What it is invoked with as far as that is known, with marks; write-only attributes are null.
+    /// Its configuration as far as it is known, with marks. Write-only attributes are null.
     pub config: Value,
 }
 
-/// What invokes an action.
+/// The cause of an action's invocation.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum InvocationTrigger {
-    /// A person, by `-invoke`.
+    /// The `-invoke` option.
     Command,
     /// A change of a resource instance.
     Lifecycle(LifecycleTrigger),
 }
 
-/// What happens to a resource instance when an action is invoked.
+/// The lifecycle event of a resource instance that invokes an action.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LifecycleTrigger {
     /// The resource instance.
     pub resource: ResourceInstance,
-    /// What happens to it.
+    /// The event.
     pub event: ActionEvent,
-    /// Which of the resource's `action_trigger` blocks.
+    /// The index of the `action_trigger` block in the resource.
     pub block: usize,
-    /// Which of the actions there.
+    /// The index of the action in that block.
     pub position: usize,
 }
 
 impl ActionInvocation {
-    /// The name by which a transaction knows it, once for each.
+    /// Its unique id within a transaction.
     pub fn id(&self) -> String {
         match &self.trigger {
             InvocationTrigger::Command => self.address.to_string(),
@@ -56,7 +56,7 @@ impl ActionInvocation {
         }
     }
 
-    /// The change that invokes it.
+    /// The lifecycle event that invokes it, if any.
     pub fn lifecycle(&self) -> Option<&LifecycleTrigger> {
         match &self.trigger {
             InvocationTrigger::Lifecycle(trigger) => Some(trigger),
@@ -64,7 +64,7 @@ impl ActionInvocation {
         }
     }
 
-    /// In the order in which they are shown, which is that of the work at one instance.
+    /// The sort key: by triggering instance, then in the order of execution.
     pub(crate) fn order(&self) -> impl Ord + use<> {
         let at = self.lifecycle().map(|trigger| {
             let LifecycleTrigger { resource, event, block, position } = trigger;
@@ -88,14 +88,14 @@ impl fmt::Display for ActionInvocation {
 /// All invocations of a plan.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ActionInvocations {
-    /// In the order of the instances that trigger them, and of the work at each.
+    /// Sorted by triggering instance, then in the order of execution.
     pub all: Vec<ActionInvocation>,
-    /// Schemas of the types of action that occur.
+    /// The schemas of the invoked action types.
     pub schemas: BTreeMap<(ProviderAddress, Arc<str>), Arc<Schema>>,
 }
 
 impl ActionInvocations {
-    /// What precedes, or follows, the change of an instance.
+    /// The invocations before, or after, the change of an instance.
     pub fn at<'i>(
         &'i self,
         resource: &'i ResourceInstance,
@@ -105,7 +105,7 @@ impl ActionInvocations {
             let trigger = invocation.lifecycle()?;
             Some(trigger.resource.cmp(resource).then(before.cmp(&trigger.event.is_before())))
         };
-        // What a person invokes comes first.
+        // Invocations from `-invoke` sort first.
         let first = self.all.partition_point(|i| place(i).is_none_or(Ordering::is_lt));
         let all = self.all.get(first..).unwrap_or_default().iter();
         all.take_while(move |i| place(i).is_some_and(Ordering::is_eq))

@@ -1,4 +1,4 @@
-//! What a plan proposes to change.
+//! The changes that a plan proposes.
 
 use crate::object::DeposedKey;
 use crate::plan::actions::ActionInvocations;
@@ -9,7 +9,7 @@ use std::sync::Arc;
 use values::address::{ConfigResource, ProviderConfigAddress, ResourceInstance};
 use values::{Path, Value};
 
-/// What is to be done with an object.
+/// The action that a plan takes on an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Action {
@@ -27,7 +27,7 @@ pub enum Action {
     CreateThenDelete,
     /// Delete it.
     Delete,
-    /// Drop its record and leave the object alone.
+    /// Remove its record but keep the remote object.
     Forget,
 }
 
@@ -55,14 +55,14 @@ impl Action {
     }
 }
 
-/// Why an action was chosen, where it is not plain from the change itself. Names as in Terraform's
+/// Why an action was chosen, if the change itself does not show it. The names match Terraform's
 /// `action_reason`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ActionReason {
     /// The object is tainted.
     ReplaceBecauseTainted,
-    /// A person asked for it.
+    /// The `-replace` option named it.
     ReplaceByRequest,
     /// `replace_triggered_by` named something that changes.
     ReplaceByTriggers,
@@ -84,7 +84,7 @@ pub enum ActionReason {
     ReadBecauseConfigUnknown,
     /// The data source depends on something that changes.
     ReadBecauseDependencyPending,
-    /// A check block has it read again.
+    /// The data source is in a check block, so the apply reads it again.
     ReadBecauseCheckNested,
     /// `enabled` is false.
     DeleteBecauseEnabledFalse,
@@ -117,26 +117,26 @@ impl ActionReason {
 pub struct ResourceInstanceChange {
     /// The instance.
     pub address: ResourceInstance,
-    /// Where its object is recorded now, if the object is moved.
+    /// The address that the object moves from, if it moves.
     pub previous_address: Option<ResourceInstance>,
     /// Which deposed object, if not the current one.
     pub deposed: Option<DeposedKey>,
     /// The provider configuration that carries it out.
     pub provider: ProviderConfigAddress,
-    /// What is to be done.
+    /// The planned action.
     pub action: Action,
-    /// Why, where not plain.
+    /// Why the action was chosen, if that is not obvious.
     pub reason: Option<ActionReason>,
-    /// The object now, with marks; null where there is none.
+    /// The object before the change, with marks. Null if there is none.
     pub before: Value,
-    /// The object afterwards, with marks and unknowns; null where there is none.
+    /// The object after the change, with marks and unknown values. Null if there is none.
     pub after: Value,
     /// The paths for which the provider cannot update in place.
     pub requires_replace: Vec<Path>,
-    /// What the provider wants back when the change is applied.
+    /// The provider's private data, which is passed back to it during the apply.
     pub private: Arc<[u8]>,
-    /// Resources that the object's configuration refers to (for a deletion: referred to when it was
-    /// written).
+    /// The resources that the object's configuration references. For a deletion, those that it
+    /// referenced when it was last written.
     pub dependencies: Arc<[ConfigResource]>,
     /// Whether a replacement is created first.
     pub create_before_destroy: bool,
@@ -145,17 +145,17 @@ pub struct ResourceInstanceChange {
 /// The planned change of an output value.
 #[derive(Clone, Debug, PartialEq)]
 pub struct OutputChange {
-    /// What is to be done: no-op, create, update or delete.
+    /// No-op, create, update or delete.
     pub action: Action,
-    /// The value now; null where there is none.
+    /// The value before the change. Null if there is none.
     pub before: Value,
-    /// The value afterwards; null where there is none.
+    /// The value after the change. Null if there is none.
     pub after: Value,
     /// Whether it is, or was, sensitive.
     pub sensitive: bool,
 }
 
-/// All planned changes, of instances in the order of their addresses.
+/// All planned changes. Instances are in address order.
 #[derive(Clone, Debug, Default)]
 pub struct Changes {
     /// Changes of resource instances, no-ops included.
@@ -164,7 +164,7 @@ pub struct Changes {
     pub outputs: BTreeMap<Arc<str>, OutputChange>,
     /// Actions that are invoked.
     pub actions: ActionInvocations,
-    /// What is left to a later plan.
+    /// The changes that are deferred to a later plan.
     pub deferred: DeferredChanges,
 }
 

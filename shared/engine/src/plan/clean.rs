@@ -1,4 +1,5 @@
-//! Which instances last planned clean, and from what. A plan with `-refresh=changed` skips those whose inputs are the same.
+//! Records which instances last planned clean, and with which inputs. A plan with
+//! `-refresh=changed` skips those whose inputs are the same.
 
 use crate::plan::Plan;
 use jiff::Timestamp;
@@ -46,8 +47,8 @@ impl CleanIndex {
         self.0.remove(&address.to_string());
     }
 
-    /// Makes the next plan read the instances for which `is_outdated` holds. It gets an address, and the second at which the plan
-    /// began that last read it.
+    /// Makes the next plan read the instances for which `is_outdated` holds. It is given an address
+    /// and the start time, in seconds, of the plan that last read the instance.
     pub fn forget_if(&mut self, is_outdated: impl Fn(&str, i64) -> bool) {
         self.0.retain(|address, observation| !is_outdated(address, observation.at / 1_000));
     }
@@ -64,7 +65,7 @@ impl CleanIndex {
     }
 }
 
-/// A plan, and what it found out for later ones.
+/// A plan, with its observations for later plans.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct ObservedPlan {

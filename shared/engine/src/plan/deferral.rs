@@ -1,4 +1,5 @@
-//! Deferral: what cannot be planned yet is left to a later plan, with all that depends on it.
+//! Deferral, which leaves changes that cannot be planned yet to a later plan, together with their
+//! dependents.
 
 use crate::graph::vertex::Vertex;
 use crate::locking::write;
@@ -9,29 +10,30 @@ use std::fmt;
 use std::sync::RwLock;
 use values::address::{ConfigResource, ModulePath, ResourceInstance};
 
-/// What a plan leaves to a later one, and why. Nothing of it is changed or recorded.
+/// The changes that a plan defers, with the reason for each. The apply neither makes nor records
+/// them.
 pub type DeferredChanges = BTreeMap<Deferred, DeferralReason>;
 
-/// Whether a plan may leave out what cannot be planned yet.
+/// Whether a plan may defer changes that cannot be planned yet.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Deferral {
-    /// It may not: that is an error.
+    /// Such a change is an error.
     #[default]
     Refused,
-    /// It may.
+    /// Such a change is deferred.
     Allowed,
 }
 
 /// Something that is left to a later plan.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Deferred {
-    /// The instances of a module, which are not known. Each of its resources is deferred by itself, too.
+    /// A module whose instances are unknown. Each of its resources is also listed as deferred.
     Module(ModulePath),
     /// All instances of a resource, in all instances of its module.
     Resource(ConfigResource),
     /// One instance.
     Instance(ResourceInstance),
-    /// The deletion of the deposed objects of an instance, also of the one that this plan deposes.
+    /// The deletion of an instance's deposed objects, including one that this plan deposes.
     Deposed(ResourceInstance),
 }
 
@@ -45,7 +47,7 @@ impl fmt::Display for Deferred {
     }
 }
 
-/// Why an instance is deferred, by itself or with its resource; `None` where it is not.
+/// Why an instance is deferred, individually or with its resource. `None` if it is not.
 pub fn reason_of(deferred: &DeferredChanges, address: &ResourceInstance) -> Option<DeferralReason> {
     let own = deferred.get(&Deferred::Instance(address.clone()));
     own.or_else(|| deferred.get(&Deferred::Resource(address.config()))).copied()
@@ -56,15 +58,15 @@ pub fn reason_of(deferred: &DeferredChanges, address: &ResourceInstance) -> Opti
 pub enum DeferralReason {
     /// Its `count` or `for_each`, or that of a module around it, is not known yet.
     InstanceCountUnknown,
-    /// Its provider needs to know more of its configuration.
+    /// Its provider cannot plan it while its configuration has unknown values.
     ResourceConfigUnknown,
     /// Its provider's configuration is not known yet.
     ProviderConfigUnknown,
-    /// Its provider misses something that does not exist yet.
+    /// Its provider needs something that does not exist yet.
     AbsentPrerequisite,
     /// It has to wait for something else that is deferred.
     DeferredPrerequisite,
-    /// Its provider did not say.
+    /// Its provider gave no reason.
     Unknown,
 }
 
@@ -79,14 +81,14 @@ impl From<providers::Deferred> for DeferralReason {
     }
 }
 
-/// Where a walk could not go on.
+/// A vertex or instance that a walk had to defer.
 pub(crate) enum Obstacle {
     Vertex(Vertex),
     Instance(ResourceInstance),
 }
 
-/// What one walk has put off. A vertex that puts something off ends as one that failed, without an error, so that nothing
-/// is planned that depends on it.
+/// Everything that one walk has deferred. A deferring vertex ends as failed but reports no error,
+/// so that its dependents are not planned.
 #[derive(Default)]
 pub(crate) struct Deferrals {
     pub(crate) permission: Deferral,
@@ -98,7 +100,8 @@ impl Deferrals {
         self.permission == Deferral::Allowed
     }
 
-    /// Puts something off; `false` where that is not allowed, and the caller has an error to report.
+    /// Defers a vertex or instance. Returns `false` if deferral is not allowed, and the caller must
+    /// then report an error.
     pub(crate) fn put_off(&self, obstacle: Obstacle, reason: impl Into<DeferralReason>) -> bool {
         if self.are_allowed() {
             write(&self.obstacles).push((obstacle, reason.into()));
@@ -106,7 +109,7 @@ impl Deferrals {
         self.are_allowed()
     }
 
-    /// The same for an instance, where that is what its provider has asked for.
+    /// Defers an instance if the failure is its provider's request to defer, and that is allowed.
     pub(crate) fn grant(&self, address: &ResourceInstance, failure: &CallFailure) -> bool {
         matches!(failure, CallFailure::Deferred(reason) if self.put_off(Obstacle::Instance(address.clone()), *reason))
     }

@@ -1,4 +1,4 @@
-//! Which recorded dependencies may mean an instance that a plan deletes or renames.
+//! Decides which recorded dependencies may refer to an instance that a plan deletes or renames.
 //!
 //! A dependency names a resource in all instances of its module. But a reference stays within the module instances that both of its
 //! ends are in, unless the module is [self-referring](SelfReferringModules).
@@ -23,7 +23,7 @@ impl SelfReferringModules {
         self.0.extend(others.0.iter().cloned());
     }
 
-    /// How many modules on a path come before the first of these.
+    /// The number of modules on a path before the first self-referring one.
     pub(crate) fn depth_of_first(&self, path: &ModulePath) -> usize {
         let is_one =
             |depth: &usize| self.0.contains(&ModulePath(path.0[..=*depth].into()).to_string());
@@ -37,13 +37,14 @@ impl<'a> FromIterator<&'a ModulePath> for SelfReferringModules {
     }
 }
 
-/// Instances that leave their addresses, by resource.
+/// Instances that are deleted or moved away, by resource.
 pub(crate) struct Leaving<'a>(HashMap<ConfigResource, Places<'a>>);
 
 struct Places<'a> {
-    /// In how many of the resource's modules, from the root, instances know nothing of each other.
+    /// The number of leading modules on the resource's path whose instances cannot reference each
+    /// other.
     isolated: usize,
-    /// The module instances that it leaves, and all around them.
+    /// The module instances that the resource leaves, and their ancestors.
     modules: HashSet<&'a [ModuleStep]>,
 }
 
@@ -63,7 +64,8 @@ impl<'a> Leaving<'a> {
         Leaving(all)
     }
 
-    /// What changes delete or replace, by every address that a dependent may know: what is moved first has two.
+    /// The instances that these changes delete or replace. One that also moves is listed under both
+    /// addresses, because a dependent may know either.
     pub(crate) fn deleted_by(
         changes: &'a [ResourceInstanceChange],
         self_referring: &SelfReferringModules,
@@ -81,7 +83,7 @@ impl<'a> Leaving<'a> {
         self.0.is_empty()
     }
 
-    /// Whether a dependency of an instance may mean one of these.
+    /// Whether a dependency of an instance may refer to one of these instances.
     pub(crate) fn is_meant(
         &self,
         dependent: &ResourceInstance,
@@ -95,7 +97,7 @@ impl<'a> Leaving<'a> {
         })
     }
 
-    /// The first such dependency, of those that a claim, a doubt or a stray names.
+    /// The first dependency of a claim, doubt or stray that may refer to one of these instances.
     pub(crate) fn meant_among(
         &self,
         dependent: &ResourceInstance,

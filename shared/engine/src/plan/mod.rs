@@ -21,15 +21,15 @@ use values::address::{ProviderAddress, ResourceInstance, ResourceMode};
 use values::schema::Schema;
 use values::{Value, address::ProviderConfigAddress};
 
-/// What kind of plan.
+/// The kind of plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum PlanMode {
-    /// Make the world as configured.
+    /// Make the infrastructure match the configuration.
     #[default]
     Normal,
     /// Delete everything.
     Destroy,
-    /// Only bring the records up to the world.
+    /// Only update the records to match the infrastructure.
     RefreshOnly,
 }
 
@@ -40,12 +40,12 @@ pub struct Plan {
     pub mode: PlanMode,
     /// When it was made, seconds since the epoch: `plantimestamp()`.
     pub timestamp: i64,
-    /// Values of root variables as given (before defaults), with whether they are sensitive or
-    /// ephemeral kept as marks.
+    /// The given values of root variables, before defaults, with their sensitive and ephemeral
+    /// marks.
     pub variables: BTreeMap<Arc<str>, Value>,
-    /// What is to be changed.
+    /// The planned changes.
     pub changes: Changes,
-    /// What changed in the world since the records were written.
+    /// The changes made outside Plumbline since the records were written.
     pub drift: Vec<ResourceInstanceChange>,
     /// The records as they were when planning began.
     pub previous: Arc<State>,
@@ -53,34 +53,36 @@ pub struct Plan {
     pub targeted: bool,
     /// Recorded instances that have another address in the configuration.
     pub moves: Arc<MovedInstances>,
-    /// The same records under their new addresses: what the changes start from.
+    /// The previous records with moves applied. The changes start from these.
     pub prior: Arc<State>,
-    /// Objects that instances take over, as their providers know them.
+    /// The ID or identity of each imported object, by target instance.
     pub imports: BTreeMap<ResourceInstance, ImportKey>,
-    /// What all conditions came to, as far as that is known.
+    /// The results of all conditions, as far as they are known.
     pub checks: CheckResults,
-    /// What its changes looked at. Empty for a plan that was read from a file, whose read set has it.
+    /// The values that its changes read. Empty for a plan loaded from a file, which has a read set
+    /// instead.
     pub reads: Reads,
-    /// Objects as they were read from the world, by address: what the changes start from.
+    /// The refreshed objects that the changes start from, by address.
     pub refreshed: BTreeMap<ResourceInstance, RefreshedInstance>,
-    /// Schemas of the types that occur, for whoever shows or applies the plan.
+    /// The schemas of the plan's resource types, for showing and applying it.
     pub schemas: Schemas,
     /// Whether the plan was made without errors and can be applied.
     pub complete: bool,
 }
 
 impl Plan {
-    /// Whether something is left out: by targets, or by deferral. All that is stays as it is recorded.
+    /// Whether targeting or deferral leaves anything out. The records of those instances stay as
+    /// they are.
     pub fn is_partial(&self) -> bool {
         self.targeted || !self.changes.deferred.is_empty()
     }
 
-    /// Whether applying it does anything beside importing.
+    /// Whether applying it does anything other than import.
     pub fn changes_anything(&self) -> bool {
         let changes = &self.changes;
         match self.mode {
             PlanMode::Normal => !changes.is_empty(),
-            // Data sources leave the records without a change of their own.
+            // The records of data sources are removed without a planned change.
             PlanMode::Destroy => {
                 !changes.is_empty()
                     || !self.is_partial()
@@ -90,7 +92,7 @@ impl Plan {
                             .keys()
                             .any(|address| address.resource.mode == ResourceMode::Data)
             }
-            // It creates nothing, so that what is unknown stays so.
+            // It creates nothing, so an unknown output stays unknown and is not a change.
             PlanMode::RefreshOnly => {
                 self.drift.iter().any(|change| change.action != Action::NoOp)
                     || !changes.actions.all.is_empty()
@@ -101,17 +103,18 @@ impl Plan {
         }
     }
 
-    /// The record of an instance as the estate has it, under whatever address.
+    /// The stored record of an instance, looked up under its old address if it moves.
     pub fn recorded(&self, address: &ResourceInstance) -> Option<&Arc<InstanceState>> {
         match self.moves.get(address) {
             Some(origin) => self.previous.instances.get(origin),
-            // What was moved away is recorded elsewhere.
+            // A record that moves away from this address belongs to another instance.
             None if !self.prior.instances.contains_key(address) => None,
             None => self.previous.instances.get(address),
         }
     }
 
-    /// Whether an instance's object is in no record as the plan has it: it is imported, or converted from another type.
+    /// Whether the instance's object comes from the plan instead of a record, because it is
+    /// imported or converted from another type.
     pub(crate) fn is_taken_over(&self, address: &ResourceInstance) -> bool {
         let is_converted = || {
             Some(changes_type(
@@ -124,15 +127,15 @@ impl Plan {
         self.imports.contains_key(address) || is_converted() == Some(true)
     }
 
-    /// Leaves outputs as they are recorded whose values cannot be known before something is applied that this plan
-    /// does not do: of a plan that only brings the records up to the world.
+    /// In a refresh-only plan, drops the output changes with unknown values, so that those outputs
+    /// keep their recorded values. Only a normal apply could make them known.
     pub fn keep_outputs_that_are_unknown(&mut self) {
         if self.mode == PlanMode::RefreshOnly {
             self.changes.outputs.retain(|_, change| change.after.is_wholly_known());
         }
     }
 
-    /// A plan that was not made.
+    /// An incomplete plan with no changes.
     pub(crate) fn empty(mode: PlanMode, timestamp: i64, previous: Arc<State>) -> Plan {
         Plan {
             mode,
@@ -154,18 +157,18 @@ impl Plan {
     }
 }
 
-/// By what a provider finds an object that is imported.
+/// The ID or identity by which a provider imports an object.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ImportKey {
     /// An identifier.
     Id(Arc<str>),
-    /// An identifier that is made of a sensitive value.
+    /// An identifier that is derived from a sensitive value.
     SensitiveId(Arc<str>),
     /// An identity: an object that is wholly known, and may be sensitive in parts.
     Identity(Value),
 }
 
-/// In one line, as a configuration would write it, without what is sensitive.
+/// One line in configuration syntax, with sensitive values hidden.
 impl fmt::Display for ImportKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -188,17 +191,18 @@ impl fmt::Display for ImportKey {
     }
 }
 
-/// What a read of the world gave for one instance.
+/// The result of refreshing one instance.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RefreshedInstance {
     /// The provider configuration that read it.
     pub provider: ProviderConfigAddress,
-    /// Where its objects come from.
+    /// Whether its objects were read or taken from the records.
     pub seen: Seen,
-    /// What a data source was read with. Its result does not tell: attributes that were left out may
-    /// be computed. `None` for a managed resource, unless a command imports it.
+    /// The configuration that a data source was read with. The result does not show it, because
+    /// omitted attributes may be computed. `None` for a managed resource, unless a command imports
+    /// it.
     pub configuration: Option<values::Value>,
-    /// The current object; `None` where the world has it no more.
+    /// The current object. `None` if it no longer exists.
     pub current: Option<crate::object::Object>,
     /// The deposed objects.
     pub deposed: BTreeMap<crate::object::DeposedKey, crate::object::Object>,
@@ -207,10 +211,10 @@ pub struct RefreshedInstance {
 /// Where the objects of a plan come from.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Seen {
-    /// A provider read them from the world.
+    /// A provider read them.
     #[default]
     InTheWorld,
-    /// They are as recorded, and nobody looked.
+    /// They were taken from the records without a read.
     Recorded,
 }
 

@@ -1,54 +1,54 @@
-//! What queries find: objects in the world, recorded or not.
+//! The results of queries: remote objects, whether or not they are recorded.
 
 use std::sync::Arc;
 use values::Value;
 use values::address::ResourceInstance;
 
-/// How to query.
+/// The options of a query.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct QueryOptions {
-    /// Whether configuration is written for what is found.
+    /// Whether to generate configuration for the objects found.
     pub generate: bool,
 }
 
-/// What an instance of a `list` block asks for.
+/// The request of one instance of a `list` block.
 #[derive(Clone, Debug)]
 pub struct ListRequested<'a> {
     /// The instance.
     pub address: &'a ResourceInstance,
-    /// Its configuration, with marks where it is sensitive.
+    /// Its configuration, with sensitive marks.
     pub config: &'a Value,
 }
 
-/// What an instance of a `list` block found.
+/// The results of one instance of a `list` block.
 #[derive(Clone, Debug)]
 pub struct Listing {
     /// The instance.
     pub address: ResourceInstance,
-    /// Version of the identities.
+    /// The version of the identity schema.
     pub identity_version: u64,
-    /// The objects, in the order in which the provider names them.
+    /// The objects, in the order in which the provider returned them.
     pub results: Vec<ListResult>,
 }
 
 /// An object that was found.
 #[derive(Clone, Debug)]
 pub struct ListResult {
-    /// What its provider calls it.
+    /// The provider's name for it.
     pub display_name: Arc<str>,
-    /// What identifies it.
+    /// Its resource identity.
     pub identity: Value,
-    /// The object with marks where it is sensitive, where it was wanted and given.
+    /// The object with sensitive marks, if it was requested and the provider returned it.
     pub object: Option<Value>,
-    /// Configuration that would take it over, where that was wanted and can be written.
+    /// Configuration that imports it, if that was requested and could be generated.
     pub generated: Option<GeneratedImport>,
 }
 
-/// Configuration that takes an object over.
+/// Generated configuration that imports an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GeneratedImport {
     /// A `resource` block, without a newline at its end.
     pub resource: String,
-    /// An `import` block for it, likewise.
+    /// An `import` block for it, without a newline at its end.
     pub import: String,
 }

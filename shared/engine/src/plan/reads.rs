@@ -1,43 +1,44 @@
-//! What the changes of a plan looked at, by path.
+//! The values that a plan's changes read, by path.
 
 use crate::plan::dependents::SelfReferringModules;
 use std::collections::{BTreeMap, BTreeSet};
 use values::address::{AbsoluteResource, ResourceInstance};
 use values::{Path, PathStep, Value};
 
-/// What the changes of a plan looked at. Instances that change themselves are among it; what they
-/// looked at through values, modules and data sources is, too, and what other resources looked at is not.
+/// The values that a plan's changes read, including those of instances that also change. It
+/// includes indirect reads through named values, modules and data sources, but not through other
+/// resources.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Reads {
-    /// Instances, with what was looked at.
+    /// The parts that were read of each instance.
     pub instances: BTreeMap<ResourceInstance, LookedAt>,
-    /// Resources of which it was looked at which instances there are.
+    /// Resources whose set of instance keys was read.
     pub key_sets: BTreeSet<AbsoluteResource>,
     /// Modules of the configuration whose instances may refer to each other.
     pub self_referring_modules: SelfReferringModules,
 }
 
-/// What was looked at of one instance.
+/// The parts of one instance that were read.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub enum LookedAt {
     /// All of it.
     #[default]
     Whole,
-    /// These parts, in the order of their paths, none inside another; where there are none, only whether the
-    /// instance is there.
+    /// These parts, sorted by path, with none inside another. If empty, only the instance's
+    /// existence was read.
     Paths(Vec<ReadPath>),
-    /// These parts, which flow into nothing but providers' configurations and ephemeral values: they are
+    /// These parts, which flow only into provider configurations and ephemeral values. They are
     /// evaluated again, and never compared.
     Configuring(Vec<Path>),
 }
 
-/// One part that was looked at.
+/// One part that was read.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ReadPath {
     /// Where it is in the object.
     pub path: Path,
-    /// Its value as the plan knows it; `None` where there is nothing, or nothing that may be kept. It is marked sensitive
-    /// wherever the configuration treats it as a secret.
+    /// Its value in the plan. `None` if it has no value or the value must not be stored. It is
+    /// marked sensitive wherever the configuration treats it as a secret.
     pub planned: Option<Value>,
 }
 
@@ -52,12 +53,13 @@ fn same_step(a: &PathStep, b: &PathStep) -> bool {
 }
 
 impl LookedAt {
-    /// Whether the instance's record alone was looked at.
+    /// Whether only the instance's existence was read.
     pub fn is_existence(&self) -> bool {
         matches!(self, LookedAt::Paths(paths) if paths.is_empty())
     }
 
-    /// Whether values of the instance decide what is planned, so that they are compared with the world.
+    /// Whether values of the instance affect planned changes, so that they are compared with the
+    /// remote object.
     pub fn is_compared(&self) -> bool {
         match self {
             LookedAt::Whole => true,
@@ -89,7 +91,7 @@ impl LookedAt {
         })
     }
 
-    /// Whether what is at a path, or around it, or inside it, was looked at.
+    /// Whether the value at a path was read, in whole or in part.
     pub fn covers(&self, path: &Path) -> bool {
         match self {
             LookedAt::Whole => true,
