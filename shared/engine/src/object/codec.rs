@@ -1,4 +1,4 @@
-//! Stored objects to values and back, by the provider's schema.
+//! Converts between stored objects and values, using the provider's schema.
 
 use crate::object::change::{assert_write_only_null, without_write_only};
 use crate::object::{Object, StoredIdentity, StoredObject};
@@ -63,15 +63,15 @@ pub(crate) async fn decode(
     let current = (stored.schema_version == schema.version)
         .then(|| values::json::from_json(stored.attributes.as_bytes(), schema.ty()).ok())
         .flatten();
-    // A data source is read again anyway: what an older schema left is of no use.
+    // A data source is read again anyway, so a value in an older schema is dropped.
     match current.or_else(|| (address.resource.mode == ResourceMode::Data).then(|| schema.null())) {
         Some(value) => completed(provider, schema, address, stored, &value, Vec::new()).await,
         None => upgrade(provider, schema, address, stored).await,
     }
 }
 
-/// Has its provider decode a managed object. Plans ask for that at the same version of the schema too: providers add blocks
-/// and change representations without raising it.
+/// Has the provider decode a managed object. Plans do this even at the same schema version, because
+/// providers add blocks and change representations without raising it.
 pub(crate) async fn upgrade(
     provider: &dyn Provider,
     schema: &TypedSchema,
@@ -91,7 +91,7 @@ pub(crate) async fn upgrade(
     };
     let mut warnings = Vec::new();
     let value = upgraded(provider.upgrade_resource_state(request).await, address, &mut warnings)?;
-    // Taken for gone, the object would be made a second time.
+    // Treating the object as deleted would create it a second time.
     if value.is_null() {
         let what = format!("returned no object when upgrading {address}");
         let failure = CallFailure::invalid("Invalid resource state upgrade", provider, &what);
@@ -100,7 +100,8 @@ pub(crate) async fn upgrade(
     completed(provider, schema, address, stored, &value, warnings).await
 }
 
-/// Providers drop attributes without raising the version of the schema, and need not expect them then. `None` where there are none.
+/// The stored JSON without attributes that the schema no longer has, or `None` if there are none.
+/// Providers drop attributes without raising the schema version, and may then reject them.
 fn without_removed_attributes(schema: &TypedSchema, stored: &StoredObject) -> Option<Vec<u8>> {
     if stored.schema_version != schema.version {
         return None;
@@ -130,7 +131,7 @@ fn remove_undeclared(json: &mut serde_json::Value, ty: &Type) -> bool {
     removed
 }
 
-/// A decoded value with the rest of its object; an older identity is upgraded.
+/// Builds the object around a decoded value, and upgrades its identity if that is outdated.
 async fn completed(
     provider: &dyn Provider,
     schema: &TypedSchema,
@@ -167,7 +168,7 @@ fn too_new(provider: &dyn Provider, address: &ResourceInstance) -> Vec<Diagnosti
     vec![error.for_address(address.to_string())]
 }
 
-/// What a provider made of something older.
+/// Unpacks the response to an upgrade request.
 fn upgraded(
     answer: Result<Response<Value>, ProviderError>,
     address: &ResourceInstance,
@@ -180,7 +181,7 @@ fn upgraded(
     Ok(value)
 }
 
-/// Refuses an object that a provider says there is, and that no record may have.
+/// Refuses a provider's object if it has unknown or write-only values, which no record may hold.
 pub(crate) fn check_storable(
     provider: &dyn Provider,
     schema: &TypedSchema,
@@ -197,7 +198,7 @@ pub(crate) fn check_storable(
     Err(CallFailure::invalid("Provider produced invalid object", provider, &what))
 }
 
-/// An object as its provider has found it.
+/// Builds an object from an import response.
 pub(crate) fn imported(schema: &TypedSchema, found: ImportedResource) -> Object {
     Object {
         identity: StoredIdentity::of(schema, found.identity.as_ref()),
@@ -206,7 +207,8 @@ pub(crate) fn imported(schema: &TypedSchema, found: ImportedResource) -> Object 
     }
 }
 
-/// Encodes an object for its record, which never has what is write-only, whatever a provider answered.
+/// Encodes an object for its record. Write-only values are dropped, even if the provider returned
+/// some.
 pub(crate) fn encode(
     provider: &ProviderConfigAddress,
     schema: &TypedSchema,

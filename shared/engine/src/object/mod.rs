@@ -22,25 +22,27 @@ pub struct StoredObject {
     pub schema_version: u64,
     /// The attributes as JSON, in the form of that schema.
     pub attributes: Arc<str>,
-    /// Paths whose values are sensitive because of what they came from (not by schema).
+    /// Paths that are sensitive because of the values they came from, and not because of the
+    /// schema.
     pub sensitive_paths: Vec<Path>,
-    /// Identity of the remote object as JSON, with its schema version, where the provider gives one.
+    /// The remote object's identity, if the provider returns one.
     pub identity: Option<StoredIdentity>,
-    /// What the provider keeps for itself.
+    /// The provider's private data.
     pub private: Arc<[u8]>,
     /// Resources that its configuration referred to when it was last written.
     pub dependencies: Arc<[ConfigResource]>,
     /// Whether its replacement is created first.
     pub create_before_destroy: bool,
-    /// Whether deleting it was forbidden.
+    /// Whether `prevent_destroy` was set when it was last written.
     pub prevent_destroy: bool,
-    /// Whether it is whole.
+    /// Whether it is ready, tainted or incomplete.
     pub status: ObjectStatus,
 }
 
 impl StoredObject {
-    /// A value of this object with the marks that were recorded and those of its schema, and no others. One that was read from the
-    /// world may have parts that the record lacks and calls sensitive, since an update was about to add them.
+    /// Marks a value of this object with only its recorded and its schema's sensitive paths. A
+    /// refreshed value may have parts that the record lacks but lists as sensitive, because an
+    /// update was about to add them.
     pub(crate) fn marked(&self, value: &Value, schema: &Block) -> Value {
         let value = value.unmark_deep();
         let by_schema = schema.sensitive_paths(&value);
@@ -48,7 +50,8 @@ impl StoredObject {
         value.mark_paths(sensitive.map(|path| (path, Marks::SENSITIVE)))
     }
 
-    /// The object with the value that its attributes were decoded to, which is marked as it was recorded and as its schema says.
+    /// Builds the object from its decoded attributes, with the recorded marks and those of the
+    /// schema.
     pub fn decoded(&self, value: &Value, schema: &Block) -> Object {
         Object {
             value: self.marked(value, schema),
@@ -72,7 +75,8 @@ pub struct StoredIdentity {
 }
 
 impl StoredIdentity {
-    /// What is kept of an identity that a provider answered with; nothing of one that is null or not wholly known.
+    /// The stored form of an identity that a provider returned. `None` if it is null or not wholly
+    /// known.
     pub(crate) fn of(schema: &TypedSchema, answered: Option<&Value>) -> Option<StoredIdentity> {
         let schema = schema.identity()?;
         let value = answered.filter(|value| !value.is_null() && value.is_wholly_known())?;
@@ -80,7 +84,7 @@ impl StoredIdentity {
         Some(StoredIdentity { schema_version: schema.version, attributes })
     }
 
-    /// As its provider takes it; nothing where it is not of the current schema.
+    /// The identity as a value for the provider. `None` unless it has the current schema version.
     pub(crate) fn value(&self, schema: &TypedSchema) -> Option<Value> {
         let schema = schema.identity().filter(|schema| schema.version == self.schema_version)?;
         values::json::from_json(self.attributes.as_bytes(), &schema.ty).ok()
@@ -92,22 +96,22 @@ impl StoredIdentity {
 pub struct Object {
     /// The value, with marks.
     pub value: Value,
-    /// Identity, where the provider gives one.
+    /// The remote object's identity, if the provider returns one.
     pub identity: Option<StoredIdentity>,
-    /// What the provider keeps for itself.
+    /// The provider's private data.
     pub private: Arc<[u8]>,
     /// Resources that its configuration referred to.
     pub dependencies: Arc<[ConfigResource]>,
     /// Whether its replacement is created first.
     pub create_before_destroy: bool,
-    /// Whether deleting it was forbidden.
+    /// Whether `prevent_destroy` was set when it was last written.
     pub prevent_destroy: bool,
-    /// Whether it is whole.
+    /// Whether it is ready, tainted or incomplete.
     pub status: ObjectStatus,
 }
 
 impl Object {
-    /// An object of which nothing is known but its value.
+    /// A ready object with this value and no metadata.
     pub(crate) fn of(value: Value) -> Object {
         Object {
             value,
@@ -120,14 +124,15 @@ impl Object {
         }
     }
 
-    /// Its identity as its provider takes it.
+    /// Its identity as a value for the provider.
     pub(crate) fn identity_value(&self, schema: &TypedSchema) -> Option<Value> {
         self.identity.as_ref()?.value(schema)
     }
 }
 
-/// A resource's value as people may see it. `terraform_data` copies `input` to `output` without its marks, as in Terraform,
-/// so `output` is marked here if `input` is sensitive. For display only: never evaluate with the result.
+/// A resource's value as it may be shown to users. `terraform_data` copies `input` to `output`
+/// without its marks, as in Terraform, so `output` is marked here if `input` is sensitive. For
+/// display only: never evaluate with the result.
 pub fn mark_for_display(ty: &str, value: &Value) -> Value {
     let output = Path::attribute("output");
     let has_output =
@@ -138,7 +143,8 @@ pub fn mark_for_display(ty: &str, value: &Value) -> Value {
     }
 }
 
-/// The same for the two sides of a change. If either `input` is sensitive, the old `output` is hidden.
+/// Like `mark_for_display`, for both sides of a change. If either `input` is sensitive, the old
+/// `output` is hidden.
 pub fn mark_change_for_display(ty: &str, before: &Value, after: &Value) -> (Value, Value) {
     let output = Path::attribute("output");
     let had_output = || output.get(before).is_some_and(|output| !output.is_null());
@@ -156,19 +162,19 @@ fn has_sensitive_input(ty: &str, value: &Value) -> bool {
         && value.attribute("input").is_some_and(|input| input.deep_marks().is_sensitive())
 }
 
-/// Whether an object is whole.
+/// Whether an object is usable as it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum ObjectStatus {
     /// As its provider reported it.
     #[default]
     Ready,
-    /// Its creation failed half way, or a person said so: to be replaced.
+    /// Its creation failed partway, or the user tainted it. It will be replaced.
     Tainted,
     /// Only identity and private data could be kept.
     Incomplete,
 }
 
-/// Key of an object that was superseded and not deleted yet: eight hexadecimal digits.
+/// The key of an object that was replaced but not yet deleted: eight hexadecimal digits.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct DeposedKey(Arc<str>);
 

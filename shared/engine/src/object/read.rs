@@ -1,4 +1,4 @@
-//! Reading an object from the world.
+//! Reads an object's current state from its provider.
 
 use crate::environment::hooks::HookObject;
 use crate::evaluation::EvalContext;
@@ -10,7 +10,8 @@ use providers::{Provider, ProviderDiagnostic, ReadResourceRequest, TypedSchema};
 use values::Marks;
 use values::address::ResourceInstance;
 
-/// What the world has where `known` was; `None` where that is gone. Warnings beside it.
+/// Refreshes `known`. Returns the current object, or `None` if it no longer exists, and any
+/// warnings.
 pub(crate) async fn read_object(
     context: &EvalContext,
     provider: &dyn Provider,
@@ -39,7 +40,7 @@ pub(crate) async fn read_object(
     Ok((now, warnings))
 }
 
-/// What a provider is asked for that.
+/// The request that refreshes `known`.
 pub(crate) fn read_request(
     context: &EvalContext,
     schema: &TypedSchema,

@@ -1,5 +1,5 @@
-//! What a provider may return from an apply: what was planned, and anything where the plan said
-//! "unknown".
+//! Checks the result of an apply against the plan. Known planned values must be kept, and unknown
+//! ones may become anything.
 
 use super::{Violation, attribute, length};
 use crate::stack::deep;
@@ -174,7 +174,7 @@ fn conforms(actual: &Type, planned: &Type) -> bool {
 }
 
 fn value(planned: &Value, actual: &Value, path: &Path, out: &mut Vec<Violation>) {
-    // What is as it was planned needs no look at each of its levels, which is quadratic in their number.
+    // Skip equal values, because comparing them again at each level is quadratic in their depth.
     if !actual.is_wholly_known() || planned != actual {
         deep(|| other_value(planned, actual, path, out));
     }

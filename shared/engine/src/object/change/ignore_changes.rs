@@ -1,12 +1,12 @@
-//! `ignore_changes`: where configuration gives way to the prior object.
+//! Applies `ignore_changes`, which replaces configured values with those of the prior object.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::schema::Block;
 use values::{Kind, Path, PathStep, Type, Value};
 
-/// The configuration with the prior object's values at the ignored paths. `prior` null: the
-/// configuration as it is.
+/// The configuration with the prior object's values at the ignored paths. It is unchanged if
+/// `prior` is null.
 pub(crate) fn ignore_changes(prior: &Value, config: &Value, ignored: &[Path]) -> Value {
     if prior.is_null() || config.is_null() {
         return config.clone();
@@ -16,8 +16,8 @@ pub(crate) fn ignore_changes(prior: &Value, config: &Value, ignored: &[Path]) ->
         .fold(config.clone(), |config, path| ignore(prior, &config, path).unwrap_or(config))
 }
 
-/// `None` where there is no change to ignore. `["k"]` at the end names an element of a map alone; of anything else, as in
-/// Terraform, all of it.
+/// `None` if there is no change to ignore. A final `["k"]` selects one element of a map. On any
+/// other type it selects the whole value, as in Terraform.
 fn ignore(prior: &Value, config: &Value, path: &Path) -> Option<Value> {
     let whole = match path.0.split_last() {
         Some((PathStep::Key(_), map)) => &Path(map.to_vec()),
@@ -30,7 +30,7 @@ fn ignore(prior: &Value, config: &Value, path: &Path) -> Option<Value> {
     if whole == path || !matches!(wanted.ty(), Type::Map(_)) {
         return Some(put(config, &whole.0, Some(&before)));
     }
-    // An element needs the mark of its former map only where the new one lacks it.
+    // The element inherits the old map's mark only if the new map is not sensitive itself.
     let before = if wanted.marks().is_sensitive() { before.unmark() } else { before };
     let element = Path(path.0[whole.0.len()..].to_vec()).get(&before);
     Some(put(config, &path.0, element.as_ref()))
@@ -46,7 +46,7 @@ pub(crate) fn all_configurable(schema: &Block) -> Vec<Path> {
     attributes.chain(schema.blocks.keys().map(|name| Path::attribute(name.clone()))).collect()
 }
 
-/// `value` with `new` at the path; `None`: with the element taken out of its map.
+/// `value` with `new` at the path. If `new` is `None`, the element is removed from its map.
 fn put(value: &Value, path: &[PathStep], new: Option<&Value>) -> Value {
     let Some((first, rest)) = path.split_first() else {
         return new.cloned().unwrap_or_else(|| value.clone());
@@ -77,8 +77,7 @@ fn put(value: &Value, path: &[PathStep], new: Option<&Value>) -> Value {
             }
             Value::map(ty.clone(), items).with_marks(value.marks())
         }
-        // A map that the configuration leaves out has nothing of its own: it takes the ignored
-        // element alone.
+        // If the configuration omits the map, the result has only the ignored element.
         (Kind::Null(Type::Map(element)), PathStep::Key(name)) if rest.is_empty() => match new {
             Some(new) => Value::map((**element).clone(), [(name.clone(), new.clone())])
                 .with_marks(value.marks()),

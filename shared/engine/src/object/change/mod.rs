@@ -18,12 +18,12 @@ pub(crate) use storable::{assert_write_only_null, with_empty_blocks, without_wri
 use std::collections::BTreeSet;
 use values::{Path, Value};
 
-/// One rule that an answer breaks.
+/// A protocol rule that a provider's response breaks.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Violation {
-    /// Where in the object.
+    /// The path in the object.
     pub(crate) path: Path,
-    /// What is wrong there; without sensitive values.
+    /// The problem, without sensitive values.
     pub(crate) message: String,
 }
 
@@ -32,13 +32,14 @@ impl Violation {
         Violation { path: path.clone(), message: message.into() }
     }
 
-    /// The same without values, where one of these objects has something marked at its place, within it or around it.
+    /// Removes values from the message if any of these objects has a mark at, inside or above the
+    /// path.
     pub(crate) fn concealed(self, objects: &[&Value]) -> Violation {
         let marked = objects.iter().flat_map(|object| object.marked_paths()).map(|(path, _)| path);
         let mut near =
             marked.filter(|path| self.path.starts_with(path) || path.starts_with(&self.path));
         match near.next().filter(|_| !self.path.is_root()) {
-            // Keys and elements within what is sensitive are values, too.
+            // Shorten the path too, because keys inside a sensitive value are also sensitive.
             Some(path) => {
                 Violation::new(&path.min(self.path), "inconsistent values for sensitive attribute")
             }
@@ -47,7 +48,7 @@ impl Violation {
     }
 }
 
-/// As Terraform names the place: `.attribute: what is wrong`.
+/// Terraform's format: `.attribute: problem`.
 impl std::fmt::Display for Violation {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self.path.is_root() {
@@ -68,7 +69,7 @@ fn unrefined(value: &Value) -> Value {
     }
 }
 
-/// Null where something is unknown.
+/// The value with every unknown replaced by null.
 pub(crate) fn without_unknowns(value: &Value) -> Value {
     if value.is_wholly_known() {
         return value.clone();
@@ -79,7 +80,7 @@ pub(crate) fn without_unknowns(value: &Value) -> Value {
     }
 }
 
-/// Equal but for refinements.
+/// Whether two values are equal, ignoring refinements.
 fn same(a: &Value, b: &Value) -> bool {
     unrefined(a) == unrefined(b)
 }
@@ -103,7 +104,8 @@ fn length(value: &Value) -> usize {
     value.as_slice().map(<[Value]>::len).or_else(|| value.as_map().map(|m| m.len())).unwrap_or(0)
 }
 
-/// Whether a plan may change the value at a path. Nulls are the same whatever their types, and so is what is not there.
+/// Whether a plan may change the value at a path. Missing values and nulls of any type count as
+/// equal.
 pub(crate) fn changes_at(path: &Path, prior: &Value, planned: &Value) -> bool {
     let at =
         |object| path.get(object).filter(|value| !value.is_null()).map(|value| value.unmark_deep());

@@ -1,4 +1,4 @@
-//! Asking a provider what a change comes to: the same question while planning and while applying.
+//! The request that has a provider plan a change. Planning and applying send the same one.
 
 use super::{
     all_configurable, assert_plan_valid, assert_write_only_null, ignore_changes, proposed_new,
@@ -13,7 +13,7 @@ use std::sync::Arc;
 use values::address::ResourceInstance;
 use values::{Path, Value};
 
-/// A change of one object, from what there is to what is configured.
+/// A request to plan one object's change from its prior state to its configuration.
 pub(crate) struct PlanRequest<'a> {
     pub(crate) provider: &'a dyn Provider,
     pub(crate) schema: &'a TypedSchema,
@@ -22,24 +22,25 @@ pub(crate) struct PlanRequest<'a> {
     /// The object now; null for a create.
     pub(crate) prior: &'a Value,
     pub(crate) config: &'a Value,
-    /// Where the configuration gives way to what there is.
+    /// The `ignore_changes` paths.
     pub(crate) ignored: &'a [Path],
-    /// The provider's own bytes about the object.
+    /// The provider's private data.
     pub(crate) private: Arc<[u8]>,
     /// The identity of the object now.
     pub(crate) identity: Option<Value>,
 }
 
-/// What a provider answered.
+/// The provider's response.
 pub(crate) struct PlanAnswer {
-    /// The configuration that it was asked for, with marks.
+    /// The configuration that was sent, with `ignore_changes` applied and with marks.
     pub(crate) effective: Value,
     pub(crate) response: PlanResourceResponse,
     pub(crate) warnings: Vec<ProviderDiagnostic>,
 }
 
 impl PlanAnswer {
-    /// Where it breaks the protocol's rules. The marks of `prior` and `planned` keep values out of the errors.
+    /// Errors for the protocol rules that the response breaks. The marks of `prior` and `planned`
+    /// keep values out of them.
     pub(crate) fn violations(
         &self,
         provider: &dyn Provider,
@@ -54,7 +55,8 @@ impl PlanAnswer {
             &self.effective.unmark_deep(),
             &self.response.planned_state,
         );
-        // Nothing at all is no plan of any provider: it would be applied as a deletion.
+        // A null plan is not tolerated even from the legacy SDK, because it would be applied as a
+        // deletion.
         if !violations.is_empty() && self.response.legacy_type_system && !planned.is_null() {
             tracing::warn!(
                 %address,
@@ -79,7 +81,7 @@ impl PlanAnswer {
 }
 
 impl PlanRequest<'_> {
-    /// Asks. The answer is not [checked](PlanAnswer::violations), and carries no marks.
+    /// Sends the request. The response is not [checked](PlanAnswer::violations), and has no marks.
     pub(crate) async fn ask(self, deferral: Deferral) -> Result<PlanAnswer, CallFailure> {
         let effective = ignore_changes(self.prior, self.config, self.ignored);
         let (prior, config) = (self.prior.unmark_deep(), effective.unmark_deep());
@@ -107,8 +109,8 @@ impl PlanRequest<'_> {
             ));
         }
         if response.legacy_type_system {
-            // Such providers may bring ignored changes back.
-            // Where all is ignored, that includes what they compute.
+            // The legacy SDK may reintroduce ignored changes. With `ignore_changes = all`, its
+            // changes to computed attributes are dropped too.
             let all =
                 !self.ignored.is_empty() && self.ignored == all_configurable(&self.schema.block);
             response.planned_state = if all {

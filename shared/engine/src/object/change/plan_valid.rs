@@ -1,4 +1,5 @@
-//! What a provider may plan: configuration is kept, and only computed attributes are filled in.
+//! Checks a provider's plan, which must keep configured values and may fill in only computed
+//! attributes.
 
 use super::{Violation, attribute, length, same};
 use std::collections::BTreeMap;
@@ -50,7 +51,7 @@ fn block(
     }
 }
 
-/// Whether both are null or both are not; else a violation.
+/// Whether both are null or both are not. Adds a violation otherwise.
 fn same_existence(config: &Value, planned: &Value, path: &Path, out: &mut Vec<Violation>) -> bool {
     match (planned.is_null(), config.is_null()) {
         (true, false) => {
@@ -304,7 +305,8 @@ fn nested_attribute(
                 });
             }
         }
-        // Elements of sets cannot be paired; when all is known, at least their number is.
+        // Set elements cannot be paired, so only their number is compared, and only if all are
+        // known.
         Nesting::Set => {
             if planned.is_wholly_known() && config.is_wholly_known() {
                 counts_agree(out);

@@ -1,5 +1,5 @@
-//! The proposed new state: configuration where it says something, the prior object where the
-//! provider computes.
+//! Builds the proposed new state from the configured values, and the prior values of computed
+//! attributes.
 
 use super::{attribute, same, unrefined};
 use std::collections::BTreeMap;
@@ -7,7 +7,7 @@ use std::sync::Arc;
 use values::schema::{Attribute, AttributeType, Block, NestedAttributes, NestedBlock, Nesting};
 use values::{Kind, Path, PathStep, Value};
 
-/// What the object should become, before its provider is asked: `prior` may be null.
+/// The proposed new state to send to the provider. `prior` may be null.
 pub(crate) fn proposed_new(schema: &Block, prior: &Value, config: &Value) -> Value {
     match (config.is_null(), prior.is_null()) {
         (true, true) => prior.clone(),
@@ -16,13 +16,13 @@ pub(crate) fn proposed_new(schema: &Block, prior: &Value, config: &Value) -> Val
     }
 }
 
-/// What a data source or a resource that cannot be asked about becomes: configuration, and unknown
-/// where the provider computes.
+/// The planned value of an object without a provider call: its configuration, with computed
+/// attributes unknown.
 pub(crate) fn planned_unknown(schema: &Block, config: &Value) -> Value {
     merge_block(schema, &Value::unknown(schema.implied_type()), config)
 }
 
-/// What has a schema of attributes: a block, or an attribute with attributes of its own.
+/// A schema with attributes: a block or a nested attribute.
 #[derive(Clone, Copy)]
 enum Shape<'s> {
     Block(&'s Block),
@@ -94,8 +94,9 @@ fn merge_attributes(
     attributes.iter().map(merge).collect()
 }
 
-/// Whether an optional and computed nested attribute holds something that only configuration can
-/// have put there: then it is not the provider's, and taking it out of the configuration removes it.
+/// Whether an optional and computed nested attribute holds a value that only the configuration can
+/// have set. If so, the provider did not compute it, and removing it from the configuration removes
+/// the value.
 fn holds_configured(schema: &Attribute, value: &Value) -> bool {
     let AttributeType::Nested(nested) = &schema.ty else { return false };
     if !schema.optional {
@@ -186,7 +187,7 @@ fn set(shape: Shape<'_>, prior: &Value, config: &Value) -> Value {
     Value::set(element_type.clone(), merged)
 }
 
-/// Whether the prior element differs from the configured one only where the provider computes.
+/// Whether the prior element differs from the configured one only in computed attributes.
 fn may_have_come_from(shape: Shape<'_>, prior: &Value, config: &Value) -> bool {
     if same(prior, config) {
         return true;
@@ -219,7 +220,7 @@ fn may_have_come_from(shape: Shape<'_>, prior: &Value, config: &Value) -> bool {
     valid
 }
 
-/// Visits a value and what it holds, going down where `visit` says so.
+/// Visits a value, and its children if `visit` returns `true`.
 fn walk(
     value: &Value,
     path: &mut Vec<PathStep>,

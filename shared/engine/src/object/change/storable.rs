@@ -1,4 +1,4 @@
-//! What an object must be like before it goes into a plan or a record.
+//! Checks and normalises an object before it is stored in a plan or a record.
 
 use super::Violation;
 use values::schema::{Block, Nesting};
@@ -11,7 +11,7 @@ pub(crate) fn assert_write_only_null(schema: &Block, object: &Value) -> Vec<Viol
     set.map(|path| Violation::new(&path, "a write-only attribute has a value")).collect()
 }
 
-/// The object with null for what is write-only.
+/// The object with its write-only attributes set to null.
 pub(crate) fn without_write_only(schema: &Block, object: &Value) -> Value {
     schema
         .write_only_paths(object)
@@ -26,8 +26,8 @@ fn nulled(value: &Value, path: &[PathStep]) -> Value {
     })
 }
 
-/// The object with empty collections of blocks where it has null ones. The legacy SDK answers reads so, and a
-/// configuration never says null: left alone, it would be a difference for ever.
+/// The object with null block collections replaced by empty ones. The legacy SDK returns null from
+/// reads, but a configuration never has null there, so it would show as a permanent difference.
 pub(crate) fn with_empty_blocks(schema: &Block, object: &Value) -> Value {
     if schema.blocks.is_empty() || object.as_map().is_none() {
         return object.clone();
