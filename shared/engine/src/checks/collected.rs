@@ -1,4 +1,4 @@
-//! Results of conditions as they come in from many vertices.
+//! Collects the results of conditions from concurrent vertices.
 
 use super::{CheckResult, CheckStatus};
 use language::diagnostics::Checkable;
@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use values::address::ModuleInstance;
 
-/// One condition of an object, by its place among those of its kind.
+/// One condition of an object, by its index among those of its kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Rule {
     Validation(usize),
@@ -15,7 +15,7 @@ pub(crate) enum Rule {
     Assertion(usize),
 }
 
-/// What is known of one object.
+/// The results so far for one object.
 #[derive(Default)]
 struct Found {
     rules: BTreeMap<Rule, (CheckStatus, Option<String>)>,
@@ -23,8 +23,8 @@ struct Found {
     unread: Vec<String>,
 }
 
-/// What was found, by the instance of the module and the object in it. A condition that is evaluated again counts as
-/// it was found last.
+/// The results by module instance and object. If a condition is evaluated again, the last result
+/// wins.
 #[derive(Default)]
 pub(crate) struct Collected(Mutex<HashMap<(ModuleInstance, Checkable), Found>>);
 
@@ -33,7 +33,7 @@ impl Collected {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Adds what a condition came to.
+    /// Adds the result of a condition.
     pub(crate) fn add(
         &self,
         module: &ModuleInstance,
@@ -47,7 +47,7 @@ impl Collected {
         found.rules.insert(rule, (status, problem));
     }
 
-    /// Takes over the results of `other` for objects that have none here.
+    /// Moves in the results of `other` for objects that have none here.
     pub(crate) fn add_missing(&self, other: &Collected) {
         let mut all = self.lock();
         for (object, found) in std::mem::take(&mut *other.lock()) {
@@ -69,7 +69,7 @@ impl Collected {
         self.lock().get(&(module.clone(), check)).is_some_and(|found| !found.unread.is_empty())
     }
 
-    /// What the conditions of an object came to, of which there are so many; `None` where none was evaluated.
+    /// The combined result of an object that has `rules` conditions. `None` if none was evaluated.
     pub(crate) fn result(
         &self,
         module: &ModuleInstance,

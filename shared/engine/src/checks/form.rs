@@ -1,4 +1,4 @@
-//! Results of conditions as they are stored: in the form of Terraform's state files.
+//! The stored form of check results, which matches Terraform's state files.
 
 use super::{BlockResult, CheckResult, CheckResults, CheckStatus};
 use super::{CheckedBlock, CheckedInstance, CheckedName};
@@ -20,7 +20,8 @@ pub(crate) struct CheckForm {
     object_kind: Kind,
     config_addr: String,
     status: CheckStatus,
-    /// Also none where it is known that there are none: the status is no `unknown` then.
+    /// `None` if the objects are unknown or there are none. The status is `unknown` only in the
+    /// first case.
     objects: Option<Vec<ObjectForm>>,
 }
 
@@ -57,7 +58,7 @@ pub(crate) fn to_forms(results: &CheckResults) -> Vec<CheckForm> {
     results.iter().map(form).collect()
 }
 
-/// `None` where an address cannot be read.
+/// `None` if an address cannot be parsed.
 pub(crate) fn from_forms(forms: Vec<CheckForm>) -> Option<CheckResults> {
     forms.into_iter().map(read).collect()
 }
@@ -108,7 +109,8 @@ fn instance(kind: Kind, text: &str) -> Option<CheckedInstance> {
     Some(CheckedInstance { module, key: InstanceKey::None })
 }
 
-/// The module in an address, which is empty for the root, and the name. A name has no dots, whatever a module's key has.
+/// Splits an address into its module, which is empty for the root, and its name. It splits at the
+/// last dot, because a module key may contain dots but a name cannot.
 fn named(kind: Kind, text: &str) -> Option<(&str, &str)> {
     let (before, name) = text.rsplit_once('.')?;
     let before = before.strip_suffix(match kind {

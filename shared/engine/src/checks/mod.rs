@@ -15,7 +15,7 @@ use std::fmt;
 use std::sync::Arc;
 use values::address::{InstanceKey, ModuleInstance, ModulePath, Resource};
 
-/// Whether what is checked is as it should be. Worse comes later.
+/// The status of a check, ordered from best to worst.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -32,16 +32,16 @@ pub enum CheckStatus {
     Error,
 }
 
-/// What the conditions of one object came to.
+/// The combined result of one object's conditions.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CheckResult {
-    /// The worst of its conditions.
+    /// The worst status of its conditions.
     pub status: CheckStatus,
-    /// What is wrong, in the words of the configuration, in the order of the alphabet.
+    /// The error messages of its failed conditions, sorted.
     pub problems: Vec<String>,
 }
 
-/// What has conditions, by its name within a module.
+/// The name, within its module, of a block that has conditions.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum CheckedName {
     /// A variable with validations.
@@ -54,36 +54,36 @@ pub enum CheckedName {
     Check(Arc<str>),
 }
 
-/// What has conditions, as a configuration declares it.
+/// A block that has conditions.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CheckedBlock {
-    /// Where it is declared.
+    /// The module that declares it.
     pub module: ModulePath,
-    /// What it is there.
+    /// Its name in that module.
     pub name: CheckedName,
 }
 
-/// One of the objects that a block with conditions stands for.
+/// One instance of a block that has conditions.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CheckedInstance {
     /// Its instance of the module.
     pub module: ModuleInstance,
-    /// Which instance of a resource; none for all else.
+    /// The instance key of a resource. Other blocks have no key.
     pub key: InstanceKey,
 }
 
-/// What a block with conditions came to.
+/// The results of a block that has conditions.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct BlockResult {
-    /// Its objects; `None` where nobody has asked yet which there are.
+    /// The result of each instance. `None` if the block was not expanded.
     pub instances: Option<BTreeMap<CheckedInstance, CheckResult>>,
 }
 
-/// What all conditions of a configuration came to.
+/// The results of all conditions of a configuration.
 pub type CheckResults = BTreeMap<CheckedBlock, BlockResult>;
 
 impl CheckStatus {
-    /// What a condition came to, and its message where it does not hold.
+    /// The status of a condition, and its message if it failed.
     pub(crate) fn of(outcome: &RuleOutcome) -> (CheckStatus, Option<String>) {
         match outcome {
             RuleOutcome::Pass => (CheckStatus::Pass, None),
@@ -96,7 +96,7 @@ impl CheckStatus {
 }
 
 impl BlockResult {
-    /// The worst of its objects.
+    /// The worst status of its instances.
     pub fn status(&self) -> CheckStatus {
         match &self.instances {
             None => CheckStatus::Unknown,
@@ -106,7 +106,7 @@ impl BlockResult {
 }
 
 impl CheckResult {
-    /// Of conditions that nobody has evaluated.
+    /// The result of conditions that were not evaluated.
     pub(crate) fn unknown() -> CheckResult {
         CheckResult { status: CheckStatus::Unknown, problems: Vec::new() }
     }
@@ -122,7 +122,7 @@ impl CheckedBlock {
         }
     }
 
-    /// What diagnostics call one of its objects, within its instance of the module.
+    /// The name that diagnostics use for one of its instances.
     pub(crate) fn checkable(&self, instance: &CheckedInstance) -> Checkable {
         match &self.name {
             CheckedName::Variable(name) => Checkable::Variable(name.clone()),
@@ -155,7 +155,7 @@ impl fmt::Display for CheckedBlock {
     }
 }
 
-/// All blocks of a configuration that have conditions, each with how many.
+/// All blocks that have conditions, each with its number of conditions.
 pub(crate) fn blocks_with_rules(configuration: &Configuration) -> BTreeMap<CheckedBlock, usize> {
     let mut blocks = BTreeMap::new();
     for node in configuration.modules() {

@@ -1,4 +1,4 @@
-//! Closing: after the last vertex that uses an ephemeral resource, whatever became of it.
+//! Closes ephemeral resources after their last user, whether or not that succeeded.
 
 use crate::environment::Environment;
 use crate::environment::hooks::EphemeralStep;
@@ -10,9 +10,10 @@ use crate::provider::diagnostics::{CallFailure, in_body};
 use providers::ProviderDiagnostic;
 use values::address::{ConfigResource, ResourceMode};
 
-/// Adds the vertices that close what the graph opens. An ephemeral resource is used by what refers to it, through values
-/// and the configurations of providers too: by all that these providers do. It is not used by what depends on its users,
-/// but for those that are ephemeral themselves: they are closed first.
+/// Adds a vertex that closes each ephemeral resource of the graph after its users. Its users are
+/// whatever references it, directly or through values, and every call of a provider that is
+/// configured with it. The dependents of a user are not users. An ephemeral resource that uses
+/// another is closed first.
 pub(crate) fn close_after_use(graph: &mut Graph<Vertex>) {
     let opened: Vec<(VertexId, ConfigResource)> = graph
         .ids()
@@ -63,14 +64,15 @@ pub(crate) async fn close(context: &EvalContext, resource: &ConfigResource) -> W
     Walked::Done
 }
 
-/// Closes all that is open.
+/// Closes all open ephemeral resources.
 pub(crate) async fn close_all(context: &EvalContext) {
     for closing in context.pool.ephemerals.take_all().await {
         close_one(context, closing).await;
     }
 }
 
-/// Closes what an operation that was given up has left open; nobody is there to be told what goes wrong.
+/// Closes the ephemeral resources that an aborted operation left open. Errors are dropped, because
+/// no caller is left to report them.
 pub(crate) async fn close_left(ephemerals: &OpenEphemerals, environment: &Environment) {
     for closing in ephemerals.take_all().await {
         let _ = call(&closing, environment).await;

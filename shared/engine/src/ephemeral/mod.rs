@@ -1,4 +1,5 @@
-//! Ephemeral resources in plan and apply: opened before what uses them, closed after it, and kept nowhere.
+//! Ephemeral resources in plans and applies. They are opened before their first use, closed after
+//! their last, and never stored.
 
 mod closing;
 mod opening;

@@ -1,4 +1,4 @@
-//! Opening: all instances of an ephemeral resource, before anything that uses them.
+//! Opens all instances of an ephemeral resource before their first use.
 
 use crate::environment::hooks::EphemeralStep;
 use crate::evaluation::declared::Declared;
@@ -15,8 +15,8 @@ use std::sync::Arc;
 use values::address::{ConfigResource, ResourceInstance};
 use values::{Marks, Value};
 
-/// Opens the instances of a resource whose configuration is known; of the others, nothing is known for now but their
-/// arguments. What was opened stays open until [`super::close`], also after an error.
+/// Opens a resource's instances. Those with an unknown configuration are not opened, and only their
+/// arguments have values. Opened instances stay open until [`super::close`], even after an error.
 pub(crate) async fn open(context: &Arc<EvalContext>, resource: &ConfigResource) -> Walked {
     let Some(declared) = Declared::of(context, resource) else { return Walked::Failed };
     let declared = Arc::new(declared);
@@ -52,7 +52,7 @@ pub(crate) async fn open(context: &Arc<EvalContext>, resource: &ConfigResource) 
     Walked::Done
 }
 
-/// One instance with all that opening it needs.
+/// The context for opening one instance.
 struct Opening {
     context: Arc<EvalContext>,
     declared: Arc<Declared>,
@@ -97,7 +97,7 @@ impl Opening {
         self.postconditions(value).await
     }
 
-    /// Preconditions and configuration.
+    /// Checks the preconditions and evaluates the configuration.
     async fn configuration(self: &Arc<Self>) -> Option<Value> {
         let this = self.clone();
         evaluating(move || {
@@ -116,7 +116,8 @@ impl Opening {
         .await
     }
 
-    /// What was not known when the configuration was validated is validated now.
+    /// Opens the instance. Its configuration is validated first, because values may have been
+    /// unknown during validation.
     async fn call(
         &self,
         config: Value,
@@ -139,7 +140,7 @@ impl Opening {
         Ok((answer, warnings))
     }
 
-    /// Whether an answer keeps to the protocol's rules; else it is reported.
+    /// Whether a response follows the protocol's rules. Reports an error if not.
     fn is_valid(&self, answer: &OpenEphemeralResponse) -> bool {
         let complaint = match answer {
             answer if answer.result.is_null() => "produced a null object",
@@ -164,8 +165,8 @@ impl Opening {
         false
     }
 
-    /// Notes what expressions see of the instance: all of it is ephemeral, and sensitive what its configuration says is.
-    /// As in Terraform, the schema hides nothing more.
+    /// Sets the value that expressions see. All of it is ephemeral, and it keeps the
+    /// configuration's sensitive marks. As in Terraform, the schema adds no marks.
     fn set(&self, config: &Value, value: &Value) -> Value {
         let paths = config.marked_paths();
         let sensitive = paths.iter().filter(|(_, marks)| marks.is_sensitive());

@@ -1,4 +1,4 @@
-//! Ephemeral resources that are open: they are renewed in time until they are closed.
+//! Tracks open ephemeral resources, and renews them until they are closed.
 
 use crate::environment::Environment;
 use crate::environment::clock::sleep_until;
@@ -14,7 +14,7 @@ use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use values::address::{AbsoluteResource, ConfigResource, ResourceInstance};
 
-/// All that is open at the providers of one operation.
+/// The open ephemeral resources of one operation.
 #[derive(Default)]
 pub(crate) struct OpenEphemerals {
     open: Mutex<BTreeMap<ConfigResource, BTreeMap<ResourceInstance, Opened>>>,
@@ -29,27 +29,27 @@ struct Opened {
 
 /// How an object is kept until it is closed.
 enum Keeping {
-    /// It lasts as it is.
+    /// It needs no renewal. Holds the provider's private data.
     Still(Option<Arc<[u8]>>),
-    /// A task renews it, until it is told to stop.
+    /// A task renews it until `stop` is sent.
     Renewed { stop: oneshot::Sender<()>, task: JoinHandle<Kept> },
 }
 
-/// What renewing came to.
+/// The result of an object's renewals.
 #[derive(Default)]
 struct Kept {
-    /// The provider's own bytes, from the last open or renew.
+    /// The provider's private data, from the last open or renew.
     private: Option<Arc<[u8]>>,
     warnings: Vec<ProviderDiagnostic>,
     failure: Option<CallFailure>,
 }
 
-/// What became of an object that is to be closed.
+/// An object that is no longer renewed and is ready to be closed.
 pub(crate) struct Closing {
     pub(crate) address: ResourceInstance,
     provider: Arc<dyn Provider>,
     private: Option<Arc<[u8]>>,
-    /// What renewing it gave rise to.
+    /// The warnings from its renewals.
     pub(crate) warnings: Vec<ProviderDiagnostic>,
     /// Why it could not be renewed, if that failed.
     pub(crate) failure: Option<CallFailure>,
@@ -91,25 +91,25 @@ impl OpenEphemerals {
         !lock(&self.open).is_empty()
     }
 
-    /// An instance of a resource whose renewal has failed: its object is of no use any more.
+    /// An instance of this resource whose renewal failed, so that its value must not be used.
     pub(crate) fn expired(&self, resource: &AbsoluteResource) -> Option<ResourceInstance> {
         lock(&self.expired).iter().find(|address| address.containing() == *resource).cloned()
     }
 
-    /// Renews the instances of a resource no more, and hands them out to be closed.
+    /// Stops renewing a resource's instances, and returns them for closing.
     pub(crate) async fn take(&self, resource: &ConfigResource) -> Vec<Closing> {
         let taken = lock(&self.open).remove(resource).unwrap_or_default();
         closings(taken).await
     }
 
-    /// Renews nothing any more, and hands out all that is open.
+    /// Stops all renewals, and returns all open instances for closing.
     pub(crate) async fn take_all(&self) -> Vec<Closing> {
         let taken = std::mem::take(&mut *lock(&self.open));
         closings(taken.into_values().flatten()).await
     }
 }
 
-/// What nobody has closed is not renewed without end.
+/// Aborts the renewal tasks of objects that were never closed.
 impl Drop for OpenEphemerals {
     fn drop(&mut self) {
         for opened in lock(&self.open).values().flat_map(BTreeMap::values) {
@@ -134,7 +134,7 @@ impl Keeping {
         match self {
             Keeping::Still(private) => Kept { private, ..Kept::default() },
             Keeping::Renewed { stop, task } => {
-                // A task that has ended listens no more.
+                // Sending fails if the task has already ended, which is fine.
                 let _ = stop.send(());
                 match task.await {
                     Ok(kept) => kept,
@@ -149,7 +149,7 @@ impl Keeping {
 }
 
 impl Closing {
-    /// Has the provider close it; what it says.
+    /// Has the provider close it, and returns the provider's warnings.
     pub(crate) async fn close(&self) -> Result<Vec<ProviderDiagnostic>, CallFailure> {
         let ty = self.address.resource.ty.clone();
         let handle = EphemeralHandle { ty, private: self.private.clone() };
@@ -184,7 +184,7 @@ impl Renewal {
             }
             let step = EphemeralStep::Renew;
             self.environment.hook(|h| h.pre_ephemeral(&self.address, step));
-            // Once asked for, a renewal is waited for: an object is not closed meanwhile.
+            // A renewal in progress is not cancelled, so that the object is not closed during it.
             let renewed = self.renew(kept.private.clone()).await;
             let said = renewed.as_ref().err().map(CallFailure::summary);
             self.environment.hook(|h| h.post_ephemeral(&self.address, step, said.as_deref()));

@@ -1,4 +1,4 @@
-//! Assertions of a test: in the root module, with the names that only tests know.
+//! Evaluates a test's assertions in the root module, with the names that exist only in tests.
 
 use super::Inspection;
 use crate::evaluation::{EvalContext, ModuleScope, RepetitionData};
@@ -17,21 +17,22 @@ use std::sync::Arc;
 use values::Value;
 use values::address::ModuleInstance;
 
-/// What assertions see beside what the root module declares.
+/// The names that assertions can use in addition to those of the root module.
 #[derive(Clone, Debug, Default)]
 pub struct TestNames {
     /// Variables of the test that the module does not declare.
     pub variables: BTreeMap<Arc<str>, Value>,
     /// Outputs of the module, as far as they are known.
     pub outputs: BTreeMap<Arc<str>, Value>,
-    /// Outputs of the runs of the file, one object each; `None` for those that have not been run.
+    /// The outputs of each run in the file, as one object. `None` if the run has not been executed.
     pub runs: BTreeMap<Arc<str>, Option<Value>>,
 }
 
 const UNKNOWN: &str = "Condition expression could not be evaluated at this time. This means you have executed a `run` block with `command = plan` and one of the values your condition depended on is not known until after the plan has been applied. Either remove this value from your condition, or execute an `apply` command from this `run` block. Alternatively, if there is an override for this value, you can make it available during the plan phase by setting `override_during = plan` in the `override_` block.";
 
 impl Inspection {
-    /// What assertions come to, one after the other; and what is to be said of those that do not hold.
+    /// Evaluates assertions in order. Returns their outcomes, and diagnostics for those that did
+    /// not pass.
     pub fn assert(
         &self,
         rules: &[CheckRule],

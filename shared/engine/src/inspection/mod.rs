@@ -24,19 +24,19 @@ use values::address::{
     ConfigResource, ModuleInstance, ModulePath, ProviderConfigAddress, ResourceInstance,
 };
 
-/// The name that diagnostics give to what was typed.
+/// The file name that diagnostics use for console input.
 const INPUT: &str = "<console-input>";
 
-/// What expressions see of resources.
+/// The source of resource values for an inspection.
 #[derive(Clone, Debug)]
 pub enum Basis {
-    /// What the records say.
+    /// The recorded values.
     Recorded(Arc<State>),
-    /// What a plan says will be.
+    /// The planned values.
     Planned(Arc<Plan>),
 }
 
-/// All named values of a configuration, evaluated, and resources as they are.
+/// A configuration with all its named values evaluated, ready for further expressions.
 pub struct Inspection {
     context: Arc<EvalContext>,
 }
@@ -67,7 +67,7 @@ impl Inspection {
         (Inspection { context }, diagnostics)
     }
 
-    /// What the console says of a text; nothing after an error, which is among the diagnostics.
+    /// Evaluates console input. There is no result if the diagnostics have an error.
     pub fn console(&self, text: &str) -> (Option<ConsoleResult>, Diagnostics) {
         let sources = &self.context.configuration.sources;
         let file = sources.add(INPUT, text.as_bytes());
@@ -82,13 +82,13 @@ impl Inspection {
         (result.flatten(), diagnostics)
     }
 
-    /// Ends the providers. Nothing more can be asked.
+    /// Stops the providers.
     pub async fn close(self) {
         self.context.pool.close().await;
     }
 }
 
-/// Providers know the types of resources; none is configured.
+/// Starts the providers for their schemas, without configuring them.
 async fn start_providers(context: &EvalContext) {
     let declared = declared_resources(&context.configuration);
     let providers: BTreeSet<_> = declared
@@ -112,7 +112,8 @@ fn declared_resources(configuration: &Configuration) -> Vec<ConfigResource> {
     nodes.flat_map(|node| node.module.resources.keys().map(|r| r.in_module(&node.path))).collect()
 }
 
-/// The recorded objects. What is not declared any more is seen by nobody.
+/// The recorded objects. Those that are no longer declared are skipped, since no expression can
+/// reference them.
 async fn recorded(context: &EvalContext, state: &State) -> BTreeMap<ResourceInstance, Value> {
     let mut values = BTreeMap::new();
     for (address, instance) in &state.instances {
@@ -154,7 +155,7 @@ fn planned(plan: &Plan) -> BTreeMap<ResourceInstance, Value> {
     values
 }
 
-/// Resources wait for what says how many there are.
+/// Adds a vertex for each resource, which waits for the references of its `count` or `for_each`.
 fn add_expansions(edges: &mut ConfigurationEdges<'_>) {
     for resource in declared_resources(edges.configuration) {
         let Some(node) = edges.configuration.get(&resource.module).cloned() else { continue };
@@ -171,13 +172,13 @@ fn add_expansions(edges: &mut ConfigurationEdges<'_>) {
 fn visit(context: &EvalContext, vertex: &Vertex) -> Walked {
     match vertex {
         Vertex::Resource(resource) => expand(context, resource),
-        // Nobody asked whether all is well.
+        // An inspection does not run check blocks.
         Vertex::Check(..) => Walked::Done,
         vertex => named_value(context, vertex),
     }
 }
 
-/// A resource that has no instances, as its configuration says, is known to have none.
+/// Gives a resource that is configured with no instances an empty value instead of an unknown one.
 fn expand(context: &EvalContext, resource: &ConfigResource) -> Walked {
     let block = context.configuration.resource(resource);
     let Some(block) = block.filter(|b| b.repetition.expression().is_some()) else {
@@ -200,8 +201,8 @@ fn expand(context: &EvalContext, resource: &ConfigResource) -> Walked {
     Walked::Done
 }
 
-/// Each resource of a configuration, and the resources that it refers to: itself, or through variables, locals and
-/// outputs. What another of them needs too is left out.
+/// The resources that each resource references, directly or through variables, locals and outputs.
+/// This is the transitive reduction: a dependency that another one implies is left out.
 pub fn resource_dependencies(
     configuration: &Configuration,
 ) -> BTreeMap<ConfigResource, BTreeSet<ConfigResource>> {
@@ -221,7 +222,7 @@ pub fn resource_dependencies(
     without_detours(declared.into_iter().filter_map(of).collect())
 }
 
-/// Leaves out what is reached through another dependency anyway.
+/// The transitive reduction of a dependency map.
 fn without_detours(
     all: BTreeMap<ConfigResource, BTreeSet<ConfigResource>>,
 ) -> BTreeMap<ConfigResource, BTreeSet<ConfigResource>> {

@@ -1,4 +1,4 @@
-//! The ends of a move: what they select, and how two of them lie to each other.
+//! The endpoints of a move: the addresses that they select, and how two of them relate.
 
 use language::module::MoveSubject;
 use std::fmt;
@@ -21,12 +21,12 @@ pub(super) enum Endpoint {
     Instance(ResourceInstance),
 }
 
-/// The steps to a module; without a key, any instance.
+/// The path to a module. A step without a key matches any instance.
 pub(super) type Steps = Vec<(Arc<str>, Option<InstanceKey>)>;
 
 impl Endpoint {
-    /// Both ends of a block. Whole resources and whole calls only where both ends name them so,
-    /// instances otherwise.
+    /// The endpoints of a `moved` block. They select whole resources or calls only if neither has a
+    /// final key, and instances otherwise.
     pub(super) fn unify(from: &MoveSubject, to: &MoveSubject) -> Option<(Endpoint, Endpoint)> {
         let call = |module: &ModuleInstance| {
             let (last, _) = module.0.split_last()?;
@@ -52,7 +52,7 @@ impl Endpoint {
         }
     }
 
-    /// The same in one instance of the declaring module.
+    /// This endpoint made absolute within one instance of the declaring module.
     pub(super) fn within(&self, module: &ModuleInstance) -> Endpoint {
         let inside = |rest: &ModuleInstance| joined(&module.0, &rest.0);
         match self {
@@ -69,7 +69,7 @@ impl Endpoint {
         matches!(self, Endpoint::Call(..) | Endpoint::Module(_))
     }
 
-    /// The resource, where it is one or an instance of one.
+    /// The resource, if this is a resource or one of its instances.
     pub(super) fn resource(&self) -> Option<&Resource> {
         match self {
             Endpoint::Resource(r) => Some(&r.resource),
@@ -78,8 +78,8 @@ impl Endpoint {
         }
     }
 
-    /// The module that a resource is in, or that a module endpoint is, as seen from the declaring
-    /// module.
+    /// The path from the declaring module to the endpoint's module, or to the module that contains
+    /// its resource.
     fn module_steps(&self) -> Steps {
         let exact = |module: &ModuleInstance| -> Steps {
             module.0.iter().map(|step| (step.name.clone(), Some(step.key.clone()))).collect()
@@ -96,13 +96,13 @@ impl Endpoint {
         }
     }
 
-    /// The module steps from the root, of an end that `declaring` declares.
+    /// The module steps from the root, for an endpoint that is declared in `declaring`.
     pub(super) fn steps(&self, declaring: &ModulePath) -> Steps {
         let any = declaring.0.iter().map(|name| (name.clone(), None));
         any.chain(self.module_steps()).collect()
     }
 
-    /// `resource`, `module instance`, ... and the short form of it.
+    /// The name of this kind of endpoint for messages, in a long and a short form.
     pub(super) fn nouns(&self) -> (&'static str, &'static str) {
         match self {
             Endpoint::Call(..) => ("module call", "call"),
@@ -131,7 +131,7 @@ fn joined(before: &[ModuleStep], after: &[ModuleStep]) -> ModuleInstance {
     ModuleInstance(before.iter().chain(after).cloned().collect())
 }
 
-/// Whether there is a module instance that the first steps lead to and the second pass through.
+/// Whether some module instance that `outer` selects is, or contains, one that `inner` selects.
 pub(super) fn can_contain(outer: &Steps, inner: &Steps) -> bool {
     outer.len() <= inner.len()
         && outer.iter().zip(inner).all(|((name, key), (other_name, other_key))| {
@@ -143,7 +143,7 @@ pub(super) fn can_contain(outer: &Steps, inner: &Steps) -> bool {
         })
 }
 
-/// Whether these steps lead to a module instance, or past it.
+/// Whether the steps select this module instance or one of its ancestors.
 pub(super) fn selects_prefix(steps: &Steps, module: &[ModuleStep]) -> bool {
     steps.len() <= module.len()
         && steps.iter().zip(module).all(|((name, key), step)| {
@@ -151,7 +151,7 @@ pub(super) fn selects_prefix(steps: &Steps, module: &[ModuleStep]) -> bool {
         })
 }
 
-/// As addresses are written, for messages.
+/// Uses address syntax, for messages.
 impl fmt::Display for Endpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -1,4 +1,4 @@
-//! Carrying moves out on the addresses of what is recorded.
+//! Applies moves to the addresses of recorded instances.
 
 use super::endpoint::{Endpoint, selects_prefix};
 use super::statement::Statement;
@@ -9,17 +9,17 @@ use values::address::{
     ResourceInstance, ResourceMode,
 };
 
-/// Where the recorded instances are while moves are made.
+/// The addresses of the recorded instances while moves are applied.
 pub(super) struct Addresses {
-    /// By where an instance is now, where it was at the beginning.
+    /// The original address of each instance, by its current one.
     origins: BTreeMap<ResourceInstance, ResourceInstance>,
     by_resource: BTreeMap<ConfigResource, BTreeSet<ResourceInstance>>,
-    /// What could not move, and where it should have gone.
+    /// The moves whose destination was occupied, as source and destination.
     pub(super) blocked: BTreeSet<(Endpoint, Endpoint)>,
 }
 
 impl Addresses {
-    /// Managed instances alone: what is recorded of data sources is read again wherever it is.
+    /// Includes only managed instances. Data sources are read again at their new addresses.
     pub(super) fn of(previous: &State) -> Addresses {
         let mut addresses = Addresses {
             origins: BTreeMap::new(),
@@ -33,7 +33,7 @@ impl Addresses {
         addresses
     }
 
-    /// Instances that are not where they were, with where they were.
+    /// The original address of each moved instance, by its new one.
     pub(super) fn moved(self) -> BTreeMap<ResourceInstance, ResourceInstance> {
         self.origins.into_iter().filter(|(now, origin)| now != origin).collect()
     }
@@ -43,7 +43,7 @@ impl Addresses {
         self.origins.insert(now, origin);
     }
 
-    /// Moves one instance, unless something is there.
+    /// Moves one instance, unless the destination is occupied.
     pub(super) fn move_instance(&mut self, from: &ResourceInstance, to: ResourceInstance) {
         if self.origins.contains_key(&to) {
             self.blocked.insert((Endpoint::Instance(from.clone()), Endpoint::Instance(to)));
@@ -74,7 +74,7 @@ impl Addresses {
         next.is_some_and(|(address, _)| address.containing() == *resource)
     }
 
-    /// Carries out one statement wherever it applies.
+    /// Applies one statement to every address that it matches.
     pub(super) fn carry_out(&mut self, statement: &Statement) {
         match (&statement.from, &statement.to) {
             (from, to) if from.is_module() => self.move_modules(statement, from, to),
@@ -173,7 +173,7 @@ impl Addresses {
     }
 }
 
-/// What comes before every resource of a module.
+/// A resource that sorts before all others, for range queries.
 fn least_resource() -> Resource {
     Resource { mode: ResourceMode::Managed, ty: "".into(), name: "".into() }
 }

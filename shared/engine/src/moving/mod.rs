@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::address::{ConfigResource, ProviderConfigAddress, ResourceInstance};
 
-/// By the new address of an instance, the one under which it is recorded.
+/// The old address of each moved instance, by its new one.
 pub type MovedInstances = BTreeMap<ResourceInstance, ResourceInstance>;
 
 /// The moves of one plan.
@@ -29,7 +29,7 @@ pub(crate) struct Moves {
 }
 
 impl Moves {
-    /// What the configuration moves. Mistakes are found later, by [`Moves::validate`].
+    /// Finds the configuration's moves. Errors are reported later, by [`Moves::validate`].
     pub(crate) fn find(configuration: &Configuration, previous: &State) -> Moves {
         let statements = statement::stated(configuration);
         let implied = statement::implied(configuration, previous, &statements);
@@ -39,7 +39,8 @@ impl Moves {
         let mut moves = Moves::default();
         if let Ok(order) = statement::in_order(&statements) {
             let mut addresses = Addresses::of(previous);
-            // These are by recorded addresses, which the move of a module around them changes.
+            // Implied moves come first, because they use recorded addresses, which a module move
+            // would change.
             for (from, to) in implied {
                 addresses.move_instance(&from, to);
             }
@@ -57,22 +58,23 @@ impl Moves {
         moves
     }
 
-    /// The address under which an instance is recorded, where that is another one.
+    /// The address that the instance moved from, if any.
     pub(crate) fn origin(&self, address: &ResourceInstance) -> Option<&ResourceInstance> {
         self.instances.get(address)
     }
 
-    /// The statement that leads to an address, or to what contains it.
+    /// The span of the statement that moves something to this address or to a module that contains
+    /// it.
     pub(crate) fn statement_of(&self, address: &ResourceInstance) -> Option<Span> {
         self.statements.iter().find(|s| s.leads_to(address)).map(|s| s.span)
     }
 
-    /// What is wrong with the stated moves, once the configuration is expanded.
+    /// Validates the `moved` blocks. The configuration must already be expanded.
     pub(crate) fn validate(&self, context: &EvalContext) -> Diagnostics {
         validation::validate(context, &self.statements)
     }
 
-    /// The warning about what could not move.
+    /// The warning about moves whose destination was occupied.
     pub(crate) fn blocked(&self) -> Option<Diagnostic> {
         (!self.blocked.is_empty()).then(|| {
             Diagnostic::warning(
@@ -86,7 +88,8 @@ impl Moves {
     }
 }
 
-/// Whether a move leads to another resource type, if only to another provider's of the same name.
+/// Whether a move changes the resource type. A type of the same name from another provider counts
+/// as a change.
 pub(crate) fn changes_type(
     origin: &ResourceInstance,
     recorded: &InstanceState,
@@ -102,8 +105,7 @@ pub(crate) fn changes_type(
         })
 }
 
-/// The records as they are once the moves are made. What depended on a moved resource depends on
-/// it under its new name.
+/// The records with the moves applied. Dependencies on a moved resource are renamed too.
 pub(crate) fn moved_state(previous: &Arc<State>, moves: &MovedInstances) -> Arc<State> {
     if moves.is_empty() {
         return previous.clone();
@@ -141,7 +143,7 @@ pub(crate) fn moved_state(previous: &Arc<State>, moves: &MovedInstances) -> Arc<
     Arc::new(state)
 }
 
-/// By the old name of a resource, the names under which its instances are now.
+/// The new names of each renamed resource, by its old name.
 fn renamed_resources(
     moved: &State,
     moves: &MovedInstances,
@@ -154,7 +156,7 @@ fn renamed_resources(
         }
     }
     if !renamed.is_empty() {
-        // Instances that stayed keep the name for those who depend on them.
+        // If some instances did not move, dependents keep the old name as well.
         for address in moved.instances.keys().filter(|a| !moves.contains_key(*a)) {
             let name = address.config();
             if let Some(names) = renamed.get_mut(&name) {

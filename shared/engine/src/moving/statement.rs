@@ -1,5 +1,4 @@
-//! Moves: those that the configuration states, and those that follow from an added or removed
-//! `count`.
+//! Move statements: `moved` blocks, and the moves implied by adding or removing `count`.
 
 use super::endpoint::{Endpoint, Steps, can_contain, selects_prefix};
 use crate::state::State;
@@ -15,7 +14,7 @@ use values::address::{
 /// One move.
 #[derive(Clone, Debug)]
 pub(super) struct Statement {
-    /// The module that states it: both ends are relative to each of its instances.
+    /// The declaring module. Both endpoints are relative to each of its instances.
     pub(super) module: ModulePath,
     pub(super) from: Endpoint,
     pub(super) to: Endpoint,
@@ -29,7 +28,7 @@ pub(super) fn stated(configuration: &Configuration) -> Vec<Statement> {
     for node in configuration.modules() {
         for moved in &node.module.moved {
             let ends = Endpoint::unify(&moved.from.subject, &moved.to.subject);
-            // Two ends of different kinds were refused when they were decoded.
+            // Decoding has already refused endpoints of different kinds.
             if let Some((from, to)) = ends {
                 found.push(Statement { module: node.path.clone(), from, to, span: moved.span });
             }
@@ -61,7 +60,8 @@ pub(super) fn implied(
     found
 }
 
-/// The key 0 for no key if the block has `count`, and no key for the key 0 if the block has no keys.
+/// The implied new key: 0 for an instance without a key if the block now has `count`, and no key
+/// for instance 0 if the block is no longer repeated.
 fn implied_key<'c>(
     key: &InstanceKey,
     repetition: impl FnOnce() -> Option<&'c Repetition>,
@@ -127,8 +127,8 @@ impl Statement {
         }
     }
 
-    /// Whether the other move must be made before this one: because this one goes on from where
-    /// that one ends, or one lies inside what the other moves.
+    /// Whether the other move must be made first, because this one starts at its destination or one
+    /// is nested in the other.
     pub(super) fn depends_on(&self, other: &Statement) -> bool {
         let ((from, to), (other_from, other_to)) = (self.ends(), other.ends());
         if from.continues(&other_to) {
@@ -141,8 +141,8 @@ impl Statement {
         if !nested {
             return false;
         }
-        // A move inside a module whose key alone changes matches before and after: only the inner
-        // one waits for the outer one.
+        // If only a module's key changes, a move inside it matches both before and after. Only the
+        // inner move then waits for the outer one.
         self.module.0.len() >= other.module.0.len() || !self.from.is_same_call(&self.to)
     }
 
@@ -169,7 +169,7 @@ struct End<'a> {
 }
 
 impl End<'_> {
-    /// Whether what arrives at `other` leaves from here.
+    /// Whether this source selects what is moved to the destination `other`.
     fn continues(&self, other: &End<'_>) -> bool {
         if self.steps.len() != other.steps.len() || !can_contain(&other.steps, &self.steps) {
             return false;
@@ -198,8 +198,7 @@ impl End<'_> {
     }
 }
 
-/// The statements in an order in which each comes after those that it depends on, or the groups
-/// that wait for each other.
+/// The statements in dependency order, or the cycles among them.
 pub(super) fn in_order(statements: &[Statement]) -> Result<Vec<&Statement>, Vec<BTreeSet<usize>>> {
     let mut graph = crate::graph::Graph::new();
     let ids: Vec<_> = (0..statements.len()).map(|index| graph.add(index)).collect();

@@ -1,4 +1,4 @@
-//! Whether the stated moves make sense, once it is known which instances are declared.
+//! Validates `moved` blocks once the declared instances are known.
 
 use super::endpoint::Endpoint;
 use super::statement::{Statement, in_order};
@@ -22,7 +22,7 @@ pub(super) fn validate(context: &EvalContext, statements: &[Statement]) -> Diagn
         }
     }
     let mut found = validation.found;
-    // A cycle says little; any other mistake says more, and may be the cause of it.
+    // Report cycles only if there is no other error, which is more specific and may be their cause.
     if !found.has_errors()
         && let Err(cycles) = in_order(statements)
     {
@@ -105,13 +105,13 @@ impl Validation<'_> {
 
 const AMBIGUOUS: &str = "Ambiguous move statements";
 
-/// `main.tf:3,1`
+/// Formats a position as `main.tf:3,1`.
 fn place(context: &EvalContext, span: Span) -> String {
     let range = context.configuration.sources.range(span);
     format!("{}:{},{}", range.filename, range.start.line, range.start.column)
 }
 
-/// Whether an object is still declared, and what declares it.
+/// `Some` if the object is still declared, with the span that declares it if that is known.
 fn declared(context: &EvalContext, object: &Endpoint) -> Option<Option<Span>> {
     let call = |caller: &ModuleInstance, name: &str| {
         let node = context.node(&caller.path())?;

@@ -9,10 +9,10 @@ use std::sync::{Mutex, PoisonError};
 use values::Value;
 use values::quote::quoted;
 
-/// So many bytes of the end of the output are repeated where a command fails.
+/// The number of trailing output bytes that the error of a failed command includes.
 const TAIL: usize = 8 * 1024;
 
-/// What runs a command where nothing else is said.
+/// The default interpreter.
 const SHELL: [&str; 2] = ["/bin/sh", "-c"];
 
 /// A command as its block describes it.
@@ -25,14 +25,14 @@ pub(crate) struct LocalExec {
     concealment: Concealment,
 }
 
-/// What became of a command.
+/// The result of a command.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Outcome {
-    /// It has done what it was to do.
+    /// It succeeded.
     Done,
-    /// It failed, for these reasons.
+    /// It failed.
     Failed { summary: &'static str, detail: String },
-    /// It was stopped by us before its end.
+    /// We stopped it before it finished.
     Stopped { detail: String },
 }
 
@@ -63,7 +63,8 @@ impl LocalExec {
         }
     }
 
-    /// Runs it, shows what it writes line by line, and waits for its end. `here` is what its directory is relative to.
+    /// Runs the command to its end, and shows its output line by line. `working_dir` is relative to
+    /// `here`.
     pub(crate) async fn run(
         &self,
         commands: &dyn Commands,
@@ -135,8 +136,8 @@ impl LocalExec {
         Outcome::Failed { summary: LocalExec::FAILED, detail: self.told(why, tail) }
     }
 
-    /// What is told of a command that has not done what it was to do. Neither the command nor its output is repeated where
-    /// they may disclose a value that is not shown.
+    /// The error detail for a command that failed or was stopped. It omits the command and its
+    /// output if they could reveal a sensitive or ephemeral value.
     fn told(&self, why: &dyn std::fmt::Display, tail: &str) -> String {
         match self.concealment {
             Concealment::Shown => {
@@ -157,7 +158,7 @@ fn remember(tail: &Mutex<VecDeque<u8>>, line: &str) {
     tail.drain(..surplus);
 }
 
-/// As Go calls it, which people have seen in such messages.
+/// Go's name for a signal, which users know from Terraform's messages.
 fn signal_name(signal: i32) -> String {
     let name = match signal {
         1 => "hangup",

@@ -1,8 +1,8 @@
-//! What is shown of a provisioner's output.
+//! Formats a provisioner's output, or hides it.
 
 use values::Marks;
 
-/// Whether output may be shown: what comes of a value that is not shown could repeat it.
+/// Whether output is hidden, and why. A command that was given a secret could print it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Concealment {
     Shown,
@@ -12,7 +12,7 @@ pub(crate) enum Concealment {
 }
 
 impl Concealment {
-    /// Of what is made from values with these marks.
+    /// The concealment for a configuration with these marks.
     pub(crate) fn of(marks: Marks) -> Concealment {
         match (marks.is_sensitive(), marks.is_ephemeral()) {
             (false, false) => Concealment::Shown,
@@ -22,7 +22,7 @@ impl Concealment {
         }
     }
 
-    /// What stands in the place of each line.
+    /// The text that replaces each hidden line.
     fn text(self) -> Option<&'static str> {
         match self {
             Concealment::Shown => None,
@@ -34,8 +34,8 @@ impl Concealment {
         }
     }
 
-    /// The lines that are shown of a line of output. A carriage return ends a line too, and what is empty then is left
-    /// out, unless nothing remains.
+    /// Shows one line of output. It is split at carriage returns too. Empty parts are dropped,
+    /// unless the whole line is empty.
     pub(super) fn lines(self, written: &str, mut show: impl FnMut(&str)) {
         if let Some(text) = self.text() {
             return show(text);

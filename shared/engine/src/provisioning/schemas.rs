@@ -37,7 +37,7 @@ static REMOTE_EXEC_ARGUMENTS: LazyLock<Block> = LazyLock::new(|| {
     ])
 });
 
-/// What connections of any type may have.
+/// The arguments of a `connection` block of any type.
 pub(super) static CONNECTION: LazyLock<Block> = LazyLock::new(|| {
     const STRINGS: [&str; 21] = [
         "type",
@@ -71,7 +71,7 @@ pub(super) static CONNECTION: LazyLock<Block> = LazyLock::new(|| {
     block(optional.chain([host]))
 });
 
-/// The arguments of a kind of provisioner; `None` where there is none such.
+/// The arguments of a kind of provisioner. `None` if the kind is unknown.
 pub(crate) fn schema(kind: &str) -> Option<&'static Block> {
     match kind {
         LOCAL_EXEC => Some(&LOCAL_EXEC_ARGUMENTS),

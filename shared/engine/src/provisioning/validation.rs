@@ -1,4 +1,4 @@
-//! Whether provisioners can be carried out as they are written.
+//! Validates provisioners.
 
 use super::schemas::{CONNECTION, FILE, REMOTE_EXEC, schema};
 use crate::evaluation::{EvalContext, RepetitionData};
@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use values::Value;
 use values::address::ModuleInstance;
 
-/// Provisioners of resources that nobody offers.
+/// Errors for resources' provisioners of an unknown kind.
 pub(crate) fn unavailable(configuration: &Configuration) -> Diagnostics {
     let blocks = configuration.modules().flat_map(|node| node.module.resources.values());
     let all = blocks.flat_map(|block| &block.provisioners);
@@ -27,8 +27,9 @@ fn not_available(kind: &str) -> Diagnostic {
     )
 }
 
-/// Provisioners that a plan in this mode may come to and that cannot be run: refused before anything is planned, since an
-/// object without them would be another one than the configuration says.
+/// Errors for unsupported provisioners that a plan in this mode could run. They are refused before
+/// planning, because skipping one would produce a different object than the configuration
+/// describes.
 pub(crate) fn unsupported(configuration: &Configuration, mode: PlanMode) -> Diagnostics {
     let may_run = |p: &&Provisioner| match mode {
         PlanMode::Normal => true,
@@ -42,7 +43,7 @@ pub(crate) fn unsupported(configuration: &Configuration, mode: PlanMode) -> Diag
         let all = declared.chain(removed.clone()).filter(may_run);
         let remote = all.filter(|p| matches!(&*p.kind, FILE | REMOTE_EXEC));
         refused.extend(remote.map(|p| not_supported(&p.kind).at(p.kind_span)));
-        // Validation has reported those of resources.
+        // Validation has already reported unknown provisioners in resource blocks.
         let unknown = removed.filter(may_run).filter(|p| schema(&p.kind).is_none());
         refused.extend(unknown.map(|p| not_available(&p.kind).at(p.kind_span)));
     }
@@ -60,8 +61,8 @@ fn not_supported(kind: &str) -> Diagnostic {
     )
 }
 
-/// Checks the provisioners of a resource as far as that is possible before anything is planned; after the first with
-/// errors, no other is looked at. `this` is `self`.
+/// Validates a resource's provisioners as far as possible before planning, and stops at the first
+/// with errors. `this` is the value of `self`.
 pub(crate) fn validate(
     context: &EvalContext,
     module: &ModuleInstance,
@@ -89,7 +90,7 @@ pub(crate) fn validate(
     })
 }
 
-/// Arguments that exclude each other, or of which one is missing.
+/// An error if arguments conflict, or if none of a set of alternatives is given.
 fn contradiction(kind: &str, config: &Value) -> Option<Diagnostic> {
     let set = |name: &str| config.attribute(name).is_some_and(|value| !value.is_null());
     match kind {
