@@ -1,4 +1,4 @@
-//! Objects put together from what is configured, what a test gives, and what is made up.
+//! Builds mock objects from configured values, values that the test gives, and generated ones.
 
 use super::DoubleValues;
 use providers::ProviderDiagnostic;
@@ -9,11 +9,11 @@ use values::convert::convert;
 use values::schema::{Attribute, AttributeType, Block, NestedAttributes, NestedBlock, Nesting};
 use values::{Type, Value};
 
-/// What strings are made up of, and how long they are.
+/// The alphabet and length of generated strings.
 const LETTERS: &[u8; 36] = b"abcdefghijklmnopqrstuvwxyz0123456789";
 const LENGTH: usize = 8;
 
-/// What is missing while an object is put together.
+/// Which attributes need a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Missing {
     /// Computed attributes that are null, as in a configuration.
@@ -22,13 +22,13 @@ pub(super) enum Missing {
     Unknown,
 }
 
-/// Puts one object together.
+/// Builds one mock object.
 pub(super) struct Composition<'a> {
     pub(super) given: Option<&'a DoubleValues>,
     pub(super) missing: Missing,
-    /// Whether what is missing becomes known; else it becomes unknown.
+    /// Whether missing attributes get known values. Otherwise they become unknown.
     pub(super) known: bool,
-    /// What everything that is made up follows from.
+    /// The seed of all generated values.
     pub(super) origin: String,
     pub(super) problems: Vec<ProviderDiagnostic>,
     path: Vec<String>,
@@ -44,7 +44,7 @@ impl<'a> Composition<'a> {
         Composition { given, missing, known, origin, problems: Vec::new(), path: Vec::new() }
     }
 
-    /// The object, with all that is missing.
+    /// The object with its missing attributes filled in.
     pub(super) fn object(&mut self, schema: &Block, object: &Value) -> Value {
         let given = self.given.map(|given| given.values.clone());
         self.block(schema, object, given.as_ref())
@@ -134,7 +134,8 @@ impl<'a> Composition<'a> {
         })
     }
 
-    /// What is given for a nested object goes into each of its kind.
+    /// Maps every element of a nested collection. The values given for a nested object apply to all
+    /// its elements.
     fn elements(
         &mut self,
         nesting: Nesting,
@@ -171,7 +172,7 @@ impl<'a> Composition<'a> {
         }
     }
 
-    /// What is given as a value of a type; attributes that objects lack are made up.
+    /// Converts a given value to a type, and generates the attributes that its objects lack.
     fn filled(&mut self, given: &Value, ty: &Type) -> Value {
         if let (Type::Object(object), Some(map)) = (ty, given.as_map()) {
             let attributes = object.attributes.iter().map(|(name, ty)| {
@@ -224,7 +225,7 @@ impl<'a> Composition<'a> {
         }
     }
 
-    /// A value of a type that nothing is said of.
+    /// Generates a value of a type.
     fn made_up(&mut self, ty: &Type) -> Value {
         match ty {
             Type::Dynamic => Value::dynamic_null(),

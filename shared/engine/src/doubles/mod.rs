@@ -1,7 +1,8 @@
 //! Mock providers and overrides for module tests.
 //!
-//! A double keeps a provider's schema and its validation, calls nothing else of it, and makes up what it would
-//! compute. What it makes up follows from a seed and the instance's address, so that a plan and its apply agree.
+//! A double uses the real provider only for its schema, validation and functions, and generates the
+//! values that it would compute. These derive from a seed and the instance's address, so that a
+//! plan and its apply agree.
 
 mod composition;
 mod provider;
@@ -16,23 +17,24 @@ use values::address::{
     InstanceKey, ModuleInstance, ProviderConfigAddress, ResourceInstance, ResourceMode,
 };
 
-/// Values in place of what a provider would compute.
+/// Values that replace those a provider would compute.
 #[derive(Clone, Debug)]
 pub struct DoubleValues {
-    /// An object; attributes that it lacks are made up.
+    /// An object. Attributes that it lacks are generated.
     pub values: Value,
-    /// Whether they are known while planning already.
+    /// Whether they are already known during planning.
     pub known_in_plan: bool,
-    /// Where they are written, for messages.
+    /// Their source location, for messages.
     pub place: String,
 }
 
-/// What stands in for a provider: values by mode and type.
+/// The values of a mock provider.
 #[derive(Clone, Debug, Default)]
 pub struct MockedProvider {
-    /// What instances of a type have.
+    /// Default values, by mode and type.
     pub types: BTreeMap<(ResourceMode, Arc<str>), DoubleValues>,
-    /// What certain instances have; an address without a key means all instances of the resource.
+    /// Overrides for specific instances. An address without a key means all instances of the
+    /// resource.
     pub instances: BTreeMap<ResourceInstance, DoubleValues>,
 }
 
@@ -41,10 +43,11 @@ pub struct MockedProvider {
 pub struct Doubles {
     /// Provider configurations that are mocked.
     pub providers: BTreeMap<ProviderConfigAddress, Arc<MockedProvider>>,
-    /// What certain instances have, whatever their provider; an address without a key means all instances of the
-    /// resource.
+    /// Overrides for specific instances, whatever their provider. An address without a key means
+    /// all instances of the resource.
     pub instances: BTreeMap<ResourceInstance, DoubleValues>,
-    /// Outputs, as an object, of single instances of modules; without a last key, of all that one call makes.
+    /// The overridden outputs of module instances, each as an object. An address without a final
+    /// key means all instances of the call.
     pub modules: BTreeMap<ModuleInstance, Value>,
     seed: [u8; 16],
     /// False in the default value, which every operation outside a test has.
@@ -52,7 +55,7 @@ pub struct Doubles {
 }
 
 impl Doubles {
-    /// No doubles yet; what they will make up is drawn here.
+    /// An empty set of doubles, with a random seed for generated values.
     pub fn new(random: &dyn Random) -> Doubles {
         let mut seed = [0; 16];
         random.fill(&mut seed);
@@ -64,12 +67,12 @@ impl Doubles {
         self.is_test
     }
 
-    /// Whether a provider configuration is mocked, so that it needs none.
+    /// Whether a provider configuration is mocked, so that the provider is not configured.
     pub(crate) fn mocks(&self, address: &ProviderConfigAddress) -> bool {
         self.providers.contains_key(address)
     }
 
-    /// The outputs that stand in for an instance of a module.
+    /// The overridden outputs of a module instance.
     pub(crate) fn of_module(&self, module: &ModuleInstance) -> Option<&Value> {
         if self.modules.is_empty() {
             return None;
@@ -78,7 +81,7 @@ impl Doubles {
         self.modules.get(module).or_else(|| self.modules.get(&call))
     }
 
-    /// A running provider, or what stands in for it.
+    /// The mock of a provider configuration, or `real` if it is not mocked.
     pub(crate) fn of_provider(
         &self,
         address: &ProviderConfigAddress,
@@ -98,7 +101,7 @@ impl Doubles {
         }
     }
 
-    /// A running provider as one instance meets it.
+    /// The provider to call for one instance, with its mocks and overrides applied.
     pub(crate) fn of_instance(
         &self,
         address: &ProviderConfigAddress,

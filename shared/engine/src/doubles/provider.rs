@@ -1,4 +1,4 @@
-//! A provider that computes nothing, and touches nothing.
+//! A mock provider, which changes no remote object.
 
 use super::DoubleValues;
 use super::composition::{Composition, Missing};
@@ -18,22 +18,22 @@ use std::sync::Arc;
 use values::Value;
 use values::address::{ProviderAddress, ResourceInstance, ResourceMode};
 
-/// What stands in for a provider, or for it at one instance.
+/// The double of a provider, for all its instances or for one.
 pub(super) struct Double {
-    /// Who knows the schema, validates, and calls functions.
+    /// The real provider, for its schema, validation and functions.
     pub(super) real: Arc<dyn Provider>,
     pub(super) schemas: Arc<ProviderSchema>,
     pub(super) seed: [u8; 16],
     /// The instance; `None` for the provider as a whole.
     pub(super) instance: Option<ResourceInstance>,
-    /// What the test gives.
+    /// The values that the test gives.
     pub(super) own: Option<DoubleValues>,
-    /// Whether it gives that for this very instance.
+    /// Whether those values override this instance, instead of being defaults for its type.
     pub(super) overrides: bool,
 }
 
 impl Double {
-    /// An object in which what is missing becomes known, or unknown.
+    /// The object with its missing attributes generated, or made unknown.
     fn composed(
         &self,
         mode: ResourceMode,
@@ -59,7 +59,7 @@ impl Double {
         }
     }
 
-    /// What is found where a test says what there is.
+    /// The object that an import of an overridden instance returns.
     fn imported(&self, ty: &Arc<str>) -> Response<Value> {
         let schema = resource_schema(&self.schemas, ResourceMode::Managed, ty);
         let empty = schema.map(|schema| schema.block.empty_value());
@@ -74,7 +74,8 @@ impl Provider for Double {
         self.real.address()
     }
 
-    /// It checks and calls functions, which reaches no world; whatever would is answered here.
+    /// Validation and function calls go to the real provider, since they have no remote effects.
+    /// All calls that do are implemented here.
     fn beneath(&self) -> Option<&dyn Provider> {
         Some(&*self.real)
     }
@@ -96,7 +97,8 @@ impl Provider for Double {
         Ok(Response::ok(()))
     }
 
-    /// The real one may need a configuration for it, or refuse made-up values.
+    /// Decodes the state here if possible, because the real provider may need a configuration or
+    /// refuse generated values.
     async fn upgrade_resource_state(
         &self,
         request: UpgradeResourceStateRequest,
@@ -124,7 +126,7 @@ impl Provider for Double {
         }))
     }
 
-    /// What is computed appears when an object is made, and stays.
+    /// Computed attributes are generated on create, and never change afterwards.
     async fn plan_resource(
         &self,
         request: PlanResourceRequest,

@@ -1,4 +1,4 @@
-//! Taking down what the runs of a file have made.
+//! Destroys the objects that a test file's runs created.
 
 use super::execution::Execution;
 use super::observer::{Leftovers, TestObserver};
@@ -11,7 +11,7 @@ use crate::planning::PlanOptions;
 use language::diagnostics::Diagnostics;
 use std::sync::Arc;
 
-/// States in the order in which they are taken down: what was changed last comes first.
+/// The states in teardown order: the most recently changed comes first.
 fn latest_first(states: &States) -> Vec<(usize, &ModuleState)> {
     let changed = states.modules.values().filter_map(|state| Some((state.changed_by?, state)));
     let mut changed: Vec<_> = changed.collect();
@@ -19,7 +19,7 @@ fn latest_first(states: &States) -> Vec<(usize, &ModuleState)> {
     changed
 }
 
-/// Deletes everything; whether that worked.
+/// Destroys everything, and returns whether that succeeded.
 pub(super) async fn tear_down(
     tester: &Tester,
     suite: &TestSuite,
@@ -51,7 +51,7 @@ async fn destroy(execution: &Execution<'_>, states: &States, state: &ModuleState
     if previous.instances.is_empty() {
         return Diagnostics::new();
     }
-    // Warnings were said when the run was carried out.
+    // Its warnings were already reported when the run was executed.
     let prepared = match execution.prepare(states) {
         Ok((prepared, _)) => prepared,
         Err(diagnostics) => return diagnostics,
@@ -69,7 +69,8 @@ async fn destroy(execution: &Execution<'_>, states: &States, state: &ModuleState
     };
     let (mut plan, mut diagnostics) = destroying(true).await;
     if diagnostics.has_errors() && !stop.is_stopping() {
-        // What made a run fail must not keep its objects alive: without a refresh, only providers are evaluated.
+        // The error that failed a run must not block its cleanup. Without a refresh, only providers
+        // are evaluated.
         (plan, diagnostics) = destroying(false).await;
     }
     if diagnostics.has_errors() {
@@ -83,7 +84,7 @@ async fn destroy(execution: &Execution<'_>, states: &States, state: &ModuleState
     diagnostics
 }
 
-/// Says what exists by the time that tests are given up.
+/// Reports the objects that still exist when the tests are aborted.
 pub(super) fn tell_what_is_left(file: &SuiteFile, states: &States, observer: &dyn TestObserver) {
     for (index, state) in latest_first(states) {
         let Some(run) = file.file.runs.get(index) else { continue };

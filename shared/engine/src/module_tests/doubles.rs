@@ -1,4 +1,4 @@
-//! What a file and a run have in place of providers and resources.
+//! Builds a run's mocks and overrides from its test file.
 
 use super::SuiteFile;
 use crate::doubles::{DoubleValues, Doubles, MockedProvider};
@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::address::{ModulePath, ProviderConfigAddress, ResourceInstance, ResourceMode};
 
-/// The overrides that count for a run: its own before those of the file.
+/// The overrides of a run. Its own take precedence over the file's.
 pub(super) fn overrides<'a>(
     file: &'a TestFile,
     run: &'a Run,
@@ -82,7 +82,7 @@ fn double(values: &Values, sources: &Sources) -> DoubleValues {
     }
 }
 
-/// Overrides of a file that name nothing in the modules that its runs are about.
+/// Warnings for a file's overrides whose targets do not exist in the modules under test.
 pub(super) fn without_target(main: &Configuration, file: &SuiteFile) -> Vec<Diagnostic> {
     let under_test = |run: &Run| match file.modules.get(&run.name) {
         Some(module) => module.clone(),

@@ -1,4 +1,4 @@
-//! One run: plan, apply, and what must hold afterwards.
+//! Executes one run: its plan, its apply and its assertions.
 
 use super::doubles::{doubles, overrides};
 use super::expectations::{Expectations, Judgement};
@@ -24,24 +24,24 @@ use std::sync::Arc;
 use values::Value;
 use values::address::InstanceKey;
 
-/// One run, and what it belongs to.
+/// One run, with its file and suite.
 pub(super) struct Execution<'a> {
     pub(super) tester: &'a Tester,
     pub(super) suite: &'a TestSuite,
     pub(super) file: &'a SuiteFile,
     pub(super) run: &'a Run,
-    /// Its place in the file.
+    /// Its index in the file.
     pub(super) index: usize,
 }
 
-/// What a run works with: the same when it is carried out and when its results are deleted.
+/// The inputs of a run, which are used both to execute it and to destroy its objects.
 pub(super) struct Prepared {
     pub(super) configuration: Arc<Configuration>,
     pub(super) variables: RunVariables,
     pub(super) doubles: Arc<Doubles>,
 }
 
-/// What a plan or an apply came to.
+/// The result of a run's plan or apply.
 struct CarriedOut {
     basis: Basis,
     outputs: BTreeMap<Arc<str>, Value>,
@@ -52,7 +52,7 @@ struct CarriedOut {
 }
 
 impl Execution<'_> {
-    /// Carries the run out, and notes what it has changed and put out.
+    /// Executes the run, and stores its state changes and outputs in `states`.
     pub(super) async fn carry_out(&self, states: &mut States) -> RunReport {
         let expectations = match Expectations::of(self.run) {
             Ok(expectations) => expectations,
@@ -92,7 +92,7 @@ impl Execution<'_> {
         }
         let found = expectations.explain(found);
         let failed = found.has_errors();
-        // What checks say is said again once all is applied, or does not hold any more.
+        // Drop the plan's check warnings, because the apply evaluates the checks again.
         let said = found.into_iter().filter(|d| failed || !is_check(d));
         diagnostics.extend(said);
         if failed {
@@ -127,7 +127,7 @@ impl Execution<'_> {
     /// The configuration, variables and doubles of the run, with warnings.
     ///
     /// # Errors
-    /// What is wrong with them.
+    /// If any of them is invalid.
     pub(super) fn prepare(&self, states: &States) -> Result<(Prepared, Diagnostics), Diagnostics> {
         let base = self.base();
         let under_test = UnderTest::of(base, &self.file.file, self.run)?;
@@ -157,7 +157,7 @@ impl Execution<'_> {
         Ok((Prepared { configuration, variables, doubles }, diagnostics))
     }
 
-    /// The module that the run is about.
+    /// The module that the run tests.
     fn base(&self) -> &Configuration {
         match self.file.modules.get(&self.run.name) {
             Some(module) if self.run.module.is_some() => module,
@@ -205,7 +205,8 @@ impl Execution<'_> {
         }
     }
 
-    /// The values of all outputs; those that are null are not among the known ones of a plan that was made.
+    /// The values of all declared outputs. `known` omits null ones, so a missing output is null
+    /// after a complete, untargeted plan, and unknown otherwise.
     fn outputs(
         &self,
         configuration: &Configuration,
@@ -221,7 +222,7 @@ impl Execution<'_> {
         declared.map(|name| (name.clone(), value(name))).collect()
     }
 
-    /// Evaluates the assertions, and notes what the run has put out.
+    /// Evaluates the assertions, and stores the run's outputs.
     async fn assess(
         &self,
         states: &mut States,
@@ -242,7 +243,7 @@ impl Execution<'_> {
                 runs: self.runs(states),
             };
             let given = prepared.variables.given.clone();
-            // What is wrong with the module was said when it was planned or applied.
+            // Errors in the module were already reported by the plan or apply.
             let (inspection, _) = context.inspect(&prepared.configuration, given, basis).await;
             let Some(inspection) = inspection else {
                 return self.ended(diagnostics, shown);
@@ -276,7 +277,7 @@ impl Execution<'_> {
         runs.map(|run| (run.name.clone(), outputs(&run.name))).collect()
     }
 
-    /// After an error.
+    /// The report of a run that ended with an error.
     fn ended(&self, diagnostics: Diagnostics, shown: ShownResult) -> RunReport {
         let shown = self.tester.verbose.then_some(shown);
         RunReport { shown, ..RunReport::error(diagnostics) }

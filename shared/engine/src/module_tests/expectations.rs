@@ -1,11 +1,11 @@
-//! Failures that a run expects: those that come are no errors, and those that do not come are.
+//! `expect_failures`. An expected failure is not an error, but its absence is.
 
 use language::diagnostics::{Checkable, Diagnostic, Diagnostics, FailedCondition, Severity};
 use language::module::test_file::{Run, parse_expected_failure};
 use language::source::Span;
 use values::address::{InstanceKey, ResourceInstance};
 
-/// What a run expects to fail.
+/// The objects that a run expects to fail.
 pub(super) struct Expectations(Vec<Expected>);
 
 struct Expected {
@@ -14,7 +14,7 @@ struct Expected {
     met: bool,
 }
 
-/// The diagnostics of an operation, divided by what the run expects.
+/// The diagnostics of an operation, divided into expected and unexpected ones.
 pub(super) struct Judgement {
     /// Everything that was not expected. Failed checks are errors here.
     pub(super) unexpected: Diagnostics,
@@ -26,7 +26,7 @@ pub(super) struct Judgement {
 
 impl Expectations {
     /// # Errors
-    /// Where the run expects failures of something that cannot fail.
+    /// If `expect_failures` names something that has no conditions.
     pub(super) fn of(run: &Run) -> Result<Expectations, Diagnostics> {
         let mut all = Vec::new();
         let mut diagnostics = Diagnostics::new();
@@ -72,7 +72,8 @@ impl Expectations {
         Judgement { unexpected: remaining, met, missing: missing.collect() }
     }
 
-    /// What is said of a plan that failed before it could be applied, although some of that was expected.
+    /// Adds a warning for each expected failure that occurred during planning and so prevented the
+    /// apply.
     pub(super) fn explain(&self, mut diagnostics: Diagnostics) -> Diagnostics {
         let mut explanations = Vec::new();
         for diagnostic in diagnostics.iter().filter(|diagnostic| diagnostic.is_error()) {
@@ -86,7 +87,8 @@ impl Expectations {
                     condition.object
                 ),
             );
-            // As in Terraform, a resource as a whole is not pointed at.
+            // As in Terraform, the warning has no location if the expectation names a whole
+            // resource.
             explanations.push(match expected.object == condition.object {
                 true if !is_whole(&expected.object) => warning.at(expected.span),
                 _ => warning,
@@ -105,7 +107,7 @@ fn is_whole(object: &Checkable) -> bool {
     matches!(object, Checkable::Resource(ResourceInstance { key: InstanceKey::None, .. }))
 }
 
-/// Whether a condition belongs to what is expected to fail, which is in the root module.
+/// Whether a condition belongs to the expected object, which must be in the root module.
 fn concerns(expected: &Checkable, condition: &FailedCondition) -> bool {
     if !condition.module.is_root() {
         return false;

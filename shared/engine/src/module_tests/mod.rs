@@ -21,23 +21,23 @@ use std::sync::Arc;
 
 pub use observer::{FileProgress, Leftovers, RunReport, ShownResult, TestObserver};
 
-/// What a run, a file or all of them came to. Of several the worst counts, which comes last.
+/// The status of a run, a file or a suite. Later variants are worse, and the worst of several wins.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum TestStatus {
-    /// Not begun.
+    /// Not started.
     #[default]
     Pending,
-    /// Left out, after an error or an interrupt.
+    /// Skipped after an error or an interrupt.
     Skip,
-    /// All is as it should be.
+    /// All assertions hold.
     Pass,
     /// An assertion does not hold.
     Fail,
-    /// It could not be carried out, or not as expected.
+    /// It could not be executed, or its failures were not as expected.
     Error,
 }
 
-/// What is tested.
+/// A module and its test files.
 #[derive(Debug)]
 pub struct TestSuite {
     /// The module under test.
@@ -46,34 +46,34 @@ pub struct TestSuite {
     pub files: Vec<SuiteFile>,
 }
 
-/// One test file with what its runs need.
+/// One test file, with the modules and values that its runs need.
 #[derive(Clone, Debug)]
 pub struct SuiteFile {
     /// The file.
     pub file: TestFile,
-    /// Modules that runs have in place of the one under test, by the name of the run.
+    /// The modules that runs test instead of the main one, by run name.
     pub modules: BTreeMap<Arc<str>, Arc<Configuration>>,
-    /// Values that are given for all its runs from outside.
+    /// Variable values from outside the file, for all its runs.
     pub values: RootValues,
 }
 
-/// How many runs came to what.
+/// The number of runs with each status.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TestSummary {
-    /// What they came to together.
+    /// The overall status.
     pub status: TestStatus,
     /// Runs that passed.
     pub passed: usize,
-    /// Runs of which an assertion does not hold.
+    /// Runs with a failed assertion.
     pub failed: usize,
-    /// Runs that could not be carried out.
+    /// Runs that ended with an error.
     pub errored: usize,
-    /// Runs that were left out.
+    /// Runs that were skipped.
     pub skipped: usize,
 }
 
 impl TestSuite {
-    /// Warnings about what is overridden and is not there.
+    /// Warnings for overrides whose targets do not exist.
     pub fn superfluous_overrides(&self) -> Diagnostics {
         let of_file = |file: &SuiteFile| doubles::without_target(&self.configuration, file);
         self.files.iter().flat_map(of_file).collect()
@@ -93,17 +93,17 @@ impl TestSummary {
     }
 }
 
-/// Runs tests in these surroundings.
+/// Runs test suites.
 pub struct Tester {
     environment: Environment,
     interrupt: Stop,
-    /// Whether reports show what was planned, or what there is.
+    /// Whether reports include the plan or the state.
     verbose: bool,
 }
 
 impl Tester {
-    /// `interrupt` is asked once to begin no further run, and twice to give up at once. No hook of the surroundings is
-    /// called.
+    /// The first request on `interrupt` skips the remaining runs, and the second aborts at once.
+    /// The environment's hooks are not called.
     pub fn new(environment: Environment, interrupt: Stop, verbose: bool) -> Tester {
         let environment = Environment { hooks: Vec::new(), ..environment };
         Tester { environment, interrupt, verbose }
@@ -129,7 +129,7 @@ impl Tester {
         summary: &mut TestSummary,
         observer: &dyn TestObserver,
     ) -> TestStatus {
-        // Of a file without runs nothing can be wrong.
+        // A file without runs passes.
         let mut status = match file.file.runs.is_empty() {
             true => TestStatus::Pass,
             false => TestStatus::Pending,
@@ -182,7 +182,7 @@ impl Tester {
         self.interrupt.level() == StopLevel::Hard
     }
 
-    /// Does work that a first interrupt does not stop, and a second one does.
+    /// Runs work that only a second interrupt stops.
     async fn supervised<T>(&self, stop: &Stop, work: impl Future<Output = T>) -> T {
         let mut work = std::pin::pin!(work);
         tokio::select! {
@@ -190,7 +190,7 @@ impl Tester {
             result = &mut work => return result,
             () = self.interrupt.reached(StopLevel::Hard) => {}
         }
-        // For good, as whoever interrupts twice asks it.
+        // Pass on both interrupts, so that the work is aborted.
         stop.request();
         stop.request();
         work.await

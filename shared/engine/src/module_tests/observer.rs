@@ -1,4 +1,4 @@
-//! What is told while tests run.
+//! The events and reports of running tests.
 
 use super::TestStatus;
 use crate::plan::Plan;
@@ -11,31 +11,31 @@ use std::sync::Arc;
 use std::time::Duration;
 use values::address::ResourceInstance;
 
-/// How far a file is.
+/// The progress of a test file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FileProgress {
-    /// Its runs begin.
+    /// Its runs are starting.
     Starting,
-    /// What they made is deleted.
+    /// Its objects are being destroyed.
     TearingDown,
-    /// It is over.
+    /// It has finished.
     Complete(TestStatus),
 }
 
-/// What a run came to.
+/// The result of a run.
 #[derive(Clone, Debug, Default)]
 pub struct RunReport {
-    /// What it came to.
+    /// Its status.
     pub status: TestStatus,
-    /// What is to be said of it.
+    /// Its errors and warnings.
     pub diagnostics: Diagnostics,
-    /// What was planned, or what there is since, where that is to be shown.
+    /// Its plan or resulting state, in verbose mode.
     pub shown: Option<ShownResult>,
-    /// How many assertions were evaluated, and how many of them do not hold.
+    /// How many assertions were evaluated.
     pub assertions: usize,
-    /// How many of them do not hold.
+    /// How many assertions failed.
     pub failed_assertions: usize,
-    /// When it began; `None` where it was skipped.
+    /// When it began. `None` if it was skipped.
     pub began: Option<Timestamp>,
     /// How long it took.
     pub took: Duration,
@@ -51,26 +51,26 @@ impl RunReport {
     }
 }
 
-/// What a run shows of its work.
+/// The plan or state that a verbose report shows.
 #[derive(Clone, Debug)]
 pub enum ShownResult {
     /// A plan.
     Planned(Arc<Plan>),
-    /// What there is after an apply.
+    /// The state after an apply.
     Applied {
-        /// All that was made.
+        /// The resulting state.
         state: Arc<State>,
-        /// The plan, which knows the schemas.
+        /// The plan, for its schemas.
         plan: Arc<Plan>,
     },
 }
 
-/// What could not be deleted.
+/// The objects that teardown could not destroy.
 #[derive(Clone, Debug, Default)]
 pub struct Leftovers {
     /// Objects that may still exist: instances, with the keys of deposed objects.
     pub objects: Vec<(ResourceInstance, Option<Arc<str>>)>,
-    /// Why.
+    /// The teardown's errors and warnings.
     pub diagnostics: Diagnostics,
 }
 
@@ -93,16 +93,16 @@ impl Leftovers {
 
 /// Observer of tests.
 pub trait TestObserver: Send + Sync {
-    /// A file has come so far.
+    /// Reports a file's progress.
     fn file(&self, file: &TestFile, progress: FileProgress);
     /// A run begins.
     fn run_starting(&self, file: &TestFile, run: &Run);
-    /// A run is over, or was left out.
+    /// A run has finished or was skipped.
     fn run(&self, file: &TestFile, run: &Run, report: &RunReport, sources: &Sources);
-    /// What a run made, being the last to change its state, is about to be deleted.
+    /// Teardown is starting for the state that this run was the last to change.
     fn run_tearing_down(&self, file: &TestFile, run: &Run);
-    /// Something was left, or is to be said, after that.
+    /// That teardown left objects or produced diagnostics.
     fn left(&self, file: &TestFile, run: &Run, leftovers: &Leftovers, sources: &Sources);
-    /// Tests were given up at once: this is what they may leave.
+    /// The tests were aborted, and these objects may remain.
     fn abandoned(&self, file: &TestFile, run: &Run, leftovers: &Leftovers);
 }

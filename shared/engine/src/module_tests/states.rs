@@ -1,4 +1,4 @@
-//! The states of one file's runs, each for a module of its own, and what runs have put out.
+//! The states of a test file's runs, one for each module, and the runs' outputs.
 
 use crate::context::Variables;
 use crate::recorder::in_memory::InMemoryRecorder;
@@ -7,14 +7,14 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use values::Value;
 
-/// Whose state it is.
+/// Selects the state that a run uses.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum StateKey {
     /// The module under test.
     Main,
     /// Another module, by its source address.
     Module(Arc<str>),
-    /// What a run names.
+    /// A run's `state_key`.
     Named(Arc<str>),
 }
 
@@ -31,15 +31,15 @@ impl StateKey {
     }
 }
 
-/// What is recorded for one module.
+/// The state of one module.
 #[derive(Default)]
 pub(super) struct ModuleState {
     pub(super) records: Arc<InMemoryRecorder>,
-    /// The last run that changed it, by its place in the file: what it made is deleted with its settings.
+    /// The index of the last run that changed it. Teardown uses that run's settings.
     pub(super) changed_by: Option<usize>,
 }
 
-/// What a run has put out.
+/// The outputs of a run.
 #[derive(Clone)]
 pub(super) struct RunOutputs {
     pub(super) values: Value,

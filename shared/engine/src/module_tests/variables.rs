@@ -1,4 +1,4 @@
-//! Values of a run's variables: given from outside, by the file, and by the run itself.
+//! Resolves a run's variables from external values, the test file and the run itself.
 
 use super::SuiteFile;
 use super::file_scope::TestFileScope;
@@ -16,16 +16,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError};
 use values::Value;
 
-/// What a run's variables are.
+/// The resolved variables of a run.
 #[derive(Default)]
 pub(super) struct RunVariables {
-    /// Those of the module.
+    /// Those that the module declares.
     pub(super) given: Variables,
     /// Others, which assertions and provider blocks may use.
     pub(super) others: BTreeMap<Arc<str>, Value>,
 }
 
-/// What is needed to find the values.
+/// The context for resolving a run's variables.
 pub(super) struct Valuation<'a> {
     pub(super) environment: &'a Environment,
     pub(super) configuration: &'a Configuration,
@@ -193,7 +193,7 @@ impl Valuation<'_> {
         variables: &RunVariables,
         diagnostics: &mut Diagnostics,
     ) -> Option<Value> {
-        // What refers to nothing stays as it is written.
+        // An expression without references is left as it is written.
         if traversals_in(expression).is_empty() {
             return None;
         }
