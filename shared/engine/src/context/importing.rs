@@ -1,4 +1,4 @@
-//! Finding and reading one object that exists, to record it.
+//! Imports one existing object, for the caller to record.
 
 use super::{Context, Variables};
 use crate::applying::{Settling, complete_adopted};
@@ -22,11 +22,11 @@ enum Purpose {
 }
 
 impl Context {
-    /// Has the provider of an instance find an object by its identifier, and reads it. Nothing is written. `None`
-    /// after an error.
+    /// Imports an object by its ID through the instance's provider, and refreshes it. Nothing is
+    /// written. `None` after an error.
     ///
-    /// The configuration of the object need not be complete, and is not checked beyond what reaching the provider needs. What else is
-    /// recorded is believed, and not read.
+    /// The object's configuration may be incomplete, and is checked only as far as reaching the
+    /// provider requires. Other records are taken as current, and not refreshed.
     pub async fn import(
         &self,
         configuration: &Arc<Configuration>,
@@ -81,7 +81,7 @@ impl Context {
             self.supervise(&pool, work).await
         };
         let Some((mut plan, found)) = found else { return (None, super::interrupted()) };
-        // What a plan would warn of is not what was asked for.
+        // A plan's warnings are irrelevant to an import.
         let told = found.into_iter().filter(Diagnostic::is_error);
         let mut diagnostics = super::without_repetitions(told.collect());
         if purpose == Purpose::Adoption && !diagnostics.has_errors() {
@@ -181,7 +181,8 @@ impl Context {
     }
 }
 
-/// The refusal of an address that a recorded object is about to move to: that one would be destroyed instead.
+/// An error if a recorded object is about to move to this address. An import would block the move,
+/// and that object would be destroyed.
 fn taken_by_move(
     configuration: &Configuration,
     state: &State,

@@ -1,11 +1,11 @@
-//! Contexts that record the inputs of a plan, or keep an apply to them.
+//! Contexts that record the inputs of a plan, or restrict an apply to them.
 
 use super::Context;
 use crate::inputs::{InputTracking, PlanInputs};
 use crate::saved_plan::SavedPlan;
 
 impl Context {
-    /// The same, but plans record their inputs for [`Context::take_inputs`].
+    /// Makes plans record their inputs for [`Context::take_inputs`].
     #[doc(hidden)]
     #[must_use]
     pub fn recording_inputs(self) -> Context {
@@ -18,7 +18,8 @@ impl Context {
         self.inputs.take_recorded()
     }
 
-    /// The same for the checks inside an apply. They need only the apply's roles, and build missing archives again.
+    /// Marks the context as running checks inside an apply. They need only the apply's roles, and
+    /// build missing archives again.
     #[doc(hidden)]
     #[must_use]
     pub fn within_apply(mut self) -> Context {
@@ -26,8 +27,8 @@ impl Context {
         self
     }
 
-    /// The same, but an apply uses only the files and provider arguments that this plan has recorded. Validation has found
-    /// that the `changed_files` alter no change.
+    /// Makes an apply use only the files and provider arguments that this plan has recorded.
+    /// Validation has found that the `changed_files` alter no change.
     #[doc(hidden)]
     #[must_use]
     pub fn keeping_inputs_of(self, saved: &SavedPlan, changed_files: &[String]) -> Context {

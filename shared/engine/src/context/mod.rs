@@ -41,13 +41,13 @@ use std::time::Duration;
 use tokio::sync::Mutex;
 use values::address::ResourceInstance;
 
-/// How long closing ephemeral resources may take once an operation was given up.
+/// How long closing ephemeral resources may take after an operation was aborted.
 const CLOSING: Duration = Duration::from_secs(5);
 
 /// Values for root variables, by name.
 pub type Variables = BTreeMap<Arc<str>, InputValue>;
 
-/// Validates, plans and applies. One operation at a time: others wait.
+/// Validates, plans and applies. It runs one operation at a time, and others wait.
 pub struct Context {
     environment: Environment,
     stop: Stop,
@@ -58,7 +58,7 @@ pub struct Context {
 }
 
 impl Context {
-    /// A context in these surroundings. `stop` is shared with whoever may ask to stop.
+    /// A context for this environment. `stop` is shared with the code that may request a stop.
     pub fn new(environment: Environment, stop: Stop) -> Context {
         Context {
             environment,
@@ -70,20 +70,20 @@ impl Context {
         }
     }
 
-    /// The same, with what stands in for providers and resources in a test.
+    /// Sets the mocks and overrides of a test.
     #[must_use]
     pub fn with_doubles(self, doubles: Arc<Doubles>) -> Context {
         Context { doubles, ..self }
     }
 
-    /// The same, but applies give these values to provider blocks and ephemeral resources.
+    /// Sets which data source values applies give to provider blocks and ephemeral resources.
     #[must_use]
     pub fn with_provider_inputs(self, provider_inputs: ProviderInputs) -> Context {
         Context { provider_inputs, ..self }
     }
 
-    /// Checks a configuration as far as that is possible without values for its variables, records
-    /// or the world.
+    /// Checks a configuration as far as possible without variable values, records or remote
+    /// objects.
     pub async fn validate(&self, configuration: &Arc<Configuration>) -> Diagnostics {
         let _busy = self.busy.lock().await;
         let pool = self.pool();
@@ -91,8 +91,8 @@ impl Context {
         diagnostics.unwrap_or_else(interrupted)
     }
 
-    /// Plans. After errors the plan is incomplete: it shows what could be planned and cannot be
-    /// applied.
+    /// Makes a plan. After errors it is incomplete: it shows the part that could be planned, and
+    /// cannot be applied.
     pub async fn plan(
         &self,
         configuration: &Arc<Configuration>,
@@ -162,7 +162,7 @@ impl Context {
         }
     }
 
-    /// The steps that would make a plan. None of them is taken, and no provider is started.
+    /// The graph that planning would walk. Nothing is evaluated, and no provider is started.
     pub fn plan_graph(
         &self,
         configuration: &Arc<Configuration>,
@@ -175,7 +175,8 @@ impl Context {
         OperationGraph::of_plan(&planning::build_graph(&context, &options, previous).1)
     }
 
-    /// Writes configuration for objects that import blocks name and nothing declares. Nothing is planned or recorded.
+    /// Generates configuration for imported objects that have no resource block. Nothing is planned
+    /// or recorded.
     pub async fn generate(
         &self,
         configuration: &Arc<Configuration>,
@@ -199,8 +200,9 @@ impl Context {
         generated.unwrap_or_else(|| (Vec::new(), interrupted()))
     }
 
-    /// Finds what the `list` blocks of a configuration that was read with its query files ask for. Nothing is planned for
-    /// its own sake, and nothing recorded. After errors, what was found all the same is in the answer.
+    /// Runs the `list` blocks of a configuration that was loaded with its query files. No plan is
+    /// produced, and nothing is recorded. If some blocks fail, the results of the others are still
+    /// returned.
     pub async fn query(
         &self,
         configuration: &Arc<Configuration>,
@@ -229,8 +231,9 @@ impl Context {
         found.unwrap_or_else(|| (Vec::new(), interrupted()))
     }
 
-    /// Applies a plan. What was done is recorded through `recorder` as it is done. With a deadline, what
-    /// could not be begun in time is left to another call. Durations are not estimated: see [`Context::execute`].
+    /// Applies a plan, and records each result at once through `recorder`. With a deadline, work
+    /// that cannot start in time is left to another call. Durations are not estimated: see
+    /// [`Context::execute`].
     pub async fn apply(
         &self,
         configuration: &Arc<Configuration>,
@@ -270,17 +273,19 @@ impl Context {
         })
     }
 
-    /// Before a transaction ends: lets the time pass in which what its providers never answered may still come to pass.
+    /// Waits until unanswered provider calls can no longer take effect. Call this before ending a
+    /// transaction.
     ///
     /// # Errors
-    /// Where there is no time for that, or a person does not want to wait: the transaction is to be paused then, and whoever
-    /// goes on with it finds out.
+    /// If there is no time to wait, or the user interrupts. The transaction must then be paused,
+    /// and the invocation that resumes it settles the calls.
     pub async fn outlast(
         &self,
         executing: &Executing,
         deadline: Option<Deadline>,
     ) -> Result<(), InFlightCalls> {
-        // A commit would leave these to a person, although the next apply can look them up.
+        // A commit would leave these in doubt for the user, although the next apply can look them
+        // up.
         let creates = executing.creates_to_look_up();
         if self.stop.cause() == Some(StopCause::Interrupt) && !creates.is_empty() {
             let now = self.environment.clock.now();
@@ -297,8 +302,8 @@ impl Context {
         }
     }
 
-    /// Reads instances from the world as planning did, for the comparison with what a plan rests
-    /// on. Instances whose provider says that they are gone have no current object.
+    /// Refreshes instances as planning did, for comparison with the values that a plan depends on.
+    /// An instance whose object no longer exists has no current object.
     pub async fn read_world(
         &self,
         configuration: &Arc<Configuration>,
@@ -320,8 +325,9 @@ impl Context {
         (found, diagnostics)
     }
 
-    /// Finds out what became of a provider call of a dead transaction, once it can come to pass no more, if that is before the
-    /// deadline. Providers are configured with what `plan`, our own, knew. Observers hear of waiting alone.
+    /// Settles a provider call of a dead transaction. It first waits until the call can no longer
+    /// take effect, if the deadline allows. Providers are configured from our own `plan`. Hooks see
+    /// only the wait.
     pub(crate) async fn settle(
         &self,
         configuration: &Arc<Configuration>,
@@ -363,15 +369,16 @@ impl Context {
         context.with_doubles(self.doubles.clone()).with_provider_inputs(self.provider_inputs)
     }
 
-    /// A context in the same surroundings, without observers.
+    /// A context with the same environment but no hooks.
     pub fn unobserved(&self) -> Context {
         let environment = Environment { hooks: Vec::new(), ..self.environment.clone() };
         Context::new(environment, self.stop.clone()).with_doubles(self.doubles.clone())
     }
 
-    /// Evaluates what is named in a configuration, for questions about it. Variables without a value are
-    /// unknown. What cannot be evaluated is reported, and is unknown too. Providers run until the inspection is closed,
-    /// since questions may call their functions.
+    /// Evaluates a configuration's named values, so that expressions can be evaluated against them.
+    /// Variables without a value are unknown. Values that cannot be evaluated are reported, and are
+    /// unknown too. Providers run until the inspection is closed, since expressions may call their
+    /// functions.
     pub async fn inspect(
         &self,
         configuration: &Arc<Configuration>,
@@ -397,8 +404,8 @@ impl Context {
         Arc::new(ProviderPool::new(self.environment.providers.clone(), doubles))
     }
 
-    /// The normal plan before a destroy plan, seen by nobody. Its providers are its own: none is configured
-    /// twice.
+    /// Makes the hidden normal plan that precedes a destroy plan. It has its own provider pool, so
+    /// that no process is configured twice.
     async fn rehearsed(
         &self,
         configuration: &Arc<Configuration>,
@@ -415,14 +422,15 @@ impl Context {
         rehearsed
     }
 
-    /// References, arguments, types, and what providers say of the configuration.
+    /// Validates references, arguments and types, and has providers validate the configuration.
     async fn checked(
         &self,
         configuration: &Arc<Configuration>,
         pool: &Arc<ProviderPool>,
     ) -> Diagnostics {
         let mut diagnostics = Diagnostics::new();
-        // Without what a module asks for, nothing is evaluated.
+        // Evaluation needs a module's provisioners, arguments and providers, so stop if any is
+        // missing.
         for check in
             [provisioning::unavailable, validate_module_arguments, validate_passed_providers]
         {
@@ -438,7 +446,8 @@ impl Context {
         let (_, found) =
             planning::plan(context, options, Arc::default(), Rehearsed::default()).await;
         diagnostics.extend(in_declaration_order(configuration, found));
-        // The walk does not evaluate every expression. After an error it keeps quiet about what depends on it.
+        // The walk does not evaluate every expression, so check all references too. Skip that after
+        // an error, to avoid reporting its consequences.
         if !diagnostics.has_errors() {
             diagnostics.extend(validate_references(configuration));
         }
@@ -490,8 +499,8 @@ impl Context {
         self.supervise_until(pool, None, work).await
     }
 
-    /// Does the work as [`Context::attend`] does. Providers are ended and reaped whatever happens, after what is open at
-    /// them was closed as far as there is time for that.
+    /// Runs the work like [`Context::attend`]. Then closes open ephemeral resources, as far as time
+    /// allows, and always stops and reaps the providers.
     async fn supervise_until<T>(
         &self,
         pool: &Arc<ProviderPool>,
@@ -511,8 +520,8 @@ impl Context {
         result
     }
 
-    /// Does the work, passes a request to stop on to providers, and gives up when asked for good or
-    /// when the answer is due.
+    /// Runs the work, and forwards a stop request to the providers. Returns `None` if the operation
+    /// is aborted or reaches its deadline.
     async fn attend<T>(
         &self,
         pool: &Arc<ProviderPool>,
@@ -535,7 +544,7 @@ impl Context {
             std::future::pending::<()>().await;
         };
         tokio::select! {
-            // What is ready at once counts in this order.
+            // If several are ready at once, the first listed wins.
             biased;
             result = work => Some(result),
             () = self.stop.aborted() => None,
@@ -545,7 +554,7 @@ impl Context {
     }
 }
 
-/// Validation and planning may find the same mistake.
+/// Removes duplicates, since validation and planning may report the same error.
 fn without_repetitions(diagnostics: Diagnostics) -> Diagnostics {
     let mut kept: Vec<Diagnostic> = Vec::new();
     let mut seen = crate::hashing::HashSet::default();

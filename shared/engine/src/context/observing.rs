@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::address::ResourceInstance;
 
-/// After so many walks have each found new drift behind their changes, the next one skips nothing.
+/// After this many walks have each found new drift in their read sets, the next one skips nothing.
 const MOST_PARTIAL_WALKS: usize = 2;
 
 impl Context {
@@ -61,7 +61,8 @@ impl Context {
             let drifted = plan.drift.iter().filter(|change| change.action != Action::NoOp);
             drifted.for_each(|change| tracker.mark_unclean(&change.address));
             let (observed, mut skipped) = tracker.take();
-            // A dependency is planned before the change that reads it, so only now is it known what had to be read.
+            // A dependency is planned before the change that reads it, so the read set is known
+            // only now.
             let was_skipped = |address: &&ResourceInstance| skipped.remove(*address).is_some();
             let needed = plan.reads.instances.keys().filter(was_skipped).cloned().collect();
             if let Some(warnings) = Box::pin(self.confirm(configuration, &plan, &needed)).await {
@@ -78,7 +79,8 @@ impl Context {
         }
     }
 
-    /// Reads skipped instances. `None` unless all are as the plan took them to be; otherwise the providers' warnings.
+    /// Reads skipped instances. Returns the providers' warnings if all match the plan, and `None`
+    /// otherwise.
     async fn confirm(
         &self,
         configuration: &Arc<Configuration>,

@@ -14,7 +14,7 @@ impl Context {
     /// changed. Pass the result to the stages as [`World::Replanned`](crate::stages::World::Replanned), with the same
     /// waivers. The diagnostics are the errors behind a refusal.
     ///
-    /// Of `ephemeral`, the values of the plan's ephemeral variables are used.
+    /// `ephemeral` supplies the values of the plan's ephemeral variables.
     pub async fn replan(
         &self,
         configuration: &Arc<Configuration>,

@@ -1,4 +1,4 @@
-//! Time, handed in.
+//! The injected clock.
 
 use jiff::Timestamp;
 use std::future::Future;
@@ -7,11 +7,11 @@ use std::time::Duration;
 
 /// The clocks of a machine.
 pub trait Clock: Send + Sync {
-    /// The time now, as the wall clock has it.
+    /// The current wall-clock time.
     fn now(&self) -> Timestamp;
-    /// Time since a fixed moment, which nobody sets and which goes on while the machine is suspended.
+    /// Monotonic time since a fixed moment. It keeps running while the machine is suspended.
     fn elapsed(&self) -> Duration;
-    /// Lets this much time pass.
+    /// Sleeps for this long.
     fn sleep(&self, duration: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         Box::pin(tokio::time::sleep(duration))
     }
@@ -21,13 +21,13 @@ pub trait Clock: Send + Sync {
     }
 }
 
-/// Seconds since the epoch as people read them: `2026-01-31T12:00:00Z`.
+/// Formats seconds since the epoch as `2026-01-31T12:00:00Z`.
 pub fn moment(seconds: i64) -> String {
     Timestamp::from_second(seconds).map_or_else(|_| seconds.to_string(), |time| time.to_string())
 }
 
-/// How long a sleep lasts at most before the clock is read again, which may have been set or have gone
-/// on without us.
+/// The longest sleep before the wall clock is read again, since it may have been set or the machine
+/// suspended.
 const LONGEST_SLEEP: Duration = Duration::from_secs(1);
 
 /// Returns when the wall clock has reached a moment.

@@ -1,4 +1,4 @@
-//! Hooks: what the engine tells while it works. Views are hooks.
+//! Hooks, through which the engine reports its progress. Views are hooks.
 
 use crate::object::DeposedKey;
 use crate::plan::ImportKey;
@@ -11,17 +11,17 @@ use std::sync::Arc;
 use values::Value;
 use values::address::ResourceInstance;
 
-/// Whether the engine goes on after a hook.
+/// Whether the engine continues after a hook.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum HookAction {
-    /// Go on.
+    /// Continue.
     #[default]
     Continue,
-    /// Begin nothing new.
+    /// Start no new work.
     Halt,
 }
 
-/// Which object of an instance a hook speaks of.
+/// The object that a hook call is about.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HookObject<'a> {
     /// The instance.
@@ -30,12 +30,12 @@ pub struct HookObject<'a> {
     pub deposed: Option<&'a DeposedKey>,
 }
 
-/// What is done with an ephemeral resource.
+/// An operation on an ephemeral resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum EphemeralStep {
     /// It is opened, before the first use.
     Open,
-    /// It is renewed, before its time is up.
+    /// It is renewed, before it expires.
     Renew,
     /// It is closed, after the last use.
     Close,
@@ -45,19 +45,19 @@ pub enum EphemeralStep {
 /// several threads and must return quickly.
 #[allow(unused_variables)]
 pub trait Hook: Send + Sync {
-    /// An object is about to be read from the world.
+    /// An object is about to be refreshed.
     fn pre_refresh(&self, object: &HookObject<'_>, before: &Value) -> HookAction {
         HookAction::Continue
     }
-    /// An object was read; `after` is null where it is gone.
+    /// An object was refreshed. `after` is null if it no longer exists.
     fn post_refresh(&self, object: &HookObject<'_>, before: &Value, after: &Value) -> HookAction {
         HookAction::Continue
     }
-    /// A provider is about to find an object that an instance takes over.
+    /// A provider is about to import an object.
     fn pre_import(&self, address: &ResourceInstance, key: &ImportKey) -> HookAction {
         HookAction::Continue
     }
-    /// An object that an instance takes over was recorded.
+    /// An imported object was recorded.
     fn post_import(&self, address: &ResourceInstance, key: &ImportKey) -> HookAction {
         HookAction::Continue
     }
@@ -88,7 +88,7 @@ pub trait Hook: Send + Sync {
     ) -> HookAction {
         HookAction::Continue
     }
-    /// The provider answered and the result is recorded; `error` is a message without sensitive
+    /// The provider responded and the result is recorded. `error` is a message without sensitive
     /// values.
     fn post_apply(
         &self,
@@ -103,7 +103,7 @@ pub trait Hook: Send + Sync {
     fn pre_provision(&self, address: &ResourceInstance, kind: &str) -> HookAction {
         HookAction::Continue
     }
-    /// A line that a provisioner writes, or what stands for one that may not be shown.
+    /// A line of a provisioner's output, or a placeholder if it must be hidden.
     fn provision_output(&self, address: &ResourceInstance, kind: &str, line: &str) {}
     /// A provisioner has ended.
     fn post_provision(
@@ -118,11 +118,11 @@ pub trait Hook: Send + Sync {
     fn ephemeral_deferred(&self, address: &ResourceInstance) -> HookAction {
         HookAction::Continue
     }
-    /// A provider is about to do something with an ephemeral resource.
+    /// A provider is about to open, renew or close an ephemeral resource.
     fn pre_ephemeral(&self, address: &ResourceInstance, step: EphemeralStep) -> HookAction {
         HookAction::Continue
     }
-    /// It has done that; `error` is a message without the values in question.
+    /// That call has ended. `error` is a message without the resource's values.
     fn post_ephemeral(
         &self,
         address: &ResourceInstance,
@@ -131,11 +131,11 @@ pub trait Hook: Send + Sync {
     ) -> HookAction {
         HookAction::Continue
     }
-    /// A `list` block of a query is about to be answered.
+    /// A `list` block of a query is about to run.
     fn pre_list(&self, requested: &ListRequested<'_>) -> HookAction {
         HookAction::Continue
     }
-    /// It was answered.
+    /// A `list` block has returned its results.
     fn post_list(&self, listing: &Listing) -> HookAction {
         HookAction::Continue
     }
@@ -143,7 +143,7 @@ pub trait Hook: Send + Sync {
     fn pre_invoke(&self, invocation: &ActionInvocation) -> HookAction {
         HookAction::Continue
     }
-    /// What an action says while it works, without sensitive values.
+    /// A progress message from an action, without sensitive values.
     fn invocation_progress(&self, invocation: &ActionInvocation, message: &str) {}
     /// An action has ended; `error` is a message without sensitive values.
     fn post_invoke(&self, invocation: &ActionInvocation, error: Option<&str>) -> HookAction {
@@ -153,9 +153,9 @@ pub trait Hook: Send + Sync {
     fn outputs(&self, outputs: &BTreeMap<Arc<str>, OutputChange>) -> HookAction {
         HookAction::Continue
     }
-    /// Providers were asked to change these instances and have not answered. What they were asked may still come to pass,
-    /// and nothing is concluded before `until`.
+    /// Provider calls for these instances got no response. They may still take effect, so the
+    /// engine waits until `until` before it settles them.
     fn unanswered(&self, addresses: &[ResourceInstance], until: Timestamp) {}
-    /// A person, or a signal, asked to stop.
+    /// The user or a signal requested a stop.
     fn stopping(&self) {}
 }

@@ -1,4 +1,4 @@
-//! Names of plans, runs and people, and where new ones come from.
+//! Identifiers of plans, runs, principals and writes.
 
 use crate::environment::random::Random;
 use serde::{Deserialize, Serialize};
@@ -13,7 +13,7 @@ macro_rules! identifier {
         pub struct $name(Arc<str>);
 
         impl $name {
-            /// As it was written down somewhere.
+            /// Wraps an existing identifier.
             pub fn from_stored(text: impl Into<Arc<str>>) -> $name {
                 $name(text.into())
             }
@@ -36,7 +36,7 @@ macro_rules! identifier {
 }
 
 identifier! {
-    /// A saved plan, and with it the one transaction that may apply it.
+    /// Identifies a saved plan, and the one transaction that may apply it.
     PlanId
 }
 identifier! {
@@ -44,28 +44,28 @@ identifier! {
     RunId
 }
 identifier! {
-    /// Who asked for something: an IAM principal, a JWT subject, a user name.
+    /// The identity behind a request: an IAM principal, a JWT subject or a user name.
     Principal
 }
 identifier! {
-    /// Makes every body that is written differ from every other.
+    /// A random id that makes every written body unique.
     WriteId
 }
 
 impl PlanId {
-    /// A new one.
+    /// A new random id.
     pub fn new(random: &dyn Random) -> PlanId {
         PlanId(hexadecimal(random).into())
     }
 }
 impl RunId {
-    /// A new one.
+    /// A new random id.
     pub fn new(random: &dyn Random) -> RunId {
         RunId(hexadecimal(random).into())
     }
 }
 impl WriteId {
-    /// A new one.
+    /// A new random id.
     pub fn new(random: &dyn Random) -> WriteId {
         WriteId(hexadecimal(random).into())
     }

@@ -14,22 +14,22 @@ use providers::Providers;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// The surroundings of an operation.
+/// The injected dependencies and settings of an operation.
 #[derive(Clone)]
 pub struct Environment {
-    /// Where configuration and the files that it names are read.
+    /// The file system for the configuration and the files that it names.
     pub files: Arc<dyn FileSystem>,
-    /// `path.cwd`, and what `abspath` starts from.
+    /// `path.cwd`, and the base of `abspath`.
     pub working_directory: PathBuf,
-    /// What `~` stands for.
+    /// The expansion of `~`.
     pub home_directory: Option<PathBuf>,
     /// The wall clock.
     pub clock: Arc<dyn Clock>,
     /// Randomness for ids and for functions.
     pub random: Arc<dyn Random>,
-    /// Where providers come from.
+    /// Starts providers.
     pub providers: Arc<dyn Providers>,
-    /// Who observes.
+    /// The observers of the operation.
     pub hooks: Vec<Arc<dyn Hook>>,
     /// How many instances are worked on at once.
     pub parallelism: usize,
@@ -38,7 +38,7 @@ pub struct Environment {
 }
 
 impl Environment {
-    /// Calls every hook; halts if any says so.
+    /// Calls every hook. Returns `Halt` if any of them does.
     pub(crate) fn hook(&self, call: impl Fn(&dyn Hook) -> HookAction) -> HookAction {
         self.hooks.iter().fold(HookAction::Continue, |action, hook| match call(&**hook) {
             HookAction::Halt => HookAction::Halt,

@@ -1,3 +1,3 @@
-//! Randomness, handed in.
+//! The injected source of randomness.
 
 pub use language::functions::Random;

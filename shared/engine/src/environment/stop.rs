@@ -1,4 +1,4 @@
-//! Asking an operation to stop: a person does, or a deadline.
+//! Stops an operation on an interrupt or at a deadline.
 
 use crate::environment::clock::{Clock, sleep_until};
 use jiff::{SignedDuration, Timestamp};
@@ -7,26 +7,26 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::Notify;
 
-/// How far stopping has gone.
+/// The stage of a stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum StopLevel {
-    /// Not at all.
+    /// No stop was requested.
     Running,
-    /// Begin nothing new; what is in flight has its time.
+    /// No new work starts, and calls in flight may finish.
     Draining,
-    /// Providers were asked to finish early.
+    /// Providers were asked to cancel their calls.
     Graceful,
-    /// Wait for nothing any more.
+    /// Calls in flight are abandoned.
     Hard,
 }
 
-/// Who asked to stop.
+/// The reason for a stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StopCause {
-    /// The time is up: another invocation goes on.
+    /// The invocation is out of time, and another one will resume the work.
     Deadline,
-    /// A person, or a signal.
+    /// The user or a signal interrupted it.
     Interrupt,
 }
 
@@ -62,7 +62,8 @@ struct HandOver {
     delays: usize,
 }
 
-/// While this exists, [`Stop::hand_over`] is only noted, so that calls which belong together can still start.
+/// While this exists, [`Stop::hand_over`] does not take effect, so that calls which belong together
+/// can still start.
 pub(crate) struct DelayedHandOver(Stop);
 
 impl Drop for DelayedHandOver {
@@ -81,7 +82,7 @@ impl Inner {
 }
 
 impl Stop {
-    /// Nobody has asked yet.
+    /// A signal on which no stop has been requested.
     pub fn new() -> Stop {
         Stop::default()
     }
@@ -89,7 +90,7 @@ impl Stop {
     pub(crate) fn for_changes(&self) -> Stop {
         Stop(self.0.clone(), Work::Changing)
     }
-    /// How far stopping has gone.
+    /// The current stage of the stop.
     pub fn level(&self) -> StopLevel {
         match self.0.level_of(self.1).load(Ordering::SeqCst) {
             0 => StopLevel::Running,
@@ -98,11 +99,11 @@ impl Stop {
             _ => StopLevel::Hard,
         }
     }
-    /// Whether nothing new may begin.
+    /// Whether new work must not start.
     pub fn is_stopping(&self) -> bool {
         self.level() > StopLevel::Running
     }
-    /// Who asked, if anybody did. A person's word counts more than a deadline.
+    /// The reason for the stop, if any. An interrupt takes precedence over a deadline.
     pub fn cause(&self) -> Option<StopCause> {
         match (self.interrupts() > 0, self.is_stopping()) {
             (true, _) => Some(StopCause::Interrupt),
@@ -136,8 +137,9 @@ impl Stop {
         clock.sleep(CANCELLING).await;
         self.raise(StopLevel::Hard);
     }
-    /// Leaves what has not begun to another invocation, as a deadline does; what is in flight has all its time.
-    /// An apply first finishes the calls that a pause must not separate from those that have started.
+    /// Leaves work that has not started to another invocation, as a deadline does, but never
+    /// cancels calls in flight. An apply first finishes the calls that a pause must not separate
+    /// from those that have started.
     pub fn hand_over(&self) {
         self.change_hand_over(|hand_over| hand_over.is_requested = true);
     }
@@ -166,11 +168,11 @@ impl Stop {
         self.0.changing.fetch_max(changing as u8, Ordering::SeqCst);
         self.0.changed.notify_waiters();
     }
-    /// Returns when stopping has gone at least so far.
+    /// Returns when the stop has reached at least this level.
     pub async fn reached(&self, level: StopLevel) {
         self.until(|stop| stop.level() >= level).await;
     }
-    /// Returns when a person has asked to stop for good.
+    /// Returns when interrupts have raised the stop to `Hard`.
     pub(crate) async fn aborted(&self) {
         let aborted = |stop: &Stop| {
             stop.cause() == Some(StopCause::Interrupt) && stop.level() == StopLevel::Hard
@@ -188,21 +190,21 @@ impl Stop {
     }
 }
 
-/// When an invocation must have answered, and how it gets there: it begins nothing new, then asks
-/// providers to stop, then waits for none of them.
+/// The time by which an invocation must return. As it nears, the invocation stops starting calls,
+/// then cancels those in flight, and finally abandons them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Deadline {
-    /// When the answer is due.
+    /// When the invocation must have returned.
     pub end: Timestamp,
     /// No new provider call starts with less time than this left.
     pub threshold: Duration,
 }
 
 impl Deadline {
-    /// The threshold where nothing else is said.
+    /// The default threshold.
     pub const THRESHOLD: Duration = Duration::from_secs(45);
 
-    /// A deadline with the usual threshold.
+    /// A deadline with the default threshold.
     pub fn at(end: Timestamp) -> Deadline {
         Deadline { end, threshold: Deadline::THRESHOLD }
     }
@@ -217,7 +219,7 @@ impl Deadline {
         self.when(StopLevel::Graceful)
     }
 
-    /// From when no call starts any more.
+    /// The time after which no call starts.
     pub(crate) fn starts_end(&self) -> Timestamp {
         self.when(StopLevel::Draining)
     }
@@ -227,13 +229,13 @@ impl Deadline {
         !self.may_begin_at(clock.now())
     }
 
-    /// Whether something may still begin at a moment.
+    /// Whether a call may still start at this moment.
     pub(crate) fn may_begin_at(&self, moment: Timestamp) -> bool {
         moment < self.when(StopLevel::Draining)
     }
 
-    /// When a level is reached: of the threshold, two thirds are for calls in flight to end by themselves,
-    /// two ninths for providers that were asked to stop, and the rest for writing down and answering.
+    /// When a level is reached. Two thirds of the threshold are for calls in flight to finish, two
+    /// ninths for cancelled calls to return, and the rest for recording results and returning.
     fn when(&self, level: StopLevel) -> Timestamp {
         let before = match level {
             StopLevel::Running | StopLevel::Draining => self.threshold,
@@ -243,7 +245,7 @@ impl Deadline {
         earlier(self.end, before)
     }
 
-    /// Asks to stop as time goes by, and returns when the answer is due.
+    /// Raises the stop level as the deadline nears, and returns at the deadline.
     pub(crate) async fn watch(&self, clock: &dyn Clock, stop: &Stop) {
         for level in [StopLevel::Draining, StopLevel::Graceful, StopLevel::Hard] {
             sleep_until(clock, self.when(level)).await;
@@ -267,7 +269,7 @@ mod tests {
     use std::pin::Pin;
     use std::sync::Mutex;
 
-    /// A clock on which time passes only while somebody sleeps.
+    /// A clock that advances only during sleeps.
     #[derive(Default)]
     struct TestClock(Arc<Mutex<Duration>>);
 

@@ -1,4 +1,4 @@
-//! What providers say, placed in the configuration that it is about.
+//! Converts provider errors and warnings to diagnostics with source locations.
 
 use crate::hashing::HashSet;
 use language::diagnostics::{Diagnostic, Diagnostics};
@@ -7,7 +7,7 @@ use language::syntax::ast::Body;
 use providers::{Deferred, Provider, ProviderDiagnostic, ProviderError, Response};
 use values::{Path, PathStep};
 
-/// A provider's diagnostics, at the attributes of the body that they name.
+/// A provider's diagnostics, located at the attributes of `body` that they name.
 pub(crate) fn in_body(
     diagnostics: impl IntoIterator<Item = ProviderDiagnostic>,
     body: Option<&Body>,
@@ -33,19 +33,20 @@ pub(crate) fn in_body(
         .collect()
 }
 
-/// Why a provider did not do what it was asked.
+/// Why a provider call did not succeed.
 #[derive(Debug)]
 pub(crate) enum CallFailure {
-    /// The call failed as a whole.
+    /// The call itself failed, as on a crash or a transport error.
     Call(ProviderError),
-    /// The provider says why.
+    /// The provider returned error diagnostics.
     Refused(Vec<ProviderDiagnostic>),
-    /// The provider cannot answer before other changes are applied.
+    /// The provider deferred the request until other changes are applied.
     Deferred(Deferred),
 }
 
 impl CallFailure {
-    /// An answer breaks the protocol's rules; `what` goes on from the provider's name.
+    /// The failure for a response that breaks the protocol's rules. `what` continues a sentence
+    /// that starts with the provider's name.
     pub(crate) fn invalid(summary: &str, provider: &dyn Provider, what: &str) -> CallFailure {
         let detail = format!(
             "Provider {:?} {what}.\n\nThis is a bug in the provider, which should be reported in the provider's own issue tracker.",
@@ -65,7 +66,7 @@ impl CallFailure {
         }
     }
 
-    /// For people, at the attributes of the body that the provider names.
+    /// The diagnostics to show, located at the attributes of `body` that the provider names.
     pub(crate) fn into_diagnostics(
         self,
         body: Option<&Body>,
@@ -87,14 +88,14 @@ impl CallFailure {
     }
 }
 
-/// What a provider answered, with its warnings, unless the call failed or was refused.
+/// A provider's response and its warnings, unless the call failed or returned errors.
 pub(crate) fn accepted<T>(
     answer: Result<Response<T>, ProviderError>,
 ) -> Result<(T, Vec<ProviderDiagnostic>), CallFailure> {
     answer.map_err(CallFailure::Call)?.into_result().map_err(CallFailure::Refused)
 }
 
-/// An answer that is deferred says nothing about the object.
+/// Fails if a response is deferred, because it then says nothing about the object.
 pub(crate) fn not_deferred(deferred: Option<Deferred>) -> Result<(), CallFailure> {
     deferred.map_or(Ok(()), |reason| Err(CallFailure::Deferred(reason)))
 }
@@ -108,7 +109,7 @@ pub(crate) fn without_repeated_crashes(diagnostics: Diagnostics) -> Diagnostics 
     diagnostics.into_iter().filter(is_new).collect()
 }
 
-/// A call that failed as a whole.
+/// The diagnostic for a crash, a transport error or a protocol error.
 pub(crate) fn failed_call(error: &ProviderError, place: Option<Span>, address: &str) -> Diagnostic {
     let summary = match error {
         ProviderError::Died { .. } | ProviderError::Transport { .. } => NO_RESPONSE,
@@ -123,7 +124,7 @@ pub(crate) fn failed_call(error: &ProviderError, place: Option<Span>, address: &
     }
 }
 
-/// Where the argument that a path leads to stands, as far down as the body goes.
+/// The span of the argument at a path, or of the deepest block on that path that the body has.
 pub(crate) fn locate(body: &Body, path: &Path) -> Option<Span> {
     let (first, rest) = path.0.split_first()?;
     let PathStep::Attribute(name) = first else { return None };

@@ -1,5 +1,5 @@
-//! Provider calls that were begun and never answered: until the margin has passed they may still come to pass, and nothing is
-//! concluded from them.
+//! Provider calls that got no response. They may take effect until the margin has passed, so they
+//! are not settled before then.
 
 use crate::environment::Environment;
 use crate::environment::clock::Clock;
@@ -11,18 +11,18 @@ use std::pin::pin;
 use std::time::Duration;
 use values::address::ResourceInstance;
 
-/// Instances whose calls may still come to pass.
+/// Instances with calls that may still take effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InFlightCalls {
     /// The instances, in order.
     pub addresses: Vec<ResourceInstance>,
-    /// When what was asked has come to pass, or never will.
+    /// The time after which none of the calls can take effect.
     pub until: Timestamp,
     left: Duration,
 }
 
 impl InFlightCalls {
-    /// Calls that may come to pass for as long as `left`, counted from `now`.
+    /// Calls that may take effect for `left` after `now`.
     pub(crate) fn new(
         addresses: Vec<ResourceInstance>,
         now: Timestamp,
@@ -32,20 +32,20 @@ impl InFlightCalls {
         InFlightCalls { addresses, until: later.unwrap_or(Timestamp::MAX), left }
     }
 
-    /// A call that may come to pass until `quiet`, seconds since the epoch.
+    /// A call that may take effect until `quiet`, in seconds since the epoch.
     pub(crate) fn until(address: &ResourceInstance, now: Timestamp, quiet: i64) -> InFlightCalls {
         let until = Timestamp::from_second(quiet).unwrap_or(now);
         let left = Duration::try_from(until.duration_since(now)).unwrap_or_default();
         InFlightCalls { addresses: vec![address.clone()], until, left }
     }
 
-    /// Whether nothing can come to pass any more.
+    /// Whether the margin has passed.
     fn is_over(&self) -> bool {
         self.left.is_zero()
     }
 
-    /// Waits until nothing can come to pass any more, and tells observers of that. `false` where the deadline leaves no time
-    /// for it, or `given_up` came first.
+    /// Notifies hooks, and waits until the calls can no longer take effect. Returns `false` if the
+    /// deadline leaves no time for that, or if `given_up` completes first.
     pub(crate) async fn outlast(
         &self,
         environment: &Environment,
@@ -70,7 +70,7 @@ impl InFlightCalls {
         }
     }
 
-    /// The same without observers, and whatever happens.
+    /// Like `outlast`, but without hooks, a deadline or cancellation.
     pub(crate) async fn outlast_in_silence(&self, clock: &dyn Clock) {
         if !self.is_over() {
             clock.sleep(self.left).await;

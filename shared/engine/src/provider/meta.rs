@@ -1,4 +1,4 @@
-//! `provider_meta`: what a module says to a provider with every request about its resources.
+//! `provider_meta`, which a module sends to a provider with every request about its resources.
 
 use crate::evaluation::provider_instances::matches_block;
 use crate::evaluation::{EvalContext, Operation, RepetitionData};
@@ -18,7 +18,7 @@ use values::address::{
     ResourceInstance,
 };
 
-/// A running provider as the resources of one module see it: their requests carry what the module says to it.
+/// A running provider that adds the module's `provider_meta` to its requests.
 pub(crate) fn running_for(
     context: &EvalContext,
     address: &ProviderConfigAddress,
@@ -31,7 +31,7 @@ pub(crate) fn running_for(
     })
 }
 
-/// The same, as one instance meets it: a test may have something stand in for the provider there.
+/// Like `running_for`, for one instance, with any test mocks or overrides applied.
 pub(crate) fn running_at(
     context: &EvalContext,
     address: &ProviderConfigAddress,
@@ -42,7 +42,7 @@ pub(crate) fn running_at(
     Some(context.pool.doubled(address, &running, instance))
 }
 
-/// That a resource's module says something to a provider that does not want to hear it.
+/// An error if a resource's module sets `provider_meta` for a provider that does not support it.
 pub(crate) fn unwanted(
     context: &EvalContext,
     resource: &ConfigResource,
@@ -71,7 +71,8 @@ fn declared<'c>(
     metas.find(|meta| declared.provider_for_local_name(&meta.local_name) == *provider)
 }
 
-/// What a module says; nothing where its provider does not want to hear it, or where that is wrong, which is reported.
+/// Evaluates a module's `provider_meta`. Returns `None` if there is none, if the provider does not
+/// support it, or after reporting an error.
 pub(crate) fn said_by(
     context: &EvalContext,
     module: &ModulePath,
@@ -83,19 +84,19 @@ pub(crate) fn said_by(
     let meta = declared(context, module, provider)?;
     let schemas = context.pool.schema(provider)?;
     let schema = schemas.provider_meta.as_ref()?;
-    // It is made of constants: any scope will do.
+    // It contains only constants, so any scope will do.
     let (scope, data) = (ModuleInstance::root(), RepetitionData::default());
     context.evaluate(&scope, &data, None, |e| e.body(&meta.config, &schema.block))
 }
 
-/// A provider to which one module says something.
+/// A provider wrapper that adds one module's `provider_meta` to requests.
 struct WithMeta {
     provider: Arc<dyn Provider>,
     meta: Value,
 }
 
 impl WithMeta {
-    /// What the module says, with what a request says already.
+    /// The module's `provider_meta`, overridden by the attributes that a request already has.
     fn with(&self, own: Option<Value>) -> Option<Value> {
         let Some(own) = own else { return Some(self.meta.clone()) };
         let mut all: BTreeMap<Arc<str>, Value> = self.meta.as_map().cloned().unwrap_or_default();

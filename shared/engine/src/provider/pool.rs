@@ -1,5 +1,6 @@
-//! The providers of one operation: each configuration is one running provider, schemas are asked once. What needs no
-//! configuration shares one, which the first configuration then takes.
+//! The providers of one operation. Each configuration has its own process, and each schema is
+//! requested once. Calls that need no configuration share a spare process, which the first
+//! configuration then takes over.
 
 use crate::doubles::Doubles;
 use crate::ephemeral::renewal::OpenEphemerals;
@@ -15,18 +16,19 @@ use values::address::{ProviderAddress, ProviderConfigAddress, ResourceInstance};
 pub(crate) struct ProviderPool {
     source: Arc<dyn Providers>,
     running: RwLock<HashMap<ProviderConfigAddress, Arc<dyn Provider>>>,
-    /// Started, and no configuration's yet.
+    /// Processes that are started but not yet assigned to a configuration.
     spare: RwLock<HashMap<ProviderAddress, Arc<dyn Provider>>>,
-    /// Read while a provider is used whatever its configuration, and written to retire one.
+    /// Read-locked while a caller uses whichever process is running, and write-locked to retire
+    /// one.
     borrowed: tokio::sync::RwLock<()>,
     schemas: RwLock<HashMap<ProviderAddress, Arc<ProviderSchema>>>,
     /// Held while starting, so that one configuration never has two processes.
     starting: Mutex<()>,
-    /// Whether all were ended: nothing starts any more.
+    /// Set once the pool is closed. No provider starts afterwards.
     closed: AtomicBool,
-    /// What is open at them.
+    /// The open ephemeral resources of these providers.
     pub(crate) ephemerals: OpenEphemerals,
-    /// What stands in for them.
+    /// The mocks and overrides of a test.
     pub(crate) doubles: Arc<Doubles>,
 }
 
@@ -45,7 +47,7 @@ impl ProviderPool {
         }
     }
 
-    /// The running provider of a configuration; started if it is not.
+    /// The running provider of a configuration, which is started if necessary.
     pub(crate) async fn start(
         &self,
         address: &ProviderConfigAddress,
@@ -60,7 +62,7 @@ impl ProviderPool {
         Ok(provider)
     }
 
-    /// The first start of a provider asks its schema.
+    /// Starts a spare process unless there is one. A provider's first start also loads its schema.
     async fn start_spare(
         &self,
         address: &ProviderAddress,
@@ -75,7 +77,7 @@ impl ProviderPool {
             return Err(errors);
         }
         write(&self.spare).insert(address.clone(), provider.clone());
-        // Evaluation goes on for a moment after its operation was given up.
+        // An evaluation may continue briefly after its operation was aborted.
         if self.closed.load(Ordering::SeqCst) {
             provider.close().await;
             let detail =
@@ -100,7 +102,7 @@ impl ProviderPool {
         Ok(())
     }
 
-    /// The provider, or what stands in for it as this configuration.
+    /// The mock of this configuration, or `real` if it is not mocked.
     fn in_place_of(
         &self,
         address: &ProviderConfigAddress,
@@ -116,7 +118,8 @@ impl ProviderPool {
         read(&self.running).get(address).cloned()
     }
 
-    /// Who answers for a configuration where nothing is configured, once [one was started](Self::unconfigured).
+    /// The process to use for a configuration in a walk that configures none, once [one was
+    /// started](Self::unconfigured).
     pub(crate) fn shared(&self, address: &ProviderConfigAddress) -> Option<Arc<dyn Provider>> {
         Some(self.in_place_of(address, self.any(&address.provider)?))
     }
@@ -132,10 +135,11 @@ impl ProviderPool {
         })
     }
 
-    /// Ends the provider of a configuration that nothing needs any more.
+    /// Stops the processes of a configuration that is no longer needed.
     pub(crate) async fn retire(&self, address: &ProviderConfigAddress) {
         let _unborrowed = self.borrowed.write().await;
-        // It stays in the pool until it has ended: whoever gives the operation up meanwhile ends it, too.
+        // Each stays in the pool until it has exited, so that an abort in the meantime stops it
+        // too.
         let instances: Vec<_> = read(&self.running)
             .iter()
             .filter(|(instance, _)| instance.without_key() == *address)
@@ -147,7 +151,7 @@ impl ProviderPool {
         }
     }
 
-    /// A running provider as one instance meets it.
+    /// The provider to call for one instance, with any test mocks or overrides applied.
     pub(crate) fn doubled(
         &self,
         address: &ProviderConfigAddress,
@@ -160,8 +164,8 @@ impl ProviderPool {
         }
     }
 
-    /// A running provider, of whatever configuration; started unconfigured if there is none. For validation and
-    /// functions. It is not retired while the guard is held.
+    /// Any running process of a provider, for validation and functions. An unconfigured one is
+    /// started if there is none. It is not retired while the guard is held.
     pub(crate) async fn unconfigured(
         &self,
         address: &ProviderAddress,
@@ -177,7 +181,7 @@ impl ProviderPool {
         }
     }
 
-    /// The schema of a provider of which a configuration was started.
+    /// The schema of a provider that has been started.
     pub(crate) fn schema(&self, address: &ProviderAddress) -> Option<Arc<ProviderSchema>> {
         read(&self.schemas).get(address).cloned()
     }
@@ -186,15 +190,15 @@ impl ProviderPool {
         read(&self.spare).values().chain(read(&self.running).values()).cloned().collect()
     }
 
-    /// Asks every running provider to finish early.
+    /// Asks every running provider to cancel its calls.
     pub(crate) async fn stop(&self) {
         for provider in self.all() {
-            // A provider that cannot be asked is ended by `close` all the same.
+            // If this fails, `close` still stops the process.
             let _ = provider.stop().await;
         }
     }
 
-    /// Ends every running provider, for good.
+    /// Stops every provider process, and prevents new ones.
     pub(crate) async fn close(&self) {
         self.closed.store(true, Ordering::SeqCst);
         for provider in self.all() {

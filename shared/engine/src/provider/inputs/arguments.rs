@@ -1,5 +1,6 @@
-//! Lets only credentials be fresh. Any other argument of a provider block, such as a role or an endpoint, decides where the
-//! changes are made, so the provider gets the planned one, and validation refuses the plan.
+//! Allows only credentials to change after planning. Any other argument of a provider block, such
+//! as a role or an endpoint, decides where the changes are made. If one changes, the provider gets
+//! the planned value, and validation refuses the plan.
 
 use super::{FreshInputs, Scoped};
 use crate::evaluation::{EvalContext, Operation, evaluating};

@@ -38,16 +38,17 @@ pub enum ProviderInputs {
     Fresh,
 }
 
-/// The paths at which data sources returned other values than they did while planning, with the new values. Sensitive
-/// values are left out: they are taken for credentials, which are always used fresh.
+/// The paths at which data sources returned different values than during planning, with the new
+/// values. Sensitive values are left out: they are assumed to be credentials, which are always used
+/// fresh.
 pub(crate) type ChangedInputs = BTreeMap<(ResourceInstance, Path), Option<Value>>;
 
 /// Configures providers and opens ephemeral resources for the walks of one provider pool.
 pub(crate) struct FreshInputs {
     pub(crate) planned: PlannedValues,
-    /// What provider blocks and ephemeral resources are made of, down to managed resources.
+    /// The dependencies of provider blocks and ephemeral resources, down to managed resources.
     graph: Graph<Vertex>,
-    /// Data resources of which planning read an instance.
+    /// Data sources of which planning read at least one instance.
     readable: HashSet<ConfigResource>,
     /// Data source instances that the plan reads during the apply, or whose read has effects.
     not_read: HashSet<ResourceInstance>,
@@ -245,7 +246,8 @@ impl FreshInputs {
         }
     }
 
-    /// Everything that a vertex is made of, without itself. Other providers and ephemeral resources are leaves.
+    /// The transitive dependencies of a vertex, without itself. Other providers and ephemeral
+    /// resources are leaves.
     fn scope_graph(&self, root: &Vertex) -> Graph<Vertex> {
         let mut scope = Graph::new();
         let roots = self.graph.id(root).into_iter().flat_map(|id| self.graph.dependencies(id));
