@@ -24,9 +24,10 @@ use std::io::{Read, Write};
 const MAGIC: &[u8; 8] = b"PLUMBPLN";
 const PREFIX: usize = MAGIC.len() + 2 + 4;
 const MAX_HEADER: usize = 64 * 1024;
-/// A plan of this size is unpacked whatever it was packed into.
+/// Content up to this size is unpacked whatever its compression ratio.
 const UNSUSPICIOUS: u64 = 64 << 20;
-/// Plans are repetitive, but not more than this.
+/// The highest compression ratio that is accepted for larger content, as a guard against
+/// decompression bombs.
 const MAX_RATIO: u64 = 200;
 const MAX_CONTENT: u64 = 2 << 30;
 
@@ -50,17 +51,17 @@ pub struct UnsignedPlan {
 /// A plan file.
 #[derive(Clone, Debug)]
 pub struct EncodedPlan {
-    /// The file: to be written whole and for its owner only.
+    /// The file's content. Write it whole, and make it readable only by its owner.
     pub bytes: Bytes,
-    /// The digest of all that it says.
+    /// The digest of its content.
     pub digest: PlanDigest,
 }
 
 impl SavedPlan {
-    /// Packs the plan: the part that takes processor time and no key.
+    /// Serialises and compresses the plan. This is the CPU-intensive part, and needs no key.
     ///
     /// # Errors
-    /// Where an ephemeral value would be kept, or a value cannot be written.
+    /// If the plan holds an ephemeral value, or a value cannot be serialised.
     pub fn pack(&self) -> Result<UnsignedPlan, SavedPlanError> {
         let form = PlanForm::from_plan(self)?;
         let content = rmp_serde::to_vec(&form)
@@ -89,14 +90,14 @@ impl SavedPlan {
 }
 
 impl UnsignedPlan {
-    /// The digest of all that it says.
+    /// The digest of its content.
     pub fn digest(&self) -> &PlanDigest {
         &self.digest
     }
-    /// Puts the MAC to it.
+    /// Adds the MAC.
     ///
     /// # Errors
-    /// Where no MAC could be made.
+    /// If the MAC cannot be made.
     pub async fn sign(self, signer: &dyn PlanSigner) -> Result<EncodedPlan, SavedPlanError> {
         let header = Header {
             engine: self.engine,
@@ -121,7 +122,7 @@ impl UnsignedPlan {
     }
 }
 
-/// Everything but the MAC: what is not in here could be exchanged.
+/// Covers everything but the MAC, because anything left out could be altered undetected.
 fn digest(format: u16, engine: &str, content_length: u64, compressed: &[u8]) -> PlanDigest {
     let mut hash = Sha256::new();
     hash.update(MAGIC);

@@ -39,15 +39,15 @@ use values::address::{AbsoluteResource, ProviderAddress, ResourceInstance, Resou
 
 /// The format of plan files that this version reads and writes.
 pub const FORMAT: u16 = 3;
-/// How long a plan may be applied, in seconds, where nothing else is said.
+/// The default time for which a plan may be applied, in seconds.
 pub const DEFAULT_EXPIRY: i64 = 24 * 60 * 60;
 /// The version of this engine: a plan is applied by the version that made it.
 pub const ENGINE_VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// A plan with all that it rests on.
+/// A plan with everything that it depends on.
 #[derive(Clone, Debug)]
 pub struct SavedPlan {
-    /// Its name, random.
+    /// Its random id.
     pub id: PlanId,
     /// When it was made, seconds since the epoch.
     pub created: i64,
@@ -67,33 +67,35 @@ pub struct SavedPlan {
     pub providers: BTreeMap<ProviderAddress, LockedProvider>,
     /// Instances that are changed, both ends of a move included.
     pub write_set: BTreeMap<ResourceInstance, SetMember>,
-    /// Instances that the changes rest on.
+    /// Instances that the changes depend on.
     pub read_set: BTreeMap<ResourceInstance, SetMember>,
-    /// Resources of which the changes rest on which instances there are.
+    /// Resources whose set of instance keys the changes depend on.
     pub key_sets: BTreeSet<AbsoluteResource>,
     /// Modules of the configuration whose instances may refer to each other.
     pub self_referring_modules: SelfReferringModules,
-    /// Attributes that the configuration wants ignored (`ignore_changes`), where there are any.
+    /// The `ignore_changes` paths of the instances that have any.
     pub ignored: BTreeMap<ResourceInstance, Vec<Path>>,
-    /// Root variables whose values are ephemeral: named, never kept; to be given again.
+    /// The names of ephemeral root variables. Their values are never stored, and must be given
+    /// again.
     pub ephemeral_variables: BTreeSet<Arc<str>>,
-    /// What was asked for.
+    /// The options that the plan was made with.
     pub options: RecordedOptions,
-    /// What the snapshot stage said while planning.
+    /// The verdicts of the snapshot stage, from planning.
     pub snapshot: Vec<Verdict>,
     /// The plan itself.
     pub plan: Plan,
 }
 
 impl SavedPlan {
-    /// Instances that are left alone in the world, and whose records go.
+    /// Instances whose records are removed without deleting their remote objects.
     pub(crate) fn forgotten(&self) -> BTreeSet<&ResourceInstance> {
         let changes = self.plan.changes.resources.iter();
         changes.filter(|c| c.action == Action::Forget).map(|c| &c.address).collect()
     }
 
-    /// The instances that are read from the world again before anything is changed: all that are changed, and
-    /// those whose values decide what is changed. What is forgotten may be as it likes.
+    /// The instances that are refreshed again before anything is changed: the write set, and those
+    /// whose values affect a change. Forgotten instances are left out, because their state does not
+    /// matter.
     pub fn read_again(&self) -> BTreeSet<ResourceInstance> {
         let forgotten = self.forgotten();
         let read = self.read_set.iter().filter(|(_, member)| member.looked_at.is_compared());
@@ -102,8 +104,8 @@ impl SavedPlan {
         all.filter(|address| self.plan.refreshed.contains_key(*address)).cloned().collect()
     }
 
-    /// The members whose records decide whether the plan still holds. A data source's record decides
-    /// nothing: its value is read again.
+    /// The members whose records decide whether the plan is still valid. Data sources that were
+    /// only read are left out, because their values are read again.
     pub fn recorded_members(&self) -> impl Iterator<Item = (&ResourceInstance, &SetMember)> {
         let read = self.read_set.iter();
         let read = read.filter(|(address, _)| address.resource.mode == ResourceMode::Managed);
@@ -133,7 +135,7 @@ impl Bundle {
     }
 }
 
-/// What the lock file says of one provider.
+/// The lock file's entry for one provider.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LockedProvider {
     /// The version; empty for a provider that is built in.
@@ -147,24 +149,25 @@ pub struct LockedProvider {
 pub struct SetMember {
     /// The store's version of its record.
     pub version: Version,
-    /// Its revision; empty where there was no instance.
+    /// Its revision. Empty if the instance did not exist.
     pub revision: Revision,
-    /// What the changes looked at of it. Of what is changed itself all is compared, whoever looks at it.
+    /// The parts of it that the changes read. A member of the write set is always compared whole.
     pub looked_at: LookedAt,
 }
 
-/// What was asked for, beside mode and variables.
+/// A plan's options, other than its mode and variables.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordedOptions {
     /// `-target`, as given.
     pub targets: Vec<String>,
     /// `-replace`, as given.
     pub replace: Vec<String>,
-    /// Whether the world was not read (`-refresh=false`).
+    /// Whether refreshing was skipped (`-refresh=false`).
     pub skip_refresh: bool,
-    /// The digest of the stored archive that a function planned in: scripts and templates are there, and not in the plan.
+    /// The digest of the source archive that a deployment planned from. Scripts and templates are
+    /// in that archive, and not in the plan.
     pub archive_digest: Option<String>,
-    /// Likewise of the files that providers wrote there while planning, if any.
+    /// The digest of the files that providers wrote while planning there, if any.
     pub written_files_digest: Option<String>,
     /// `-exclude`, as given. Plans without it end before this field.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -175,27 +178,27 @@ pub struct RecordedOptions {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum SavedPlanError {
-    /// It is something else.
+    /// The file is not a Plumbline plan.
     #[error(
         "this is not a saved plan of Plumbline, which cannot use plans made by Terraform; create one with `plumb plan -out=FILE`"
     )]
     NotAPlan,
-    /// It ends too early, or goes on too long.
+    /// The file is too short or too long.
     #[error(
         "the plan file has {found} bytes but should have {expected}: it was truncated or appended to; copy it again"
     )]
     WrongLength {
-        /// Bytes that its header announces.
+        /// The length that its header declares.
         expected: u64,
-        /// Bytes there are.
+        /// Its actual length.
         found: u64,
     },
-    /// Its content is not what its header says.
+    /// Its content cannot be read, or does not match its header.
     #[error(
         "the plan file is damaged: {problem}; copy it again, or create a new plan with `plumb plan`"
     )]
     Damaged {
-        /// What is wrong, without the content.
+        /// The problem, without any of the content.
         problem: String,
     },
     /// Another version wrote it.
@@ -207,26 +210,26 @@ pub enum SavedPlanError {
         /// Its format.
         found: u16,
     },
-    /// It would grow beyond all measure when unpacked.
+    /// It would exceed the size limit when decompressed.
     #[error(
         "the plan file would decompress to {declared} bytes, but the limit is {limit}; it was not opened"
     )]
     TooLarge {
-        /// Bytes that it announces.
+        /// The decompressed size that it declares.
         declared: u64,
         /// Bytes that are allowed for a file of its size.
         limit: u64,
     },
-    /// A value that must not be kept would be.
+    /// The plan holds an ephemeral value, which must not be stored.
     #[error("{place} contains an ephemeral value, which cannot be stored; the plan was not saved")]
     Ephemeral {
-        /// Where.
+        /// The instance, output or variable that holds it.
         place: String,
     },
     /// Something in the plan cannot be written.
     #[error("the plan cannot be saved: {problem}")]
     Unwritable {
-        /// What is wrong, without the value.
+        /// The problem, without the value.
         problem: String,
     },
     /// No MAC could be made.
@@ -234,7 +237,7 @@ pub enum SavedPlanError {
     Signing(#[from] SigningError),
 }
 
-/// A plan read from a file, of which nothing is known but what it says itself.
+/// A plan that was read from a file and is not yet authenticated.
 #[derive(Clone, Debug)]
 pub struct UnverifiedPlan {
     digest: PlanDigest,
@@ -246,11 +249,12 @@ impl UnverifiedPlan {
     /// Reads a file. Its integrity is checked, its origin is not.
     ///
     /// # Errors
-    /// Where it is no plan, cut off, damaged, of another format, or unpacks to too much.
+    /// If the file is not a plan, is truncated or damaged, has another format, or is too large when
+    /// decompressed.
     pub fn parse(bytes: &[u8]) -> Result<UnverifiedPlan, SavedPlanError> {
         container::parse(bytes)
     }
-    /// The digest of all that it says: what a MAC is made over, and what an approval names.
+    /// The digest of its content. The MAC covers it, and an approval names it.
     pub fn digest(&self) -> &PlanDigest {
         &self.digest
     }
@@ -258,7 +262,7 @@ impl UnverifiedPlan {
     pub fn signature(&self) -> &PlanSignature {
         &self.signature
     }
-    /// What it says, for showing to people. Nothing may be decided or applied on the ground of it.
+    /// Its unauthenticated content, for display only. Nothing may be decided or applied from it.
     pub fn contents_for_showing(&self) -> &SavedPlan {
         &self.plan
     }
@@ -267,7 +271,8 @@ impl UnverifiedPlan {
     }
 }
 
-/// A plan that is ours, whole, unexpired, unused, and for this configuration and these providers.
+/// A plan that is signed with our key, intact, unexpired, unused, and made for this configuration
+/// and these providers.
 #[derive(Clone, Debug)]
 pub struct AuthenticatedPlan {
     digest: PlanDigest,
@@ -275,15 +280,15 @@ pub struct AuthenticatedPlan {
 }
 
 impl AuthenticatedPlan {
-    /// The digest of all that it says.
+    /// The digest of its content.
     pub fn digest(&self) -> &PlanDigest {
         &self.digest
     }
-    /// What it says.
+    /// Its content.
     pub fn contents(&self) -> &SavedPlan {
         &self.plan
     }
-    /// What it says, to take apart.
+    /// Its content, by value.
     pub fn into_contents(self) -> SavedPlan {
         self.plan
     }

@@ -1,4 +1,4 @@
-//! The write set and the read set of a plan, with the versions and revisions that a reading has of them.
+//! The write set and read set of a plan, with the version and revision of each member's record.
 
 use super::SetMember;
 use crate::estate::EstateReading;
@@ -11,7 +11,7 @@ use language::module::Configuration;
 use std::collections::BTreeMap;
 use values::address::ResourceInstance;
 
-/// Instances with an action, both ends of a move, and what is imported.
+/// Instances with an action, both ends of each move, and imported instances.
 pub fn write_set(plan: &Plan, reading: &EstateReading) -> BTreeMap<ResourceInstance, SetMember> {
     let changes = plan.changes.resources.iter().filter(|change| is_change(change));
     changes
@@ -27,7 +27,8 @@ pub fn write_set(plan: &Plan, reading: &EstateReading) -> BTreeMap<ResourceInsta
         .collect()
 }
 
-/// What the changes looked at beside what they change, and what would be moved into their place if it were known to exist.
+/// The instances that the changes read but do not change. It also includes unsettled instances that
+/// would move into the write set if their objects exist.
 pub fn read_set(
     configuration: &Configuration,
     plan: &Plan,
@@ -43,7 +44,8 @@ pub fn read_set(
         .collect()
 }
 
-/// Where a create was cut off and its instance renamed since, the plan would make the object a second time.
+/// The old addresses of instances whose create was interrupted and that were renamed since. Without
+/// them, the plan could create the object a second time.
 fn unsettled_origins(
     configuration: &Configuration,
     reading: &EstateReading,

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::fmt;
 
-/// SHA-256 over all that a plan file says.
+/// SHA-256 over the content of a plan file.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct PlanDigest(pub [u8; 32]);
 
@@ -31,24 +31,24 @@ pub struct PlanSignature {
     pub mac: String,
 }
 
-/// The keeper of the key could not be asked, or refused.
+/// The signing key could not be reached, or its use was refused.
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
 pub struct SigningError {
-    /// What was refused and how to mend it.
+    /// The problem, and how to fix it.
     pub message: String,
     /// The cause.
     #[source]
     pub source: Option<Box<dyn std::error::Error + Send + Sync>>,
 }
 
-/// Makes MACs over plans; only what plans has one.
+/// Makes MACs over plans. Only code that plans should have one.
 #[async_trait]
 pub trait PlanSigner: Send + Sync {
     /// A MAC over a digest.
     ///
     /// # Errors
-    /// Where the key cannot be used.
+    /// If the key cannot be used.
     async fn sign(&self, digest: &PlanDigest) -> Result<PlanSignature, SigningError>;
 }
 
@@ -58,7 +58,7 @@ pub trait PlanVerifier: Send + Sync {
     /// Whether the MAC is this key's, over this digest. Takes the same time for every wrong MAC.
     ///
     /// # Errors
-    /// Where the key cannot be used.
+    /// If the key cannot be used.
     async fn verify(
         &self,
         digest: &PlanDigest,
@@ -87,7 +87,7 @@ impl HmacKey {
     pub fn new(key: [u8; 32]) -> HmacKey {
         HmacKey { key }
     }
-    /// A name for the key that does not give it away.
+    /// A name for the key that does not reveal it.
     pub fn fingerprint(&self) -> String {
         let digest = Sha256::new().chain_update(b"plumbline key\0").chain_update(self.key);
         hex::encode(&digest.finalize()[..8])

@@ -8,30 +8,31 @@ use crate::stages::verdict::{Outcome, RejectCode, Stage, Verdict};
 use std::collections::BTreeMap;
 use values::address::ProviderAddress;
 
-/// That a plan passed this stage. Made here alone.
+/// Proof that a plan passed this stage. Only this module can construct it.
 pub(crate) struct AuthenticityProof(());
 
-/// What the authenticity stage compares a plan with.
+/// The facts that the authenticity stage compares a plan with.
 #[derive(Clone, Copy)]
 pub struct AuthenticityFacts<'a> {
     /// The time, seconds since the epoch.
     pub now: i64,
     /// The version of this engine.
     pub engine: &'a str,
-    /// Digest of the configuration at hand; `None` where only the plan carries one.
+    /// The digest of the current configuration. `None` if the plan's own copy is the only one.
     pub bundle_digest: Option<&'a str>,
-    /// The providers that are installed; `None` where they are installed from the plan's own lock.
+    /// The installed providers. `None` if they are installed from the plan's own lock.
     pub providers: Option<&'a BTreeMap<ProviderAddress, LockedProvider>>,
     /// The plan's transaction, as the store has it.
     pub transaction: Option<&'a TransactionBody>,
-    /// The run that asks: its own transaction does not count as use.
+    /// The run that is applying the plan. Its own transaction does not count as an earlier use.
     pub run: Option<&'a RunId>,
 }
 
-/// Checks MAC, engine, expiry, single use, bundle and provider lock; all of them, also after a mismatch.
+/// Checks the MAC, engine version, expiry, single use, configuration and provider lock. All are
+/// checked, even after a mismatch.
 ///
 /// # Errors
-/// Where the keeper of the key cannot be asked.
+/// If the signing key cannot be reached.
 pub async fn authenticate(
     plan: UnverifiedPlan,
     verifier: &dyn PlanVerifier,
@@ -46,7 +47,7 @@ pub async fn authenticate(
     }
     let contents = plan.contents_for_showing();
     verdicts.extend(engine(contents, facts));
-    // What was decided in time goes on, however late.
+    // A transaction that was decided before the plan expired may resume at any time.
     if !is_decided(&plan, facts) {
         verdicts.extend(expiry(contents, facts));
         verdicts.extend(single_use(contents, facts));
@@ -85,7 +86,7 @@ fn expiry(plan: &SavedPlan, facts: &AuthenticityFacts<'_>) -> Option<Verdict> {
     None
 }
 
-/// Whether an apply of this very plan asks again after it was decided.
+/// Whether this is an apply that resumes this exact plan's decided transaction.
 fn is_decided(plan: &UnverifiedPlan, facts: &AuthenticityFacts<'_>) -> bool {
     let transaction = facts.transaction.filter(|_| facts.run.is_some());
     transaction.is_some_and(|transaction| {
@@ -99,7 +100,7 @@ fn single_use(plan: &SavedPlan, facts: &AuthenticityFacts<'_>) -> Option<Verdict
     let (run, principal) = (&transaction.run, &transaction.principal);
     match transaction.phase {
         Phase::Waiting => None,
-        // Whoever applies asks for the lease, which knows better than a clock.
+        // An apply goes on to request the lease, which is more reliable than comparing clocks.
         Phase::Claiming if facts.run.is_some() => None,
         Phase::Claiming if transaction.lease_until <= facts.now => None,
         Phase::Claiming | Phase::Executing if transaction.lease_until > facts.now => {

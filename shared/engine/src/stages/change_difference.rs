@@ -45,7 +45,8 @@ fn altered(saved: &CanonicalChange, now: &CanonicalChange) -> Option<ChangeDiffe
     let action = saved.action.zip(now.action).filter(|(saved, now)| saved != now);
     let before = changed_paths(None, &saved.before, &now.before);
     let mut after = changed_paths(None, &saved.after, &now.after);
-    // A value that only became unknown is the provider's reaction to another one, which says more.
+    // List unknown values last. They are the provider's reaction to another difference, which is
+    // more informative.
     after.sort_by_key(|path| {
         [saved, now].iter().any(|change| path.get(&change.after).is_some_and(|v| !v.is_known()))
     });
@@ -59,7 +60,7 @@ fn altered(saved: &CanonicalChange, now: &CanonicalChange) -> Option<ChangeDiffe
     (!same).then_some(ChangeDifference::Altered { action, before, after })
 }
 
-/// Whether one path leads into the other.
+/// Whether one path is a prefix of the other.
 pub(super) fn overlap(a: &Path, b: &Path) -> bool {
     a.starts_with(b) || b.starts_with(a)
 }

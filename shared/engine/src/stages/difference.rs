@@ -1,4 +1,4 @@
-//! Where two reads of one object differ, as its schema sees it.
+//! Compares two reads of one object, using its schema.
 
 use crate::stack::deep;
 use std::collections::BTreeMap;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 use values::schema::{Attribute, AttributeType, Block, Nesting};
 use values::{Kind, Path, PathStep, Value};
 
-/// What is shown of a value, in characters.
+/// The most characters of a value that are shown.
 const SHOWN: usize = 120;
 
 /// One difference.
@@ -19,7 +19,7 @@ pub(super) struct Difference {
     pub(super) newly_filled: bool,
 }
 
-/// What the schema says of the value at hand.
+/// The schema of the value being compared.
 #[derive(Clone, Copy)]
 enum Shape<'a> {
     Block(&'a Block),
@@ -89,7 +89,7 @@ impl Comparison<'_> {
             }
             _ => self.report(&planned, &actual, path, context),
         });
-        // Keys are a part of the secret, and paths are shown.
+        // Report the whole value, because a path would reveal the keys of a sensitive map.
         let has_keys =
             matches!((planned.kind(), shape), (Kind::Map(..), _) | (Kind::Object(_), Shape::Plain));
         if context.sensitive && has_keys && self.found.len() > before {
@@ -143,8 +143,8 @@ impl Comparison<'_> {
         });
     }
 
-    /// Sets have no order, and their elements no names: elements are equal or not, write-only
-    /// attributes aside.
+    /// Set elements have no order or name, so they are compared whole, ignoring write-only
+    /// attributes.
     #[expect(clippy::too_many_arguments, reason = "both the sets and their rendered values")]
     fn sets(
         &mut self,
@@ -237,12 +237,12 @@ impl<'a> Shape<'a> {
             | Shape::Nested(attributes, Nesting::Single | Nesting::Group) => {
                 attributes.get(name).map_or(Some((Shape::Plain, context)), attribute)
             }
-            // Under a name in a map stands an element.
+            // In a map, a name selects an element.
             Shape::Blocks(..) | Shape::Nested(..) => Some((self.element(), context)),
             Shape::Plain => Some((Shape::Plain, context)),
         }
     }
-    /// A value without what is not compared.
+    /// A value without marks and write-only attributes.
     fn comparable(self, value: &Value) -> Value {
         let plain = value.unmark_deep();
         match (self, plain.kind()) {
@@ -275,7 +275,7 @@ fn show(value: &Value, context: Context) -> String {
     match value.kind() {
         Kind::Null(_) => "null".into(),
         Kind::Unknown(..) => "(known after apply)".into(),
-        // The programmer's form is close enough to the language's, and masks marks.
+        // The `Debug` form is close enough to HCL, and masks marked values.
         _ => shorten(format!("{value:?}")),
     }
 }

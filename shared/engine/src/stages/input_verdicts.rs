@@ -55,7 +55,7 @@ pub(super) fn outputs(planned: &Parts, now: &Parts) -> Vec<Verdict> {
     changed.map(|(name, _)| verdict(name)).collect()
 }
 
-/// `rebuilt` says of which data sources validation has tried to write the file again.
+/// `rebuilt` lists the data sources whose files validation has tried to write again.
 pub(super) fn written_files(
     inputs: &PlanInputs,
     files: &dyn FileSystem,

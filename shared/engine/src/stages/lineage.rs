@@ -5,7 +5,8 @@ use crate::saved_plan::SavedPlan;
 use crate::stages::verdict::{Outcome, RejectCode, Stage, Verdict};
 use crate::state::Lineage;
 
-/// Whether the plan is for this estate, also where its state vanished or appeared.
+/// Checks that the plan is for this estate, including if its records have vanished or appeared
+/// since.
 pub fn check_lineage(
     plan: &SavedPlan,
     estate: &EstateName,

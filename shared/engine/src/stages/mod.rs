@@ -41,27 +41,28 @@ use crate::saved_plan::{AuthenticatedPlan, PlanVerifier, SavedPlan, SigningError
 use crate::stages::verdict::{Outcome, Stage, Verdict};
 use crate::transaction::Others;
 
-/// What a saved plan is compared with.
+/// The current facts that a saved plan is compared with.
 #[derive(Clone, Copy)]
 pub struct Facts<'a> {
     /// Origin, time, configuration and providers.
     pub authenticity: AuthenticityFacts<'a>,
     /// The estate that the plan is to be applied to.
     pub estate: &'a EstateName,
-    /// What its records say now, with the transactions that they name, or why they could not be read.
+    /// The estate's current records with the transactions that they name, or why they could not be
+    /// read.
     pub records: Result<(&'a EstateReading, &'a Others), &'a str>,
-    /// What the world says now.
+    /// The current remote objects.
     pub world: World<'a>,
-    /// Findings that a person accepts.
+    /// The drift that the user has accepted.
     pub waivers: &'a [Waiver],
 }
 
-/// What all stages came to.
+/// The result of all stages.
 #[derive(Debug)]
 pub struct Validation {
     /// One verdict or more of every stage, in the order of the stages.
     pub verdicts: Vec<Verdict>,
-    /// The plan to apply; only where authenticity passed. Apply it only where [`Validation::passes`].
+    /// The plan, if authenticity passed. Apply it only if [`Validation::passes`].
     pub plan: Option<AuthenticatedPlan>,
 }
 
@@ -72,10 +73,11 @@ impl Validation {
     }
 }
 
-/// Runs every stage and stops at none, so that a person sees all that is wrong at once. Changes nothing.
+/// Runs every stage, even after a rejection, so that the user sees all problems at once. Changes
+/// nothing.
 ///
 /// # Errors
-/// Where the keeper of the key cannot be asked.
+/// If the signing key cannot be reached.
 pub async fn validate_saved_plan(
     plan: UnverifiedPlan,
     verifier: &dyn PlanVerifier,
@@ -103,7 +105,7 @@ pub async fn validate_saved_plan(
     Ok(Validation { verdicts, plan })
 }
 
-/// What the stages that look at records come to where those cannot be read.
+/// The verdicts of the stages that need the records, if those cannot be read.
 fn unreadable(why: &str) -> [Verdict; 3] {
     let message = "the records could not be read";
     let not_checked = |stage| Verdict::new(stage, Outcome::NotChecked, message);
@@ -112,5 +114,5 @@ fn unreadable(why: &str) -> [Verdict; 3] {
     [not_checked(Stage::Lineage), not_checked(Stage::Serial), records.remedy(remedy)]
 }
 
-/// The command that makes a plan anew.
+/// The remedy of making a new plan.
 pub(crate) const PLAN_AGAIN: &str = "make a new plan with `plumb plan -out=FILE`";

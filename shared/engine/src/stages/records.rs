@@ -11,8 +11,8 @@ use std::collections::BTreeSet;
 use values::address::{ConfigResource, ResourceInstance, ResourceMode};
 use values::quote::shell_quoted;
 
-/// Whether the records that the plan rests on moved, are claimed by others, or are in doubt.
-/// `others` are the transactions that records name.
+/// Checks whether the records that the plan depends on have changed, are claimed by others, or are
+/// in doubt. `others` are the transactions that the records name.
 pub fn check_records(plan: &SavedPlan, reading: &EstateReading, others: &Others) -> Vec<Verdict> {
     let mut verdicts: Vec<Verdict> = claims_in_the_way(plan, reading, others)
         .into_iter()
@@ -27,7 +27,8 @@ pub fn check_records(plan: &SavedPlan, reading: &EstateReading, others: &Others)
             verdicts.extend(moved_since(address, member, None));
             continue;
         };
-        // An equal version needs no look at the body; claiming and refreshing change the version alone.
+        // An equal version means an unchanged record. A different one may not, because claiming and
+        // refreshing keep the revision.
         if facts.version != member.version {
             verdicts.extend(moved_since(address, member, Some(facts)));
         }
@@ -111,7 +112,8 @@ fn removed(address: &ResourceInstance, planned: &str) -> Verdict {
     stale(address, planned, "", "its record was removed")
 }
 
-/// That a record is not at its planned revision; empty stands for an instance that does not exist.
+/// A rejection if a record is not at its planned revision. An empty revision means that the
+/// instance does not exist.
 pub(crate) fn moved(
     address: &ResourceInstance,
     planned: &str,
@@ -145,8 +147,8 @@ fn stale(address: &ResourceInstance, planned: &str, actual: &str, by: &str) -> V
         .remedy(PLAN_AGAIN)
 }
 
-/// Claims of other transactions on what the plan changes or read, and those that are about to depend on what
-/// it deletes.
+/// Other transactions' claims on instances that the plan changes or read, and on instances that are
+/// about to depend on something that it deletes.
 pub(crate) fn claims_in_the_way<'r>(
     plan: &SavedPlan,
     reading: &'r EstateReading,
@@ -156,7 +158,7 @@ pub(crate) fn claims_in_the_way<'r>(
     claims.filter(|(_, claim)| others.fate_of(claim) != TransactionStatus::Ended).collect()
 }
 
-/// The same, also of transactions that may have ended.
+/// Like `claims_in_the_way`, but including transactions that have ended.
 pub(crate) fn foreign_claims<'r>(
     plan: &SavedPlan,
     reading: &'r EstateReading,
@@ -174,7 +176,7 @@ pub(crate) fn foreign_claims<'r>(
     reading.records.iter().filter_map(in_the_way).collect()
 }
 
-/// That another transaction has a claim.
+/// The rejection for a live transaction's claim.
 pub(crate) fn busy(address: &ResourceInstance, claim: &Claim, by: &TransactionBody) -> Verdict {
     let doing = match claim.state {
         ClaimState::Claimed => "is about to change",
@@ -188,7 +190,7 @@ pub(crate) fn busy(address: &ResourceInstance, claim: &Claim, by: &TransactionBo
         .remedy("wait for that run, then repeat the apply")
 }
 
-/// That a transaction died with a claim: an apply settles it.
+/// The warning for a dead transaction's claim, which an apply settles.
 fn abandoned(address: &ResourceInstance, claim: &Claim, by: &TransactionBody) -> Verdict {
     let (run, principal) = (&by.run, &by.principal);
     let message = format!(
@@ -204,7 +206,8 @@ fn deleted<'p>(plan: &'p SavedPlan, reading: &EstateReading) -> Leaving<'p> {
     Leaving::deleted_by(&plan.plan.changes.resources, &self_referring(plan, reading))
 }
 
-/// Those of the plan's configuration, and those that others have applied.
+/// The self-referring modules of the plan's configuration and of those that other runs have
+/// applied.
 fn self_referring(plan: &SavedPlan, reading: &EstateReading) -> SelfReferringModules {
     let mut modules = plan.self_referring_modules.clone();
     if let Some(header) = &reading.header {
@@ -226,7 +229,7 @@ fn doubtful_dependents(
     for (address, facts) in &reading.records {
         let Some(doubt) = &facts.doubt else { continue };
         let Some(on) = deleted.meant_among(address, &doubt.dependencies) else { continue };
-        // Said already.
+        // Members of the sets have already been reported.
         if plan.write_set.contains_key(address) || plan.read_set.contains_key(address) {
             continue;
         }
@@ -239,7 +242,8 @@ fn doubtful_dependents(
     verdicts
 }
 
-/// That a record is not what the plan may count on, with who wrote it.
+/// The rejection for a record that was written since the plan was made, naming the run that wrote
+/// it.
 fn written_since(reading: &EstateReading, address: &ResourceInstance, and: &str) -> Verdict {
     let by = reading.records.get(address).map_or_else(String::new, |facts| {
         format!(" by run {} ({})", facts.written_by.run, facts.written_by.principal)
@@ -253,7 +257,7 @@ fn dependencies(instance: &InstanceState) -> impl Iterator<Item = &ConfigResourc
     objects.flat_map(|object| object.dependencies.iter())
 }
 
-/// What was written since and depends on something that the plan deletes, or on a name that it gives up.
+/// Rejects records that have gained a dependency on something that the plan deletes or renames.
 fn new_dependents(
     plan: &SavedPlan,
     reading: &EstateReading,
@@ -267,7 +271,7 @@ fn new_dependents(
         .iter()
         .filter(|(address, _)| !plan.write_set.contains_key(*address));
     let verdicts = others.filter_map(|(address, instance)| {
-        // A dependency that comes without a change of the object leaves the revision as it is.
+        // A record can gain a dependency without a new revision, so compare the dependencies too.
         let known = plan
             .plan
             .previous
@@ -286,7 +290,8 @@ fn new_dependents(
     verdicts.collect()
 }
 
-/// What the plan changes, and has got `prevent_destroy` since. That, too, leaves the revision as it is.
+/// Rejects write set members that have gained `prevent_destroy`, which does not change the revision
+/// either.
 fn newly_protected(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
     let protected = |instance: &InstanceState| {
         instance.current.as_ref().is_some_and(|object| object.prevent_destroy)
@@ -301,7 +306,8 @@ fn newly_protected(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
     newly.map(|address| written_since(reading, address, "now has prevent_destroy set")).collect()
 }
 
-/// Resources that are gone altogether, and that a change depends on without reading them, as by `depends_on`.
+/// Rejects deleted resources that a change depends on without reading them, as through
+/// `depends_on`.
 fn lost_dependencies(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
     let made = plan
         .plan
@@ -331,7 +337,7 @@ fn lost_dependencies(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> 
         .collect()
 }
 
-/// Instances that were recorded since, of resources whose set of instances the plan looked at.
+/// Rejects new instances of resources whose set of instance keys the plan read.
 fn new_instances(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
     if plan.key_sets.is_empty() {
         return Vec::new();

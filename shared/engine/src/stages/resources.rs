@@ -9,15 +9,16 @@ use crate::stages::verdict::{Outcome, Stage, Verdict};
 use std::collections::{BTreeMap, BTreeSet};
 use values::address::ResourceInstance;
 
-/// What the world says now.
+/// The current state of the remote objects, if they were read.
 #[derive(Clone, Copy)]
 pub enum World<'a> {
-    /// Nobody read it.
+    /// They were not read.
     NotRead,
-    /// As its providers read it: what [`SavedPlan::read_again`] names, as far as they could. Every difference in the
-    /// write set, and at the paths of the read set, refuses the plan.
+    /// The instances of [`SavedPlan::read_again`], as far as their providers could read them. Every
+    /// difference in the write set, and at the paths of the read set, refuses the plan.
     Read(&'a BTreeMap<ResourceInstance, RefreshedInstance>),
-    /// Read, and the changes planned again from it. Only a difference that alters a change refuses the plan.
+    /// They were read, and the changes were planned again from them. Only a difference that alters
+    /// a change refuses the plan.
     Replanned(&'a Replanning),
 }
 

@@ -4,8 +4,8 @@ use crate::stages::verdict::{Outcome, Stage, Verdict};
 use records::Version;
 use std::collections::BTreeSet;
 
-/// Whether other runs wrote to the estate meanwhile. They may have touched nothing of the plan's:
-/// that is for the records stage to say.
+/// Warns if other runs wrote to the estate since the plan was made. The records stage decides
+/// whether that affects the plan.
 pub fn check_serial(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
     let (actual, ours) = match &reading.header {
         Some(header) => (header.serial, header.under_way.contains(&plan.id)),

@@ -6,8 +6,8 @@ use values::address::ResourceInstance;
 
 const REMEDY: &str = "run `plumb plan` again to use the current records";
 
-/// Planning's own stage: did the records hold still between its reading and now? One request, and a second
-/// reading only where the estate says that somebody wrote.
+/// Checks whether the records changed during planning. It costs one request, and reads the records
+/// again only if the estate's header shows that another run may have written.
 pub async fn check_snapshot(estate: &Estate, before: &EstateReading) -> Vec<Verdict> {
     let Some(known) = &before.header else {
         let message = "the estate has no records yet; there is nothing to compare";

@@ -6,12 +6,12 @@ use values::address::{ResourceInstance, ResourceMode};
 
 const REMOTE_STATE: &str = "terraform_remote_state";
 
-/// Whether an instance stands for the outputs of another estate or state.
+/// Whether an instance reads the outputs of another estate or state.
 pub(crate) fn is_upstream(address: &ResourceInstance) -> bool {
     address.resource.mode == ResourceMode::Data && *address.resource.ty == *REMOTE_STATE
 }
 
-/// Whether outputs of other estates and states moved, of those that the plan looked at.
+/// Checks whether the outputs that the plan read from other estates and states have changed.
 pub fn check_upstream(plan: &SavedPlan, world: World<'_>, waivers: &[Waiver]) -> Vec<Verdict> {
     let read = plan
         .read_set

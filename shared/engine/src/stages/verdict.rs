@@ -1,4 +1,4 @@
-//! Verdicts: what the stages of a saved plan came to, as data.
+//! Verdicts: the results of a saved plan's stages, as data.
 
 use crate::environment::identifiers::Principal;
 use serde::{Deserialize, Serialize};
@@ -8,25 +8,26 @@ use std::fmt;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Stage {
-    /// Did the records hold still while planning?
+    /// Did the records stay the same during planning?
     Snapshot,
-    /// Is the plan ours, whole, unexpired, unused, for this configuration and these providers?
+    /// Is the plan signed with our key, intact, unexpired, unused, and for this configuration and
+    /// these providers?
     Authenticity,
     /// Is it for this estate?
     Lineage,
     /// Did other runs write meanwhile?
     Serial,
-    /// Did the records that the plan rests on move?
+    /// Did the records that the plan depends on change?
     Records,
-    /// Did the world move under the plan?
+    /// Did the remote objects that the plan depends on change?
     Resources,
-    /// Did the outputs of other estates move?
+    /// Did the outputs of other estates change?
     Upstream,
-    /// Does the team's own policy agree to it?
+    /// Does the team's own policy allow it?
     Policy,
 }
 
-/// What one check came to.
+/// The result of one check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
@@ -44,22 +45,22 @@ pub enum Outcome {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RejectCode {
-    /// Recorded state moved.
+    /// A record has changed.
     Stale,
-    /// The world moved.
+    /// A remote object has changed.
     Drifted,
-    /// Not ours, damaged, expired or used.
+    /// The plan has a wrong signature, or is damaged, expired or already used.
     Unauthentic,
     /// Another transaction holds a claim.
     Busy,
-    /// An object may exist that no record knows.
+    /// An unrecorded object may exist.
     InDoubt,
-    /// A policy of the team's own objects.
+    /// The team's own policy rejects the plan.
     Policy,
 }
 
 impl RejectCode {
-    /// As programs and payloads spell it.
+    /// Its machine-readable name.
     pub fn as_str(self) -> &'static str {
         match self {
             RejectCode::Stale => "stale",
@@ -77,12 +78,12 @@ impl RejectCode {
 pub struct Verdict {
     /// Which check.
     pub stage: Stage,
-    /// What it came to.
+    /// Its result.
     pub outcome: Outcome,
-    /// What kind of rejection.
+    /// The kind of rejection, if it is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<RejectCode>,
-    /// What was compared, and what was found, in a sentence.
+    /// A sentence that describes the comparison and its result.
     pub message: String,
     /// The instance or output concerned.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -90,13 +91,13 @@ pub struct Verdict {
     /// The attribute concerned.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
-    /// What the plan rests on; masked where sensitive.
+    /// The value that the plan depends on, masked if it is sensitive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub planned: Option<String>,
-    /// What was found; masked where sensitive.
+    /// The value that was found, masked if it is sensitive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub actual: Option<String>,
-    /// The command or edit that mends it.
+    /// The command or edit that fixes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remedy: Option<String>,
     /// Who accepted the finding, so that it does not reject.
@@ -127,20 +128,20 @@ impl Verdict {
     pub fn reject(stage: Stage, code: RejectCode, message: impl Into<String>) -> Verdict {
         Verdict { code: Some(code), ..Verdict::new(stage, Outcome::Reject, message) }
     }
-    /// On this instance or output.
+    /// Sets the instance or output concerned.
     #[must_use]
     pub fn on(mut self, address: impl fmt::Display) -> Verdict {
         self.address = Some(address.to_string());
         self
     }
-    /// With what the plan rests on and what was found.
+    /// Sets the planned and the actual value.
     #[must_use]
     pub fn compared(mut self, planned: impl fmt::Display, actual: impl fmt::Display) -> Verdict {
         self.planned = Some(planned.to_string());
         self.actual = Some(actual.to_string());
         self
     }
-    /// With the command or edit that mends it.
+    /// Sets the command or edit that fixes it.
     #[must_use]
     pub fn remedy(mut self, remedy: impl Into<String>) -> Verdict {
         self.remedy = Some(remedy.into());

@@ -3,14 +3,14 @@ use std::fmt;
 use values::Path;
 use values::address::{AddressError, ResourceInstance};
 
-/// A finding that a person accepts: `-accept-drift=ADDRESS[.attr]`.
+/// A difference that the user accepts: `-accept-drift=ADDRESS[.attr]`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Waiver {
     /// The instance.
     pub address: ResourceInstance,
     /// The attribute, as a verdict names it (`.tags["team"]`); `None` for all of the instance.
     pub path: Option<String>,
-    /// Who accepts it, where that is known.
+    /// Who accepts it, if known.
     pub principal: Option<Principal>,
 }
 
@@ -22,12 +22,12 @@ impl Waiver {
         self
     }
 
-    /// Names one attribute, on nobody's behalf.
+    /// A waiver for one attribute, without a principal.
     pub(crate) fn at(address: &ResourceInstance, path: &Path) -> Waiver {
         Waiver { address: address.clone(), path: Some(path.to_string()), principal: None }
     }
 
-    /// Whether this finding is meant.
+    /// Whether this waiver covers a difference at this address and path.
     pub(crate) fn accepts(&self, address: &ResourceInstance, path: Option<&Path>) -> bool {
         let named =
             || self.path.as_deref().zip(path).is_some_and(|(own, path)| own == path.to_string());
@@ -35,7 +35,7 @@ impl Waiver {
     }
 }
 
-/// As it is given, with who accepts it where that is known.
+/// The `-accept-drift` syntax, followed by the principal if known.
 impl fmt::Display for Waiver {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}{}", self.address, self.path.as_deref().unwrap_or_default())?;
@@ -55,7 +55,7 @@ impl std::str::FromStr for Waiver {
             Ok(address) => return Ok(Waiver { address, path: None, principal: None }),
             Err(error) => error,
         };
-        // The address is the longest beginning that is one.
+        // The address is the longest prefix that parses as one.
         let ends = text.rmatch_indices(['.', '[']).map(|(end, _)| text.split_at(end));
         for (address, path) in ends {
             if let Ok(address) = address.parse() {
@@ -66,7 +66,7 @@ impl std::str::FromStr for Waiver {
     }
 }
 
-/// From the same text.
+/// Parses the `-accept-drift` syntax.
 impl<'de> serde::Deserialize<'de> for Waiver {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Waiver, D::Error> {
         String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)

@@ -102,7 +102,7 @@ impl PlanForm {
             let paths = paths.iter().map(PathForm::from_path).collect::<Result<_, _>>()?;
             Ok::<_, SavedPlanError>((address.to_string(), paths))
         });
-        // An ephemeral value is named, so that whoever applies knows to ask for it.
+        // Only the name of an ephemeral variable is stored, so that the apply knows to ask for it.
         let mut ephemeral_variables = saved.ephemeral_variables.clone();
         let mut variables = BTreeMap::new();
         for (name, value) in &plan.variables {
@@ -128,7 +128,7 @@ impl PlanForm {
                 ResourceMode::Managed => ResourceModeForm::Managed,
                 ResourceMode::Data => ResourceModeForm::Data,
                 ResourceMode::Ephemeral => ResourceModeForm::Ephemeral,
-                // Queries leave no plan.
+                // Queries produce no saved plan.
                 ResourceMode::List => return None,
             };
             Some((provider.to_string(), mode, ty.clone(), SchemaForm::from(&**schema)))

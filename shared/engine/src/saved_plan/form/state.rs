@@ -99,7 +99,7 @@ impl StateForm {
             serial: self.serial,
             instances,
             outputs: outputs.collect::<Result<_, _>>()?,
-            // What earlier runs found is nothing to a plan.
+            // A plan does not need the check results of earlier runs.
             checks: ChecksState::default(),
         })
     }
