@@ -1,45 +1,47 @@
-//! Requests that browsers send, and whether a page of another site has them do so.
+//! Recognises browser requests, and refuses cross-site request forgery.
 //!
-//! A browser adds a password that it remembers, or the cookie of what logs people in before an API, to every request, whichever
-//! page has it sent. So a request that changes something has to come from a page of the same origin, which browsers say in
-//! headers that no page can set. Programs do not say it, and need not: nobody has them send what they do not mean.
+//! A browser adds a remembered password or a session cookie to every request, whichever page sends
+//! it. So a request that changes something must come from a page of the same origin, which browsers
+//! state in headers that no page can set. Other clients do not send these headers and need not,
+//! because no other site can make them send a request.
 
 use super::{ApiError, ApiRequest, Route};
 
-/// How a request proves who asks.
+/// How a request is authenticated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Authentication {
-    /// Its sender put a token or a signature into it.
+    /// The sender added a token or a signature.
     #[default]
     Explicit,
-    /// A browser adds it by itself: a password or a session cookie.
+    /// The browser adds a password or a session cookie automatically.
     Ambient,
 }
 
-/// What a body says that it is.
+/// The declared content type of a body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Content {
-    /// JSON: what a page sends elsewhere only where that agrees beforehand, which this API does not.
+    /// JSON. A page can send it to another origin only after a CORS preflight, which this API does
+    /// not grant.
     Json,
-    /// What forms send.
+    /// A URL-encoded form.
     Form,
-    /// Something else, or it does not say.
+    /// Any other type, or none.
     Other,
 }
 
-/// Where the page is from that had a browser send a request.
+/// The origin of the page that made a browser send a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Site {
-    /// From here.
+    /// This deployment.
     Own,
-    /// From elsewhere, or from no page.
+    /// Another site, or no page.
     Other,
-    /// Nothing says that there is one.
+    /// The request has no origin headers.
     Unknown,
 }
 
 impl ApiRequest {
-    /// That no page of another site has a browser send it.
+    /// Refuses a request that another site may have made a browser send.
     pub(super) fn check_site(&self) -> Result<(), ApiError> {
         match (self.authentication, self.content(), self.site()) {
             (_, _, Site::Own) => Ok(()),
@@ -64,8 +66,8 @@ impl ApiRequest {
         self.accepts("text/html")
     }
 
-    /// Whether the page is for a browser, which sends what is on it and reads why something is refused. Programs that keep
-    /// a page read that as JSON.
+    /// Whether a browser wants a page, with working forms and errors as HTML. Programs that save a
+    /// page also accept JSON, and get errors in that form.
     pub(super) fn is_from_browser(&self) -> bool {
         self.wants_page() && !self.accepts("application/json")
     }
@@ -109,7 +111,8 @@ impl ApiRequest {
         }
     }
 
-    /// Whether it was sent to an origin. A page that came in the clear may be anybody's: it counts only where all does.
+    /// Whether the request was sent to this origin. An `http://` origin can be spoofed, so it
+    /// counts only if the API itself is served without TLS.
     fn is_at(&self, origin: &str) -> bool {
         let clear = self.address.as_ref().is_some_and(|address| address.starts_with("http://"));
         let host = match origin.strip_prefix("https://") {
@@ -125,7 +128,7 @@ impl ApiRequest {
     }
 }
 
-/// A kind of content without its parameters.
+/// A media type without its parameters.
 fn essence(kind: &str) -> &str {
     kind.split(';').next().unwrap_or_default().trim()
 }

@@ -1,4 +1,4 @@
-//! What people decide about runs.
+//! Approves, rejects and cancels runs.
 
 use super::finishing::CANCELLED;
 use super::triggers::named;
@@ -12,7 +12,7 @@ use serde::Deserialize;
 use serde_json::json;
 use state_machine::executions::ExecutionError;
 
-/// The error that the definition knows this decision by.
+/// The error name by which the state machine recognises a rejection.
 const DECLINED: &str = "Declined";
 
 /// The body of approvals and rejections.
@@ -24,7 +24,7 @@ struct DecideOnPlan {
 }
 
 impl DecideOnPlan {
-    /// As the page's form has it, and nothing else.
+    /// Parses the page's form, and refuses unknown or repeated fields.
     fn of_form(fields: impl Iterator<Item = (String, String)>) -> Result<DecideOnPlan, ApiError> {
         let (mut estate, mut plan_digest) = (None, None);
         for (name, value) in fields {
@@ -62,14 +62,14 @@ impl Api<'_> {
         let token = state.task_token.as_deref().ok_or(ExecutionError::NotWaiting)?;
         self.executions.succeed(token).await?;
         let approved = self.states.change(&state.estate, &state.run, |state| {
-            // The execution may be further already.
+            // The execution may already have moved the run on.
             if state.status == Status::WaitingForApproval {
                 state.status = Status::Approved;
                 state.task_token = None;
             }
         });
         match approved.await {
-            // It may be over, even.
+            // It may even have ended the run.
             Ok(_) | Err(RunStateError::Ended { .. }) => {}
             Err(error) => return Err(error.into()),
         }
@@ -87,7 +87,8 @@ impl Api<'_> {
         Ok(decided(request, &state, "declined"))
     }
 
-    /// Writes a decision down, before the execution hears of it: what apply reads is there when it is asked to.
+    /// Records a decision. This comes before the execution is woken, so that the apply step always
+    /// finds it.
     async fn decide(
         &self,
         request: &ApiRequest,
@@ -105,7 +106,8 @@ impl Api<'_> {
         let digest = &body.plan_digest;
         let plan = approval::check(states, deployment, &state, decision, principal, digest).await?;
         match approval::record(states, &estate, &state.run, plan, decision, principal).await {
-            // The first one counts. The run waits all the same, and so has not heard of it: whoever gave it was torn off.
+            // The first decision counts. The run still waits, so that request was interrupted
+            // before it woke the execution, and this repetition completes it.
             Err(ApprovalError::Decided(before))
                 if before.decision == decision && before.plan_digest == *digest => {}
             recorded => drop(recorded?),
@@ -127,7 +129,7 @@ impl Api<'_> {
             return Err(ApiError::Applying { run: run.to_owned() });
         }
         let stop = |state: &mut RunState| {
-            // Between our look and this write it may have begun to change things.
+            // It may have started applying since the read above.
             if state.status != Status::Applying {
                 state.cancelled_by = Some(principal.clone());
             }
@@ -138,7 +140,7 @@ impl Api<'_> {
         }
         match &state.task_token {
             Some(token) => self.wake(token, CANCELLED).await?,
-            // Should it not have begun, it begins, and its first step ends it.
+            // If its execution has not started, start it, so that its first step ends the run.
             None if state.status == Status::Requested => self.execute(&state).await?,
             None => {}
         }
@@ -146,13 +148,14 @@ impl Api<'_> {
     }
 }
 
-/// A browser goes on to the run's page, which says who decided; programs are told what was.
+/// Redirects a browser to the run's page, which shows who decided. Other clients get the decision
+/// as JSON.
 fn decided(request: &ApiRequest, state: &RunState, decision: &str) -> ApiResponse {
     let run = state.run.as_str();
     if !request.is_form() {
         return ApiResponse::json(202, &json!({"run": run, "decision": decision}));
     }
-    // Relative, so that it holds behind whatever stands before the API.
+    // The address is relative, so that it works behind a proxy.
     let (run, estate) = (in_query(run), in_query(state.estate.0.as_str()));
     ApiResponse::see_other(format!("../{run}?estate={estate}"))
 }

@@ -63,7 +63,7 @@ impl Api<'_> {
                 |estate: &str, finding: &Finding| self.finding_forms(request, estate, finding);
             return Ok(ApiResponse::served(site.drift_page(&report, &forms)));
         }
-        // A program would take an incomplete report for the absence of drift.
+        // A program would mistake an incomplete report for the absence of drift.
         if found.loading > 0 {
             return Err(ApiError::Loading { loading: found.loading, estates: estates.len() });
         }
@@ -104,7 +104,7 @@ fn add_links(report: &mut DriftReport, api: &str) {
     }
 }
 
-/// The report as JSON, or as a page that works from a disk.
+/// The report as JSON, or as a self-contained page that can be saved.
 fn encode(request: &ApiRequest, report: &DriftReport) -> ApiResponse {
     if !request.wants_page() {
         return ApiResponse::json(200, &serde_json::to_value(report).unwrap_or_default());

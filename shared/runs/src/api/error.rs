@@ -10,20 +10,20 @@ use serde_json::json;
 use state_machine::executions::ExecutionError;
 use views::page::{RunPage, Sends, write_refusal_page};
 
-/// A request is refused, or cannot be answered.
+/// A request is refused, or cannot be served.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ApiError {
     /// There is no such path.
     #[error("no such route; check the method and the path")]
     NoRoute,
-    /// Nobody was authorised.
+    /// The request is not authenticated.
     #[error(
         "not authenticated; sign the request with AWS credentials or send a valid bearer token (plumb \
          reads it from PLUMB_TOKEN)"
     )]
     Nobody,
-    /// A browser sends it, and not from a page of this API.
+    /// A browser sent it from a page that is not this API's.
     #[error(
         "cross-site request refused: it did not come from a page of this deployment. Open the \
          run's page and approve or reject there. A proxy must forward the Sec-Fetch-Site and \
@@ -31,15 +31,15 @@ pub enum ApiError {
          token or signature"
     )]
     ForeignPage,
-    /// Who asks may not.
+    /// The principal lacks the permission.
     #[error(
         "permission denied: you lack the \"{action}\" action on estate {estate}, or the estate \
          does not exist; check [principals] in deployment.toml"
     )]
     Forbidden {
-        /// What.
+        /// The missing action.
         action: Action,
-        /// To which estate.
+        /// The estate.
         estate: String,
     },
     /// The request names no estate, and the principal has its action on none.
@@ -54,10 +54,10 @@ pub enum ApiError {
         /// The sender.
         principal: String,
     },
-    /// The body or the query says something else.
+    /// The body or the query is invalid.
     #[error("invalid request: {0}")]
     Body(String),
-    /// A bundle does not fit into a request.
+    /// A source archive exceeds the upload limit.
     #[error(
         "the source archive is {bytes} bytes, but the upload limit is {LARGEST_UPLOAD}; include \
          only plumb.toml and the directories that the estate uses, or submit a commit"
@@ -66,7 +66,7 @@ pub enum ApiError {
         /// Its size.
         bytes: usize,
     },
-    /// A bundle cannot be kept.
+    /// An artifact cannot be stored or read.
     #[error(transparent)]
     Artifact(#[from] ArtifactError),
     /// No estate is named.
@@ -123,7 +123,7 @@ pub enum ApiError {
         /// The run.
         run: String,
     },
-    /// A name of a request was used for another one.
+    /// A request name was already used with different parameters.
     #[error(
         "this request name was already used for run {run}, with different parameters; use a new \
          value for `request`"
@@ -132,7 +132,7 @@ pub enum ApiError {
         /// The run.
         run: String,
     },
-    /// A run that changes things is not stopped half way.
+    /// A run that is applying cannot be cancelled.
     #[error("run {run} is already applying and cannot be cancelled; wait for it to finish")]
     Applying {
         /// The run.
@@ -141,7 +141,7 @@ pub enum ApiError {
     /// A browser login failed.
     #[error(transparent)]
     Login(#[from] super::LoginError),
-    /// A delivery is refused.
+    /// A webhook delivery is refused.
     #[error(transparent)]
     Webhook(#[from] WebhookError),
     /// An approval is refused.
@@ -150,13 +150,13 @@ pub enum ApiError {
     /// The state of a run cannot be read or changed.
     #[error(transparent)]
     State(#[from] RunStateError),
-    /// The state machine did not do what it was asked.
+    /// A call to the state machine failed.
     #[error(transparent)]
     Execution(#[from] ExecutionError),
     /// A secret cannot be read.
     #[error(transparent)]
     Secret(#[from] SecretError),
-    /// The function cannot begin.
+    /// The function's environment cannot be opened.
     #[error(transparent)]
     Environment(Box<FunctionEnvironmentError>),
 }
@@ -168,7 +168,7 @@ impl From<FunctionEnvironmentError> for ApiError {
 }
 
 impl ApiError {
-    /// The status that says it.
+    /// The HTTP status code.
     pub fn status(&self) -> u16 {
         match self {
             ApiError::NoRoute | ApiError::UnknownRun { .. } => 404,
@@ -215,7 +215,8 @@ impl ApiError {
             if matches!(**error, Deployment(_) | DeploymentEncoding(_) | NoDeployment { .. }))
     }
 
-    /// As whoever sent the request gets it: a page in a browser, else JSON. What is wrong inside is for the log, not for them.
+    /// The error as a response: a page for a browser, and JSON otherwise. Internal errors get a
+    /// generic message, and their details go only to the log.
     pub fn response(&self, request: &ApiRequest) -> ApiResponse {
         let status = self.status();
         let message = match status {

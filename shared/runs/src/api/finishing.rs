@@ -1,7 +1,9 @@
-//! What a request has left half done that was torn off: its function was killed, or a service did not answer.
+//! Completes the work of interrupted requests, whose function was killed or whose call to a service
+//! failed.
 //!
-//! A request writes a run down before it begins the run's execution, and that before it ends older runs. So the states of an
-//! estate's runs say what is left: whoever comes next does it. All of it may be done twice, or by several at once.
+//! A request records a run, then starts its execution, and then ends older runs. The states of an
+//! estate's runs therefore show what is left, and the next request does it. Every step is
+//! idempotent, and safe to run concurrently.
 
 use super::triggers::named;
 use super::{Api, ApiError};
@@ -12,30 +14,30 @@ use futures::stream::{StreamExt, iter};
 use serde_json::json;
 use state_machine::executions::ExecutionError;
 
-/// The errors that the definition knows runs by that were stopped while they waited.
+/// The error names by which the state machine recognises runs that were stopped while they waited.
 pub(super) const CANCELLED: &str = "Cancelled";
 const SUPERSEDED: &str = "Superseded";
-/// How many runs of an estate are looked at: what waits does so for a day at most.
+/// How many of an estate's newest runs are checked. A run waits for a day at most.
 const LOOKED_AT: usize = 100;
-/// The same where many estates are looked at in one request.
+/// The same limit for a request that checks many estates.
 const LOOKED_AT_OF_MANY: usize = 20;
-/// Estates that are looked at at once.
+/// How many estates are checked at once.
 const AT_ONCE: usize = 8;
 
-/// How old a run is whose execution is begun by others than who asked for it, in seconds.
+/// The age, in seconds, at which another request may start a run's execution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct TornOff(i64);
 
 impl TornOff {
-    /// Functions of the API take less.
+    /// Longer than any API invocation takes.
     pub(super) const AFTER_A_WHILE: TornOff = TornOff(60);
-    /// Whoever asked is gone.
+    /// For when the original request is known to be gone.
     pub(super) const AT_ONCE: TornOff = TornOff(0);
 }
 
 impl Api<'_> {
-    /// Begins the execution of a run, unless a step of it has said that there is one. It has the run's name, and so begins once,
-    /// whoever asks for it how often.
+    /// Starts a run's execution, unless the run's status shows that it has started. The execution
+    /// is named after the run, so it starts only once however often this is called.
     pub(super) async fn execute(&self, state: &RunState) -> Result<(), ApiError> {
         if state.status == Status::Requested && !is_part_of_scan(state) {
             let input = json!({"run": state.reference()});
@@ -44,13 +46,14 @@ impl Api<'_> {
         Ok(())
     }
 
-    /// Finishes what requests about an estate's runs have left half done.
+    /// Completes interrupted work on an estate's runs.
     pub(super) async fn finish(&self, estate: &EstateReference) -> Result<(), ApiError> {
         let states = self.states.newest(estate, LOOKED_AT).await?;
         self.finish_of(&states, TornOff::AFTER_A_WHILE).await
     }
 
-    /// Finishes what is left of a run that somebody looks at. Which others there are decides whether it may begin.
+    /// Completes interrupted work on a run that is being viewed. The estate's other runs are read
+    /// too, because they decide whether it may start.
     pub(super) async fn finish_one(&self, state: &RunState) -> Result<(), ApiError> {
         if !self.is_left(state, TornOff::AFTER_A_WHILE) {
             return Ok(());
@@ -62,17 +65,18 @@ impl Api<'_> {
         self.finish_of(&states, TornOff::AFTER_A_WHILE).await
     }
 
-    /// Finishes what an earlier process has left half done, in every estate.
+    /// Completes the interrupted work of an earlier process, in every estate.
     ///
     /// # Errors
-    /// Where something cannot be finished. The next look tries it again.
+    /// If some work cannot be completed. A later request retries it.
     pub async fn finish_all(&self) -> Result<(), ApiError> {
         let estates: Result<Vec<_>, _> =
             self.deployment.estates.keys().map(|name| named(name)).collect();
         self.finish_each(estates?, TornOff::AT_ONCE).await
     }
 
-    /// The same for several estates, with a bounded number of requests. If there are too many, they take turns.
+    /// Completes interrupted work in several estates, with a bounded number of requests. If there
+    /// are too many, they take turns.
     pub(super) async fn finish_many(
         &self,
         estates: Vec<EstateReference>,
@@ -95,7 +99,7 @@ impl Api<'_> {
         results.into_iter().collect()
     }
 
-    /// Finishes what is left of these runs, the newest first.
+    /// Completes interrupted work on these runs, newest first.
     pub(super) async fn finish_of(
         &self,
         states: &[RunState],
@@ -114,8 +118,8 @@ impl Api<'_> {
         Ok(())
     }
 
-    /// Marks a run as one that gave way to a newer push: what it would apply is no longer what the branch says. `None` where it
-    /// is too far for that.
+    /// Marks a run as superseded by a newer push, because it would apply an outdated commit.
+    /// Returns `None` if it is too late for that.
     async fn give_way(
         &self,
         older: &RunState,
@@ -131,13 +135,13 @@ impl Api<'_> {
         };
         match self.states.change(&older.estate, &older.run, mark).await {
             Ok(state) => Ok(Some(state)),
-            // It came to its end meanwhile, or nobody keeps it any more.
+            // It has ended in the meantime, or its state has expired.
             Err(RunStateError::Ended { .. } | RunStateError::Absent { .. }) => Ok(None),
             Err(error) => Err(error.into()),
         }
     }
 
-    /// Whether something is left to do about a run.
+    /// Whether a run has interrupted work to complete.
     fn is_left(&self, state: &RunState, TornOff(seconds): TornOff) -> bool {
         match state.status {
             Status::Requested => {
@@ -151,7 +155,8 @@ impl Api<'_> {
         }
     }
 
-    /// Begins a run that was asked for and not begun, and wakes one that was stopped while it waits.
+    /// Starts a run that was requested but never started, or wakes one that was stopped while it
+    /// waits.
     async fn finish_run(&self, state: &RunState) -> Result<(), ApiError> {
         let error = if state.cancelled_by.is_some() { CANCELLED } else { SUPERSEDED };
         match (state.status, &state.task_token) {
@@ -164,7 +169,8 @@ impl Api<'_> {
         }
     }
 
-    /// Ends a look for drift of which the sweep was never begun: the schedule's next time looks anew.
+    /// Fails a drift check whose scan never started. The next scheduled scan checks the estate
+    /// again.
     async fn abandon(&self, state: &RunState) -> Result<(), ApiError> {
         let end = |state: &mut RunState| {
             if state.status == Status::Requested {
@@ -178,10 +184,10 @@ impl Api<'_> {
         }
     }
 
-    /// Has a run that waits go on with an error.
+    /// Resumes a waiting execution with an error.
     pub(super) async fn wake(&self, token: &str, error: &str) -> Result<(), ApiError> {
         match self.executions.fail(token, error).await {
-            // Somebody answered it at the same time, or its next step sees that it was stopped.
+            // Another request woke it first, or its next step will see that it was stopped.
             Err(ExecutionError::NotWaiting) => Ok(()),
             ended => Ok(ended?),
         }
@@ -203,6 +209,6 @@ fn newer_push<'s>(states: &'s [RunState], older: &RunState) -> Option<&'s RunSta
     });
     let pushes = pushes.filter(|push| push.previous_commit().is_none());
     let newest = pushes.max_by_key(|push| push.requested)?;
-    // Of two in one second nobody knows which is the newer one.
+    // The order of two runs within one second is unknown, so neither supersedes the other.
     (newest.requested > older.requested).then_some(newest)
 }

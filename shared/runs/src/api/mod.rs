@@ -1,4 +1,5 @@
-//! The API: webhooks, runs, approvals, apply. Requests in, executions out; nothing here waits for a run.
+//! The HTTP API for webhooks, runs and approvals. It turns requests into executions, and never
+//! waits for a run.
 
 mod acknowledging;
 mod browser;
@@ -38,7 +39,7 @@ use state_machine::executions::Executions;
 use std::collections::BTreeMap;
 use views::page::Sends;
 
-/// A request as API Gateway authorised it.
+/// A request, after API Gateway has authorised it.
 #[derive(Clone, Debug, Default)]
 pub struct ApiRequest {
     /// `GET`, `POST`.
@@ -51,34 +52,35 @@ pub struct ApiRequest {
     pub headers: BTreeMap<String, String>,
     /// The body, byte for byte.
     pub body: Bytes,
-    /// Who asks, where the authoriser says so; nobody for webhooks.
+    /// The caller, if the authoriser names one. `None` for webhooks.
     pub principal: Option<Principal>,
-    /// How that was proved.
+    /// How the caller was authenticated.
     pub authentication: Authentication,
-    /// The address of the API for links; where it is not known, `https` at the host that was asked for.
+    /// The address of the API, for links. It defaults to `https://` and the request's `Host`
+    /// header.
     pub address: Option<String>,
 }
 
 const PAGE: &str = "text/html; charset=utf-8";
 const TEXT: &str = "text/plain; charset=utf-8";
-/// Bytes of a page: a function answers with 6 MB at most.
+/// The size budget of a page, in bytes. A Lambda response is limited to 6 MB.
 const PAGE_ROOM: usize = 4 << 20;
 
-/// An answer.
+/// An HTTP response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ApiResponse {
     /// The status.
     pub status: u16,
-    /// What the body is.
+    /// The media type of the body.
     pub content_type: &'static str,
     /// The body.
     pub body: String,
-    /// The headers that such an answer has beside those of all.
+    /// Its headers in addition to those that every response has.
     own_headers: Vec<(&'static str, String)>,
 }
 
 impl ApiResponse {
-    /// Nothing else can be said.
+    /// A response with status 500 and this message.
     pub fn failed(why: &str) -> ApiResponse {
         ApiResponse::json(500, &serde_json::json!({ "error": why }))
     }
@@ -95,7 +97,7 @@ impl ApiResponse {
         ApiResponse { status, content_type: PAGE, body, own_headers }
     }
 
-    /// It was done, and a browser goes on to a page.
+    /// A redirect that sends a browser to a page.
     pub(crate) fn see_other(address: String) -> ApiResponse {
         let own_headers = vec![("location", address)];
         ApiResponse { status: 303, content_type: TEXT, body: String::new(), own_headers }
@@ -113,7 +115,7 @@ impl ApiResponse {
     }
 }
 
-/// What answers requests.
+/// The request handler.
 pub struct Api<'a> {
     environment: &'a FunctionEnvironment,
     executions: &'a dyn Executions,
@@ -123,10 +125,10 @@ pub struct Api<'a> {
 }
 
 impl<'a> Api<'a> {
-    /// With the deployment's settings as they are now.
+    /// Opens the store of runs, and reads the deployment's current settings.
     ///
     /// # Errors
-    /// Where the settings or the store of runs cannot be used.
+    /// If the settings or the store of runs cannot be used.
     pub async fn open(
         environment: &'a FunctionEnvironment,
         executions: &'a dyn Executions,
@@ -136,10 +138,10 @@ impl<'a> Api<'a> {
         Api::of(environment, states, executions, secrets).await
     }
 
-    /// The same with the states of runs in a store that is open.
+    /// Like `open`, with a store of runs that is already open.
     ///
     /// # Errors
-    /// Where the settings cannot be used.
+    /// If the settings cannot be used.
     pub async fn of(
         environment: &'a FunctionEnvironment,
         states: RunStates,
@@ -150,13 +152,13 @@ impl<'a> Api<'a> {
         Ok(Api { environment, executions, secrets, deployment, states })
     }
 
-    /// Answers a request.
+    /// Handles a request.
     ///
     /// # Errors
-    /// Where it is refused or cannot be answered; [`ApiError::response`] is what whoever asked gets.
+    /// If it is refused or cannot be served. [`ApiError::response`] gives the response to send.
     pub async fn answer(&self, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
         let route = Route::of(&request.method, &request.path)?;
-        // A webhook's signature is over its body: no page can have that sent.
+        // A webhook is authenticated by its own secret, which no page can make a browser send.
         if request.method != "GET" && !route.is_webhook() {
             request.check_site()?;
         }
@@ -195,7 +197,8 @@ impl<'a> Api<'a> {
         }
     }
 
-    /// Who asks, if it may do this to the estate. An estate that is not there and one that it may not see are answered alike.
+    /// The caller, if it has this permission on the estate. A missing estate gets the same error as
+    /// a forbidden one, so that names are not revealed.
     fn permitted<'r>(
         &self,
         request: &'r ApiRequest,

@@ -20,7 +20,7 @@ impl Api<'_> {
         let estate = request.estate()?;
         self.permitted(request, Action::Read, &estate)?;
         let states = self.states.newest(&estate, LISTED).await?;
-        // What is there is shown, whatever becomes of what is not: the next look tries that again.
+        // A failure here must not hide the list. The next request retries the work.
         let _ = self.finish_of(&states, TornOff::AFTER_A_WHILE).await;
         let states = self.states.with_event_checks(&estate, states, LISTED).await?;
         let runs: Vec<Value> = states.iter().map(summary).collect();
@@ -35,7 +35,7 @@ impl Api<'_> {
         let run = RunId::from_stored(run);
         let estate = self.estate_of_run(request, &run).await?;
         let state = self.states.read_verified(&estate, &run).await?;
-        // Likewise.
+        // A failure here must not hide the run. The next request retries the work.
         let _ = self.finish_one(&state).await;
         let drift = self.states.drift_since_plan(&state).await?;
         if request.wants_page() {
@@ -141,7 +141,7 @@ fn add_text(body: &mut Value, text: &str, offset: Option<&String>) -> Result<(),
     Ok(())
 }
 
-/// What may be seen of a run: never its task token.
+/// The public fields of a run. They never include its task token.
 fn summary(state: &RunState) -> Value {
     let report = Report::new(state, String::new(), None);
     let mut summary = serde_json::to_value(&report).unwrap_or_default();

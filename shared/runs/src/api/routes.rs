@@ -1,8 +1,8 @@
-//! What requests there are.
+//! The API's routes.
 
 use super::ApiError;
 
-/// Every method and path, as the template and the OpenAPI description have them.
+/// Every method and path, as in the stack template and the OpenAPI description.
 pub const ROUTES: [(&str, &str); 21] = [
     ("POST", "/webhooks/github"),
     ("POST", "/webhooks/gitlab"),
@@ -27,12 +27,12 @@ pub const ROUTES: [(&str, &str); 21] = [
     ("GET", "/estates/{estate}"),
 ];
 
-/// A request, by its path.
+/// A route, with the parameters from its path.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Route {
-    /// GitHub tells something.
+    /// A webhook delivery from GitHub.
     GitHubWebhook,
-    /// GitLab does.
+    /// A webhook delivery from GitLab.
     GitLabWebhook,
     /// Plan an estate.
     StartRun,
@@ -43,12 +43,12 @@ pub enum Route {
         /// Its id.
         run: String,
     },
-    /// Agree to a run's plan.
+    /// Approve a run's plan.
     ApproveRun {
         /// Its id.
         run: String,
     },
-    /// Say no to it.
+    /// Reject a run's plan.
     RejectRun {
         /// Its id.
         run: String,
@@ -65,12 +65,12 @@ pub enum Route {
     },
     /// The estates.
     ListEstates,
-    /// What was last found of an estate's drift.
+    /// The latest drift findings of an estate.
     ShowDrift {
         /// Its name.
         estate: String,
     },
-    /// What was last found of every estate's drift.
+    /// The latest drift findings of all estates.
     ReportDrift,
     /// Check an estate for drift now.
     CheckDrift {
@@ -104,7 +104,7 @@ pub enum Route {
         /// Its name.
         estate: String,
     },
-    /// Take CloudTrail events.
+    /// Receive CloudTrail events.
     ReceiveEvents,
     /// The dashboard.
     ShowDashboard,
@@ -116,7 +116,7 @@ pub enum Route {
 }
 
 impl Route {
-    /// Whether it is for a host of repositories, which proves itself by what it sends.
+    /// Whether it is a repository host's webhook, which is authenticated by its own secret.
     pub fn is_webhook(&self) -> bool {
         matches!(self, Route::GitHubWebhook | Route::GitLabWebhook)
     }
@@ -124,7 +124,7 @@ impl Route {
     /// The route of a method and path.
     ///
     /// # Errors
-    /// Where there is none.
+    /// If there is no such route.
     pub fn of(method: &str, path: &str) -> Result<Route, ApiError> {
         let parts: Vec<&str> = path.trim_matches('/').split('/').collect();
         let owned = |text: &str| decoded(text).ok_or(ApiError::NoRoute);

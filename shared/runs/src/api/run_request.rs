@@ -23,7 +23,7 @@ pub(super) struct RunRequest {
     /// Whether to continue to an approval.
     #[serde(default)]
     pub(super) apply: bool,
-    /// A name that the client chose. The same name again is the same run.
+    /// An idempotency key that the client chose. Repeating it gives the same run.
     pub(super) request: Option<String>,
     // The fields of `RunOptions`. Serde cannot both flatten a struct and refuse unknown fields.
     #[serde(default)]
@@ -83,7 +83,7 @@ impl RunRequest {
         match operation.as_str() {
             "adopt" => body.adopt = Some(unresolved),
             "dismiss" => body.dismiss = Some(unresolved),
-            // To ignore an address could destroy more than was meant.
+            // Ignoring an address could destroy more than was meant.
             _ if unresolved != Unresolved::default() => {
                 return wrong(
                     "`address`, `id` and `run` are only for adopt and dismiss".to_owned(),

@@ -13,7 +13,7 @@ impl Api<'_> {
     /// repeated tick starts nothing new.
     ///
     /// # Errors
-    /// If `tick` is invalid or a scan cannot be started. The other scans are started all the same.
+    /// If `tick` is invalid or a scan cannot be started. The other scans are still started.
     pub async fn start_due_scans(&self, tick: &str) -> Result<Vec<RunId>, ApiError> {
         let invalid = |error: jiff::Error| ApiError::Body(format!("invalid time: {error}"));
         let tick: Timestamp = tick.parse().map_err(invalid)?;

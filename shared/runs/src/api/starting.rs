@@ -1,4 +1,4 @@
-//! Runs that somebody asks for.
+//! Starts the runs that users request.
 
 use super::run_request::RunRequest;
 use super::triggers::{by, digest, named};
@@ -17,16 +17,16 @@ use serde::Deserialize;
 use serde_json::json;
 use std::collections::BTreeSet;
 
-/// Characters of a request's name.
+/// The longest request name or author, in bytes.
 const LONGEST_NAME: usize = 128;
-/// Authors of one request: the state of its run holds them.
+/// The most authors of one request, since the run's state stores them.
 const MOST_AUTHORS: usize = 100;
 
 /// The body of `POST /estates/{estate}/drift`.
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct CheckDrift {
-    /// A name that the client chose. The same name again is the same run.
+    /// An idempotency key that the client chose. Repeating it gives the same run.
     request: Option<String>,
 }
 
@@ -95,7 +95,7 @@ impl Api<'_> {
         options: &RunOptions,
     ) -> Result<Vec<Action>, ApiError> {
         let mut actions = options.actions();
-        // A plan from an empty state that is never applied declares nothing.
+        // A plan from an empty state needs no permission if it is never applied.
         actions.retain(|action| *action != Action::NewEstate || mode != Mode::Plan);
         for action in &actions {
             self.permitted(request, *action, estate)?;
@@ -170,7 +170,7 @@ impl Api<'_> {
         self.states.new_origin(&new)
     }
 
-    /// Records a run and starts it. If it uses `actions`, the journal has it first.
+    /// Records a run and starts it. If it uses `actions`, a journal entry is written first.
     async fn begin(
         &self,
         origin: Origin,
@@ -197,12 +197,12 @@ impl Api<'_> {
             return Err(conflict());
         }
         self.execute(&state).await?;
-        // This one has begun, whatever is left of others: the next request tries that again.
+        // This run has started, so a failure here is ignored. The next request retries the work.
         let _ = self.finish(&state.estate).await;
         Ok(state)
     }
 
-    /// The run of a request. Each principal has its own names for requests.
+    /// The run ID for a request's idempotency key. Keys are scoped by principal and estate.
     fn run_of_request(
         &self,
         principal: &Principal,
@@ -242,7 +242,8 @@ impl Api<'_> {
         })
     }
 
-    /// Applies a plan that an earlier run made. Whoever asks for it agrees to it, and has to be somebody who may.
+    /// Applies a plan that an earlier run made. The request counts as an approval, so the caller
+    /// must be allowed to approve if the plan needs one.
     pub(super) async fn apply_plan(
         &self,
         request: &ApiRequest,
@@ -265,12 +266,13 @@ impl Api<'_> {
         }
         let (run, now) = (RunId::new(&*self.environment.random), self.environment.clock.seconds());
         let new = origin.applying(run, reference.clone(), now);
-        // Before the run is written down: whoever finishes what this request is kept from begins one that is approved.
+        // Record the approval first, so that the run is already approved if another request has to
+        // start it.
         let (states, approved) = (&self.states, Decision::Approved);
         approval::record(states, &new.estate, &new.run, &reference, approved, principal).await?;
         let (state, _) = states.begin_with(new).await?;
         self.execute(&state).await?;
-        // Likewise.
+        // This run has started, so a failure here is ignored. The next request retries the work.
         let _ = self.finish(&state.estate).await;
         Ok(ApiResponse::json(202, &json!({"run": state.run.as_str()})))
     }

@@ -17,7 +17,7 @@ use operations::aws::secrets::Secret;
 use serde_json::json;
 use std::collections::BTreeSet;
 
-/// How many estates are read or written at once: an invocation has seconds for all of them.
+/// How many estates are read or written at once. An invocation has only seconds for all of them.
 const AT_ONCE: usize = 16;
 
 impl Api<'_> {
@@ -51,7 +51,8 @@ impl Api<'_> {
         let Trigger { commit, files, login, authors, mode, before } = trigger;
         let touched = self.touched(&commit, files.as_deref()).await?;
         let mut begun = Vec::new();
-        // All are written down before one is begun: whoever comes next finishes what this request is kept from.
+        // Record all runs before starting any, so that a later request can start them if this one
+        // is interrupted.
         for estate in touched {
             let new = NewRun {
                 run: run_of(&commit, &estate, mode, before.as_deref()),
@@ -71,7 +72,8 @@ impl Api<'_> {
         self.executed(&begun).await
     }
 
-    /// The estates that a commit concerns: all of its branch where the host does not say which files it changes.
+    /// The estates that a commit affects. If the host does not list the changed files, these are
+    /// all estates of its branch.
     async fn touched(
         &self,
         commit: &Commit,
@@ -83,7 +85,7 @@ impl Api<'_> {
             looks.push(async move {
                 let Some(files) = files else { return Some(estate) };
                 let touched = used_paths::touches(&self.states, &estate, settings, files).await;
-                // No host repeats a delivery: in doubt, the estate is planned.
+                // Hosts do not retry a delivery, so plan the estate if the check fails.
                 matches!(touched, Ok(Touched::Yes) | Err(_)).then_some(estate)
             });
         }
@@ -91,25 +93,28 @@ impl Api<'_> {
         Ok(touched.into_iter().flatten().collect())
     }
 
-    /// Begins the executions of runs, and finishes what is left of others: a push ends what older ones would apply.
+    /// Starts the executions of runs, and completes interrupted work on others. A push supersedes
+    /// older runs that would apply.
     pub(super) async fn executed(&self, states: &[RunState]) -> Result<ApiResponse, ApiError> {
         order::enlist(&self.states, states).await?;
         let starts: Vec<_> = states.iter().map(|state| self.execute(state)).collect();
         iter(starts).buffered(AT_ONCE).try_collect::<()>().await?;
-        // A pull request ends nothing, and has a run for every estate.
+        // A pull request supersedes nothing, and has a run for every estate.
         let pushes = states.iter().filter(|state| state.mode != Mode::Plan);
-        // So may a push. In the estates that are not chosen here, `fetch` finds the runs that it supersedes.
+        // A push may also have a run for every estate. In those that `finish_many` skips, `fetch`
+        // finds the runs that it supersedes.
         let estates = pushes.map(|state| state.estate.clone()).collect();
         self.finish_many(estates, TornOff::AFTER_A_WHILE).await?;
         let runs: Vec<&str> = states.iter().map(|state| state.run.as_str()).collect();
         Ok(ApiResponse::json(202, &json!({"runs": runs})))
     }
 
-    /// Begins looking for drift in every estate that has a repository and no schedule of its own, or in those that are named: what a schedule asks for at `time`. They are one sweep,
-    /// whose execution looks at a few of them at a time and reports once. The same time again begins nothing.
+    /// Starts the drift scan that is scheduled for `time`. It covers the named estates, or else
+    /// every estate that has a repository and no schedule of its own. One execution checks a few of
+    /// them at a time, and reports once. Repeating the same time starts nothing new.
     ///
     /// # Errors
-    /// Where the sweep cannot be begun; the same call again goes on from there.
+    /// If the scan cannot be started. The same call continues from there.
     pub async fn look_for_drift(
         &self,
         time: &str,
@@ -129,7 +134,7 @@ impl Api<'_> {
         let references = looks.iter().map(NewRun::reference).collect();
         let named = [&["sweep", time][..], estates.unwrap_or_default()].concat();
         let id = digest(&named);
-        // The list comes first: what is begun is in it, whatever becomes of the rest.
+        // Store the list first, so that it has every run even if the rest is interrupted.
         let listed = self.states.begin_sweep(&id, references).await?;
         let runs: Vec<RunId> = listed.into_iter().map(|run| run.run).collect();
         if runs.is_empty() {
@@ -144,13 +149,14 @@ impl Api<'_> {
         let sweep = SweepReference { runs: self.environment.runs_location(&list)?, id };
         let input = json!({"drift": sweep, "concurrency": self.environment.drift_concurrency()});
         self.executions.start(sweep.id.as_str(), &input).await?;
-        // It has begun, whatever is left of others: the next request or time tries that again.
+        // The scan has started, so a failure here is ignored. The next request or scan retries the
+        // work.
         let _ = self.finish_many(estates_of_looks, TornOff::AFTER_A_WHILE).await;
         Ok(runs)
     }
 }
 
-/// A look for drift at an estate, at the branch's commit as its host knows it then.
+/// A drift check of an estate, at whichever commit its branch has when it is fetched.
 fn new_look(name: &str, repository: &str, branch: &str, time: &str) -> Result<NewRun, ApiError> {
     let revision = Revision {
         repository: repository.to_owned(),
@@ -174,17 +180,18 @@ pub(super) fn named(name: &str) -> Result<EstateReference, ApiError> {
     EstateReference::try_from(name.to_owned()).map_err(|error| ApiError::Body(error.to_string()))
 }
 
-/// A delivery that asks for nothing. The host shows why to who set the webhook up, and nobody else is told.
+/// The response to a delivery that starts no run. The reason appears only in the host's delivery
+/// log.
 pub(super) fn nothing(why: &str) -> ApiResponse {
     ApiResponse::json(200, &json!({"runs": [], "reason": why}))
 }
 
-/// Who asked, as an author.
+/// The author of a run that a principal requested.
 pub(super) fn by(principal: &Principal) -> Author {
     Author::Principal(principal.clone())
 }
 
-/// The run of a commit: the same for a delivery that is repeated or replayed.
+/// The run ID for a commit. A repeated or replayed delivery gets the same one.
 fn run_of(commit: &Commit, estate: &EstateReference, mode: Mode, before: Option<&str>) -> RunId {
     let mode = mode.to_string();
     let parts = [&*commit.repository, &*commit.sha, estate.0.as_str(), &*mode];

@@ -1,4 +1,5 @@
-//! Bundles that come with a request. They are kept as they come: `fetch` unpacks them, and holds no right to approve.
+//! Stores uploaded source archives as they are. Only `fetch` unpacks them, because it has no right
+//! to approve.
 
 use super::{Api, ApiError};
 use crate::run::artifact::{self, ArtifactReference};
@@ -6,9 +7,10 @@ use crate::run::reference::EstateReference;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
-/// Bytes of an uploaded bundle: in base64 it has to fit into the 6 MB of a function's event.
+/// The size limit of an uploaded source archive, in bytes. In base64 it must fit into Lambda's 6 MB
+/// event.
 pub const LARGEST_UPLOAD: usize = 4 << 20;
-/// Where they are among the artifacts; no estate has this name.
+/// The folder of uploads in the artifact store. No estate can have this name.
 const FOLDER: &str = "~uploads";
 
 impl Api<'_> {

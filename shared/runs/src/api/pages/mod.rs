@@ -65,7 +65,7 @@ impl ApiResponse {
     }
 }
 
-/// The headers of every page. No other site may frame it, because a click there could be meant for something else.
+/// The headers of every page. No other site may frame it, which prevents clickjacking.
 pub(super) fn page_headers(
     content_policy: &str,
     referrer_policy: &str,

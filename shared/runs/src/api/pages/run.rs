@@ -15,7 +15,8 @@ use views::run_report::{Message, RunReport};
 const MESSAGE_ROOM: usize = 1 << 20;
 
 impl Api<'_> {
-    /// A browser gets a page that updates itself, with buttons if the user may decide. A program gets one that works from a disk.
+    /// A browser gets a page that updates itself, with buttons if the user may decide. A program
+    /// gets a self-contained page that can be saved.
     pub(in crate::api) async fn run_page(
         &self,
         request: &ApiRequest,
