@@ -4,7 +4,7 @@ use super::{Deployment, DeploymentError};
 use serde::Deserialize;
 use std::collections::BTreeSet;
 
-/// One `[[notifications.chat]]` entry: an incoming webhook, and what it receives.
+/// One `[[notifications.chat]]` entry: an incoming webhook, and the events that it receives.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]

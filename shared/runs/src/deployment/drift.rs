@@ -20,7 +20,8 @@ pub struct DriftTable {
 pub struct MuteRule {
     /// The estates. Without it, all of them.
     pub estates: Option<Vec<String>>,
-    /// The address. It also matches what lies within: a resource's instances, or a module's resources.
+    /// The address. It also matches everything inside: a resource's instances, or a module's
+    /// resources.
     pub address: String,
     /// The attribute, which also matches its keys. Without it, every finding of the instance, including its deletion.
     pub attribute: Option<String>,

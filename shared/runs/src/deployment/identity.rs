@@ -1,4 +1,4 @@
-//! What an issuer's token says about a person: groups and git logins.
+//! The identity in an issuer's token: a person's groups and git logins.
 
 use super::{Deployment, principal};
 use engine::environment::identifiers::Principal;

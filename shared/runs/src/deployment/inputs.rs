@@ -1,14 +1,14 @@
-//! What a deployment gives to an estate: values, secrets by reference, and roles.
+//! The inputs that a deployment gives to an estate: values, references to secrets, and roles.
 
 use super::DeployedEstate;
 use providers::services::HostName;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
-/// The variable with which an environment brings credentials for AWS.
+/// The environment variable whose presence means that AWS credentials are given.
 pub(crate) const ACCESS_KEY: &str = "AWS_ACCESS_KEY_ID";
 
-/// The value of a variable, or where it is read.
+/// The value of a variable, or a reference to it.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(
     untagged,
@@ -16,13 +16,13 @@ pub(crate) const ACCESS_KEY: &str = "AWS_ACCESS_KEY_ID";
     expecting = "expected a string, { secret = NAME }, { secret = NAME, key = KEY } or { parameter = NAME }"
 )]
 pub enum Input {
-    /// The value itself, which is no secret.
+    /// A literal value that is not secret.
     Plain(String),
     /// A secret of Secrets Manager.
     Secret {
         /// Its name or ARN.
         secret: String,
-        /// The key of the value, where the secret is a JSON object.
+        /// The key of the value, if the secret is a JSON object.
         key: Option<String>,
     },
     /// A parameter of Systems Manager.
@@ -32,13 +32,13 @@ pub enum Input {
     },
 }
 
-/// What providers get either to read the world or to change it.
+/// The credentials and environment of providers, either for planning or for applying.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct AccessTable {
-    /// The ARN of a role that is assumed for them.
+    /// The ARN of a role to assume for them.
     pub role: Option<String>,
-    /// Their environment, before that of the estate.
+    /// Their environment variables, which override those of the estate.
     pub environment: BTreeMap<String, Input>,
 }
 
@@ -46,19 +46,19 @@ pub struct AccessTable {
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct ModulesTable {
-    /// Tokens of registries: names or ARNs of Secrets Manager.
+    /// Registry tokens, as names or ARNs of Secrets Manager secrets.
     pub registries: BTreeMap<String, String>,
-    /// What git logs in with over HTTPS.
+    /// The logins for git over HTTPS.
     pub git: BTreeMap<String, GitLoginTable>,
 }
 
-/// A login at a host of git repositories.
+/// A login at a git host.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct GitLoginTable {
     /// The user.
     pub username: String,
-    /// Its token or password: a name or ARN of Secrets Manager.
+    /// The name or ARN of the Secrets Manager secret with its token or password.
     pub token: String,
 }
 

@@ -1,8 +1,9 @@
 //! The settings of a deployment: which repositories may plan which estates, and who may do what.
 //!
-//! They are the account's, not a repository's: whoever may push a commit must not be able to say who approves it. So
-//! functions take the stores, the key and the policies from here and from their own environment, and from the
-//! `plumb.toml` of a commit only the directories, dependencies, refresh mode and dialect of its estates.
+//! They belong to the AWS account and not to a repository, because someone who can push a commit
+//! must not be able to choose who approves it. So functions take the stores, the key and the
+//! policies from here and from their own environment. From a commit's `plumb.toml` they take only
+//! the directories, dependencies, refresh mode and dialect of its estates.
 
 mod chat;
 mod drift;
@@ -49,13 +50,13 @@ pub struct Deployment {
     pub repositories: BTreeMap<String, RepositoryTable>,
     /// Estates, by name.
     pub estates: BTreeMap<String, DeployedEstate>,
-    /// Who may do what, by principal.
+    /// Permissions, by principal.
     pub principals: BTreeMap<String, PrincipalTable>,
-    /// Who has to agree, where an estate says nothing else.
+    /// The default approval rules.
     pub approvals: Approvals,
     /// The places that `fetch` may download providers from. Without any, runs use only what is already in the mirror.
     pub provider_sources: Vec<ProviderSource>,
-    /// Who is told.
+    /// The recipients of notifications.
     pub notifications: Notifications,
     /// Rules that mute drift findings.
     pub drift: DriftTable,
@@ -69,19 +70,19 @@ pub struct Deployment {
     pub caller: Option<Identity>,
 }
 
-/// A repository whose pushes are listened to.
+/// A repository whose pushes start runs.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RepositoryTable {
-    /// The secret that signs its webhooks (GitHub) or comes with them (GitLab): a name or ARN of Secrets Manager. Without
-    /// one, every delivery is refused.
+    /// The name or ARN of the Secrets Manager secret that signs its webhooks (GitHub) or is sent
+    /// with them (GitLab). Without one, every delivery is refused.
     pub webhook_secret: Option<String>,
-    /// The token that reads its commits and writes their statuses, likewise; none for public repositories that
-    /// are not told anything.
+    /// The name or ARN of the secret with the token that reads its commits and writes their
+    /// statuses. A public repository that gets no statuses needs none.
     pub token: Option<String>,
-    /// The GitHub App that does so, in place of a token.
+    /// A GitHub App to use instead of a token.
     pub app: Option<GitHubAppTable>,
-    /// The host's API, where it is not the usual one of `github.com` and `gitlab.com`.
+    /// The host's API address, unless it is the default one of `github.com` or `gitlab.com`.
     pub api: Option<String>,
     /// The kind of the host, if its name does not show it.
     pub kind: Option<HostKind>,
@@ -93,7 +94,7 @@ pub struct RepositoryTable {
 pub struct GitHubAppTable {
     /// Its App ID.
     pub id: u64,
-    /// Its private key in PEM: a name or ARN of Secrets Manager.
+    /// The name or ARN of the Secrets Manager secret with its private key, in PEM.
     pub private_key: String,
 }
 
@@ -101,23 +102,24 @@ pub struct GitHubAppTable {
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DeployedEstate {
-    /// The repository that its configuration is in; none where bundles are uploaded.
+    /// The repository with its configuration. `None` if source archives are uploaded instead.
     pub repository: Option<String>,
     /// The branch whose pushes are planned and, once approved, applied.
     #[serde(default = "main")]
     pub branch: String,
-    /// What a change has to touch, beside the modules and files of values that the estate was seen to use: paths of folders or
-    /// files in the repository. Anything where it is left out.
+    /// The folders or files in the repository whose changes start a run, in addition to the modules
+    /// and variable files that the estate was seen to use. If this is empty, every change does.
     #[serde(default)]
     pub paths: Vec<String>,
-    /// Who has to agree, where it is this estate's own rule.
+    /// Approval rules that replace the deployment's.
     pub approvals: Option<Approvals>,
-    /// What looks at its plans before anybody is asked to approve them.
+    /// The policy that checks its plans before approval is requested.
     pub policy: Option<PolicyTable>,
-    /// What may differ between plan and apply, as `-accept-drift` names it: data sources that answer anew at every read.
+    /// The values that may differ between plan and apply, in the syntax of `-accept-drift`. It is
+    /// meant for data sources that change on every read.
     #[serde(default)]
     pub accept_drift: Vec<Waiver>,
-    /// Values of root variables, before those of the repository's files.
+    /// Values of root variables, which override those in the repository's files.
     #[serde(default)]
     pub variables: BTreeMap<String, Input>,
     /// The root variables that a submitted run may set.
@@ -126,16 +128,17 @@ pub struct DeployedEstate {
     /// The environment of providers and provisioners.
     #[serde(default)]
     pub environment: BTreeMap<String, Input>,
-    /// What they get in `plan` and `validate`.
+    /// Their credentials and environment in `plan` and `validate`.
     #[serde(default)]
     pub plan: AccessTable,
-    /// What they get in `apply`.
+    /// Their credentials and environment in `apply`.
     #[serde(default)]
     pub apply: AccessTable,
-    /// What `fetch` gets.
+    /// The credentials with which `fetch` downloads modules.
     #[serde(default)]
     pub modules: ModulesTable,
-    /// Where its state is kept as a file of Terraform, too. No commit says so: the file holds every secret of the records.
+    /// Where its state is also written as a Terraform state file. A commit cannot set this, because
+    /// the file holds every secret in the records.
     pub mirror: Option<MirrorTable>,
     /// When to check it for drift, instead of with the stack's scan.
     pub schedule: Option<DriftSchedule>,
@@ -161,7 +164,7 @@ impl DeployedEstate {
         self.workspace.as_deref().map_or_else(|| Ok(WorkspaceName::default()), WorkspaceName::new)
     }
 
-    /// The drift that it accepts, as verdicts and journals tell of it.
+    /// The waivers for `accept_drift`. Verdicts and journals attribute them to `deployment.toml`.
     pub(crate) fn waivers(&self) -> Vec<Waiver> {
         self.accept_drift
             .iter()
@@ -174,7 +177,7 @@ fn main() -> String {
     "main".to_owned()
 }
 
-/// Who is told of every run's end, beside the repository's host.
+/// The recipients of every run's result, in addition to the repository's host.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Notifications {
@@ -186,29 +189,29 @@ pub struct Notifications {
     pub chat: Vec<ChatTable>,
 }
 
-/// An HTTPS address that is told.
+/// An HTTPS endpoint that receives notifications.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct WebhookTable {
     /// The address.
     pub url: String,
-    /// The secret that signs what is sent to it: a name or ARN of Secrets Manager.
+    /// The name or ARN of the Secrets Manager secret that signs its requests.
     pub secret: String,
 }
 
-/// What is wrong with a `deployment.toml`.
+/// An error in a `deployment.toml`.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum DeploymentError {
-    /// It is no TOML, or says something that it cannot say.
+    /// It is not valid TOML, or does not match the schema.
     #[error("{0}")]
     Invalid(toml::de::Error),
-    /// An entry cannot be as it is.
+    /// An entry is invalid.
     #[error("[{table}]: {problem}")]
     Entry {
         /// The table.
         table: String,
-        /// What is wrong, and what mends it.
+        /// The problem, and how to fix it.
         problem: String,
     },
 }
@@ -217,7 +220,7 @@ impl Deployment {
     /// Reads the settings.
     ///
     /// # Errors
-    /// With the entry that is wrong.
+    /// If the text or one of its entries is invalid.
     pub fn parse(text: &str) -> Result<Deployment, DeploymentError> {
         let deployment: Deployment = toml::from_str(text).map_err(DeploymentError::Invalid)?;
         deployment.check()?;
@@ -318,7 +321,8 @@ impl Deployment {
     /// The entry of an estate.
     ///
     /// # Errors
-    /// Where it has none any more: nothing is done to it with other credentials than were meant.
+    /// If the estate was removed. There is no fallback, so that it never runs with unintended
+    /// credentials.
     pub fn estate(&self, estate: &EstateName) -> Result<&DeployedEstate, DeploymentError> {
         self.estates.get(estate.as_str()).ok_or_else(|| DeploymentError::Entry {
             table: format!("estates.{estate}"),
@@ -327,7 +331,7 @@ impl Deployment {
         })
     }
 
-    /// Who has to agree to changes of an estate.
+    /// The approval rules of an estate.
     pub fn approvals(&self, estate: &EstateName) -> &Approvals {
         let own = self.estates.get(estate.as_str()).and_then(|estate| estate.approvals.as_ref());
         own.unwrap_or(&self.approvals)
@@ -354,7 +358,7 @@ impl Deployment {
         self.estates.get(estate.as_str()).and_then(|estate| estate.policy.as_ref())
     }
 
-    /// The estates whose configuration is a branch of a repository.
+    /// The estates that follow this branch of a repository.
     pub fn following(&self, repository: &str, branch: &str) -> Vec<(&str, &DeployedEstate)> {
         let following = self.estates.iter().filter(|(_, estate)| {
             estate.repository.as_deref() == Some(repository) && estate.branch == branch

@@ -1,13 +1,13 @@
-//! Names of principals, as `deployment.toml` and journals have them.
+//! Names of principals, as they appear in `deployment.toml` and journals.
 
 use engine::environment::identifiers::Principal;
 
-/// Who signed a request with AWS credentials, by ARN.
+/// The principal of a request that was signed with AWS credentials, by its ARN.
 pub fn iam(arn: &str) -> Principal {
     Principal::from_stored(arn)
 }
 
-/// Whom a token stands for: subjects are unique to their issuer alone.
+/// The principal of a token. It includes the issuer, because a subject is unique only within one.
 pub fn jwt(issuer: &str, subject: &str) -> Principal {
     Principal::from_stored(format!("{issuer}#{subject}"))
 }

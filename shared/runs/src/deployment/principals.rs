@@ -1,4 +1,4 @@
-//! Who may do what.
+//! The permissions of principals.
 
 use super::Deployment;
 use engine::environment::identifiers::Principal;
@@ -18,7 +18,7 @@ pub enum Action {
     Read,
     /// Start runs that plan.
     Plan,
-    /// Have them plan a bundle of its own, which no repository has seen.
+    /// Start runs from an uploaded source archive instead of a commit.
     Upload,
     /// Approve plans, or decline them.
     Approve,
@@ -80,16 +80,17 @@ impl fmt::Display for Action {
     }
 }
 
-/// What a principal may do. Who is not listed may do nothing.
+/// The permissions of a principal. One that is not listed has none.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PrincipalTable {
     /// The estates; `"*"` for all.
     pub estates: BTreeSet<String>,
-    /// What it may do to them.
+    /// The actions that it may take on them.
     pub actions: BTreeSet<Action>,
-    /// Its logins at the hosts of repositories, and the addresses of e-mail that it writes commits with where a host knows no
-    /// login of them: an author does not approve a change of their own, and a comment is of somebody who may ask.
+    /// Its logins at the repository hosts, and the email addresses of its commits that a host
+    /// cannot map to a login. They keep authors from approving their own changes, and authorise
+    /// commands in comments.
     #[serde(default)]
     pub git_logins: BTreeSet<String>,
 }
@@ -134,8 +135,7 @@ impl Deployment {
         listed.chain(claimed).map(String::as_str).collect()
     }
 
-    /// Whether somebody may do something to an estate who is known by a login at a repository's host: one of the principals that
-    /// have it may.
+    /// Whether any principal with this git login has the permission on the estate.
     pub fn permits_login(&self, login: &str, action: Action, estate: &EstateName) -> bool {
         self.principals.values().any(|table| table.has_login(login) && table.may(action, estate))
     }

@@ -1,4 +1,5 @@
-//! What a deployment gives to an estate, read by the step that uses it. Nothing of it is kept or handed on.
+//! Resolves an estate's inputs in the step that uses them. They are never stored or passed to
+//! another step.
 
 use crate::deployment::{ACCESS_KEY, AccessTable, DeployedEstate, Input};
 use crate::environment::function::{FunctionEnvironment, FunctionEnvironmentError, OpenBundle};
@@ -23,7 +24,8 @@ const SECRET_KEY: &str = "AWS_SECRET_ACCESS_KEY";
 const SESSION_TOKEN: &str = "AWS_SESSION_TOKEN";
 const CREDENTIALS_URL: &str = "AWS_CONTAINER_CREDENTIALS_FULL_URI";
 const CREDENTIALS_TOKEN: &str = "AWS_CONTAINER_AUTHORIZATION_TOKEN";
-/// What says who the process itself is at AWS. None of it is mixed with an estate's own credentials.
+/// The variables that hold the process's own AWS identity. They are removed if an estate has its
+/// own credentials.
 const OWN_IDENTITY: [&str; 13] = [
     ACCESS_KEY,
     SECRET_KEY,
@@ -40,7 +42,7 @@ const OWN_IDENTITY: [&str; 13] = [
     "AWS_ROLE_ARN",
 ];
 
-/// An [`Input`] that was read.
+/// A resolved [`Input`].
 pub(crate) enum InputText {
     Plain(String),
     Secret(Secret),
@@ -69,7 +71,7 @@ pub struct EstateInputs {
     /// Values of root variables.
     pub(crate) variables: BTreeMap<String, InputText>,
     environment: BTreeMap<String, InputText>,
-    /// What reaches state files on the estate's behalf: its role, where it has one.
+    /// The cloud clients that read state files for the estate. They use its role, if it has one.
     pub(crate) surroundings: Arc<dyn StoreSurroundings>,
     pub(crate) workspace: WorkspaceName,
     role: Option<Arc<AssumedRole>>,
@@ -81,10 +83,11 @@ pub struct EstateInputs {
 }
 
 impl EstateInputs {
-    /// Reads what an estate refers to, and assumes the role of `access`. Nobody is asked where there is neither.
+    /// Reads an estate's secrets and parameters, and assumes the role of `access`. If there are
+    /// none, no request is made.
     ///
     /// # Errors
-    /// Where a secret cannot be read, or the role cannot be assumed.
+    /// If a secret cannot be read, or the role cannot be assumed.
     pub async fn read(
         function: &FunctionEnvironment,
         estate: &DeployedEstate,
@@ -198,7 +201,7 @@ impl EstateInputs {
         all
     }
 
-    /// What nobody is told.
+    /// The secrets to hide in all output.
     pub(crate) fn secrets(&self) -> Vec<Secret> {
         let texts = self.variables.values().chain(self.environment.values());
         let given = texts.filter_map(|text| match text {
@@ -209,7 +212,7 @@ impl EstateInputs {
     }
 }
 
-/// Reads each secret once, so that its keys are of one version while it is rotated.
+/// Reads each secret once, so that all its keys come from one version even during a rotation.
 pub(crate) struct InputReader<'a> {
     function: &'a FunctionEnvironment,
     https: HttpsClient,
@@ -252,7 +255,7 @@ impl<'a> InputReader<'a> {
         }))
     }
 
-    /// A secret of Secrets Manager; a file, where the deployment is on this machine.
+    /// Reads a secret from Secrets Manager, or from a file in a local deployment.
     pub(crate) async fn secret(&mut self, name: &str) -> Result<Secret, SecretError> {
         if let Some(secret) = self.secrets.get(name) {
             return Ok(secret.clone());

@@ -1,5 +1,6 @@
-//! What every function begins with: stores, key, configuration and providers, opened from the deployment's environment and a
-//! bundle. The only such path, so that functions cannot differ in it.
+//! The setup of every function: it opens stores, the key, the configuration and providers from the
+//! deployment's environment and a source archive. All functions share this one path, so that they
+//! cannot differ.
 
 use crate::deployment::{self, Deployment, DeploymentError};
 use crate::environment::local::{Handover, LocalDeployment};
@@ -34,24 +35,25 @@ use std::sync::Arc;
 
 /// Sets how many instances are processed at once.
 pub(super) const PARALLELISM_VARIABLE: &str = "PLUMB_PARALLELISM";
-/// Where a directory keeps records by default. A bundle has none.
+/// The default folder of a project's records. A source archive has none.
 pub(super) const STORE: &str = ".plumb";
-/// `store.kubernetes` as an inline table, where the records are there and all else stays in the bucket.
+/// Holds `store.kubernetes` as an inline table, if the records are in a cluster. Everything else
+/// stays in the bucket.
 const EKS_VARIABLE: &str = "PLUMB_RECORDS_IN_EKS";
 
-/// What the process gives to a function.
+/// The resources and settings that the process gives to a function.
 pub struct FunctionEnvironment {
     /// The environment's variables. Those that start with `PLUMB__` say where the stores are and which key authenticates plans.
     pub variables: BTreeMap<String, String>,
-    /// What providers inherit.
+    /// The environment that providers inherit.
     pub inherited: Vec<(OsString, OsString)>,
-    /// How this program watches over providers.
+    /// The command that starts the watchdog of provider processes.
     pub watchdog: WatchdogCommand,
-    /// Where there is room for bundles and packages: it may be empty after any invocation.
+    /// The directory for source archives and packages. It may be emptied after any invocation.
     pub scratch: PathBuf,
-    /// Bytes that packages of providers may take there.
+    /// The most bytes that provider packages may take there.
     pub package_room: u64,
-    /// What earlier invocations have verified of those packages.
+    /// The checksums of those packages that earlier invocations have verified.
     pub package_checksums: UnpackedChecksums,
     /// Clients of clouds and clusters.
     pub surroundings: Arc<dyn StoreSurroundings>,
@@ -61,23 +63,23 @@ pub struct FunctionEnvironment {
     pub random: Arc<dyn Random>,
     /// Schemas by the hash of their provider, from earlier invocations.
     pub schemas: Arc<SchemaCache>,
-    /// The deployment, where it is on this machine; else the variables name it.
+    /// The deployment, if it is local. Otherwise the variables describe it.
     pub local: Option<LocalDeployment>,
-    /// Has what is at work left to others.
+    /// Asks running work to hand over to a later process.
     pub handover: Handover,
 }
 
-/// A function cannot begin.
+/// A function's environment cannot be set up.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum FunctionEnvironmentError {
     /// The environment's settings cannot be used.
     #[error("invalid function environment: {0}")]
     Environment(#[source] ProjectError),
-    /// The bundle's `plumb.toml` cannot be used.
+    /// The source archive's `plumb.toml` is invalid.
     #[error("plumb.toml in the source archive: {0}")]
     Project(#[source] ProjectError),
-    /// The bundle has none, or it has no such estate.
+    /// The source archive has no `plumb.toml`, or that does not define the estate.
     #[error(
         "{file} in the source archive does not define estate {estate:?}; add [estates.{estate}] \
          to the repository's {file} and commit it",
@@ -87,13 +89,13 @@ pub enum FunctionEnvironmentError {
         /// The estate.
         estate: String,
     },
-    /// The bundle's `plumb.toml` is neither UTF-8 nor UTF-16.
+    /// The source archive's `plumb.toml` is neither UTF-8 nor UTF-16.
     #[error("plumb.toml in the source archive: {0}")]
     ProjectEncoding(#[source] EncodingError),
     /// The deployment's settings are neither UTF-8 nor UTF-16.
     #[error("{object}: {0}", object = deployment::OBJECT)]
     DeploymentEncoding(#[source] EncodingError),
-    /// The deployment has no settings, or wrong ones.
+    /// The deployment's settings are invalid.
     #[error("{object}: {0}", object = deployment::OBJECT)]
     Deployment(#[from] DeploymentError),
     /// The deployment has no settings.
@@ -103,7 +105,7 @@ pub enum FunctionEnvironmentError {
         object = deployment::OBJECT
     )]
     NoDeployment {
-        /// Where it was looked for.
+        /// The location where they were expected.
         location: String,
     },
     /// No key authenticates plans.
@@ -124,13 +126,13 @@ pub enum FunctionEnvironmentError {
     /// The estate cannot be opened.
     #[error(transparent)]
     Estate(#[from] EstateError),
-    /// What another function handed on cannot be read.
+    /// An artifact from another function cannot be read.
     #[error(transparent)]
     Artifact(#[from] ArtifactError),
-    /// The bundle cannot be unpacked.
+    /// The source archive cannot be unpacked.
     #[error(transparent)]
     Bundle(#[from] BundleError),
-    /// Providers cannot be had.
+    /// Provider packages cannot be installed.
     #[error(transparent)]
     Mirror(#[from] MirrorError),
     /// A secret of the estate cannot be read.
@@ -147,18 +149,18 @@ pub enum FunctionEnvironmentError {
     Locks(String),
 }
 
-/// A bundle on disk, with the estate in it that a run is about.
+/// An unpacked source archive, with the run's estate located in it.
 #[derive(Clone, Debug)]
 pub struct OpenBundle {
-    /// The repository's top.
+    /// The repository's root.
     pub root: PathBuf,
     /// The root module's folder.
     pub directory: PathBuf,
     /// All estates that its `plumb.toml` names, whose outputs this one may read.
     pub estates: BTreeMap<String, EstateTable>,
-    /// What `plumb.toml` says of the estate.
+    /// The estate's settings in `plumb.toml`.
     pub settings: EstateTable,
-    /// What is locked.
+    /// The dependency lock file.
     pub locks: Locks,
 }
 
@@ -172,10 +174,11 @@ impl OpenBundle {
 }
 
 impl FunctionEnvironment {
-    /// The stores, the key and the policies that the deployment was made with. No bundle changes them.
+    /// The stores, the key and the policies that the deployment was created with. A source archive
+    /// cannot change them.
     ///
     /// # Errors
-    /// Where the environment says something that cannot be.
+    /// If the environment's settings are invalid.
     pub fn project(&self) -> Result<Project, FunctionEnvironmentError> {
         let mut project = self.project_without_cluster()?;
         if let Some(table) = self.variables.get(EKS_VARIABLE).filter(|table| !table.is_empty()) {
@@ -212,21 +215,21 @@ impl FunctionEnvironment {
     /// The states of runs.
     ///
     /// # Errors
-    /// Where the store cannot be opened.
+    /// If the store cannot be opened.
     pub async fn run_states(&self) -> Result<RunStates, FunctionEnvironmentError> {
         let store = self.deployment_stores(&self.project()?).runs().await?;
         Ok(RunStates::new(store, self.clock.clone(), self.random.clone()))
     }
 
-    /// Where something beside the states of runs is, as the definition reads it.
+    /// The location of a key in the store of runs, as the state machine reads it.
     pub(crate) fn runs_location(&self, key: &Key) -> Result<String, FunctionEnvironmentError> {
         Ok(self.deployment_stores(&self.project()?).runs_location(key))
     }
 
-    /// Who may do what.
+    /// The deployment's settings.
     ///
     /// # Errors
-    /// Where the settings are missing or wrong.
+    /// If the settings are missing or invalid.
     pub async fn deployment(&self) -> Result<Deployment, FunctionEnvironmentError> {
         if let Some(local) = &self.local {
             let path = local.settings();
@@ -247,12 +250,13 @@ impl FunctionEnvironment {
     /// The stores of an estate.
     ///
     /// # Errors
-    /// Where they cannot be opened.
+    /// If they cannot be opened.
     pub async fn stores(&self, estate: &EstateName) -> Result<Stores, FunctionEnvironmentError> {
         self.stores_of(&self.project()?, estate).await
     }
 
-    /// The stores for who touches no record: that a cluster cannot be reached has to be noted, too.
+    /// The stores for a caller that uses no records. They do not need the cluster, so that a
+    /// failure to reach it can still be reported.
     pub(crate) async fn stores_for_notes(
         &self,
         estate: &EstateName,
@@ -270,10 +274,10 @@ impl FunctionEnvironment {
         Ok(Stores::open(project, estate, places, Opening::Create, surroundings).await?)
     }
 
-    /// The key that authenticates plans: of AWS KMS, or a file where the store is a directory.
+    /// The key that authenticates plans: an AWS KMS key, or a file if the store is a directory.
     ///
     /// # Errors
-    /// Where none is named and the store is shared, or the file cannot be used.
+    /// If no key is set and the store is shared, or the key file cannot be used.
     pub async fn key(&self) -> Result<PlanKey, FunctionEnvironmentError> {
         let project = self.project()?;
         match (&project.plans.hmac_key, &project.store) {
@@ -286,10 +290,10 @@ impl FunctionEnvironment {
         }
     }
 
-    /// Unpacks a bundle in place of the last one, and finds the estate in it.
+    /// Unpacks a source archive in place of the last one, and finds the estate in it.
     ///
     /// # Errors
-    /// Where it is gone or altered, or does not have the estate.
+    /// If the archive is missing or altered, or does not define the estate.
     pub async fn open_bundle(
         &self,
         artifacts: &dyn ArtifactStore,
@@ -298,7 +302,8 @@ impl FunctionEnvironment {
     ) -> Result<OpenBundle, FunctionEnvironmentError> {
         let archive = artifact::get(artifacts, reference).await?;
         let files = BundleFiles::from_archive(&*archive, ArchiveLayout::Stored, Bounds::default())?;
-        // Always the same path, since `abspath` and `path.cwd` put it into plans; and afresh, since providers write there.
+        // Always use the same path, because `abspath` and `path.cwd` put it into plans. Always
+        // unpack again, because providers write there.
         let root = self.scratch.join("bundle");
         files.replace(&root)?;
         find_estate(root, estate)
@@ -310,7 +315,8 @@ fn parse_deployment(content: &[u8]) -> Result<Deployment, FunctionEnvironmentErr
     Ok(Deployment::parse(&text)?)
 }
 
-/// The estate of an unpacked bundle. What its `plumb.toml` says of stores, keys and policies is not looked at.
+/// Finds an estate in an unpacked source archive. The stores, keys and policies in its `plumb.toml`
+/// are ignored.
 pub(crate) fn find_estate(
     root: PathBuf,
     estate: &EstateName,
@@ -324,7 +330,7 @@ pub(crate) fn find_estate(
     let locks = match std::fs::read(directory.join(Locks::FILE)) {
         Ok(text) => Locks::parse(Locks::FILE, &text)
             .map_err(|error| FunctionEnvironmentError::Locks(error.to_string()))?,
-        // Whether one is needed, the configuration says.
+        // Whether a lock file is needed depends on the configuration, and is checked later.
         Err(_) => Locks::default(),
     };
     Ok(OpenBundle { root, directory, estates: project.estates, settings, locks })

@@ -36,10 +36,10 @@ impl OpenBundle {
 }
 
 impl FunctionEnvironment {
-    /// Everything that a handler needs.
+    /// The context in which a step plans an estate.
     ///
     /// # Errors
-    /// Where stores or providers cannot be had.
+    /// If stores or providers cannot be opened.
     pub async fn workplace(
         &self,
         estate: &EstateName,

@@ -15,11 +15,11 @@ const SCHEMAS: &str = "~schemas/";
 /// Checksums by file identity, which holds for the whole machine. They stay in memory, where no provider can write.
 static CHECKSUMS: LazyLock<Arc<MemoryArtifacts>> = LazyLock::new(Arc::default);
 
-/// What a step runs providers for.
+/// The purpose for which a step runs providers.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ProviderUse {
-    /// Planning or validating in a run of this mode. The code may not be approved, so it must not decide which schemas
-    /// other runs believe.
+    /// Planning or validating in a run of this mode. The code may not be approved, so it must not
+    /// write schemas that other runs trust.
     Planning(Mode),
     /// Applying, which can write the records themselves.
     Applying,

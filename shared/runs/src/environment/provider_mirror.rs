@@ -13,23 +13,24 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use values::address::ProviderAddress;
 
-/// Where packages are put.
+/// The local folder for provider packages.
 #[derive(Clone, Debug)]
 pub struct PackageFolder {
     /// The folder: it keeps packages from one invocation to the next.
     pub root: PathBuf,
-    /// Bytes that may be in it.
+    /// Its size limit, in bytes.
     pub room: u64,
-    /// Another folder, with packages that came unpacked with the function's image.
+    /// Another folder, with packages that the function's image has already unpacked.
     pub baked: Option<PathBuf>,
-    /// What is known of the packages in the first.
+    /// The verified checksums of the packages in `root`.
     pub checksums: UnpackedChecksums,
 }
 
 type Checksums = BTreeSet<PackageHash>;
 
-/// Checksums of unpacked packages, by the locks that their archives have matched. A lock file from another platform knows only the
-/// archive of ours (`zh:`), and what is run is verified by its files (`h1:`). They stay in memory, where no provider writes.
+/// Checksums of unpacked packages, by the locks that their archives have matched. A lock file from
+/// another platform has only our platform's archive checksum (`zh:`), but an unpacked package is
+/// verified by its files (`h1:`). They stay in memory, where no provider can write.
 #[derive(Clone, Debug, Default)]
 pub struct UnpackedChecksums(Arc<Mutex<BTreeMap<(String, Checksums), Checksums>>>);
 
@@ -48,7 +49,7 @@ impl UnpackedChecksums {
         known.entry(Self::key(provider, lock)).or_default().insert(files);
     }
 
-    /// The locks, with the checksums that they have vouched for.
+    /// The locks, extended with the file checksums of archives that matched them.
     fn added_to(&self, locks: &Locks) -> Locks {
         let mut locks = locks.clone();
         for (provider, lock) in &mut locks.0 {
@@ -59,7 +60,7 @@ impl UnpackedChecksums {
     }
 }
 
-/// A provider that is locked cannot be had.
+/// A locked provider cannot be installed.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum MirrorError {
@@ -72,7 +73,7 @@ pub enum MirrorError {
          [[provider_sources]] in deployment.toml, or upload it with `plumb providers mirror`"
     )]
     Absent {
-        /// Where packages are looked for.
+        /// The mirror's location.
         location: String,
         /// The package's key.
         key: String,
@@ -95,9 +96,9 @@ pub enum MirrorError {
          MB for them; raise the stack parameter ProviderStorage, or split the estate"
     )]
     NoRoom {
-        /// Megabytes.
+        /// The space needed, in megabytes.
         needed: u64,
-        /// Megabytes.
+        /// The space available, in megabytes.
         room: u64,
     },
     /// A package is not the one that was locked, or cannot be unpacked.
@@ -106,9 +107,9 @@ pub enum MirrorError {
     /// Files cannot be written.
     #[error("{path}: {source}")]
     Files {
-        /// Where.
+        /// The path.
         path: String,
-        /// Why.
+        /// The cause.
         source: io::Error,
     },
 }
@@ -134,10 +135,10 @@ pub async fn mirrored_versions(
     Ok(mirror.list(prefix).await?.iter().filter_map(|entry| version(&entry.key)).collect())
 }
 
-/// Has every locked package in the folder, and answers where the program of each is found.
+/// Installs every locked package in the folder, and returns their locations.
 ///
 /// # Errors
-/// Where a package is missing, does not fit, or is not the one that was locked.
+/// If a package is missing, does not fit, or does not match its lock.
 pub async fn install(
     mirror: &dyn ArtifactStore,
     locks: &Locks,

@@ -1,8 +1,8 @@
 //! The stores of a deployment that belong to no estate: states of runs, settings, provider packages.
 //!
-//! Each is below a prefix of its own beside `records/` and `artifacts/`, so that a role is let into one and not into another, and
-//! so that the expiry of artifacts reaches none of them. In a bucket that is the bucket of the artifacts; with
-//! directories they are folders of the project's.
+//! Each has its own prefix next to `records/` and `artifacts/`, so that a role can be given access
+//! to one and not another, and so that the expiry of artifacts affects none of them. On S3 they are
+//! in the artifacts bucket. With a directory store they are folders in the project.
 
 use operations::backends::stores::{StoreSurroundings, StoresError, connect, prefix_of};
 use operations::project::{ArtifactsTable, Project, S3Table, StoreTable};
@@ -13,18 +13,18 @@ use std::sync::Arc;
 
 /// The prefix of the states of runs.
 const RUNS: &str = "runs";
-/// The prefix of what administrators put there.
+/// The prefix of the settings that administrators upload.
 const SETTINGS: &str = "settings";
 /// The prefix of provider packages, laid out as a filesystem mirror.
 const PROVIDERS: &str = "providers";
 
 /// Where a deployment's own stores are.
 pub struct DeploymentStores<'a> {
-    /// The stores that the deployment was made with.
+    /// The project that defines the deployment's stores.
     pub project: &'a Project,
-    /// The folder that takes them where the store is a directory.
+    /// Their parent folder, if the store is a directory.
     pub root: &'a Path,
-    /// What the process's environment gives to stores.
+    /// The cloud clients of the process.
     pub surroundings: &'a dyn StoreSurroundings,
 }
 
@@ -39,7 +39,7 @@ impl DeploymentStores<'_> {
     /// The states of runs, with the approvals.
     ///
     /// # Errors
-    /// Where the store cannot be opened.
+    /// If the store cannot be opened.
     pub async fn runs(&self) -> Result<Arc<dyn RecordStore>, StoresError> {
         self.open_runs(Opening::Create).await
     }
@@ -59,7 +59,7 @@ impl DeploymentStores<'_> {
         })
     }
 
-    /// Where something of that store is: its key in the bucket, where there is one.
+    /// The location of a key in the store of runs: its full key in the bucket, if there is one.
     pub fn runs_location(&self, key: &Key) -> String {
         match self.bucket() {
             Some(table) => format!("{}{key}", prefix_of(table, RUNS)),
@@ -70,7 +70,7 @@ impl DeploymentStores<'_> {
     /// The settings of the deployment.
     ///
     /// # Errors
-    /// Where the store cannot be opened.
+    /// If the store cannot be opened.
     pub async fn settings(&self) -> Result<Arc<dyn ArtifactStore>, StoresError> {
         self.contents(SETTINGS).await
     }
@@ -78,7 +78,7 @@ impl DeploymentStores<'_> {
     /// Packages of providers.
     ///
     /// # Errors
-    /// Where the store cannot be opened.
+    /// If the store cannot be opened.
     pub async fn providers(&self) -> Result<Arc<dyn ArtifactStore>, StoresError> {
         self.contents(PROVIDERS).await
     }

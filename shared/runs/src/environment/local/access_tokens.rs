@@ -1,4 +1,4 @@
-//! Tokens that prove who asks: a file for each principal.
+//! Bearer tokens, with one file for each principal.
 
 use super::owner_file::{self, OwnerFileError};
 use engine::environment::identifiers::Principal;
@@ -8,30 +8,31 @@ use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-/// Bytes of a token, before they are written in hexadecimal.
+/// The length of a token in bytes, before it is written in hexadecimal.
 const LENGTH: usize = 32;
 
-/// The tokens of all principals. Whoever has a token is its principal.
+/// The tokens of all principals. A token authenticates its bearer as that principal.
 #[derive(Clone, Debug, Default)]
 pub struct AccessTokens {
-    /// By digest, so that how long a comparison takes says nothing about a token.
+    /// Keyed by digest, so that the time of a lookup reveals nothing about a token.
     principals: BTreeMap<[u8; 32], Principal>,
 }
 
-/// A token that was made just now: what it is stands in its file alone.
+/// A newly created token. Its value is only in its file.
 #[derive(Clone, Debug)]
 pub struct NewToken {
-    /// Whose.
+    /// Its principal.
     pub principal: String,
     /// Where it is kept.
     pub path: PathBuf,
 }
 
 impl AccessTokens {
-    /// The tokens of these principals, and those that had to be made.
+    /// Loads the tokens of these principals, and creates the missing ones. Also returns those that
+    /// it created.
     ///
     /// # Errors
-    /// Where a file cannot be read or made, or others can read it.
+    /// If a file cannot be read or created, or others can read it.
     pub fn open<'p>(
         folder: &Path,
         principals: impl IntoIterator<Item = &'p str>,
@@ -46,7 +47,7 @@ impl AccessTokens {
                     let mut bytes = [0; LENGTH];
                     random.fill(&mut bytes);
                     owner_file::create(&path, &hex::encode(bytes), random)?;
-                    // Of two processes that make it at once, one has.
+                    // Read it back, because another process may have created it first.
                     let empty = || OwnerFileError::Empty { path: path.clone() };
                     let token = owner_file::read(&path)?.ok_or_else(empty)?;
                     made.push(NewToken { principal: principal.to_owned(), path });
@@ -59,7 +60,7 @@ impl AccessTokens {
         Ok((tokens, made))
     }
 
-    /// Whose token it is.
+    /// The principal that a token belongs to.
     pub fn principal(&self, token: &str) -> Option<&Principal> {
         let digest: [u8; 32] = Sha256::digest(token.as_bytes()).into();
         self.principals.get(&digest)

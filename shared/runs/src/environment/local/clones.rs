@@ -1,4 +1,4 @@
-//! Commits of clones on this machine.
+//! Reads commits from local git clones.
 
 use crate::deployment::Deployment;
 use crate::vcs::repository::{
@@ -13,21 +13,21 @@ use std::sync::Arc;
 use tokio::io::AsyncReadExt;
 use tokio::process::Command;
 
-/// What the API of a repository begins with that is a clone.
+/// The prefix of a repository's `api` setting that marks it as a local clone.
 const SCHEME: &str = "file://";
-/// Bytes of what git says beside archives.
+/// The size limit of git's error messages and short outputs, in bytes.
 const SAID: u64 = 4 << 10;
 /// The size limit of a list of files, in bytes.
 const LISTING: u64 = 32 << 20;
 
-/// Repositories whose `api` is a folder, as `file:///home/ada/infrastructure`, are read by git. All others are asked of their
-/// hosts.
+/// Reads repositories whose `api` is a folder, such as `file:///home/ada/infrastructure`, with git.
+/// All others are read through their hosts.
 pub struct Clones<'a> {
-    /// Which repositories there are.
+    /// The settings that list the repositories.
     pub deployment: &'a Deployment,
-    /// What git inherits.
+    /// The environment that git inherits.
     pub environment: Vec<(OsString, OsString)>,
-    /// Hosts of the others.
+    /// The hosts of all other repositories.
     pub hosts: &'a dyn Repositories,
 }
 
@@ -62,7 +62,8 @@ impl Repository for LocalClone {
 
     async fn commit_at(&self, kind: RefKind, name: &str) -> Result<String, HostError> {
         let reference = format!("refs/{}/{name}", kind.namespace());
-        // Listed first: as a revision, a name that ends in `-gHASH` would be that commit.
+        // Check that the ref exists first, because git would resolve a name that ends in `-gHASH`
+        // to that commit.
         let listed = self
             .git(&["for-each-ref", "--count=1", "--format=%(refname)", &reference], SAID)
             .await?;
@@ -116,7 +117,7 @@ impl LocalClone {
         HostError { host: format!("the clone {}", self.folder), problem, kind }
     }
 
-    /// What git writes, which is `limit` bytes at most.
+    /// Runs git and returns its output. It is an error if that exceeds `limit` bytes.
     async fn git(&self, arguments: &[&str], limit: u64) -> Result<Bytes, HostError> {
         let failed =
             |why: String| self.failed(format!("cannot be read: {why}"), HostErrorKind::Permanent);
@@ -137,7 +138,7 @@ impl LocalClone {
         let (Some(output), Some(complaint)) = (git.stdout.take(), git.stderr.take()) else {
             return Err(failed("cannot capture git's output".to_owned()));
         };
-        // What is not read to its end is closed, so that git ends.
+        // Each pipe is closed at its limit, so that git exits instead of blocking.
         let (mut output, mut complaint) = (output.take(limit + 1), complaint.take(SAID));
         let output = async move {
             let mut content = Vec::new();

@@ -1,10 +1,10 @@
-//! Leaving what is at work to a later process.
+//! Hands running work over to a later process.
 
 use engine::Stop;
 use std::sync::{Mutex, PoisonError};
 
-/// Who works in one environment, and may have to leave the rest to others: as a deadline has it, nothing new begins, and what is
-/// in flight ends by itself and is recorded.
+/// Asks the work in one environment to hand over. As at a deadline, nothing new starts, and calls
+/// in flight finish and are recorded.
 #[derive(Default)]
 pub struct Handover(Mutex<Latest>);
 
@@ -15,7 +15,7 @@ struct Latest {
 }
 
 impl Handover {
-    /// Has whoever works here, now or later, leave the rest to others.
+    /// Asks the current work, and any that starts later, to hand over.
     pub fn ask(&self) {
         let mut latest = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         latest.asked = true;
@@ -27,7 +27,8 @@ impl Handover {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).stop.cancel();
     }
 
-    /// What somebody who begins to work here listens to. One works here at a time.
+    /// The stop signal for work that is starting. An environment runs only one piece of work at a
+    /// time.
     pub(crate) fn begin(&self) -> Stop {
         let mut latest = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         latest.stop = Stop::new();

@@ -1,16 +1,9 @@
 //! The deployment of `plumb serve`, which keeps in a folder what a stack keeps in AWS.
 //!
 //! ```text
-//! deployment.toml   who may do what, as the deployed bundle has it; no repository's file
-//! secrets/NAME      what deployment.toml names as secrets
-//! tokens/NAME       what proves that a request is a principal's
-//! address           where the running server listens
-//! providers/        packages, as `plumb providers mirror` lays them out
-//! key               the key that authenticates plans
-//! runs/, executions/, scratch/
-//! ```
+//! KEEP
 //!
-//! Secrets and tokens are for their owner alone: a file that others can read is refused.
+//! Only their owner may have access to secrets and tokens. A file that others can read is refused.
 
 mod access_tokens;
 mod clones;
@@ -33,17 +26,18 @@ use operations::project::Project;
 use records::ArtifactStore;
 use std::path::{Path, PathBuf};
 
-/// Where such a deployment is.
+/// The location and project of a local deployment.
 #[derive(Clone, Debug)]
 pub struct LocalDeployment {
-    /// The project whose store, key and times it goes by. Its paths do not depend on where the process is.
+    /// The project that sets its store, key and time limits. Its paths do not depend on the working
+    /// directory.
     pub project: Project,
     /// The folder.
     pub folder: PathBuf,
 }
 
 impl LocalDeployment {
-    /// The file that says who may do what.
+    /// The path of `deployment.toml`.
     pub fn settings(&self) -> PathBuf {
         self.folder.join(deployment::OBJECT)
     }
@@ -66,7 +60,7 @@ impl LocalDeployment {
         Ok(owner_file::read(&self.tokens().join(encode(principal)))?.map(Secret::new))
     }
 
-    /// The folder of what may be gone after any step.
+    /// The scratch folder, which may be emptied after any step.
     pub fn scratch(&self) -> PathBuf {
         self.folder.join("scratch")
     }

@@ -1,4 +1,4 @@
-//! Small files that are their owner's alone.
+//! Small files that only their owner may access.
 
 use engine::environment::random::Random;
 use std::fs::{File, OpenOptions};
@@ -6,7 +6,7 @@ use std::io::{self, Read, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-/// Bytes of a secret or a token, at most.
+/// The size limit of a secret or a token, in bytes.
 const LONGEST: u64 = 64 << 10;
 
 /// A file of secrets cannot be used.
@@ -24,7 +24,7 @@ pub enum OwnerFileError {
         /// Its permissions.
         mode: u32,
     },
-    /// Nothing is in it.
+    /// It is empty, too long, or not text.
     #[error("{path} must contain the secret as text of at most {LONGEST} bytes")]
     Empty {
         /// The file.
@@ -35,12 +35,12 @@ pub enum OwnerFileError {
     Io {
         /// The file.
         path: PathBuf,
-        /// What it said.
+        /// The cause.
         source: io::Error,
     },
 }
 
-/// The text in a file, without blanks around it; `None` where there is no file.
+/// The trimmed text of a file. `None` if the file does not exist.
 pub(super) fn read(path: &Path) -> Result<Option<String>, OwnerFileError> {
     let failed = |source| OwnerFileError::Io { path: path.to_owned(), source };
     let file = match File::open(path) {
@@ -59,7 +59,7 @@ pub(super) fn read(path: &Path) -> Result<Option<String>, OwnerFileError> {
     Ok(Some(text.trim().to_owned()))
 }
 
-/// Makes a file, whole or not at all, unless there is one already.
+/// Creates a file atomically, unless it already exists.
 pub(super) fn create(path: &Path, text: &str, random: &dyn Random) -> Result<(), OwnerFileError> {
     let create = || {
         if let Some(folder) = path.parent() {

@@ -6,14 +6,14 @@ use operations::aws::secrets::{Secret, SecretError, Secrets};
 use records::Key;
 use std::path::PathBuf;
 
-/// Secrets of which each is a file of its name in a folder.
+/// Secrets that are stored in a folder, each in a file of its name.
 #[derive(Clone, Debug)]
 pub struct SecretFiles {
     folder: PathBuf,
 }
 
 impl SecretFiles {
-    /// In this folder.
+    /// The secrets in this folder.
     pub fn of(folder: PathBuf) -> SecretFiles {
         SecretFiles { folder }
     }
@@ -24,7 +24,7 @@ impl Secrets for SecretFiles {
     async fn read(&self, name: &str) -> Result<Secret, SecretError> {
         let refused =
             |problem: String| SecretError { name: name.to_owned(), problem, may_pass: false };
-        // A name with parts that lead elsewhere is no key.
+        // `Key` refuses names that would lead out of the folder.
         let key = Key::new(name).map_err(|error| refused(error.to_string()))?;
         let path = self.folder.join(key.as_str());
         let text = owner_file::read(&path).map_err(|error| refused(error.to_string()))?;
