@@ -49,7 +49,7 @@ impl CheckTime {
 }
 
 impl RecordedCall {
-    /// `ecr:PutImageTagMutability`, for example, does not.
+    /// Whether this is a tagging call. `ecr:PutImageTagMutability`, for example, is not.
     fn changes_tags(&self) -> bool {
         [":Tag", ":Untag", "Tags", "Tagging"].iter().any(|word| self.name.contains(word))
     }
@@ -78,7 +78,8 @@ impl History {
         }
         self.calls.insert(self.calls.partition_point(|it| *it < call), call);
         if self.calls.len() > MOST_CALLS {
-            // A principal's last call goes only if all are different, so that many calls by one cannot hide another.
+            // Keep each principal's last call if possible, so that many calls by one cannot hide
+            // another.
             let is_repeated = |at: &usize| {
                 self.calls[at + 1..].iter().any(|it| it.principal == self.calls[*at].principal)
             };
@@ -155,7 +156,7 @@ impl Calls {
         let candidates = if is_tag && !tagging.is_empty() { tagging } else { others };
         let words = instance.resource.ty.split('_').chain(attribute.unwrap_or("").split('_'));
         let words: BTreeSet<&str> = words.filter(|word| word.len() > 2).collect();
-        // Of equally likely calls, this is the last.
+        // Among equally likely calls, the last one wins.
         let cause = candidates.iter().max_by_key(|it| (it.names_part, it.shared_words(&words)))?;
         let principals = candidates.iter().map(|call| call.principal.clone());
         let others: BTreeSet<_> = principals.filter(|it| *it != cause.principal).collect();

@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// How many estates are marked at once.
 const PARALLELISM: usize = 8;
 
-/// What became of the events of a batch. The other counts add up to `received`.
+/// The outcome of a batch of events. The other counts add up to `received`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Receipt {
@@ -120,7 +120,7 @@ impl Batch {
         Ok(Batch { calls, estates, receipt })
     }
 
-    /// A failure in one estate does not keep the others from being marked.
+    /// A failure in one estate does not stop the others from being marked.
     async fn record(self, windows: &Windows<'_>) -> Result<Receipt, ApiError> {
         let Batch { mut calls, mut estates, mut receipt } = self;
         let deployment: &Deployment = windows.deployment;

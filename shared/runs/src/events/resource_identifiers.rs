@@ -96,7 +96,7 @@ impl<'a> ResourceIdentifiers<'a> {
         digests
     }
 
-    /// The digest of the name that tells the resource from other parts of its parent.
+    /// The digest of the name that distinguishes the resource from other parts of its parent.
     pub(super) fn part_name(&self, account: &str) -> Option<Digest> {
         let is_part =
             self.arn().is_none() && PARENTS.iter().any(|it| self.identifier(it).is_some());

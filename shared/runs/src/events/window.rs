@@ -36,7 +36,7 @@ const POLLS: (i64, i64) = (3, 60);
 const LONGEST_WAIT: i64 = 60 * 60;
 /// A window whose poll is this late has lost its execution, and is replaced.
 const OVERDUE: i64 = 15 * 60;
-/// Among how many of an estate's newest runs an apply is looked for.
+/// How many of an estate's newest runs are searched for an apply.
 const SEARCHED: usize = 10;
 
 /// Names a window in the state machine.

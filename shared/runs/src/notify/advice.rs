@@ -53,7 +53,7 @@ pub(crate) fn with_api(text: &str, state: &RunState, api: Option<&str>) -> Strin
     text.replace(&format!("{submit} {REMOTE} "), &format!("{submit} -remote={remote} "))
 }
 
-/// The same for the remedies and messages of a report.
+/// Like `with_api`, for the remedies and messages of a report.
 pub(crate) fn fill_in_api(report: &mut RunReport, state: &RunState, api: Option<&str>) {
     let remedies = report.verdicts.iter_mut().filter_map(|verdict| verdict.remedy.as_mut());
     for text in remedies.chain(report.messages.iter_mut().map(|message| &mut message.text)) {

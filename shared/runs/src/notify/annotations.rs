@@ -25,7 +25,7 @@ pub(crate) fn postscript(state: &RunState) -> String {
     paragraph(lines.chain(replanning(state).map(str::to_owned)))
 }
 
-/// The same for a page or a comment.
+/// Adds the same information to the report for a page or a comment.
 pub(crate) fn annotate(report: &mut RunReport, state: &RunState, api: Option<&str>) {
     let options = options(state).map(|options| Fact::code("Options", options));
     let cause = state.order.cause.as_ref().map(|cause| Fact::new("Cause", cause.explanation()));

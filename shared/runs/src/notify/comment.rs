@@ -1,4 +1,4 @@
-//! Reports in words.
+//! Renders reports as commit statuses and pull request comments.
 
 use super::Report;
 use crate::run::state::ChangeCounts;
@@ -6,9 +6,9 @@ use crate::run::trigger::DriftTrigger;
 use views::comment::CommentOptions;
 use views::run_report::RunReport;
 
-/// More than the hosts of repositories take in one comment is refused by them; GitHub's bound is 65 536 characters.
+/// The size limit of a comment. Hosts refuse longer ones: GitHub's limit is 65 536 characters.
 const LONGEST: usize = 60_000;
-/// GitHub's bound of a status' description.
+/// GitHub's limit for the description of a status.
 const LONGEST_STATUS: usize = 140;
 
 /// One line, as a commit's status shows it.
@@ -28,8 +28,8 @@ pub(super) fn headline(report: &Report, trigger: Option<DriftTrigger>) -> String
     format!("{}{kind}: {}", report.estate, status_line(report))
 }
 
-/// A comment in Markdown. The first line names the estate and nothing else, so that the comment is found again and kept up
-/// to date.
+/// A comment in Markdown. Its first line is a marker that names only the estate, so that the
+/// comment can be found and updated.
 pub fn comment(report: &Report) -> String {
     let (marker, mode) = (marker(&report.estate), report.mode.to_string());
     let commit = report.commit.as_ref().map(|commit| shortened(&commit.sha, 12));
@@ -45,7 +45,7 @@ pub fn comment(report: &Report) -> String {
             views::comment::comment(details, options)
         }
         details => {
-            // Nothing is known of it but what the steps said.
+            // There is no structured report, so show the steps' raw output.
             let bare = RunReport {
                 estate: report.estate.clone(),
                 status: status_line(report),
@@ -62,7 +62,7 @@ pub fn comment(report: &Report) -> String {
     }
 }
 
-/// What every comment of ours begins with.
+/// The prefix of all our comments.
 const OURS: &str = "<!-- plumbline ";
 
 /// The first line of an estate's second comment, for the runs after the merge.
@@ -70,9 +70,9 @@ pub(super) fn merged_marker(estate: &str) -> String {
     marker(estate).replacen(OURS, &format!("{OURS}merged "), 1)
 }
 
-/// What a comment on an estate begins with.
+/// The marker in the first line of an estate's comment.
 pub(crate) fn marker(estate: &str) -> String {
-    // Two hyphens would end the comment.
+    // Two hyphens would end the HTML comment.
     format!("{OURS}estate={} -->", estate.replace("--", "- -"))
 }
 
@@ -93,7 +93,7 @@ fn folded(text: &str, room: usize) -> String {
         true => text.to_owned(),
         false => text.chars().take(room.saturating_sub(END.len())).chain(END.chars()).collect(),
     };
-    // A fence that is longer than any in the text cannot be ended by it.
+    // Use a fence longer than any in the text, so that the text cannot close it.
     let longest = shown.split(|c| c != '`').map(str::len).max().unwrap_or_default();
     let fence = "`".repeat(longest.max(2) + 1);
     format!(

@@ -1,4 +1,4 @@
-//! A run's report: its state, its approval and what its steps said, as one model.
+//! Builds a run's report from its state, its approval and the reports of its steps.
 
 use crate::run::approval::{Approval, Decision};
 use crate::run::reference::Mode;
@@ -12,7 +12,7 @@ use views::run_report::{
     Fact, NextStep, PathStep, Progress, RunReport, StepReport, Tone, summary_line,
 };
 
-/// What is told of a run. `api` is the address of the deployment's API, where it has one.
+/// The report of a run. `api` is the address of the deployment's API, if it has one.
 pub fn run_report(
     state: &RunState,
     approval: Option<&Approval>,
@@ -124,7 +124,7 @@ fn purpose(mode: Mode) -> &'static str {
     }
 }
 
-/// What a person can do about a run.
+/// The next step that the user can take, with its commands.
 fn next(
     state: &RunState,
     approval: Option<&Approval>,
@@ -144,7 +144,7 @@ fn next(
             format!("{COMMAND} -estate={estate} submit -remote={remote} -apply {options}{commit}");
         step(sentence, vec![("Plan this commit again", submit)])
     };
-    // Who applies does so at the end of the way.
+    // In these modes the apply is the last step of the path.
     let applies = matches!(state.mode, Mode::Deploy | Mode::Apply);
     let stopped = path.last().is_some_and(|last| last.progress == Progress::Stopped);
     match state.status {
@@ -153,7 +153,8 @@ fn next(
             let command = |verb: &str| {
                 format!("{COMMAND} -estate={estate} {verb} -remote={remote} -digest={digest} {run}")
             };
-            // Whoever decided may have been kept from waking the run.
+            // The request that recorded the decision may have been interrupted before it woke the
+            // run.
             let repeated = |done: &str, verb: &str| {
                 let sentence = format!(
                     "The plan was {done}, and the run should continue shortly. If it keeps \
@@ -188,14 +189,14 @@ fn next(
     }
 }
 
-/// The run's way: what is done, where it is, what is to come.
+/// The run's steps, each marked as done, current, ahead, stopped or skipped.
 fn path(state: &RunState, approval: Option<&Approval>, report: &RunReport) -> Vec<PathStep> {
     use Status::{Applied, Applying, Approved, Validated};
     let status = state.status;
     let passed = |statuses: &[Status]| statuses.contains(&status);
     let agreed = approval.is_some_and(|approval| approval.decision == Decision::Approved);
     let applied = status == Applied;
-    // Whether a plan is ours is looked at by the stages before an apply alone.
+    // Only the validation before an apply has an authenticity verdict.
     let checked = report.verdicts.iter().any(|verdict| verdict.stage == Stage::Authenticity);
     let passes = checked && !report.verdicts.iter().any(Verdict::is_reject);
     let validated = passed(&[Validated, Applying, Applied]) || report.applied.is_some() || passes;

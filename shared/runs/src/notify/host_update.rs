@@ -38,17 +38,18 @@ pub(super) struct CommentUpdate {
     pub(super) waiting_plan: Option<String>,
 }
 
-/// What asked for a plan that belongs to no pull request.
+/// Who requested a plan that belongs to no pull request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Requester {
     /// The host, for its merge queue. It waits for the same status as on a pull request.
     Host,
-    /// A person. The status must not pass for the result of the run that would apply the commit.
+    /// A person. The status must not be mistaken for the result of the run that would apply the
+    /// commit.
     Person,
 }
 
 impl HostUpdate {
-    /// `None` if the run has no commit, or is for a push that left the estate alone.
+    /// `None` if the run has no commit, or is for a push that did not affect the estate.
     pub(super) fn of(report: &Report, requester: Requester) -> Option<HostUpdate> {
         let commit = report.commit.clone()?;
         let untouched = report.code.as_deref() == Some(UNTOUCHED);

@@ -35,21 +35,22 @@ use serde::Serialize;
 use url::form_urlencoded::byte_serialize;
 use views::run_report::RunReport;
 
-/// What became of a run. It holds no value of a configuration but what the views print, with sensitive ones masked.
+/// The result of a run. It holds no configuration values except those that the views print, with
+/// sensitive ones masked.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Report {
     /// The run.
     pub run: String,
     /// The estate.
     pub estate: String,
-    /// What the run was for.
+    /// The run's purpose.
     pub mode: Mode,
-    /// How far it is.
+    /// Its status.
     pub status: Status,
     /// Why it failed or was rejected, for programs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub code: Option<String>,
-    /// What its plan changes.
+    /// The numbers of changes in its plan.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub changes: Option<ChangeCounts>,
     /// Whether anything differs.
@@ -60,20 +61,21 @@ pub struct Report {
     /// The commit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub commit: Option<Commit>,
-    /// Where to read on.
+    /// The address of the run's page.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub link: Option<String>,
-    /// What the steps said. For those who may see the repository; not sent elsewhere.
+    /// The output of its steps. It is only for readers of the repository, and is not sent
+    /// elsewhere.
     #[serde(skip)]
     pub text: String,
-    /// The same and more as a model, likewise.
+    /// The structured report, which is also only for readers of the repository.
     #[serde(skip)]
     pub details: Option<Box<RunReport>>,
 }
 
 impl Report {
-    /// The report of a run's state, with what its steps said. `api` is the address of the deployment's API, where it has
-    /// one.
+    /// The report for a run's state and the output of its steps. `api` is the address of the
+    /// deployment's API, if it has one.
     pub fn new(state: &RunState, text: String, api: Option<&str>) -> Report {
         let (run, estate) = (state.run.to_string(), state.estate.0.to_string());
         Report {

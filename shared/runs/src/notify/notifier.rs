@@ -1,4 +1,4 @@
-//! Who is told of a run.
+//! The interface for recipients of run reports.
 
 use super::host_update::{HostUpdate, Requester};
 use super::{Report, SweepReport};
@@ -7,29 +7,29 @@ use crate::vcs::repository::HostError;
 use async_trait::async_trait;
 use std::sync::Arc;
 
-/// Somebody was not told. The run is none the worse for it.
+/// A notification was not delivered. This does not affect the run.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot notify {to}: {problem}")]
 pub struct NotifyError {
-    /// Who.
+    /// The recipient.
     pub to: String,
-    /// Why not.
+    /// The reason.
     pub problem: String,
 }
 
-/// Somebody who is told of runs.
+/// A recipient of run reports.
 #[async_trait]
 pub trait Notifier: Send + Sync {
-    /// Tells of a run. The same report again changes nothing for whoever is told.
+    /// Sends a run's report. Sending the same report again has no further effect.
     ///
     /// # Errors
-    /// Where it did not arrive.
+    /// If it was not delivered.
     async fn notify(&self, report: &Report) -> Result<(), NotifyError>;
 
-    /// Tells of a sweep, likewise.
+    /// Sends a drift scan's report. Sending it again has no further effect.
     ///
     /// # Errors
-    /// Where it did not arrive.
+    /// If it was not delivered.
     async fn notify_of_sweep(&self, report: &SweepReport) -> Result<(), NotifyError>;
 }
 
@@ -57,7 +57,7 @@ impl Notifier for HostNotifier {
     }
 
     async fn notify_of_sweep(&self, _report: &SweepReport) -> Result<(), NotifyError> {
-        // Drift belongs to no commit that anybody made.
+        // Drift belongs to no commit, so the host gets nothing.
         Ok(())
     }
 }

@@ -1,4 +1,4 @@
-//! Who is told of a run, as the deployment's settings have it.
+//! Finds the recipients of a run's report in the deployment's settings.
 
 use super::listener::Listener;
 use super::{HostNotifier, Notifier, NotifyError};
@@ -11,7 +11,8 @@ use aws_config::SdkConfig;
 use providers::https::Https;
 use std::sync::Arc;
 
-/// Everybody who is told of a run; an error for each who cannot be reached. A look for drift is told by the one report of its sweep.
+/// All recipients of a run's report, with an error for each that cannot be reached. A drift check
+/// has none, because its scan sends one report.
 pub async fn recipients(
     hosts: &RepositoryHosts,
     https: Arc<dyn Https>,
@@ -59,7 +60,7 @@ pub(super) async fn listeners_of_run(
     }
 }
 
-/// Those who are told of everything.
+/// The topic and the webhook, which receive reports for all estates.
 pub async fn listeners(
     hosts: &RepositoryHosts,
     https: Arc<dyn Https>,

@@ -1,4 +1,4 @@
-//! SNS.
+//! Sends notifications to an SNS topic.
 
 use super::comment::headline;
 use super::{Notifier, NotifyError, Report, SweepReport};
@@ -7,10 +7,10 @@ use aws_sdk_sns::Client;
 use aws_sdk_sns::error::DisplayErrorContext;
 use serde::Serialize;
 
-/// SNS' bound of a subject.
+/// SNS's limit for a subject.
 const LONGEST_SUBJECT: usize = 99;
 
-/// A topic that is told of every run.
+/// A topic that receives every run's report.
 #[derive(Clone, Debug)]
 pub struct Topic {
     client: Client,
@@ -29,7 +29,7 @@ impl Topic {
         report: &impl Serialize,
     ) -> Result<(), NotifyError> {
         let failed = |problem: String| NotifyError { to: self.arn.clone(), problem };
-        // SNS takes printable ASCII alone.
+        // SNS accepts only printable ASCII in a subject.
         let subject = subject.chars().filter(|c| matches!(c, ' '..='~')).take(LONGEST_SUBJECT);
         let message = serde_json::to_string(report).map_err(|error| failed(error.to_string()))?;
         let sent = self.client.publish().topic_arn(&self.arn).subject(subject.collect::<String>());

@@ -1,15 +1,16 @@
-//! The one report of a sweep.
+//! The single report of a drift scan.
 
 use serde::Serialize;
 use views::drift_report::{DriftLook, DriftOutcome};
 
-/// Estates that a report names: a message of SNS has 256 KiB.
+/// The most estates that a report names, since an SNS message is limited to 256 KiB.
 const NAMED: usize = 400;
 
-/// What a sweep came to. It names estates and runs, and no object of theirs: what differs is for those who may see the estate.
+/// The result of a drift scan. It names estates and runs but none of their objects, which only
+/// readers of the estate may see.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct SweepReport {
-    /// The sweep.
+    /// The scan's ID.
     pub drift: String,
     /// Set if this is not a scan, but one check of this estate. It may have read only some instances.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -18,7 +19,7 @@ pub struct SweepReport {
     pub estates: usize,
     /// How many differ from their records.
     pub drifted: usize,
-    /// How many could not be looked at.
+    /// How many could not be checked.
     pub not_checked: usize,
     /// The number of findings that this scan found new.
     pub new_findings: usize,
@@ -26,20 +27,20 @@ pub struct SweepReport {
     pub resolved_findings: usize,
     /// Estates that have drifted or could not be checked, the former first.
     pub looks: Vec<EstateLook>,
-    /// How many of them are not named, where there are too many.
+    /// How many of them are omitted because there are too many.
     #[serde(skip_serializing_if = "is_zero")]
     pub left_out: usize,
-    /// Where to read on.
+    /// The address of the drift report.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub link: Option<String>,
 }
 
-/// One estate of a sweep.
+/// The result for one estate of a drift scan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct EstateLook {
     /// Its name.
     pub estate: String,
-    /// What its run saw.
+    /// The result of its check.
     #[serde(flatten)]
     pub look: DriftLook,
 }
@@ -49,7 +50,8 @@ fn is_zero(number: &usize) -> bool {
 }
 
 impl SweepReport {
-    /// Of looks in any order. `api` is the address of the deployment's API, where it has one.
+    /// Builds the report from checks in any order. `api` is the address of the deployment's API, if
+    /// it has one.
     pub fn new(drift: &str, looks: Vec<EstateLook>, api: Option<&str>) -> SweepReport {
         let count = |outcome| looks.iter().filter(|look| look.look.outcome == outcome).count();
         let (estates, drifted) = (looks.len(), count(DriftOutcome::Drifted));
@@ -73,7 +75,7 @@ impl SweepReport {
         }
     }
 
-    /// It in a line.
+    /// A one-line summary.
     pub fn line(&self) -> String {
         if let Some(estate) = &self.checked_estate {
             if self.not_checked > 0 {

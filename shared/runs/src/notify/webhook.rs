@@ -1,4 +1,4 @@
-//! An HTTPS address that is told of runs.
+//! Sends notifications to an HTTPS endpoint.
 
 use super::{Notifier, NotifyError, Report, SweepReport};
 use async_trait::async_trait;
@@ -15,16 +15,16 @@ use url::Url;
 
 /// The header with the HMAC-SHA256 of the body, in hexadecimal after `sha256=`.
 const SIGNATURE: &str = "x-plumbline-signature-256";
-/// Bytes of an answer, which nobody reads.
+/// The size limit of a response, whose body is ignored.
 const ANSWER: u64 = 64 << 10;
 
-/// An address that gets every report as JSON, signed.
+/// An endpoint that gets every report as signed JSON.
 pub struct SignedWebhook {
-    /// The way there.
+    /// The HTTPS client.
     pub https: Arc<dyn Https>,
     /// The address.
     pub url: String,
-    /// What signs.
+    /// The signing key.
     pub secret: Secret,
 }
 
@@ -63,7 +63,7 @@ impl Notifier for SignedWebhook {
     }
 }
 
-/// The host of an address, which is all that is told of it: what follows may be what authorises there.
+/// The host of a URL. Messages show only this, because the rest may contain a credential.
 pub(super) fn host(url: &str) -> String {
     let host = Url::parse(url).ok().and_then(|url| url.host_str().map(str::to_owned));
     host.unwrap_or_else(|| "the URL in notifications.webhook".to_owned())

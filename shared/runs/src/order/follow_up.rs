@@ -18,7 +18,7 @@ use engine::stages::verdict::RejectCode;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use std::collections::BTreeSet;
 
-/// Among how many of an estate's newest runs others are looked for.
+/// How many of an estate's newest runs are searched.
 const SEARCHED: usize = 20;
 
 /// A run that has ended.
@@ -301,7 +301,8 @@ impl Coordinator<'_> {
         Ok(newer.as_ref().map(Rollout::of_run))
     }
 
-    /// Marks the run as ended in its rollout, which releases the runs downstream. If it owes a plan, another run takes its place.
+    /// Marks the run as ended in its rollout, which releases the runs downstream. If the estate
+    /// still has to be planned for an upstream change, a new run takes its place.
     async fn settle(&self, ended: &Ended) -> Result<Option<RunState>, StepError> {
         let Ended { state, origin, rollout } = ended;
         let (status, code, now) = (state.status, state.code.clone(), self.now());

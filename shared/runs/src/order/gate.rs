@@ -176,8 +176,9 @@ impl Coordinator<'_> {
         Ok(snapshot)
     }
 
-    /// Starts an upstream run that was never started, or follows up on one that ended without that. Stops at the first run that
-    /// is in progress. Returns whether entries may have changed.
+    /// Starts an upstream run that was never started, or follows up on one that ended without a
+    /// follow-up. Stops at the first run that is in progress. Returns whether entries may have
+    /// changed.
     async fn recover(&self, open: &[&UpstreamRun]) -> Result<bool, StepError> {
         for UpstreamRun { estate, run, .. } in open {
             let Some(state) = self.find(estate, run).await? else { continue };

@@ -52,7 +52,7 @@ pub struct OrderInvocation {
     pub task_token: Option<String>,
 }
 
-/// The part of the ordering that the state machine asks for.
+/// The ordering step that the state machine requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]

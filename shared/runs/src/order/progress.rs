@@ -58,9 +58,9 @@ impl RunOrder {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Cause {
-    /// What happened.
+    /// The event that started it.
     pub reason: Reason,
-    /// The run that it happened to. The new run joins its rollout.
+    /// The run in which that event occurred. The new run joins its rollout.
     #[serde(flatten)]
     pub after: UpstreamRun,
     /// The estates that were planned automatically on the way here. None is planned twice, which ends cycles.

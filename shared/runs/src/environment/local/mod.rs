@@ -1,7 +1,14 @@
 //! The deployment of `plumb serve`, which keeps in a folder what a stack keeps in AWS.
 //!
 //! ```text
-//! KEEP
+//! deployment.toml   who may do what, as the deployed bundle has it; no repository's file
+//! secrets/NAME      what deployment.toml names as secrets
+//! tokens/NAME       what proves that a request is a principal's
+//! address           where the running server listens
+//! providers/        packages, as `plumb providers mirror` lays them out
+//! key               the key that authenticates plans
+//! runs/, executions/, scratch/
+//! ```
 //!
 //! Only their owner may have access to secrets and tokens. A file that others can read is refused.
 

@@ -1,4 +1,4 @@
-//! What is sent to a repository's host or a chat channel, in a form that can be stored and sent again.
+//! Messages for a repository's host or a chat channel, in a form that can be stored and sent again.
 
 use super::slot::{self, Position, Progress, Slot};
 use super::{DeliveryError, chat};

@@ -237,7 +237,8 @@ impl Outbox {
             .into())
     }
 
-    /// Makes attempts with up to `wait` seconds of pauses. An error comes with the seconds that the recipient asks to wait.
+    /// Makes attempts with up to `wait` seconds of pauses. An error comes with the delay, in
+    /// seconds, that the recipient requests.
     async fn try_to_send(
         &self,
         message: &Message,
