@@ -131,12 +131,12 @@ impl<'a> PlanChanges<'a> {
     }
 }
 
-/// As [`SavedPlan::digests_by_change`] names an object.
+/// Must match the names in [`SavedPlan::digests_by_change`].
 fn object_name(address: &str, deposed: Option<&str>) -> String {
     deposed.map_or_else(|| address.to_owned(), |key| format!("{address} (deposed object {key})"))
 }
 
-/// With a space, so that it is not the address of a resource.
+/// Contains a space, so that it cannot collide with a resource address.
 fn output_name(name: &str) -> String {
     format!("output {name}")
 }

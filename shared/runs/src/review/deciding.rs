@@ -114,7 +114,7 @@ struct Reviewed {
     planned: ChangeSet,
 }
 
-/// What earlier runs that were not applied add to the plan.
+/// The reviews and authors of earlier, unapplied runs whose changes may be in the plan.
 #[derive(Default)]
 struct Earlier {
     /// The reviews whose changes are all in the plan, each with its preview's run.

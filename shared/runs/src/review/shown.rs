@@ -1,4 +1,5 @@
-//! What a pull request's comment showed. These records are in a folder that only `report` can write.
+//! Stores the changes that a pull request's comment showed, in a folder that only `report` can
+//! write.
 //!
 //! The changes are stored by preview run. A second record, named by the hash of a comment's text, leads from the comment to the
 //! run. It is written before the comment is posted, and a comment that anyone else edits leads nowhere.

@@ -1,8 +1,9 @@
-//! Approvals: who agreed to which plan.
+//! Approvals: who approved or declined which plan.
 //!
-//! An approval is a record of its own that is written once: by `api`, or by `report` for a pull request's review or an automatic revert.
-//! It names the plan by the digest that the plan's MAC is
-//! made over, so that what is applied is what somebody looked at; apply reads it again, and believes no status.
+//! An approval is a separate record that is written once: by `api`, or by `report` for a pull
+//! request's review or an automatic revert. It identifies the plan by the digest that the plan's
+//! MAC covers, so only the reviewed plan can be applied. The apply step reads this record and does
+//! not trust the run's status.
 
 use crate::deployment::Deployment;
 use crate::run::origin::Origin;
@@ -16,34 +17,34 @@ use serde::{Deserialize, Serialize};
 
 const FORMAT: u32 = 1;
 const APPROVAL: &str = "approval";
-/// Among how many older runs of an estate those are looked for that were not applied.
+/// The most earlier runs of an estate that are searched for unapplied changes.
 const LOOKED_AT: usize = 100;
 
-/// What somebody decided.
+/// An approver's decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Decision {
     /// The plan may be applied.
     Approved,
-    /// It may not.
+    /// The plan must not be applied.
     Declined,
 }
 
-/// Who decided what about a plan. The first decision counts.
+/// The decision on a run's plan. Only the first decision counts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Approval {
     format: u32,
-    /// What.
+    /// Whether the plan was approved or declined.
     pub decision: Decision,
     /// The run.
     pub run: RunId,
     /// The plan.
     pub plan: PlanId,
-    /// Its digest.
+    /// The plan's digest.
     pub plan_digest: String,
-    /// Who.
+    /// Who decided.
     pub principal: Principal,
-    /// When, seconds since the epoch.
+    /// When, in seconds since the epoch.
     pub decided: i64,
     /// The reviews that gave the approval, if it was not given directly.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -56,7 +57,7 @@ pub struct Approval {
 pub struct ApprovingReview {
     /// The reviewer.
     pub principal: Principal,
-    /// The review's address at the host.
+    /// The review's URL.
     pub url: String,
     /// The reviewed commit.
     pub commit: String,
@@ -89,25 +90,25 @@ impl Approval {
     }
 }
 
-/// An approval is refused, or there is none.
+/// An approval was refused, or is missing.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ApprovalError {
-    /// The store fails.
+    /// The store failed.
     #[error(transparent)]
     Store(#[from] StoreError),
     /// The states of older runs cannot be read.
     #[error(transparent)]
     State(#[from] RunStateError),
-    /// The run does not wait.
+    /// The run is not waiting for approval.
     #[error("run {run} is not waiting for approval (status: {status})")]
     NotWaiting {
         /// The run.
         run: RunId,
-        /// What it is.
+        /// Its status.
         status: Status,
     },
-    /// Another plan was meant.
+    /// The approval is for a different plan.
     #[error(
         "the plan of run {run} has digest {actual}, not {named}, so it is not the plan that was \
          reviewed; review the plan again and use its digest"
@@ -115,38 +116,38 @@ pub enum ApprovalError {
     OtherPlan {
         /// The run.
         run: RunId,
-        /// What was named.
+        /// The digest that the approver gave.
         named: String,
-        /// What the plan has.
+        /// The plan's digest.
         actual: String,
     },
-    /// Who made the change must not approve it.
+    /// An author tried to approve their own change.
     #[error(
         "{principal} is an author of this change ({author}) and cannot approve it; ask another \
          approver, or set approvals.author_may_approve in deployment.toml"
     )]
     OwnChange {
-        /// Who tried.
+        /// The approver.
         principal: Principal,
         /// The author.
         author: String,
     },
-    /// It is not known who the approver is at the repository's host.
+    /// The approver has no known git login, so authorship cannot be checked.
     #[error(
         "cannot check whether {principal} is an author of this change; add git_logins to that \
          principal in deployment.toml (for members of groups, set login.git_login_claims)"
     )]
     UnmappedApprover {
-        /// Who tried.
+        /// The approver.
         principal: Principal,
     },
-    /// Somebody decided before.
+    /// The plan was already approved or declined.
     #[error("{} already {} this run's plan, and the decision cannot be changed", .0.principal, match .0.decision {
         Decision::Approved => "approved",
         Decision::Declined => "declined",
     })]
     Decided(Box<Approval>),
-    /// Nobody agreed, and somebody has to.
+    /// The plan needs an approval and has none.
     #[error(
         "the plan of run {run} requires approval and has none; approve it with `plumb approve {run}`"
     )]
@@ -154,7 +155,7 @@ pub enum ApprovalError {
         /// The run.
         run: RunId,
     },
-    /// The body cannot be read.
+    /// The approval record cannot be decoded.
     #[error(
         "cannot read the approval of run {run}: {problem}; it was edited or written by another \
          version of Plumbline"
@@ -162,16 +163,17 @@ pub enum ApprovalError {
     Unreadable {
         /// The run.
         run: RunId,
-        /// What is wrong with it.
+        /// Why decoding failed.
         problem: String,
     },
 }
 
-/// Whether a principal may decide about a run's plan that it names by digest. Whether it may approve at all is for
-/// [`Deployment::permits`] to say; declining is always allowed to who may approve.
+/// Checks that the run is waiting for approval of the plan with this digest, and that an approver
+/// is not an author of the change. Authors may decline. The caller must also check
+/// [`Deployment::permits`].
 ///
 /// # Errors
-/// With the rule that forbids it, and where the states of older runs cannot be read.
+/// If one of the checks fails, or the states of earlier runs cannot be read.
 pub async fn check<'s>(
     states: &RunStates,
     deployment: &Deployment,
@@ -199,8 +201,8 @@ pub async fn check<'s>(
     Ok(plan)
 }
 
-/// Whether the policy lets a principal approve the plan of a run: nobody does who asked for it, or pushed or wrote what it would
-/// change.
+/// Unless the policy allows it, refuses an approver who requested the run, or who pushed or wrote a
+/// change in its plan. That includes the changes of earlier runs that were not applied.
 pub(crate) async fn check_author(
     states: &RunStates,
     deployment: &Deployment,
@@ -231,8 +233,9 @@ pub(crate) async fn check_author(
     authors.into_iter().find(is_own).map_or(Ok(()), |author| Err(own(author.to_owned())))
 }
 
-/// The older runs for the same branch, newest first and with their origins, back to one that left everything as the branch said
-/// before the time `settled_before`. A run's plan includes the changes of those that are not settled.
+/// The earlier runs of the same branch, newest first and with their origins. The list stops before
+/// the newest run that was settled before the time `settled_before`. A run's plan includes the
+/// changes of the unsettled ones.
 pub(crate) async fn earlier_runs(
     states: &RunStates,
     state: &RunState,
@@ -249,7 +252,7 @@ pub(crate) async fn earlier_runs(
             && run.code.as_deref() != Some(UNTOUCHED)
             && same_branch(run)
     };
-    // An upload that was applied need not have had what was pushed before it.
+    // An applied upload may not have contained the earlier pushes.
     let covers = |run: &RunState| run.source.branch().is_some() || state.source.branch().is_none();
     let is_last = |run: &RunState| {
         is_older(run) && is_settled(run) && covers(run) && run.updated < settled_before
@@ -264,10 +267,10 @@ pub(crate) fn is_settled(run: &RunState) -> bool {
     matches!(run.status, Status::Applied | Status::NothingToDo) && !run.options.is_partial()
 }
 
-/// Writes a decision down. The same decision by the same principal again is no error.
+/// Records a decision. Repeating it as the same principal is not an error.
 ///
 /// # Errors
-/// Where somebody decided otherwise before, or the store fails.
+/// If a different decision, or another principal's, is already recorded, or the store fails.
 pub async fn record(
     states: &RunStates,
     estate: &EstateReference,
@@ -300,7 +303,7 @@ async fn store(
 ) -> Result<Approval, ApprovalError> {
     let Approval { run, decision, principal, .. } = &approval;
     let key = RunStates::key(estate, run, APPROVAL)?;
-    // A structure of texts and numbers always has a JSON form.
+    // Strings and numbers always serialize to JSON.
     let body = serde_json::to_vec(&approval).unwrap_or_default();
     match states.store().put_if_absent(&key, body.into()).await {
         Ok(_) => Ok(approval),
@@ -315,10 +318,10 @@ async fn store(
     }
 }
 
-/// What was decided about a run's plan, if anything was.
+/// The decision on a run's plan, if there is one.
 ///
 /// # Errors
-/// Where it cannot be read.
+/// If the record cannot be read.
 pub async fn find(
     states: &RunStates,
     estate: &EstateReference,
@@ -335,10 +338,11 @@ pub async fn find(
     }
 }
 
-/// Who approved a plan that is about to be applied; `None` where nobody has to.
+/// Returns who approved a plan that is about to be applied, or `None` if it has no approval and
+/// needs none.
 ///
 /// # Errors
-/// Where somebody has to and nobody did, or another plan was approved.
+/// If a required approval is missing, the plan was declined, or a different plan was approved.
 pub async fn require(
     states: &RunStates,
     policy: &Approvals,

@@ -1,11 +1,11 @@
-//! Contents that functions hand on by reference: stored once, by their digest, and verified when they are read.
+//! Artifacts: immutable blobs that steps pass by reference. Each read verifies the digest.
 
 use bytes::Bytes;
 use records::{ArtifactStore, Key, PutMode, StoreError};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-/// Where a content is, and what it has to be.
+/// An artifact's location and expected digest.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ArtifactReference {
@@ -15,24 +15,24 @@ pub struct ArtifactReference {
     pub digest: String,
 }
 
-/// An artifact cannot be stored or believed.
+/// An artifact cannot be stored, read or verified.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ArtifactError {
-    /// The store fails.
+    /// The store failed.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// It is gone.
+    /// The artifact does not exist.
     #[error(
         "artifact {key} was not found in {location}: it expired or was deleted; start a new run"
     )]
     Absent {
         /// Its key.
         key: String,
-        /// Where it was looked for.
+        /// The store's location.
         location: String,
     },
-    /// It is not what was stored.
+    /// The artifact does not match its digest.
     #[error(
         "artifact {key} in {location} was modified: its digest is {found}, expected {expected}. \
          Check who has write access there, and start a new run"
@@ -40,11 +40,11 @@ pub enum ArtifactError {
     Altered {
         /// Its key.
         key: String,
-        /// Where it is.
+        /// The store's location.
         location: String,
-        /// What was expected.
+        /// The digest in the reference.
         expected: String,
-        /// What it has.
+        /// The digest of the stored bytes.
         found: String,
     },
 }
@@ -54,10 +54,10 @@ pub fn digest(content: &[u8]) -> String {
     hex::encode(Sha256::digest(content))
 }
 
-/// Stores a content under a key that no other content may take.
+/// Stores an artifact under a key that must not hold other content.
 ///
 /// # Errors
-/// Where the store fails, or has another content under the key.
+/// If the store fails, or the key already holds different content.
 pub async fn put(
     store: &dyn ArtifactStore,
     key: &str,
@@ -68,10 +68,10 @@ pub async fn put(
     Ok(reference)
 }
 
-/// Stores a content under its own digest, below a folder.
+/// Stores an artifact in `folder`, with its digest as the name.
 ///
 /// # Errors
-/// Where the store fails.
+/// If the store fails.
 pub async fn put_by_digest(
     store: &dyn ArtifactStore,
     folder: &str,
@@ -79,15 +79,15 @@ pub async fn put_by_digest(
 ) -> Result<ArtifactReference, ArtifactError> {
     let digest = digest(&content);
     let key = format!("{folder}/{digest}");
-    // The same bytes may be there, and about to expire.
+    // Overwrite, because an existing copy may be about to expire.
     store.put(&Key::new(key.as_str())?, content, PutMode::Overwrite).await?;
     Ok(ArtifactReference { key, digest })
 }
 
-/// Reads a content, and believes it only if it is what the reference says.
+/// Reads an artifact and verifies its digest.
 ///
 /// # Errors
-/// Where it is gone or altered, or the store fails.
+/// If it is missing or modified, or the store fails.
 pub async fn get(
     store: &dyn ArtifactStore,
     reference: &ArtifactReference,

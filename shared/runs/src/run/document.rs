@@ -7,10 +7,10 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use sha2::{Digest, Sha256};
 
-/// How often a change is tried while others write too.
+/// The most compare-and-swap attempts for one change.
 const ATTEMPTS: u32 = 32;
 
-/// An ID that the same parts always give, so that a repeated request or step starts nothing twice.
+/// A deterministic ID, so that a repeated request or step does not start a second run.
 pub(crate) fn derived_id(parts: &[&str]) -> RunId {
     let mut hash = Sha256::new();
     for part in parts {

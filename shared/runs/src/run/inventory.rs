@@ -77,7 +77,7 @@ pub enum ResourceStatus {
     Conflicting,
     /// The next apply replaces it.
     Tainted,
-    /// Nothing is open.
+    /// The record needs no attention.
     Ok,
 }
 

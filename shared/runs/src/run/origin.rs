@@ -19,7 +19,7 @@ use std::collections::BTreeSet;
 
 /// The folder of origins in the store of runs. No estate has this name.
 const FOLDER: &str = "~origins";
-/// How often a change is tried while other attempts of `fetch` write too.
+/// The most compare-and-swap attempts. Other attempts of `fetch` may be writing too.
 const ATTEMPTS: u32 = 8;
 
 /// The trusted facts about a run. Unknown fields are refused, because they may restrict the run.

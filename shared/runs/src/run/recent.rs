@@ -8,12 +8,13 @@ use futures::future::try_join_all;
 use records::{Key, StoreError};
 use std::collections::BTreeSet;
 
-/// How many states are read at once where it is not known how many are wanted.
+/// The batch size for reading states when the number needed is not known in advance.
 const AT_ONCE: usize = 10;
-/// The folder whose names are in the order of time, the newest first.
+/// The index folder. Its keys sort newest first.
 const RECENT: &str = "recent";
-/// The same for the drift checks of events, which sorts after the other runs. There can be so many of them that they would hide
-/// the runs that supersede, approve or finish one another.
+/// A separate index for event-triggered drift checks, which sorts after the other runs. There can
+/// be so many checks that they would hide the runs that superseding, approval and recovery look
+/// for.
 const EVENT_CHECKS: &str = "recent/events";
 
 /// A run's entry in the index. It is written once, and its key holds all its information.
@@ -24,10 +25,10 @@ pub(super) fn recent(state: &RunState) -> Result<Key, StoreError> {
 }
 
 impl RunStates {
-    /// The newest runs of an estate, the newest first: one list, and as many reads as there are runs in the answer.
+    /// The newest runs of an estate, newest first. Costs one listing, and one read per run.
     ///
     /// # Errors
-    /// Where the store fails or a state cannot be read.
+    /// If the store fails or a state cannot be read.
     pub async fn newest(
         &self,
         estate: &EstateReference,
@@ -37,8 +38,8 @@ impl RunStates {
         self.read_all(estate, &runs).await
     }
 
-    /// The newest runs of an estate up to the first that is the last, the newest first: one list, and few more reads than there
-    /// are runs in the answer.
+    /// The newest runs of an estate, newest first, up to and including the first for which
+    /// `is_last` is true. Costs one listing, and reads at most one batch too many.
     ///
     /// # Errors
     /// As [`RunStates::newest`].

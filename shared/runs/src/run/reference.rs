@@ -1,5 +1,6 @@
-//! What states of a run hand on: references, never configuration, values or plans, so that execution histories hold no secret and no payload
-//! grows with an estate.
+//! The payloads that the state machine passes between steps. They hold only references, never
+//! configuration, values or plans, so execution histories contain no secrets and payloads do not
+//! grow with the estate.
 
 use crate::run::artifact::ArtifactReference;
 use engine::environment::identifiers::{PlanId, RunId};
@@ -7,17 +8,17 @@ use engine::record::key::{EstateName, EstateNameError};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// What a run is for.
+/// The purpose of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Mode {
-    /// Plan, and tell: pull requests.
+    /// Plan and report the result, as for a pull request.
     Plan,
-    /// Plan, have it approved, apply it: pushes and requests.
+    /// Plan, wait for approval, then apply, as for a push.
     Deploy,
     /// Apply a plan that an earlier run made.
     Apply,
-    /// Look for drift.
+    /// Check for drift.
     Drift,
 }
 
@@ -50,29 +51,29 @@ impl From<EstateReference> for String {
     }
 }
 
-/// A saved plan, by name.
+/// A reference to a saved plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PlanReference {
     /// Its id.
     pub id: PlanId,
-    /// The digest that its MAC is made over, which is what people approve.
+    /// The digest that the plan's MAC covers. Approvals name this digest.
     pub plan_digest: String,
     /// The file.
     pub artifact: ArtifactReference,
 }
 
-/// A run as its states hand it on. Who started it, and for which commit, is in the run's state.
+/// Identifies a run in the state machine's payloads. Its author and commit are in the run's state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RunReference {
-    /// Its id, which is its execution's name too.
+    /// Its id, which is also the name of its execution.
     pub run: RunId,
     /// The estate.
     pub estate: EstateReference,
-    /// What for.
+    /// Its purpose.
     pub mode: Mode,
-    /// The configuration, once it was fetched.
+    /// The source archive, once it has been fetched.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bundle: Option<ArtifactReference>,
     /// The plan, once it was made.
@@ -80,55 +81,55 @@ pub struct RunReference {
     pub plan: Option<PlanReference>,
 }
 
-/// What a function answers, so that the definition can choose the next state.
+/// A step's response, from which the state machine chooses the next state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "answer", rename_all = "snake_case", deny_unknown_fields)]
 pub enum Answer {
-    /// The next state's turn.
+    /// Go on to the next step.
     Success {
-        /// The run since.
+        /// The updated run.
         run: RunReference,
     },
-    /// There is a plan, and somebody has to agree to it.
+    /// The plan needs an approval.
     ApprovalRequired {
-        /// The run since.
+        /// The updated run.
         run: RunReference,
     },
     /// There is nothing left to do: no changes, or none that this run may make.
     NothingToDo {
-        /// The run since.
+        /// The updated run.
         run: RunReference,
     },
-    /// A stage refuses the plan, or a policy does. Nothing was changed.
+    /// A validation stage or a policy rejected the plan. Nothing was changed.
     Rejected {
         /// The run.
         run: RunReference,
-        /// Why, for programs.
+        /// The machine-readable reason.
         code: String,
     },
-    /// The invocation's time was up: the same call again goes on.
+    /// The invocation ran out of time. Invoking the step again resumes it.
     Continue {
         /// The run.
         run: RunReference,
     },
-    /// Another invocation or transaction is at work: the same call again, then.
+    /// Another invocation or transaction is in progress. Retry the step later.
     Busy {
         /// The run.
         run: RunReference,
-        /// When, as the definition's wait takes it (RFC 3339).
+        /// When to retry, in RFC 3339 format for the state machine's `Wait` state.
         until: String,
     },
-    /// It did not work. What was changed is recorded.
+    /// The step failed. Any changes that it made are recorded.
     Failed {
         /// The run.
         run: RunReference,
-        /// Why, for programs.
+        /// The machine-readable reason.
         code: String,
     },
 }
 
 impl Answer {
-    /// The run that the answer is about.
+    /// The run that the response is about.
     pub fn run(&self) -> &RunReference {
         match self {
             Answer::Success { run }
@@ -142,47 +143,47 @@ impl Answer {
     }
 }
 
-/// What a run came to, as the definition tells `report`: each way out of it names one.
+/// The outcome that the state machine passes to `report`. Every path through it sets one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
-    /// Somebody has to agree to its plan. The only one that is no end.
+    /// The plan is waiting for approval. This is the only outcome that does not end the run.
     Waiting,
     /// All changes were made.
     Applied,
     /// The plan was made, and nothing is to be applied.
     Planned,
-    /// A stage refused the plan.
+    /// A validation stage rejected the plan.
     Rejected,
-    /// Somebody said no.
+    /// An approver declined the plan.
     Declined,
-    /// A newer push came.
+    /// A newer push replaced the run.
     Superseded,
-    /// Nobody agreed in time.
+    /// The plan was not approved in time.
     TimedOut,
-    /// Somebody stopped it.
+    /// The run was cancelled.
     Cancelled,
-    /// It did not work.
+    /// A step failed.
     Failed,
 }
 
-/// What `report` is invoked with.
+/// The input of `report`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReportInvocation {
     /// The run.
     pub run: RunReference,
-    /// What it came to.
+    /// Its outcome.
     pub outcome: Outcome,
-    /// Why, for programs: the code of an answer, or the name of the definition's error.
+    /// The machine-readable reason: a step's code, or the name of the state machine's error.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<String>,
-    /// What an approval answers to, where the run waits for one.
+    /// The token that resumes the execution, if the run is waiting for approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub task_token: Option<String>,
 }
 
-/// What `fetch`, `plan`, `validate` and `apply` are invoked with.
+/// The input of `fetch`, `plan`, `validate` and `apply`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Invocation {

@@ -1,4 +1,4 @@
-//! What a run plans: a commit, a name for one, or uploaded files.
+//! The source of a run: a commit, a revision that names one, or uploaded files.
 
 use crate::run::artifact::ArtifactReference;
 use serde::{Deserialize, Serialize};
@@ -8,16 +8,16 @@ use std::fmt;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RunSource {
-    /// A commit that the repository's host has told of.
+    /// A commit that the repository's host reported.
     Commit(Commit),
-    /// A commit that somebody names, which `fetch` has to find in the repository.
+    /// A revision from a request or schedule, which `fetch` must resolve.
     Revision(Revision),
-    /// A bundle that was uploaded.
+    /// An uploaded source archive.
     Bundle(ArtifactReference),
 }
 
 impl RunSource {
-    /// The estate's branch when the run was asked for; none for uploads.
+    /// The estate's branch at the time of the request. `None` for an upload.
     pub fn branch(&self) -> Option<&str> {
         match self {
             RunSource::Commit(Commit { branch, .. })
@@ -35,7 +35,7 @@ pub struct Commit {
     pub repository: String,
     /// Its full hash.
     pub sha: String,
-    /// The branch that it is on, or is meant for.
+    /// The branch that it is on, or that its pull request targets.
     pub branch: String,
     /// The pull or merge request that it belongs to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -50,7 +50,7 @@ pub struct Revision {
     pub repository: String,
     /// The estate's branch.
     pub branch: String,
-    /// What is named.
+    /// The hash, branch or tag.
     pub name: RevisionName,
 }
 
@@ -60,22 +60,23 @@ pub struct Revision {
 pub enum RevisionName {
     /// By its full hash.
     Hash(String),
-    /// By a branch or, where no branch has that name, a tag.
+    /// By a branch, or by a tag if no branch has that name.
     Ref(String),
 }
 
-/// Bytes of the name of a branch or tag, as hosts bound it.
+/// The hosts' limit on branch and tag names, in bytes.
 const LONGEST_REF: usize = 255;
 
 impl RevisionName {
-    /// `None` unless the text is a whole hash of SHA-1 or SHA-256.
+    /// `None` unless the text is a full SHA-1 or SHA-256 hash.
     pub fn of_hash(text: &str) -> Option<RevisionName> {
         let whole =
             matches!(text.len(), 40 | 64) && text.bytes().all(|byte| byte.is_ascii_hexdigit());
         whole.then(|| RevisionName::Hash(text.to_ascii_lowercase()))
     }
 
-    /// `None` where the text would be an expression to git or another path to a host (git-check-ref-format).
+    /// `None` if git could read the text as a revision expression, or if it could alter the path of
+    /// an API request. The rules follow git-check-ref-format.
     pub fn of_ref(text: &str) -> Option<RevisionName> {
         let special = |c: char| c.is_control() || " ~^:?*[\\".contains(c);
         let refused = text.len() > LONGEST_REF

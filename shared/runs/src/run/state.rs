@@ -1,7 +1,7 @@
-//! The state of a run: what was asked for, how far it is, and what came of it.
+//! The state of a run: its request, progress and result.
 //!
-//! One record for each run, changed by compare-and-swap, in a store of its own (`runs/` beside `records/`), so that
-//! `api` may write here and nowhere near a resource's record.
+//! Each run has one record, updated by compare-and-swap. Run states have their own store (`runs/`,
+//! next to `records/`), so that `api` can write them without any access to resource records.
 
 use crate::order::RunOrder;
 use crate::run::artifact::ArtifactReference;
@@ -21,29 +21,29 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
-/// The format of bodies.
+/// The version of the record format.
 const FORMAT: u32 = 1;
-/// How often a change is tried on a state that others change too.
+/// The most compare-and-swap attempts for one change.
 const ATTEMPTS: u32 = 16;
 
 /// The code of a run that has nothing to do because its pull request changes nothing that its estate uses.
 pub const UNTOUCHED: &str = "untouched";
 
-/// How far a run is.
+/// The progress of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Status {
-    /// Its execution was asked for.
+    /// The run was requested.
     Requested,
-    /// The configuration is there.
+    /// The configuration was fetched.
     Fetched,
-    /// The plan is made.
+    /// The plan was made.
     Planned,
-    /// Somebody has to agree to the plan.
+    /// The plan needs an approval.
     WaitingForApproval,
-    /// Somebody agreed.
+    /// The plan was approved.
     Approved,
-    /// The plan passed every stage.
+    /// The plan passed every validation stage.
     Validated,
     /// Changes are being made.
     Applying,
@@ -51,24 +51,24 @@ pub enum Status {
     Applied,
     /// There was nothing to do.
     NothingToDo,
-    /// The plan was made, and telling was all that this run was for.
+    /// The plan was made and reported. The run was not meant to apply it.
     Told,
-    /// A stage refused the plan.
+    /// A validation stage rejected the plan.
     Rejected,
-    /// Somebody said no.
+    /// An approver declined the plan.
     Declined,
-    /// A newer push came while it waited.
+    /// A newer push replaced the run before it was approved.
     Superseded,
-    /// Nobody agreed in time.
+    /// The plan was not approved in time.
     TimedOut,
-    /// Somebody stopped it.
+    /// The run was cancelled.
     Cancelled,
-    /// It did not work.
+    /// A step failed.
     Failed,
 }
 
 impl Status {
-    /// Whether the run is over: then its status stays.
+    /// Whether the run has ended. A final status never changes.
     pub fn is_final(self) -> bool {
         use Status::*;
         match self {
@@ -79,7 +79,7 @@ impl Status {
         }
     }
 
-    /// Whether it ended as it was meant to.
+    /// Whether the run ended successfully.
     pub fn is_success(self) -> bool {
         matches!(self, Status::Applied | Status::NothingToDo | Status::Told)
     }
@@ -108,7 +108,7 @@ impl fmt::Display for Status {
     }
 }
 
-/// Who made the change, or asked for the run.
+/// Who pushed the change or requested the run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Author {
@@ -121,7 +121,7 @@ pub enum Author {
 }
 
 impl Author {
-    /// As journals record it.
+    /// The principal that journals record for this author.
     pub fn principal(&self) -> Principal {
         match self {
             Author::Login(login) => Principal::from_stored(format!("git:{login}")),
@@ -135,13 +135,13 @@ impl Author {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ChangeCounts {
-    /// Created; replaced ones too.
+    /// Objects to create, including replacements.
     pub add: u64,
-    /// Updated in place.
+    /// Objects to update in place.
     pub change: u64,
-    /// Destroyed; replaced ones too.
+    /// Objects to destroy, including replacements.
     pub destroy: u64,
-    /// Imported.
+    /// Objects to import.
     pub import: u64,
 }
 
@@ -154,62 +154,63 @@ pub struct RunState {
     pub run: RunId,
     /// Its estate.
     pub estate: EstateReference,
-    /// What it is for.
+    /// Its purpose.
     pub mode: Mode,
-    /// Its configuration.
+    /// The source of its configuration.
     pub source: RunSource,
-    /// The commit that `fetch` found for a source that is a revision. It stays, wherever the ref moves.
+    /// The commit to which `fetch` resolved a revision. It does not change if the ref moves.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resolved: Option<Commit>,
-    /// The commit that its push has followed.
+    /// The branch's head before the push.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<String>,
-    /// Who is behind it.
+    /// Who pushed or requested it.
     pub author: Author,
-    /// Who wrote the commits of its push, as their host calls them: logins, or addresses of e-mail where it knows no login.
+    /// The authors of the pushed commits: their logins at the host, or their email addresses if the
+    /// host knows no login.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub authors: BTreeSet<String>,
-    /// How far it is.
+    /// Its progress.
     pub status: Status,
-    /// Why it failed or was rejected, for programs.
+    /// The machine-readable reason why it failed or was rejected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<String>,
-    /// When it was asked for, seconds since the epoch.
+    /// When it was requested, in seconds since the epoch.
     pub requested: i64,
-    /// When this was written.
+    /// When this state was last written.
     pub updated: i64,
     /// The execution that runs it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub execution: Option<String>,
-    /// The configuration, once it was fetched.
+    /// The source archive, once it has been fetched.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bundle: Option<ArtifactReference>,
     /// The plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plan: Option<PlanReference>,
-    /// What the plan changes.
+    /// The plan's change counts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub changes: Option<ChangeCounts>,
-    /// Whether the plan changes anything, or found something changed.
+    /// Whether the plan changes anything, or found drift.
     #[serde(default)]
     pub has_changes: bool,
-    /// Who stopped it: no step begins any more.
+    /// Who cancelled it. Once this is set, no further step starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cancelled_by: Option<Principal>,
-    /// The run of a newer push that it gave way to, likewise.
+    /// The newer push's run that replaced it. Once this is set, no further step starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub superseded_by: Option<RunId>,
-    /// What an answer to the waiting execution names. Whoever may write to the state machine could answer with it: it is never
-    /// shown.
+    /// The token that resumes the waiting execution. It is never shown, because anyone who may send
+    /// task results to the state machine could use it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub task_token: Option<String>,
-    /// What each step had to say, as text with sensitive values masked.
+    /// The output of each step, as text with sensitive values masked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<ArtifactReference>,
-    /// What keeps the step that is being repeated from its end, as such text; gone once it has come to one.
+    /// A note that says why the current step is being retried. Cleared when the step finishes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub held_up: Option<ArtifactReference>,
-    /// The same as parts of a report, for pages and comments.
+    /// The output of each step in structured form, for pages and comments.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parts: Vec<ArtifactReference>,
     /// Where plan, validate and apply ran, in order.
@@ -227,7 +228,7 @@ pub struct RunState {
 }
 
 impl RunState {
-    /// As its states hand it on.
+    /// The reference that the state machine passes between steps.
     pub fn reference(&self) -> RunReference {
         RunReference {
             run: self.run.clone(),
@@ -238,12 +239,13 @@ impl RunState {
         }
     }
 
-    /// Whether no step of it begins any more, though it may not be over.
+    /// Whether it was cancelled or superseded. No further step starts, but it may not have ended
+    /// yet.
     pub fn is_stopped(&self) -> bool {
         self.cancelled_by.is_some() || self.superseded_by.is_some()
     }
 
-    /// The repository's commit, where it has one and that is known.
+    /// The run's commit. `None` for an upload, or a revision that is not resolved yet.
     pub fn commit(&self) -> Option<&Commit> {
         match &self.source {
             RunSource::Commit(commit) => Some(commit),
@@ -252,7 +254,7 @@ impl RunState {
         }
     }
 
-    /// Who pushed or wrote its configuration, as their host calls them.
+    /// The logins or addresses of those who pushed or wrote its commits.
     pub fn logins(&self) -> impl Iterator<Item = &str> {
         let pushed = match &self.author {
             Author::Login(login) => Some(login),
@@ -262,31 +264,31 @@ impl RunState {
     }
 }
 
-/// What a run is begun with.
+/// The parameters of a new run.
 #[derive(Clone, Debug)]
 pub struct NewRun {
     /// Its id.
     pub run: RunId,
     /// Its estate.
     pub estate: EstateReference,
-    /// What it is for.
+    /// Its purpose.
     pub mode: Mode,
-    /// Its configuration.
+    /// The source of its configuration.
     pub source: RunSource,
-    /// The commit that its push has followed.
+    /// The branch's head before the push.
     pub before: Option<String>,
-    /// Who is behind it.
+    /// Who pushed or requested it.
     pub author: Author,
-    /// Who wrote the commits of its push, as their host calls them.
+    /// The logins or addresses of the authors of the pushed commits.
     pub authors: BTreeSet<String>,
-    /// The configuration, where an earlier run fetched it.
+    /// The source archive, if an earlier run fetched it.
     pub bundle: Option<ArtifactReference>,
-    /// The plan, where an earlier run made it.
+    /// The plan, if an earlier run made it.
     pub plan: Option<PlanReference>,
 }
 
 impl NewRun {
-    /// As states of its execution hand it on at first.
+    /// The reference that the run's execution starts with.
     pub fn reference(&self) -> RunReference {
         RunReference {
             run: self.run.clone(),
@@ -302,7 +304,7 @@ impl NewRun {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum RunStateError {
-    /// The store fails.
+    /// The store failed.
     #[error(transparent)]
     Store(#[from] StoreError),
     /// There is no such run.
@@ -315,7 +317,7 @@ pub enum RunStateError {
         /// The estate.
         estate: String,
     },
-    /// The run is over.
+    /// The run has ended.
     #[error("run {run} has already ended (status: {status}); start a new run")]
     Ended {
         /// The run.
@@ -323,18 +325,18 @@ pub enum RunStateError {
         /// How it ended.
         status: Status,
     },
-    /// The body cannot be read.
+    /// The record cannot be decoded.
     #[error(
         "cannot read the run state in {key}: {problem}; it was edited or written by another \
          version of Plumbline"
     )]
     Unreadable {
-        /// Where it is.
+        /// Its key.
         key: String,
-        /// What is wrong with it.
+        /// Why decoding failed.
         problem: String,
     },
-    /// Others change it faster than this does.
+    /// Every attempt to update the record conflicted with another writer.
     #[error("cannot update run {run} because of concurrent updates; try again")]
     Contended {
         /// The run.
@@ -351,7 +353,7 @@ pub struct RunStates {
 }
 
 impl RunStates {
-    /// In a store of their own.
+    /// Uses `store`, which must be separate from the store of resource records.
     pub fn new(
         store: Arc<dyn RecordStore>,
         clock: Arc<dyn Clock>,
@@ -360,12 +362,10 @@ impl RunStates {
         RunStates { store, clock, random }
     }
 
-    /// The store.
     pub(crate) fn store(&self) -> &dyn RecordStore {
         &*self.store
     }
 
-    /// The clock that states are dated with.
     pub(crate) fn clock(&self) -> &dyn Clock {
         &*self.clock
     }
@@ -374,7 +374,7 @@ impl RunStates {
         &*self.random
     }
 
-    /// Where something about a run is kept.
+    /// The key of one of a run's records.
     pub(crate) fn key(
         estate: &EstateReference,
         run: &RunId,
@@ -383,10 +383,10 @@ impl RunStates {
         Key::new(format!("{}/{}/{what}", encode(estate.0.as_str()), encode(run.as_str())))
     }
 
-    /// Begins a run; the state that it has already, where the same was asked for before.
+    /// Starts a run. If the request is a repeat, returns the run's existing state.
     ///
     /// # Errors
-    /// Where the store fails.
+    /// If the store fails.
     pub async fn begin(&self, new: NewRun) -> Result<(RunState, Begun), RunStateError> {
         self.begin_with(self.new_origin(&new)).await
     }
@@ -425,7 +425,8 @@ impl RunStates {
             options: new.options,
             order: RunOrder { cause: new.cause, trigger: new.trigger, ..RunOrder::default() },
         };
-        // Before the state: nobody would find a run that is in no list, and so nobody would finish what its request was kept from.
+        // Write the index entry first. If the request is interrupted, recovery can only find and
+        // finish a run that is in the index.
         let entry = recent(&state)?;
         match self.store.put_if_absent(&entry, state.run.to_string().into()).await {
             Ok(_) | Err(StoreError::Conflict { .. }) => {}
@@ -447,7 +448,7 @@ impl RunStates {
     /// The state of a run.
     ///
     /// # Errors
-    /// Where there is none, it cannot be read, or the store fails.
+    /// If the run does not exist, its state cannot be decoded, or the store fails.
     pub async fn read(
         &self,
         estate: &EstateReference,
@@ -475,10 +476,10 @@ impl RunStates {
         Ok((state, record.version))
     }
 
-    /// Changes the state of a run that is not over. `change` may be called several times.
+    /// Updates the state of a run that has not ended. `change` may be called several times.
     ///
     /// # Errors
-    /// Where the run is over ([`RunStateError::Ended`]), there is none, or the store fails.
+    /// If the run has ended ([`RunStateError::Ended`]) or does not exist, or the store fails.
     pub async fn change(
         &self,
         estate: &EstateReference,
@@ -498,7 +499,7 @@ impl RunStates {
             state.write_id = WriteId::new(&*self.random);
             state.updated = self.clock.seconds();
             if state.status.is_final() {
-                // Nobody waits any more.
+                // No execution is waiting any more.
                 state.task_token = None;
             }
             match self.store.put_if_version(&key, encoded(&state), &version).await {
@@ -514,19 +515,19 @@ impl RunStates {
     }
 }
 
-/// Whether a run was begun just now.
+/// Whether a request created a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Begun {
-    /// It was.
+    /// The run is new.
     New,
-    /// The same was asked for before.
+    /// An earlier, identical request created the run.
     Repeated,
 }
 
 const STATE: &str = "state";
 
 fn encoded(state: &RunState) -> bytes::Bytes {
-    // A structure of texts and numbers always has a JSON form.
+    // Strings and numbers always serialize to JSON.
     serde_json::to_vec(state).unwrap_or_default().into()
 }
 

@@ -1,7 +1,8 @@
-//! A sweep: a look for drift at all estates that one time of a schedule names, each by a run of its own, with one report at the end.
+//! Drift scans. A scan (`Sweep` in the code) checks every estate that a schedule covers, each in
+//! its own run, and ends with one report.
 //!
-//! Which runs those are is a list beside their states. The definition reads it there, so that no payload grows with the number of
-//! estates.
+//! The list of its runs is stored with the run states. The state machine reads it from there, so
+//! payloads do not grow with the number of estates.
 
 use crate::notify::link;
 use crate::run::reference::{Answer, ReportInvocation, RunReference};
@@ -13,85 +14,85 @@ use serde::{Deserialize, Serialize};
 use views::drift_report::{DriftLook, DriftOutcome};
 use views::run_report::ChangeReport;
 
-/// The folder of the lists. No estate's name is encoded so.
+/// The folder of the lists. No estate name encodes to this.
 const FOLDER: &str = "~drift";
 
-/// A sweep as states hand it on.
+/// Identifies a drift scan in the state machine's payloads.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SweepReference {
-    /// Its id, which is its execution's name too.
+    /// Its id, which is also the name of its execution.
     pub id: RunId,
-    /// The key of its list of runs: in the bucket, where there is one.
+    /// The key of its list of runs. On AWS, this is the full key in the bucket.
     pub runs: String,
 }
 
-/// What `report` is invoked with at the end of a sweep.
+/// The input of `report` at the end of a drift scan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SweepInvocation {
-    /// The sweep.
+    /// The scan.
     pub drift: SweepReference,
 }
 
-/// What `report` answers then: numbers alone.
+/// The response of `report` at the end of a drift scan. It holds only counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SweepAnswer {
-    /// What the definition chooses by.
+    /// Selects the state machine's next state.
     pub answer: SweepEnd,
-    /// Estates of the sweep.
+    /// The number of estates in the scan.
     pub estates: usize,
-    /// Those that differ from their records.
+    /// The number that have drifted.
     pub drifted: usize,
-    /// Those that could not be looked at.
+    /// The number that could not be checked.
     pub not_checked: usize,
 }
 
-/// How a sweep ended.
+/// How a drift scan ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SweepEnd {
-    /// Every estate was looked at.
+    /// Every estate was checked.
     Success,
-    /// Some could not be.
+    /// Some estates could not be checked.
     Failed,
 }
 
-/// What the function `report` is asked to tell of.
+/// Any input of the `report` function.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(untagged)]
 pub enum ReportEvent {
     /// A run's end, or its wait for an approval.
     Run(ReportInvocation),
-    /// The end of a sweep.
+    /// The end of a drift scan.
     Sweep(SweepInvocation),
 }
 
-/// What it answers.
+/// Any response of the `report` function.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
 pub enum ReportAnswer {
-    /// Of a run.
+    /// For a run.
     Run(Answer),
-    /// Of a sweep.
+    /// For a drift scan.
     Sweep(SweepAnswer),
 }
 
-/// Where the list of a sweep is, in the store of runs.
+/// The key of a scan's list in the store of runs.
 ///
 /// # Errors
-/// Never, for ids that are ours.
+/// If the id does not form a valid key. Ids that Plumbline generates always do.
 pub fn key(id: &RunId) -> Result<Key, StoreError> {
     Key::new(format!("{FOLDER}/{}", encode(id.as_str())))
 }
 
 impl RunStates {
-    /// Keeps which runs a sweep has. Of a sweep that there is already, those that it has: whoever asks again may know of other
-    /// estates by now.
+    /// Stores a scan's list of runs. If the scan exists, returns its stored list instead, because
+    /// the estates may have changed since the first request.
     ///
     /// # Errors
-    /// Where the store fails, or what it has cannot be read.
+    /// If the store fails, or the stored list cannot be decoded.
     pub async fn begin_sweep(
         &self,
         id: &RunId,
@@ -106,10 +107,10 @@ impl RunStates {
         }
     }
 
-    /// The runs of a sweep.
+    /// The runs of a drift scan.
     ///
     /// # Errors
-    /// Where there is none, it cannot be read, or the store fails.
+    /// If the list is missing or cannot be decoded, or the store fails.
     pub async fn sweep(&self, id: &RunId) -> Result<Vec<RunReference>, RunStateError> {
         self.listed_runs(&key(id)?).await
     }
@@ -127,7 +128,7 @@ impl RunStates {
     }
 }
 
-/// What a run that is over saw of its estate, and what differed as far as it is kept.
+/// The result of a finished drift check, and those of its drifted objects that are still stored.
 pub(crate) fn look(
     state: &RunState,
     drifted: Vec<ChangeReport>,
@@ -135,7 +136,7 @@ pub(crate) fn look(
 ) -> (DriftLook, Vec<ChangeReport>) {
     let (outcome, objects) = match (state.status.is_success(), state.has_changes) {
         (true, false) => (DriftOutcome::Clean, 0),
-        // What it was may be kept no more.
+        // The details of the drift may have expired.
         (true, true) => (DriftOutcome::Drifted, drifted.len().max(1)),
         (false, _) => (DriftOutcome::NotChecked, 0),
     };

@@ -1,7 +1,9 @@
-//! Which changes of a repository concern an estate: those of its `paths`, and of the modules and files of values that it uses.
+//! Decides whether a commit affects an estate: whether it changes the estate's `paths`, or a module
+//! or variable file that the estate uses.
 //!
-//! `api` has to tell at once which estates a push touches, and reads no repository. So `fetch` notes what each estate uses. It adds
-//! to what is noted, since commits are fetched in any order and from many branches, and a plan too many does no harm.
+//! `api` must decide this immediately for a push, without reading the repository, so `fetch`
+//! records the paths that each estate uses. It adds to the recorded set instead of replacing it,
+//! because commits are fetched in any order and from many branches, and an extra plan is harmless.
 
 use crate::deployment::DeployedEstate;
 use crate::run::reference::{EstateReference, Mode};
@@ -11,25 +13,27 @@ use records::{Key, Record, StoreError};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// Days after which a path is dropped by the next commit of the estate's branch that does not use it.
+/// A path that has been unused for this many days is dropped by the next commit on the estate's
+/// branch.
 const KEPT_DAYS: i64 = 30;
 const DAY: i64 = 24 * 60 * 60;
-/// How often noting is tried while others note too.
+/// The most compare-and-swap attempts.
 const ATTEMPTS: u32 = 8;
 
-/// Folders and files from the repository's top, each with the day since the epoch on which it was last seen in use.
+/// Paths relative to the repository root, each with the day (since the epoch) when it was last
+/// used.
 type UsedPaths = BTreeMap<String, i64>;
 
-/// Whether a change concerns an estate.
+/// Whether a change affects an estate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Touched {
     Yes,
     No,
-    /// It is outside the estate's `paths`, and nothing is noted yet of what else that uses.
+    /// The change is outside the estate's `paths`, and its other used paths are not recorded yet.
     Unknown,
 }
 
-/// Judges a change of these files. It costs one read where the estate's `paths` do not decide.
+/// Whether a change to these files affects the estate. Costs one read unless its `paths` match.
 pub(crate) async fn touches(
     states: &RunStates,
     estate: &EstateReference,
@@ -46,14 +50,14 @@ pub(crate) async fn touches(
     let Some(record) = states.store().get(&key(estate)?).await? else {
         return Ok(Touched::Unknown);
     };
-    // The run that this begins replaces what cannot be read.
+    // An unreadable record counts as a match. The resulting run rewrites it.
     Ok(match decoded(&record) {
         Some(used) if !used.keys().any(changed) => Touched::No,
         _ => Touched::Yes,
     })
 }
 
-/// Notes what a commit of an estate uses.
+/// Records the paths that an estate uses at one commit.
 pub(crate) async fn note(
     states: &RunStates,
     estate: &EstateReference,
@@ -81,10 +85,10 @@ async fn try_to_note(
     if paths.iter().all(|path| used.get(path) == Some(&today)) {
         return Ok(());
     }
-    // What is only proposed says nothing of what the branch has stopped using.
+    // A plan-only run expires nothing: the branch may still use paths that a pull request does not.
     used.retain(|_, seen| mode == Mode::Plan || *seen >= today - KEPT_DAYS);
     used.extend(paths.iter().map(|path| (path.clone(), today)));
-    // Texts and numbers always have a JSON form.
+    // Strings and numbers always serialize to JSON.
     let body = serde_json::to_vec(&used).unwrap_or_default().into();
     match record {
         Some(record) => store.put_if_version(&key, body, &record.version).await.map(drop),

@@ -132,7 +132,7 @@ impl RunSummary {
     }
 }
 
-/// What the dashboard and the drift report need of an estate's runs.
+/// The data about an estate's runs that the dashboard and the drift report need.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct EstateSummary {
     /// The last run that has ended, other than a drift check.
