@@ -1,4 +1,4 @@
-//! Applying: an approved plan in, changes out; what one invocation does not finish another goes on with.
+//! The apply step. If one invocation does not finish the plan, the next one resumes it.
 
 use super::long_runner::{calls_too_long, movable_step};
 use super::output::StepOutput;
@@ -30,10 +30,11 @@ use views::verdicts::PlanVerdicts;
 /// How long a paused transaction is reserved for the long runner, whose build has to be provisioned and may be queued.
 const HANDOVER: Duration = Duration::from_secs(15 * 60);
 
-/// Applies a run's plan, if somebody approved it or nobody has to.
+/// Applies a run's plan, if it was approved or needs no approval.
 ///
 /// # Errors
-/// Where it may succeed in a moment: what was done is recorded, and the same call goes on. Everything else is an answer.
+/// On a transient failure. Progress is recorded, so a retry resumes. Other failures are returned as
+/// an [`Answer`].
 pub async fn apply(
     environment: &FunctionEnvironment,
     invocation: Invocation,
@@ -80,7 +81,7 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
         .workplace_for(ProviderUse::Applying, &estate.0, &step.stores, &bundle, &inputs, Vec::new())
         .await?;
     let key = environment.key().await?;
-    // Only what the plan does not carry is taken of these.
+    // Only ephemeral variables are taken from here. The plan holds the other values.
     let files = bundle.files();
     let loading = variables::load_inputs(&*files, &bundle, &environment.variables, settings);
     let (source, _) = source::from_fetched_with(&loading);
@@ -113,7 +114,8 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
         Box::pin(state_mirror::recognize(&workplace, settings, &inputs)).await;
     }
     step.note(StepOutput::default(), |state| {
-        // It may have been stopped since this step began. From this write on nobody stops it any more.
+        // The run may have been stopped since this step began. After this write, it cannot be
+        // stopped.
         if !state.is_stopped() {
             state.status = Status::Applying;
         }
@@ -152,7 +154,8 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     };
     let outcome = match step.origin {
         Some(_) => operations::apply::apply_timed(&workplace, request, timing).await,
-        // The run continues in the definition that it started with, which has no long runner.
+        // The run continues in the state machine version that it started with, which has no long
+        // runner.
         None => operations::apply::apply(&workplace, request).await,
     };
     step.redact(&inputs);
@@ -204,7 +207,8 @@ async fn conclude(
     let sources = source::sources_of(&outcome.diagnostics, &outcome.plan.bundle);
     told = told.diagnostics(&outcome.diagnostics, &sources, &step.discretion)?;
     if let Some(error) = outcome.unended.take() {
-        // Repeated, the step goes on where this one stopped, and says nothing of what has failed here.
+        // Store the output now, because the retry resumes after these failures and will not report
+        // them.
         step.note(told, |_| {}).await?;
         return Err(error.into());
     }

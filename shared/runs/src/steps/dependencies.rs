@@ -1,4 +1,4 @@
-//! What the steps find out about an estate's dependencies, for [`crate::order`].
+//! Records an estate's dependencies as the steps discover them, for [`crate::order`].
 
 use super::output::StepOutput;
 use super::{Step, StepError};

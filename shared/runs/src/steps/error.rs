@@ -20,17 +20,17 @@ use records::contract::ContractError;
 use records::{RefusalCause, StoreError};
 use state_machine::executions::ExecutionError;
 
-/// A step did not come to an end.
+/// Why a step did not finish.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum StepError {
-    /// The function cannot begin.
+    /// The function's environment could not be set up.
     #[error(transparent)]
     Environment(Box<FunctionEnvironmentError>),
     /// The run's state cannot be read or changed.
     #[error(transparent)]
     State(#[from] RunStateError),
-    /// A handler failed.
+    /// An operation such as plan or apply failed.
     #[error(transparent)]
     Run(Box<RunError>),
     /// The run's origin does not allow the step.
@@ -57,37 +57,37 @@ pub enum StepError {
     /// An artifact cannot be stored or read.
     #[error(transparent)]
     Artifact(#[from] ArtifactError),
-    /// The archive is refused.
+    /// The source archive is invalid.
     #[error(transparent)]
     Bundle(#[from] BundleError),
-    /// Modules cannot be installed, and may be in a moment.
+    /// Installing modules failed, but a retry may succeed.
     #[error("{0}")]
     Modules(String),
     /// An execution cannot be started or woken.
     #[error(transparent)]
     Execution(#[from] ExecutionError),
-    /// The source cannot be had.
+    /// The source cannot be fetched.
     #[error(transparent)]
     Repository(#[from] RepositoryError),
-    /// Somebody stopped the run.
+    /// The run was cancelled.
     #[error("the run was cancelled by {by}")]
     Cancelled {
-        /// Who.
+        /// Who cancelled it.
         by: Principal,
     },
-    /// A newer push came.
+    /// A newer push replaced the run.
     #[error("the run was superseded by run {by}, for a newer push to the same branch")]
     Superseded {
         /// The run of that push.
         by: RunId,
     },
-    /// The run was begun long after it was asked for.
+    /// The run started too long after it was requested.
     #[error(
         "the run expired because it did not start within a day; nothing was changed. To plan its \
          commit again, run `plumb submit`"
     )]
     Late,
-    /// The run's references do not belong together.
+    /// The plan file does not match its reference or the source archive.
     #[error(
         "the run's plan file does not match its digest or its source archive, so it is not the \
          plan that was reviewed; nothing was changed. Find out who modified the run's state, \
@@ -105,21 +105,21 @@ pub enum StepError {
     /// The step was interrupted because its invocation was about to end.
     #[error("the step was interrupted because its invocation ran out of time")]
     OutOfTime,
-    /// A state was left out.
+    /// The invocation lacks a reference that an earlier step should have set.
     #[error(
         "the step was invoked without the {what} from an earlier step; only the state machine \
          should invoke it"
     )]
     MissingReference {
-        /// What is missing.
+        /// The missing reference.
         what: &'static str,
     },
-    /// Something on this machine cannot be written or read.
+    /// A local I/O operation failed.
     #[error("cannot read or write {what}: {source}")]
     Machine {
-        /// What.
+        /// The thing being read or written.
         what: &'static str,
-        /// Why.
+        /// The I/O error.
         source: std::io::Error,
     },
 }
@@ -131,7 +131,8 @@ impl From<RunError> for StepError {
 }
 
 impl StepError {
-    /// Whether the same step may succeed in a moment: a service did not answer, or others wrote at the same time.
+    /// Whether the error is transient, such as an unresponsive service or a write conflict, so that
+    /// a retry may succeed.
     pub fn may_pass(&self) -> bool {
         match self {
             StepError::Environment(error) => match &**error {
@@ -164,7 +165,7 @@ impl StepError {
         }
     }
 
-    /// What programs know it by. It says nothing of what the run is about.
+    /// The machine-readable error code. It contains no data from the run.
     pub fn code(&self) -> String {
         let code = match self {
             StepError::Environment(error) => match &**error {

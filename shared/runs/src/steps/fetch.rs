@@ -1,4 +1,4 @@
-//! Fetching: a commit in, a bundle out.
+//! The fetch step: turns a commit or an upload into a stored source archive.
 
 mod ancestry;
 mod cache;
@@ -25,11 +25,11 @@ use operations::source::{self, Source};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-/// Fetches the configuration of a run with the modules that it calls from elsewhere, checks that it is complete, and stores it
+/// Fetches a run's configuration and its remote modules, checks that it is complete, and stores it
 /// by digest.
 ///
 /// # Errors
-/// Where it may succeed in a moment. Everything else is an answer.
+/// On a transient failure. Other failures are returned as an [`Answer`].
 pub async fn fetch(
     environment: &FunctionEnvironment,
     repositories: &dyn Repositories,
@@ -74,7 +74,7 @@ async fn work(
     ancestry::supersede_older(step, &*repository, &commit).await?;
     let files = download::commit_files(step, &*repository, &commit).await?;
     let answer = make_bundle(step, network, files).await?;
-    // Only now is it noted what this commit uses.
+    // This check needs the commit's used paths, which were only just recorded.
     let is_push =
         matches!((&step.state.source, step.run.mode), (RunSource::Commit(_), Mode::Deploy));
     if is_push && let Some(why) = ancestry::outdated(step, &*repository, &commit).await? {
@@ -87,7 +87,8 @@ async fn work(
     Ok(answer)
 }
 
-/// The commit of a revision: the first that any attempt of this step has noted.
+/// Resolves a revision to a commit. Every attempt of this step gets the commit that was recorded
+/// first.
 async fn pin(
     step: &mut Step<'_>,
     repository: &dyn Repository,
@@ -156,9 +157,11 @@ async fn make_bundle(
     Ok(Answer::Success { run: step.run.clone() })
 }
 
-/// The folders of an estate's modules that are in the repository, its files of values, and the file that names these.
+/// The repository paths that the estate uses: its local module directories, its variable files, and
+/// `plumb.toml`.
 fn used(bundle: &OpenBundle, source: &Source) -> BTreeSet<String> {
-    // By their calls, since a module that is missing concerns the estate too.
+    // Use the module calls, not the loaded modules, because adding a missing module also affects
+    // the estate.
     let called = source.configuration.modules().flat_map(|node| {
         node.module.module_calls.values().filter_map(|call| match &call.source {
             Some(ModuleSource::Local(path)) => Some(node.module.directory.join(&**path)),

@@ -1,7 +1,8 @@
 //! The steps of a run, one per Lambda function. Their inputs and outputs are references to stored data.
 //!
-//! A step answers what the definition chooses by ([`Answer`]). What people read of it goes into a note, an artifact with sensitive
-//! values masked; an error that may pass is no answer, so that the definition repeats the step.
+//! A step returns an [`Answer`], from which the state machine chooses the next state. Output for
+//! people goes into a note: an artifact with sensitive values masked. A transient failure is
+//! returned as an error instead, so that the state machine retries the step.
 
 mod apply;
 mod apply_overlap;
@@ -72,12 +73,12 @@ use records::CountingStore;
 use std::future::Future;
 use std::sync::Arc;
 
-/// What the code of an answer says where a person stopped the run.
+/// The code of a run that was cancelled.
 const CANCELLED: &str = "cancelled";
-/// And where it gave way to a newer push.
+/// The code of a run that a newer push replaced.
 const SUPERSEDED: &str = "superseded";
-/// How long after it was asked for a run may begin, in seconds. Whoever finishes what a request was kept from may come late, and
-/// nobody expects a change of last week.
+/// The most seconds between a run's request and its start. Recovery of an interrupted request may
+/// come much later, when nobody expects the change any more.
 pub(crate) const BEGINS_WITHIN: i64 = 24 * 60 * 60;
 
 /// The run that a step works on, and where its output goes.
@@ -93,7 +94,7 @@ impl From<Invocation> for StepCall {
     }
 }
 
-/// A step at work.
+/// The context of a running step.
 struct Step<'a> {
     environment: &'a FunctionEnvironment,
     states: RunStates,
@@ -102,11 +103,11 @@ struct Step<'a> {
     origin: Option<Origin>,
     stores: Stores,
     run: RunReference,
-    /// What nobody is told.
+    /// Removes secrets from the step's output.
     discretion: Redactor,
     /// Where the step runs. Every write of the run state records it.
     location: Option<StepLocation>,
-    /// Takes the output of a preview, which can write neither notes nor the run's state.
+    /// Collects the output of a preview, which can write neither notes nor the run's state.
     draft: Option<Draft>,
 }
 
@@ -121,18 +122,18 @@ impl Step<'_> {
         self.origin.as_ref().map(|origin| origin.options.clone()).unwrap_or_default()
     }
 
-    /// The bundle that the run has fetched.
+    /// The run's fetched source archive.
     fn bundle_reference(&self) -> Result<&ArtifactReference, StepError> {
         self.run.bundle.as_ref().ok_or(StepError::MissingReference { what: "bundle" })
     }
 
-    /// Unpacks it.
+    /// Downloads and unpacks the source archive.
     async fn bundle(&self) -> Result<OpenBundle, StepError> {
         let (artifacts, estate) = (&*self.stores.artifacts, &self.run.estate.0);
         Ok(self.environment.open_bundle(artifacts, self.bundle_reference()?, estate).await?)
     }
 
-    /// What a deployment says of the run's estate.
+    /// The deployment's settings for the run's estate.
     fn settings<'d>(
         &self,
         deployment: &'d Deployment,
@@ -140,7 +141,7 @@ impl Step<'_> {
         Ok(deployment.estate(&self.run.estate.0)?)
     }
 
-    /// Reads what the deployment gives to the estate. From here on its secrets are concealed.
+    /// Reads the estate's inputs from the deployment, and redacts their secrets from here on.
     async fn inputs(
         &mut self,
         settings: &DeployedEstate,
@@ -173,7 +174,6 @@ impl Step<'_> {
         inputs.secrets().iter().for_each(|secret| self.discretion.of_secret(secret));
     }
 
-    /// The plan that the run has made.
     fn plan(&self) -> Result<&PlanReference, StepError> {
         self.run.plan.as_ref().ok_or(StepError::MissingReference { what: "plan" })
     }
@@ -200,7 +200,8 @@ impl Step<'_> {
         Ok((bytes, bundle))
     }
 
-    /// Changes the run's state, and keeps what a person is told with it.
+    /// Stores the step's output, and applies `change` to the run's state in the same write that
+    /// lists it.
     async fn note(
         &mut self,
         told: StepOutput,
@@ -235,7 +236,7 @@ impl Step<'_> {
             }
         };
         let changed = self.states.change(&self.run.estate, &self.run.run, |state| {
-            // A step that is repeated says the same once.
+            // A retried step must not add the same note twice.
             if let Some(note) = note.as_ref().filter(|note| !state.notes.contains(note)) {
                 state.notes.push(note.clone());
             }
@@ -255,7 +256,8 @@ impl Step<'_> {
         Ok(())
     }
 
-    /// Keeps what the step does not get over, until it has come to an end: should it be repeated in vain, the report says why.
+    /// Stores a transient error until the step finishes, so that the report can show it if every
+    /// retry fails.
     async fn held_up(&self, text: &str) -> Result<(), StepError> {
         if self.draft.is_some() {
             return Ok(());
@@ -266,13 +268,13 @@ impl Step<'_> {
         Ok(())
     }
 
-    /// A text for people, where it is kept.
+    /// Redacts a text and stores it as a note.
     async fn kept(&self, text: &str) -> Result<ArtifactReference, StepError> {
         let text = self.discretion.conceal(text).into_bytes().into();
         Ok(artifact::put_by_digest(&*self.stores.artifacts, NOTES, text).await?)
     }
 
-    /// Ends the run with what is wrong with its configuration or its variables.
+    /// Fails the run with diagnostics about its configuration or variables.
     async fn misconfigured(
         &mut self,
         diagnostics: &Diagnostics,
@@ -283,14 +285,14 @@ impl Step<'_> {
         self.failed("configuration", told).await
     }
 
-    /// An answer that ends the run, with what a person is told.
+    /// Stores the output and the code, and returns the response that fails the run.
     async fn failed(&mut self, code: &str, told: StepOutput) -> Result<Answer, StepError> {
         self.note(told, |state| state.code = Some(code.to_owned())).await?;
         Ok(Answer::Failed { run: self.run.clone(), code: code.to_owned() })
     }
 }
 
-/// Does a step: what may pass is an error, and whatever else goes wrong an answer.
+/// Runs a step. Transient failures are returned as errors, and all others as [`Answer::Failed`].
 async fn step<'a>(
     environment: &'a FunctionEnvironment,
     call: impl Into<StepCall>,
@@ -302,7 +304,8 @@ async fn step<'a>(
         match open(environment, call.clone(), environment.stores(&run.estate.0)).await {
             Ok(mut step) => match attempt(&mut step, work).await {
                 Ok(answer) => return Ok(answer),
-                // This step notes it, since it knows the secrets that the error may repeat.
+                // Use this step to store the error, because it knows the secrets that the error may
+                // contain.
                 Err(error) => (error, Ok(step)),
             },
             Err(error) => {
@@ -310,7 +313,7 @@ async fn step<'a>(
                 (error, open(environment, call, stores).await)
             }
         };
-    // What cannot be noted is no reason to fail otherwise.
+    // A failure to store the note must not hide the original error.
     if error.may_pass() {
         if let Ok(step) = step {
             let _ = step.held_up(&format!("Error: {error}\n")).await;
@@ -324,7 +327,7 @@ async fn step<'a>(
     Ok(Answer::Failed { run, code })
 }
 
-/// Does the work of a step whose run may go on, and counts its requests for records.
+/// Runs `work` unless the run is stopped or expired, and counts its requests to the record store.
 async fn attempt<'a>(
     step: &mut Step<'a>,
     work: impl AsyncFnOnce(&mut Step<'a>) -> Result<Answer, StepError>,
@@ -342,7 +345,7 @@ async fn attempt<'a>(
     answer
 }
 
-/// Nothing more is begun for a run that somebody stopped, or that gave way to a newer push.
+/// Fails if the run was cancelled or superseded.
 pub(crate) fn refuse_stopped(state: &RunState) -> Result<(), StepError> {
     match (&state.cancelled_by, &state.superseded_by) {
         (Some(by), _) => Err(StepError::Cancelled { by: by.clone() }),
@@ -351,7 +354,7 @@ pub(crate) fn refuse_stopped(state: &RunState) -> Result<(), StepError> {
     }
 }
 
-/// A run does not begin when nobody expects it any more.
+/// Fails if the run did not start within [`BEGINS_WITHIN`] of its request.
 fn refuse_late(state: &RunState, clock: &dyn Clock) -> Result<(), StepError> {
     let late = || clock.seconds() - state.requested > BEGINS_WITHIN;
     match state.status == Status::Requested && late() {
@@ -391,16 +394,16 @@ async fn open(
     })
 }
 
-/// How long to leave others alone who are at work, in seconds: so long that a plan expires before its execution has had as many
-/// events as one may have.
+/// Seconds to wait before retrying a busy estate. It is long enough that the plan expires before
+/// the execution reaches its limit on history events.
 const LEAVE_ALONE: i64 = 60;
 
-/// When to try again where nobody says until when they are at work.
+/// When to retry if it is not known how long the estate will be busy.
 fn retry_at(environment: &FunctionEnvironment) -> String {
     instant(environment.clock.seconds() + LEAVE_ALONE)
 }
 
-/// Seconds since the epoch, as the definition's wait takes them.
+/// Formats seconds since the epoch for the state machine's `Wait` state.
 fn instant(seconds: i64) -> String {
     Timestamp::from_second(seconds).unwrap_or(Timestamp::MAX).to_string()
 }

@@ -1,4 +1,4 @@
-//! Modules from elsewhere, installed into the bundle of a run.
+//! Installs remote modules into a run's source archive.
 
 use super::{Step, StepError, variables};
 use crate::deployment::Deployment;
@@ -21,23 +21,23 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Where modules go, in the root module's folder.
+/// The install directory, relative to the root module.
 const FOLDER: &str = ".terraform/modules";
-/// Variables that git is given: no credentials of the function are among them.
+/// The environment variables that git inherits. They exclude the function's credentials.
 const GIT_VARIABLES: [&str; 6] =
     ["PATH", "HOME", "LANG", "LD_LIBRARY_PATH", "SSL_CERT_FILE", "GIT_EXEC_PATH"];
 
-/// The way to the hosts of modules.
+/// Network access for downloading modules.
 pub struct ModuleNetwork {
-    /// The client.
+    /// The HTTP client.
     pub https: Arc<dyn Https>,
-    /// What addresses may lead to.
+    /// The kinds of location that module sources may point to.
     pub reach: Reach,
 }
 
 impl ModuleNetwork {
-    /// Whoever may push chooses the addresses, so that nothing is reached in the clear or on this machine: the API that a function
-    /// is served by listens there.
+    /// Allows neither unencrypted nor local sources. Anyone who can push chooses the addresses, and
+    /// the Lambda runtime API listens on this machine.
     pub fn remote(client: HttpsClient) -> ModuleNetwork {
         ModuleNetwork { https: Arc::new(client.https_only()), reach: Reach::Networks }
     }
@@ -56,7 +56,7 @@ pub(super) async fn registry_credentials(
     for (host, name) in &table.registries {
         let token = reader.secret(name).await?;
         step.discretion.of_secret(&token);
-        // Settings with a host that is none were refused.
+        // Invalid hosts were rejected when the settings were loaded.
         if let Ok(host) = host.parse() {
             credentials.insert(host, Token::new(token.expose().trim()));
         }
@@ -64,7 +64,7 @@ pub(super) async fn registry_credentials(
     Ok(credentials)
 }
 
-/// Where the modules of a run come from, with the estate's credentials.
+/// The module sources for a run, with the estate's credentials.
 async fn package_sources(
     step: &mut Step<'_>,
     network: &ModuleNetwork,
@@ -101,17 +101,17 @@ async fn package_sources(
     })
 }
 
-/// What installing had to say.
+/// The diagnostics of an installation.
 pub(super) struct Said {
     pub(super) diagnostics: Diagnostics,
     pub(super) sources: Arc<Sources>,
 }
 
-/// Installs what an estate's configuration calls from elsewhere, and takes it into the bundle's files. Does nothing where
-/// all that is called is in the repository.
+/// Installs the estate's remote modules and adds them to `files`. Does nothing if all modules are
+/// local.
 ///
 /// # Errors
-/// Where files cannot be written or read, and where hosts do not answer, but may in a moment.
+/// If local files cannot be read or written, or a download fails transiently.
 pub(super) async fn install(
     step: &mut Step<'_>,
     network: &ModuleNetwork,
@@ -151,7 +151,7 @@ async fn install_in(
     }
     let (module, diagnostics) = read_module_as(inputs.dialect(), &*disk, Path::new(""), &sources);
     if diagnostics.has_errors() {
-        // Whoever reads the bundle next says so.
+        // The caller reports these errors when it loads the archive.
         return Ok(said);
     }
     let packages = package_sources(step, network).await?;
@@ -181,7 +181,8 @@ async fn install_in(
     let folder = estate.directory.strip_prefix(root).unwrap_or(Path::new("")).join(FOLDER);
     let mut found = match root.join(&folder) {
         fetched if fetched.is_dir() => folder_files(&fetched, Bounds::default())?,
-        // Nothing was, where the only calls are in what cannot be read: whoever reads the bundle next says so.
+        // Nothing was installed if the only calls are in invalid files. The caller reports those
+        // when it loads the archive.
         _ => Vec::new(),
     };
     let manifest = installed.manifest.to_json().into_bytes();
@@ -191,7 +192,8 @@ async fn install_in(
     Ok(said)
 }
 
-/// Whether any file of configuration could call a module from elsewhere, so that it is worth the while to unpack all.
+/// A cheap check for the word `module` in any configuration file, to avoid unpacking the archive
+/// for nothing.
 fn mentions_elsewhere(files: &BundleFiles) -> bool {
     let is_configuration = |path: &str| {
         language::Dialect::OpenTofu.is_module_file(path.rsplit('/').next().unwrap_or(path))
@@ -200,7 +202,7 @@ fn mentions_elsewhere(files: &BundleFiles) -> bool {
     files.iter().any(|(path, file)| is_configuration(path) && mentions(&file.content))
 }
 
-/// Whether a configuration calls anything but local paths.
+/// Whether the configuration calls a registry or remote module.
 fn calls_elsewhere(inputs: &LoadInputs<'_>) -> bool {
     let sources = Arc::new(Sources::new());
     let (configuration, _) =
@@ -213,7 +215,7 @@ fn calls_elsewhere(inputs: &LoadInputs<'_>) -> bool {
     })
 }
 
-/// Nobody looks on: what was fetched is in the bundle.
+/// Ignores installation progress.
 struct Unobserved;
 
 impl ModuleInstallObserver for Unobserved {

@@ -1,4 +1,5 @@
-//! What a step has to say: as text for people, and as a part of the run's report. Sensitive values are masked by the views.
+//! A step's output, both as text and as a part of the run's report. The views mask sensitive
+//! values.
 
 use super::StepError;
 use crate::notify::advice::for_run;
@@ -21,10 +22,10 @@ use views::plan_text::{TextOptions, write_plan};
 use views::run_report::{AppliedReport, Message, OutputReport, PlanReport, StepReport};
 use views::verdicts::PlanVerdicts;
 
-/// Bytes of attributes that a report keeps; those of the gravest changes before all others.
+/// The most bytes of attributes in a report. The most severe changes get them first.
 const ATTRIBUTES: usize = 4 << 20;
 
-/// What is said bit by bit.
+/// A builder for a step's output.
 #[derive(Clone, Default)]
 pub(super) struct StepOutput {
     text: Vec<u8>,
@@ -48,7 +49,8 @@ impl StepOutput {
         self.part.get_or_insert_with(StepReport::new)
     }
 
-    /// The messages and verdicts of a preview's part, as JSON. A preview has no say in the rest of a report.
+    /// The messages and verdicts of a preview's part, as JSON. A preview is not trusted with the
+    /// rest of a report.
     pub(super) fn of_preview(part: StepReport) -> Option<Vec<u8>> {
         let StepReport { messages, verdicts, .. } = part;
         serde_json::to_vec(&StepReport { messages, verdicts, ..StepReport::new() }).ok()
@@ -65,7 +67,7 @@ impl StepOutput {
         Ok(self)
     }
 
-    /// Which saved plan it is that was told of.
+    /// Adds the saved plan's id and expiry to the report.
     pub(super) fn saved(mut self, plan: &SavedPlan) -> StepOutput {
         if let Some(report) = &mut self.part().plan {
             report.id = Some(plan.id.to_string());
@@ -84,7 +86,7 @@ impl StepOutput {
         Ok(self.checked(verdicts))
     }
 
-    /// Verdicts that stand in the report, and not in the text.
+    /// Adds verdicts to the report, but not to the text.
     pub(super) fn checked(mut self, verdicts: &[Verdict]) -> StepOutput {
         self.part().verdicts.extend_from_slice(verdicts);
         self
@@ -117,7 +119,7 @@ impl StepOutput {
         self.line(text)
     }
 
-    /// How far the changes of a plan have come: it stands in the report, and not in the text.
+    /// Adds the progress of each change to the report, but not to the text.
     pub(super) fn standing(mut self, progress: &Progress) -> StepOutput {
         let members = progress.members.iter();
         self.part().standing =
@@ -152,7 +154,7 @@ pub(super) fn counts(view: &PlanView<'_>) -> ChangeCounts {
         add: count(summary.add),
         change: count(summary.change),
         destroy: count(summary.destroy),
-        // An import changes nothing, and is none of the changes.
+        // Imports are not in the summary, because they change no infrastructure.
         import: count(view.imports.len()),
     }
 }

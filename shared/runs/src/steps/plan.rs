@@ -1,4 +1,4 @@
-//! Planning: a bundle in, a saved plan out.
+//! The plan step: turns a source archive into a saved plan.
 
 use super::apply_overlap::overlaps_apply;
 use super::long_runner::{TOO_LONG, calls_too_long, refuse_interrupted, restartable_step};
@@ -31,10 +31,10 @@ use operations::source;
 use views::PlanView;
 use views::verdicts::PlanVerdicts;
 
-/// Plans what a run's bundle says, and stores the plan.
+/// Plans a run's configuration, and stores the plan.
 ///
 /// # Errors
-/// Where it may succeed in a moment. Everything else is an answer.
+/// On a transient failure. Other failures are returned as an [`Answer`].
 pub async fn plan(
     environment: &FunctionEnvironment,
     invocation: Invocation,
@@ -111,7 +111,8 @@ pub(super) async fn make_plan(
     let planning = options.for_planning()?;
     // Advice against `-target` does not apply to targets that the deployment has chosen.
     let advice = step.origin()?.trigger.and_then(|_| planning.targeting_warning());
-    // That an object is gone is to be reported, whatever names it. A plan that may be applied behaves as in Terraform.
+    // A refresh-only plan must report a deleted object even if other expressions refer to it. A
+    // plan that may be applied behaves as in Terraform.
     let absent = match options.refresh_only {
         true => AbsentInstances::LeftOut,
         false => AbsentInstances::Unknown,
@@ -189,7 +190,7 @@ pub(super) async fn make_plan(
     let may_be_applied = asked && !settings.read_only && too_long.is_none();
     let mut told = match verdicts.is_empty() || diagnostics.has_errors() {
         true => told,
-        // Their text ends with whether the plan can be applied, which nobody asks here.
+        // The verdicts' text ends with whether the plan can be applied, which would mislead here.
         false
             if !may_be_applied
                 && verdicts.iter().all(|verdict| verdict.outcome == Outcome::Pass) =>
@@ -213,7 +214,7 @@ pub(super) async fn make_plan(
         rejection.get_or_insert(TOO_LONG);
     }
     if let Some(code) = rejection {
-        // A plan that nobody may approve is not kept.
+        // A rejected plan cannot be approved, so it is not stored.
         let (code, told) = (code.to_owned(), show(step, &outcome.saved, told).await?);
         step.note(told, |state| {
             state.status = Status::Planned;

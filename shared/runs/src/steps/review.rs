@@ -1,4 +1,4 @@
-//! The part of rendering that belongs to review once.
+//! Connects the render step to review once, where a pull request's review approves the plan.
 
 use super::masks::Masks;
 use super::{Step, StepError};

@@ -1,4 +1,4 @@
-//! The mirror of an estate's state, written when an apply has ended.
+//! Updates an estate's state mirror after an apply.
 
 use crate::deployment::DeployedEstate;
 use crate::environment::estate_inputs::EstateInputs;
@@ -36,7 +36,8 @@ async fn connect(
     MirrorObject::connect(object, workspace, &*inputs.surroundings).await
 }
 
-/// Brings the mirror up to date. What goes wrong is a warning: the changes are made and recorded.
+/// Updates the mirror. A failure is only a warning, because the changes are already applied and
+/// recorded.
 pub(super) async fn keep(
     workplace: &OperationContext,
     settings: &DeployedEstate,
@@ -59,7 +60,7 @@ pub(super) async fn keep(
         let place = connect(object, inputs).await?;
         state_mirror::keep(&workplace.estate, &place, TERRAFORM_VERSION).await
     };
-    // The other half is for saying what was applied.
+    // Use half of the remaining time. The rest is for reporting the apply's result.
     let left = deadline.end.duration_since(workplace.environment.clock.now());
     match tokio::time::timeout(Duration::try_from(left).unwrap_or_default() / 2, kept).await {
         Ok(kept) => kept.err().map(|error| warning(&error.to_string())),

@@ -13,12 +13,12 @@ use operations::backends::terraform::BackendSettings;
 use operations::source::Source;
 use operations::{OperationContext, RunError};
 
-/// What a run says about the state that it plans from.
+/// Describes the state that a run plans from.
 #[derive(Default)]
 pub(super) struct Selected {
     /// Whether the estate is known to have no state.
     pub(super) is_new: bool,
-    /// Whether that is not the estate in the deployment's store.
+    /// Whether the state comes from outside the deployment's store.
     pub(super) is_external: bool,
     pub(super) warning: Option<Diagnostic>,
 }
@@ -53,7 +53,8 @@ fn backend(settings: &DeployedEstate, source: &Source, inputs: &EstateInputs) ->
     backend.with_variables(|name| inputs.variable(name))
 }
 
-/// Makes a new estate record which state it stands for, so that remote states with the same backend find it.
+/// Makes a new estate record its backend location, so that remote states with the same backend find
+/// it.
 pub(super) fn record_backend(
     workplace: &mut OperationContext,
     settings: &DeployedEstate,

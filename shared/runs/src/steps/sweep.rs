@@ -1,4 +1,4 @@
-//! The end of a sweep in, one report out.
+//! The step that reports the end of a drift scan.
 
 use super::{StepError, parts};
 use crate::environment::function::FunctionEnvironment;
@@ -14,25 +14,26 @@ use views::drift_report::{DriftLook, DriftOutcome};
 
 /// How many runs are read at once.
 const AT_ONCE: usize = 16;
-/// The code of a run that its execution was taken away from.
+/// The code of a run whose execution ended before the run did.
 pub(crate) const ABANDONED: &str = "abandoned";
-/// The code of a run that there is no state of.
+/// The code of a run that has no state.
 const ABSENT: &str = "absent";
 
-/// What the report of a sweep came to.
+/// The result of reporting a drift scan.
 #[derive(Debug)]
 pub struct SweepReported {
-    /// What the definition chooses by.
+    /// The response to the state machine.
     pub answer: SweepAnswer,
-    /// Who was not told. The sweep is none the worse for it.
+    /// The notifications that failed. They do not affect the scan.
     pub failures: Vec<NotifyError>,
 }
 
-/// Sends one report of a scan, if a finding is new or resolved or a check failed. A run that has not come to an end never will, since its execution has: it is ended as
-/// failed. `notifiers` are who is told; `api` is the address of the deployment's API.
+/// Sends one report of a scan to `notifiers`, if a finding is new or resolved or a check failed.
+/// Unfinished runs are marked as failed, because their executions have ended. `api` is the address
+/// of the deployment's API.
 ///
 /// # Errors
-/// Where the list of runs or a state cannot be read or written.
+/// If the list of runs or a run state cannot be read or written.
 pub async fn report_sweep(
     environment: &FunctionEnvironment,
     invocation: SweepInvocation,
@@ -77,7 +78,7 @@ pub async fn report_sweep(
     Ok(SweepReported { answer: SweepAnswer { answer, estates, drifted, not_checked }, failures })
 }
 
-/// What a run saw of its estate.
+/// The result of one estate's drift check.
 async fn seen(
     environment: &FunctionEnvironment,
     states: &RunStates,
@@ -112,7 +113,7 @@ async fn seen(
     Ok(EstateLook { estate, look: look(&state, drifted, api).0 })
 }
 
-/// The state of a run, which is over.
+/// Reads a run's state, first failing the run if it has not ended.
 async fn ended(states: &RunStates, run: &RunReference) -> Result<RunState, RunStateError> {
     let state = states.read(&run.estate, &run.run).await?;
     if state.status.is_final() {
@@ -125,7 +126,7 @@ async fn ended(states: &RunStates, run: &RunReference) -> Result<RunState, RunSt
         state.code = state.code.take().or_else(|| Some(ABANDONED.to_owned()));
     };
     match states.change(&run.estate, &run.run, abandon).await {
-        // It came to its end meanwhile.
+        // It ended in the meantime.
         Err(RunStateError::Ended { .. }) => states.read(&run.estate, &run.run).await,
         changed => changed,
     }

@@ -1,4 +1,4 @@
-//! Validating: a saved plan in, verdicts out.
+//! The validate step: checks a saved plan and records the verdicts.
 
 use super::long_runner::{refuse_interrupted, restartable_step};
 use super::output::StepOutput;
@@ -17,10 +17,10 @@ use operations::source;
 use std::sync::Arc;
 use views::verdicts::PlanVerdicts;
 
-/// Runs every stage on a run's plan. Nothing is changed.
+/// Runs every validation stage on a run's plan, without changing anything.
 ///
 /// # Errors
-/// Where it may succeed in a moment. Everything else is an answer.
+/// On a transient failure. Other failures are returned as an [`Answer`].
 pub async fn validate(
     environment: &FunctionEnvironment,
     invocation: Invocation,

@@ -1,4 +1,4 @@
-//! Values of root variables where nobody can be asked.
+//! Resolves root variables for a run, which cannot prompt for them.
 
 use super::output::StepOutput;
 use super::{Step, StepError};
@@ -58,7 +58,8 @@ pub(super) fn language_settings(bundle: &OpenBundle) -> project::LanguageTable {
     Project::parse(&text, []).unwrap_or_default().language
 }
 
-/// The values that the function's environment, the bundle's files and the deployment give; the last of these counts.
+/// Resolves variables from the function's environment, the source's variable files and the
+/// deployment, in increasing order of precedence.
 pub(super) fn values(
     bundle: &OpenBundle,
     source: &Source,
@@ -130,7 +131,7 @@ pub(super) async fn screen_requested(
     Ok(refusals)
 }
 
-/// Why a variable is not given a secret.
+/// The error if this secret cannot be assigned to the variable.
 fn refusal(module: &Module, variable: &Variable, secret: &Secret) -> Option<Diagnostic> {
     let name = &variable.name;
     if !variable.sensitive && !variable.ephemeral {
@@ -144,7 +145,7 @@ fn refusal(module: &Module, variable: &Variable, secret: &Secret) -> Option<Diag
                 .at(variable.span),
         );
     }
-    // What the parser says of a text quotes it.
+    // Parse it separately and discard the diagnostics, because they would quote the secret.
     let mut alone = RootValues::default();
     alone.insert_text(name.clone(), secret.expose().to_owned(), ValueSource::Caller);
     alone.resolve(module, &Sources::new()).1.has_errors().then(|| {

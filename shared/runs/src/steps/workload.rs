@@ -1,13 +1,13 @@
-//! How much a step had to do, for metrics.
+//! Measures a step's workload, for metrics.
 
 use std::cell::Cell;
 
-/// What one step worked on.
+/// The workload of one step.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Workload {
     /// Resource instances that it planned, whether they change or not.
     pub resources: usize,
-    /// Calls to the store of the estate's records; a listing of several pages is one.
+    /// Calls to the estate's record store. A listing counts once, however many pages it has.
     pub store_trips: u64,
 }
 
@@ -15,12 +15,12 @@ tokio::task_local! {
     static WORKLOAD: Cell<Workload>;
 }
 
-/// Does a step, and says what it worked on, however it ends.
+/// Runs a step and returns its result with its workload, even if it fails.
 pub async fn measured<T>(step: impl Future<Output = T>) -> (T, Workload) {
     WORKLOAD.scope(Cell::default(), async { (step.await, WORKLOAD.with(Cell::get)) }).await
 }
 
-/// Adds to the workload of the step that calls this, where somebody measures it.
+/// Updates the current step's workload. Does nothing outside [`measured`].
 pub(super) fn note(change: impl FnOnce(Workload) -> Workload) {
     let _ = WORKLOAD.try_with(|workload| workload.update(change));
 }

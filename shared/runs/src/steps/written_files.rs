@@ -1,12 +1,14 @@
-//! Files that providers write while planning, such as the zip of an `archive_file`. Later steps run on other machines and need
-//! them, so they are kept beside the plan, which names their digest.
+//! Files that providers write while planning, such as the zip of an `archive_file`. Later steps run
+//! on other machines and need them, so they are stored next to the plan, which records their
+//! digest.
 
 use super::{Step, StepError};
 use crate::environment::function::OpenBundle;
 use crate::run::artifact::{self, ArtifactReference};
 use modules::bundle::{ArchiveLayout, Bounds, BundleFiles};
 
-/// Stores what is new or changed in the folder of a bundle, and answers its digest; `None` where nothing is.
+/// Stores the files that are new or changed in the unpacked source archive, and returns their
+/// digest. `None` if there are none.
 pub(super) async fn keep(
     step: &Step<'_>,
     bundle: &OpenBundle,
@@ -21,7 +23,7 @@ pub(super) async fn keep(
     Ok(Some(kept.digest))
 }
 
-/// Writes them into the folder of the same bundle.
+/// Restores those files into a fresh copy of the same source archive.
 pub(super) async fn restore(
     step: &Step<'_>,
     bundle: &OpenBundle,

@@ -8,7 +8,8 @@ use crate::run::used_paths::{self, Touched};
 use crate::steps::{Step, StepError};
 use crate::vcs::repository::{self, Comparison, HostError, Repository, RepositoryError};
 
-/// Why a run has nothing to do, if its change leaves the estate alone. A run that was requested by name always has work.
+/// Why the run has nothing to do, if its change does not affect the estate. A run for a requested
+/// revision is never skipped.
 pub(super) async fn untouched(
     step: &Step<'_>,
     repository: &dyn Repository,
