@@ -1,4 +1,5 @@
-//! The API of a deployed bundle, asked from elsewhere: requests are signed with AWS credentials, or carry a token.
+//! A client for a deployment's API. Requests are signed with AWS credentials, or carry a bearer
+//! token.
 
 use aws_config::SdkConfig;
 use aws_sigv4::http_request::SigningSettings;
@@ -12,35 +13,35 @@ use serde_json::Value;
 use std::sync::Arc;
 use url::form_urlencoded::byte_serialize;
 
-/// The service that signatures are for.
+/// The service name for SigV4 signatures.
 const SERVICE: &str = "execute-api";
-/// Bytes of an answer: the text of a run is the longest.
+/// The size limit of a response, in bytes. The largest responses hold a run's text.
 const ANSWER: u64 = 64 << 20;
 
 /// The API's error while it cannot use its settings. It has no details, because no caller can be authorized without them.
 pub(crate) const INVALID_SETTINGS: &str = "the deployment's settings (deployment.toml) are invalid or missing; \
     run `plumb doctor` to see what is wrong";
 
-/// What proves who asks.
+/// How requests are authenticated.
 pub enum Authorization {
     /// AWS credentials.
     Signature(Box<SdkConfig>),
-    /// A token of the issuer that the deployment trusts.
+    /// A token from an issuer that the deployment trusts.
     Token(Secret),
 }
 
-/// The API of a deployment.
+/// A client for a deployment's API.
 pub struct RemoteApi {
     https: Arc<dyn Https>,
     address: String,
     authorization: Authorization,
 }
 
-/// A request was not answered, or refused.
+/// A request to the API failed.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum RemoteApiError {
-    /// The address is none.
+    /// The address is not a valid URL.
     #[error(
         "{0:?} is not a valid API URL; use the stack's Api output, such as https://….amazonaws.com"
     )]
@@ -51,20 +52,20 @@ pub enum RemoteApiError {
          tokens"
     )]
     Unsigned(String),
-    /// No answer came.
+    /// There was no response.
     #[error(transparent)]
     Https(#[from] HttpsError),
-    /// The deployment refuses.
+    /// The API returned an error status.
     #[error("{address} returned {status}: {message}")]
     Refused {
-        /// The deployment.
+        /// The API's address.
         address: String,
-        /// How.
+        /// The HTTP status.
         status: StatusCode,
-        /// In its words.
+        /// The error message in the response.
         message: String,
     },
-    /// The answer is of something else.
+    /// The response is not in the expected format.
     #[error(
         "{0} returned an unexpected response; check that it is the URL of a Plumbline deployment"
     )]
@@ -77,7 +78,8 @@ impl RemoteApiError {
         matches!(self, RemoteApiError::Refused { message, .. } if message == INVALID_SETTINGS)
     }
 
-    /// Whether the same request may be answered in a moment, and may have been acted upon already.
+    /// Whether the failure is transient. A retry may succeed, but the first request may also have
+    /// taken effect.
     pub fn leaves_doubt(&self) -> bool {
         match self {
             RemoteApiError::Https(error) => error.may_pass(),
@@ -92,21 +94,21 @@ impl RemoteApiError {
 }
 
 impl RemoteApi {
-    /// Where it is.
+    /// The API's address.
     pub fn address(&self) -> &str {
         &self.address
     }
 
-    /// The API at an address, as the stack's output `Api` has it.
+    /// A client for the API at `address`, which is the stack's `Api` output.
     pub fn new(https: Arc<dyn Https>, address: &str, authorization: Authorization) -> RemoteApi {
         let address = address.trim_end_matches('/').to_owned();
         RemoteApi { https, address, authorization }
     }
 
-    /// Asks for something.
+    /// Sends a GET request, and parses the response as JSON.
     ///
     /// # Errors
-    /// Where no answer comes, or a refusal.
+    /// If the request fails, or the response has an error status or is not JSON.
     pub async fn get(&self, path: &str) -> Result<Value, RemoteApiError> {
         self.send(Method::GET, path, Bytes::new()).await
     }
@@ -130,7 +132,7 @@ impl RemoteApi {
         Ok(run)
     }
 
-    /// Has something done.
+    /// Sends a POST request, and parses the response as JSON.
     ///
     /// # Errors
     /// As [`RemoteApi::get`].
@@ -138,12 +140,12 @@ impl RemoteApi {
         self.send(Method::POST, path, body.to_string().into()).await
     }
 
-    /// Asks for a page to keep: one that sends nothing.
+    /// Gets an HTML page for saving to a file. Such a page makes no requests.
     ///
     /// # Errors
     /// As [`RemoteApi::get`].
     pub async fn page(&self, path: &str) -> Result<String, RemoteApiError> {
-        // A refusal is read as JSON, which no browser does.
+        // Browsers do not list JSON, so this makes the API return errors as JSON.
         let accept = "text/html, application/json;q=0.5";
         let answer = self.answer(Method::GET, path, Bytes::new(), accept).await?;
         let unintelligible = |_| RemoteApiError::Unintelligible(self.address.clone());
@@ -156,7 +158,7 @@ impl RemoteApi {
         serde_json::from_slice(&answer).map_err(unintelligible)
     }
 
-    /// The body of an answer that is no refusal.
+    /// Sends a request, and returns the body of a successful response.
     async fn answer(
         &self,
         method: Method,
@@ -196,7 +198,7 @@ impl RemoteApi {
             true => Ok(answer.into_body()),
             false => {
                 let content: Option<Value> = serde_json::from_slice(answer.body()).ok();
-                // The function says `error`, and API Gateway `message`.
+                // The function uses the field `error`, and API Gateway uses `message`.
                 let said = content.as_ref().and_then(|content| {
                     content.get("error").or_else(|| content.get("message"))?.as_str()
                 });
@@ -207,12 +209,12 @@ impl RemoteApi {
     }
 }
 
-/// A text as a value in a query.
+/// Encodes a value for a URL query.
 pub fn in_query(text: &str) -> String {
     byte_serialize(text.as_bytes()).collect()
 }
 
-/// The region in the host of an API of API Gateway.
+/// The region in an API Gateway host name.
 fn region_of(host: &str) -> Option<&str> {
     let mut parts = host.split('.');
     parts.find(|part| *part == SERVICE)?;

@@ -1,4 +1,4 @@
-//! What `fetch` reads of a git repository, and which of its commits a request may name.
+//! Read access to git repositories for `fetch`, and the rules for which commits a request may name.
 
 use crate::run::reference::Mode;
 use crate::run::source::{Commit, Revision, RevisionName};
@@ -13,32 +13,32 @@ use std::sync::Arc;
 /// The repositories of a deployment.
 #[async_trait]
 pub trait Repositories: Send + Sync {
-    /// One of them, by host and path.
+    /// Opens a repository, named by host and path.
     ///
     /// # Errors
-    /// Where it is not configured, or its credentials cannot be had.
+    /// If it is not configured, or its credentials cannot be obtained.
     async fn open(&self, repository: &str) -> Result<Arc<dyn Repository>, RepositoryError>;
 }
 
 /// A repository at a host, or a clone. Commits are named by their full hashes.
 #[async_trait]
 pub trait Repository: Send + Sync {
-    /// The `.tar.gz` of a commit, with one folder around everything.
+    /// The `.tar.gz` of a commit, with all files in one top-level directory.
     ///
     /// # Errors
-    /// Where the host refuses, or gives more than `limit` bytes.
+    /// If the request fails, or the archive exceeds `limit` bytes.
     async fn archive(&self, sha: &str, limit: u64) -> Result<Bytes, HostError>;
 
     /// The commit that a branch or a tag points at.
     ///
     /// # Errors
-    /// Where the host refuses; [`HostErrorKind::Absent`] where there is no such ref.
+    /// If the request fails. The kind is [`HostErrorKind::Absent`] if the ref does not exist.
     async fn commit_at(&self, kind: RefKind, name: &str) -> Result<String, HostError>;
 
-    /// What merging `head` would bring to `base`.
+    /// The changes that merging `head` into `base` would add.
     ///
     /// # Errors
-    /// Where the host refuses.
+    /// If the request fails.
     async fn compare(&self, base: &str, head: &str) -> Result<Comparison, HostError>;
 
     /// Every entry of a commit's tree, including those that its archive omits. `None` if the host does not serve trees.
@@ -59,7 +59,8 @@ pub trait Repository: Send + Sync {
     }
 }
 
-/// The refs that only those can set who may push. Those of pull requests are not among them.
+/// The kinds of ref that need push access to set. Pull request refs are excluded, because they do
+/// not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RefKind {
     /// Below `refs/heads`.
@@ -69,7 +70,7 @@ pub enum RefKind {
 }
 
 impl RefKind {
-    /// Its folder below `refs`.
+    /// Its namespace under `refs`.
     pub(crate) fn namespace(self) -> &'static str {
         match self {
             RefKind::Branch => "heads",
@@ -78,20 +79,22 @@ impl RefKind {
     }
 }
 
-/// What one commit has that another lacks.
+/// The result of comparing a head commit with a base.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Comparison {
-    /// Nothing: it is the other one, or among its ancestors.
+    /// The head is the base or one of its ancestors.
     Contained,
-    /// Commits.
+    /// The head has commits that the base lacks.
     Ahead {
-        /// The files that they change, renamed ones by both names; `None` where not all are known.
+        /// The files that they change, with both names of a renamed file. `None` if the list would
+        /// be incomplete.
         files: Option<Vec<String>>,
     },
 }
 
-/// Finds the commit of a revision. It has to be on the estate's branch where it would be applied, and where it is named by its
-/// hash: hosts serve the commits of forks under the repository's name, too.
+/// Resolves a revision to a commit. Except for a plan-only run of a branch or tag, the commit must
+/// be on the estate's branch. A hash is always checked, because hosts also serve the commits of
+/// forks under the repository's name.
 pub(crate) async fn resolve(
     repository: &dyn Repository,
     revision: &Revision,
@@ -131,7 +134,7 @@ async fn branch_or_tag(repository: &dyn Repository, name: &str) -> Result<String
     Err(RepositoryError::NoRef(name.to_owned()))
 }
 
-/// The files that a commit would change on the branch that it is meant for; `None` where that cannot be told.
+/// The files that a commit would change on its target branch, or `None` if that is unknown.
 pub(crate) async fn proposed_files(
     repository: &dyn Repository,
     commit: &Commit,
@@ -150,39 +153,39 @@ pub(super) fn found<T>(answer: Result<T, HostError>) -> Result<Option<T>, HostEr
     }
 }
 
-/// A host did not do what it was asked.
+/// A request to a host failed.
 #[derive(Debug, thiserror::Error)]
 #[error("{host} {problem}")]
 pub struct HostError {
-    /// Its name.
+    /// The host.
     pub host: String,
-    /// What it answers, and what mends it.
+    /// The failure and any remedy, worded to follow the host's name.
     pub problem: String,
-    /// What follows from it.
+    /// The kind of failure.
     pub kind: HostErrorKind,
 }
 
-/// Why a host did not do it.
+/// The kinds of failure of a request to a host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HostErrorKind {
-    /// The same request may succeed in a moment.
+    /// A retry may succeed.
     Transient,
     /// The token lacks the permission.
     Forbidden,
-    /// There is no such thing, or the token may not see it.
+    /// The object does not exist, or the token has no access to it.
     Absent,
     /// Anything else.
     Permanent,
 }
 
 impl HostError {
-    /// Whether the same request may succeed in a moment.
+    /// Whether a retry may succeed.
     pub fn may_pass(&self) -> bool {
         self.kind == HostErrorKind::Transient
     }
 }
 
-/// A repository cannot be reached, or does not have what is asked for.
+/// A repository cannot be reached, or lacks the requested revision.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum RepositoryError {
@@ -192,28 +195,28 @@ pub enum RepositoryError {
     /// Its token cannot be read.
     #[error(transparent)]
     Secret(#[from] SecretError),
-    /// The key of its app is none.
+    /// The GitHub App's private key is invalid.
     #[error(
         "secret {0} is not an RSA private key in PEM format; store the key file that GitHub \
          generated for the app"
     )]
     AppKey(String),
-    /// Its app gets no token.
+    /// The GitHub App cannot get an installation token.
     #[error(
         "cannot get a token for the GitHub App: {0}. Check that the app is installed on the \
          repository and that its id matches its key"
     )]
     App(#[source] HostError),
-    /// Its host refuses.
+    /// A request to the host failed.
     #[error(transparent)]
     Host(#[from] HostError),
-    /// The estate's branch is not there.
+    /// The estate's branch does not exist.
     #[error(
         "branch {0} does not exist, or the token has no access to it; push the branch, or \
          correct the estate's `branch` in deployment.toml"
     )]
     NoBranch(String),
-    /// What a request names is not there.
+    /// The requested branch or tag does not exist.
     #[error("the repository has no branch or tag {0}; push it, or use a full commit hash")]
     NoRef(String),
     /// The archive may lack files, and the host does not list them.
@@ -223,14 +226,14 @@ pub enum RepositoryError {
          `api`"
     )]
     ExportIgnore(String),
-    /// What a request names has not been merged.
+    /// The requested revision has not been merged.
     #[error(
         "{name} is not on the estate's branch {branch}, so it may be unreviewed or come from a \
          fork; merge it first. To plan without applying, submit its branch: `plumb submit \
          BRANCH`"
     )]
     OffBranch {
-        /// What was named.
+        /// The revision.
         name: RevisionName,
         /// The estate's branch.
         branch: String,
@@ -247,15 +250,15 @@ impl RepositoryError {
     }
 }
 
-/// What a commit's status says.
+/// The state of a commit status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CommitState {
-    /// Something is still to come.
+    /// The run has not ended.
     Pending,
-    /// It ended well.
+    /// The run succeeded.
     Success,
-    /// It did not.
+    /// The run ended without success.
     Failure,
 }
 

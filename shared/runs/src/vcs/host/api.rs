@@ -12,12 +12,12 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;
 
-/// Bytes of an answer that is no archive.
+/// The size limit of a response other than an archive, in bytes.
 pub(super) const ANSWER: u64 = 8 << 20;
 
-/// Comments of one page, which is the most that hosts give.
+/// Comments per page: the most that hosts allow.
 const PAGE: usize = 100;
-/// Pages that are looked through for a comment of ours.
+/// The most pages that are searched for Plumbline's comment.
 const PAGES: usize = 20;
 
 #[derive(Deserialize)]
@@ -27,14 +27,14 @@ struct Comment {
     body: Option<String>,
 }
 
-/// A host's API, with what authorises us.
+/// A client for a host's API.
 pub(super) struct Api {
     pub(super) https: Arc<dyn Https>,
-    /// Without a slash at its end.
+    /// The base URL, without a trailing slash.
     pub(super) root: String,
-    /// The header that carries the token, and the token's form in it.
+    /// The name and value of the authentication header.
     pub(super) token: Option<(HeaderName, Secret)>,
-    /// What kind of answer is asked for.
+    /// The value of the `Accept` header.
     pub(super) accept: &'static str,
 }
 
@@ -148,8 +148,8 @@ impl Api {
         Err(self.failed(format!("returned {status} for {method} {path}{why}"), kind))
     }
 
-    /// The number of the comment that begins with a marker, of those that are listed at a path; the newest pages are not looked
-    /// at where there are very many.
+    /// The id of the first comment at `path` that starts with `marker`. Comments beyond the first
+    /// [`PAGES`] pages are not found.
     pub(super) async fn comment(&self, path: &str, marker: &str) -> Result<Option<u64>, HostError> {
         for page in 1..=PAGES {
             let path = format!("{path}?per_page={PAGE}&page={page}");

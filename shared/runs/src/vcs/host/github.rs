@@ -1,4 +1,4 @@
-//! GitHub.
+//! The GitHub client.
 
 use super::RepositoryHost;
 use super::api::{ANSWER, Api};
@@ -17,7 +17,7 @@ use serde_json::json;
 use std::sync::Arc;
 use values::quote::percent_encoded;
 
-/// Files of one comparison that GitHub names, at most.
+/// The most files that GitHub lists in a comparison.
 const COMPARED_FILES: usize = 300;
 
 /// A repository at GitHub.
@@ -77,7 +77,7 @@ struct ChangedFile {
 }
 
 impl GitHub {
-    /// The repository `HOST/OWNER/NAME`, by the API at `api` or the host's usual one.
+    /// A client for the repository `HOST/OWNER/NAME`. `api` overrides the host's default API URL.
     pub fn new(
         https: Arc<dyn Https>,
         repository: &str,
@@ -103,7 +103,8 @@ impl GitHub {
         format!("{}/issues/{pull_request}/comments", self.repository)
     }
 
-    /// Exchanges the web token of an app, with which this was made, for a token that reaches this repository alone.
+    /// Exchanges a GitHub App's JWT, which must be this client's token, for an installation token
+    /// that is limited to this repository.
     pub(super) async fn installation_token(&self) -> Result<Secret, HostError> {
         let installation: Installation =
             self.api.get(&format!("{}/installation", self.repository)).await?;
@@ -238,7 +239,7 @@ impl RepositoryHost for GitHub {
     }
 }
 
-/// A name as parts of a path: GitHub wants its slashes as they are.
+/// Percent-encodes a name for a URL path, but keeps its slashes, as GitHub requires.
 fn segments(name: &str) -> String {
     name.split('/').map(percent_encoded).collect::<Vec<_>>().join("/")
 }

@@ -1,4 +1,4 @@
-//! How a GitHub App proves who it is.
+//! Authentication as a GitHub App.
 
 use aws_lc_rs::rand::SystemRandom;
 use aws_lc_rs::signature::{RSA_PKCS1_SHA256, RsaKeyPair};
@@ -9,12 +9,12 @@ use serde_json::json;
 
 /// Seconds by which GitHub's clock may be behind ours.
 const SKEW: i64 = 60;
-/// Seconds for which a token holds; GitHub takes ten minutes at most.
+/// The token's lifetime in seconds. GitHub allows at most ten minutes.
 const LIFETIME: i64 = 5 * 60;
 
-/// A JSON Web Token of an app; `None` where the key is no RSA key in PEM.
+/// Signs a JWT for the app. `None` if the key is not an RSA key in PEM format.
 pub(super) fn web_token(app: u64, private_key: &Secret, now: i64) -> Option<Secret> {
-    // Pasted into a form, a key has blanks where its lines ended.
+    // A key that was pasted into a form has spaces instead of line breaks.
     let encoded: String = private_key.expose().split("-----").nth(2)?.split_whitespace().collect();
     let der = STANDARD.decode(encoded).ok()?;
     let key = RsaKeyPair::from_der(&der).or_else(|_| RsaKeyPair::from_pkcs8(&der)).ok()?;
@@ -22,7 +22,7 @@ pub(super) fn web_token(app: u64, private_key: &Secret, now: i64) -> Option<Secr
     let claims = json!({"iss": app, "iat": now - SKEW, "exp": now + LIFETIME});
     let signed = [header, claims].map(|part| URL_SAFE_NO_PAD.encode(part.to_string())).join(".");
     let mut signature = vec![0; key.public_modulus_len()];
-    // This padding takes no randomness.
+    // PKCS #1 padding does not use the random generator.
     key.sign(&RSA_PKCS1_SHA256, &SystemRandom::new(), signed.as_bytes(), &mut signature).ok()?;
     Some(Secret::new(format!("{signed}.{}", URL_SAFE_NO_PAD.encode(signature))))
 }

@@ -1,4 +1,4 @@
-//! GitLab.
+//! The GitLab client.
 
 use super::RepositoryHost;
 use super::api::{ANSWER, Api};
@@ -21,7 +21,7 @@ use values::quote::percent_encoded;
 
 /// The most pages of a tree that are read, at 100 entries each.
 const TREE_PAGES: usize = 1_000;
-/// How GitLab refuses to set a pending status again.
+/// GitLab's error for setting a pending status twice.
 const ALREADY_PENDING: &str = "Cannot transition status via :enqueue";
 
 /// A project at GitLab.
@@ -53,7 +53,7 @@ struct Identified {
 struct Compared {
     commits: Vec<IgnoredAny>,
     diffs: Vec<Diff>,
-    /// Set where a limit of time or size has left diffs out. The commits are complete all the same.
+    /// Set if a time or size limit omitted some diffs. The list of commits is still complete.
     compare_timeout: bool,
 }
 
@@ -64,7 +64,7 @@ struct Diff {
 }
 
 impl GitLab {
-    /// The project `HOST/GROUP/…/NAME`, by the API at `api` or the host's usual one.
+    /// A client for the project `HOST/GROUP/…/NAME`. `api` overrides the host's default API URL.
     pub fn new(
         https: Arc<dyn Https>,
         repository: &str,

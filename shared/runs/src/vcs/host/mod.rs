@@ -25,13 +25,13 @@ use std::sync::Arc;
 /// Seconds that `fetch` waits for a rate limit to end before its step is retried.
 const FETCH_WAIT: i64 = 65;
 
-/// A host as one repository is reached there.
+/// The status, comment and pull request operations of one hosted repository.
 #[async_trait]
 pub trait RepositoryHost: Repository {
-    /// Sets a commit's status under a context of ours.
+    /// Sets a commit's status for `context`.
     ///
     /// # Errors
-    /// Where the host refuses.
+    /// If the request fails.
     async fn set_status(
         &self,
         commit: &Commit,
@@ -44,7 +44,7 @@ pub trait RepositoryHost: Repository {
     /// The pull or merge request that brought a commit to its branch, if the host knows of one.
     ///
     /// # Errors
-    /// Where the host refuses.
+    /// If the request fails.
     async fn pull_request_of(&self, commit: &Commit) -> Result<Option<u64>, HostError>;
 
     /// The pull request whose merge produced a commit, with its reviews and its comment that starts with a marker.
@@ -59,17 +59,17 @@ pub trait RepositoryHost: Repository {
         Ok(None)
     }
 
-    /// The number of the comment on a pull request that begins with a marker.
+    /// The id of the pull request's comment that starts with `marker`.
     ///
     /// # Errors
-    /// Where the host refuses.
+    /// If the request fails.
     async fn find_comment(&self, pull_request: u64, marker: &str)
     -> Result<Option<u64>, HostError>;
 
-    /// Changes a comment on a pull request, or writes a new one.
+    /// Edits the comment `existing`, or posts a new one.
     ///
     /// # Errors
-    /// Where the host refuses.
+    /// If the request fails.
     async fn put_comment(
         &self,
         pull_request: u64,
@@ -78,24 +78,24 @@ pub trait RepositoryHost: Repository {
     ) -> Result<(), HostError>;
 }
 
-/// The hosts of all repositories of a deployment.
+/// Creates clients for a deployment's repositories.
 #[derive(Clone)]
 pub struct RepositoryHosts {
-    /// Which repositories there are.
+    /// The settings that define the repositories.
     pub deployment: Deployment,
-    /// Their tokens.
+    /// The source of tokens and app keys.
     pub secrets: Arc<dyn Secrets>,
-    /// The way to them.
+    /// The HTTP client.
     pub https: Arc<dyn Https>,
-    /// What dates the tokens of apps.
+    /// The clock for app JWTs and rate limits.
     pub clock: Arc<dyn Clock>,
 }
 
 impl RepositoryHosts {
-    /// The host of a repository.
+    /// An authenticated client for a repository.
     ///
     /// # Errors
-    /// Where the repository is not configured or its token cannot be read.
+    /// If the repository is not configured, or no token can be obtained.
     pub async fn of(&self, repository: &str) -> Result<Arc<dyn RepositoryHost>, RepositoryError> {
         self.through(self.https.clone(), repository).await
     }

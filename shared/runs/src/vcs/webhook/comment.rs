@@ -2,16 +2,16 @@
 
 use crate::notify::is_ours;
 
-/// A comment that asks for the plans of a pull or merge request once more.
+/// A comment that asks to plan a pull or merge request again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlanAgain {
     /// The repository, with its host.
     pub repository: String,
     /// The pull or merge request.
     pub pull_request: u64,
-    /// The comment, by the number that its host gave it.
+    /// The comment's ID at its host.
     pub comment: u64,
-    /// The login of who wrote it.
+    /// The login of its author.
     pub login: String,
 }
 
@@ -30,13 +30,13 @@ pub(crate) struct CommandComment {
     pub(crate) command: Command,
 }
 
-/// What a comment asks for. An empty list of estates stands for all that apply.
+/// A command in a comment. An empty list of estates means all that apply.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Command {
     Help,
     Plan(Vec<String>),
     Approve(Vec<String>),
-    /// The line, which starts like a command.
+    /// A line that starts with `plumb` but is not a valid command.
     Unknown(String),
 }
 

@@ -14,12 +14,12 @@ use serde::de::IgnoredAny;
 use sha2::Sha256;
 use std::collections::BTreeSet;
 
-/// Commits of one push that GitHub tells of, at most; of more it leaves some out.
+/// The most commits that GitHub lists in a push event.
 const COMMITS: usize = 2_048;
 /// The most files that GitHub lists for one commit of a push.
 const FILES: usize = 3_000;
 
-/// A delivery of GitHub, of which so far only the repository is known that it claims to be about.
+/// A GitHub delivery that has not been authenticated yet.
 #[derive(Debug)]
 pub struct GitHubWebhook<'a> {
     delivery: Delivery<'a>,
@@ -62,12 +62,12 @@ struct PullRequestEvent {
     action: String,
     number: u64,
     pull_request: PullRequest,
-    /// There where a push brought commits.
+    /// Present if a push added commits.
     before: Option<String>,
     changes: Option<Changes>,
 }
 
-/// What an edit has changed.
+/// The fields that an edit changed.
 #[derive(Deserialize)]
 struct Changes {
     base: Option<IgnoredAny>,
@@ -94,7 +94,7 @@ struct CommentEvent {
     comment: Comment,
 }
 
-/// What is commented on: a pull request is one, too.
+/// The subject of a comment. GitHub treats pull requests as issues.
 #[derive(Deserialize)]
 struct Issue {
     number: u64,
@@ -108,7 +108,7 @@ struct Comment {
     id: u64,
     body: Option<String>,
     created_at: Option<String>,
-    /// Gone where the account was removed.
+    /// Absent if the account was deleted.
     user: Option<Commenter>,
 }
 
@@ -131,15 +131,15 @@ struct End {
     #[serde(rename = "ref")]
     branch: String,
     sha: String,
-    /// Gone where a fork was removed.
+    /// Absent if the fork was deleted.
     repo: Option<Repository>,
 }
 
 impl<'a> GitHubWebhook<'a> {
-    /// Looks which repository a delivery claims to be about.
+    /// Reads the event type and the repository from a delivery, without authenticating it.
     ///
     /// # Errors
-    /// Where it does not say.
+    /// If either is missing, or the body is malformed.
     pub fn read(delivery: Delivery<'a>) -> Result<GitHubWebhook<'a>, WebhookError> {
         let event = delivery.headers.get("x-github-event");
         let event = event.ok_or_else(|| {
@@ -152,15 +152,15 @@ impl<'a> GitHubWebhook<'a> {
         Ok(GitHubWebhook { delivery, event: event.clone(), repository })
     }
 
-    /// The repository that it claims to be about, whose secret has to have signed it.
+    /// The repository that the delivery claims to be from. Pass its secret to `verify`.
     pub fn repository(&self) -> &str {
         &self.repository
     }
 
-    /// Verifies the signature, in constant time, and says what is asked for.
+    /// Verifies the signature in constant time, and returns the requested action.
     ///
     /// # Errors
-    /// Where the signature is missing or wrong, or the body is not understood.
+    /// If the signature is missing or wrong, or the body is malformed.
     pub fn verify(&self, secret: &Secret) -> Result<WebhookAction, WebhookError> {
         self.verified_event(secret).map(WebhookAction::from)
     }
@@ -201,7 +201,7 @@ impl<'a> GitHubWebhook<'a> {
         if is_nothing(&push.after) {
             return Ok(Event::Nothing("the branch was deleted"));
         }
-        // A forced push takes commits away, of which it does not tell.
+        // The event does not list the commits that a force push removed.
         let all_commits = !push.forced && !push.commits.is_empty() && push.commits.len() < COMMITS;
         // GitHub caps a commit's lists, and leaves them empty if they take too long to compute.
         let all_files = |commit: &PushedCommit| (1..FILES).contains(&commit.file_count());
@@ -221,13 +221,13 @@ impl<'a> GitHubWebhook<'a> {
     fn pull_request(&self) -> Result<Event, WebhookError> {
         let event: PullRequestEvent =
             serde_json::from_slice(self.delivery.body).map_err(|e| WebhookError::malformed(&e))?;
-        // Another branch has other estates.
+        // A new target branch may have different estates.
         let retargeted = event.changes.is_some_and(|changes| changes.base.is_some());
         if !retargeted && !matches!(event.action.as_str(), "opened" | "synchronize" | "reopened") {
             return Ok(Event::Nothing("the pull request has no new commits"));
         }
         let PullRequest { user, head, base } = event.pull_request;
-        // Whoever may fork would run providers with the account's credentials.
+        // Otherwise anyone who can fork could run providers with the account's credentials.
         let same = match (&head.repo, &base.repo) {
             (Some(head), Some(base)) => head.full_name == base.full_name,
             _ => false,
@@ -239,7 +239,7 @@ impl<'a> GitHubWebhook<'a> {
             commit: self.commit(head.sha, base.branch, Some(event.number)),
             files: None,
             login: user.login,
-            // Nothing of it is ever applied.
+            // Authors only matter for approvals, and this plan is never applied.
             authors: BTreeSet::new(),
             mode: Mode::Plan,
             before: event.before,

@@ -14,10 +14,10 @@ use serde::de::IgnoredAny;
 use sha2::Sha256;
 use std::collections::BTreeSet;
 
-/// What is done to a comment that is new.
+/// The action of a new comment.
 const CREATE: &str = "create";
 
-/// A delivery of GitLab, of which so far only the project is known that it claims to be about.
+/// A GitLab delivery that has not been authenticated yet.
 #[derive(Debug)]
 pub struct GitLabWebhook<'a> {
     delivery: Delivery<'a>,
@@ -54,7 +54,7 @@ struct MergeRequestEvent {
     changes: Option<Changes>,
 }
 
-/// What an update has changed.
+/// The fields that an update changed.
 #[derive(Deserialize)]
 struct Changes {
     target_branch: Option<IgnoredAny>,
@@ -70,7 +70,7 @@ struct MergeRequest {
     iid: u64,
     #[serde(default)]
     action: String,
-    /// There where an update brought commits.
+    /// Present if an update added commits.
     oldrev: Option<String>,
     source_project_id: Option<u64>,
     target_project_id: u64,
@@ -82,7 +82,7 @@ struct MergeRequest {
 struct NoteEvent {
     user: User,
     object_attributes: Note,
-    /// There where it is on a merge request.
+    /// Present if the comment is on a merge request.
     merge_request: Option<CommentedRequest>,
 }
 
@@ -96,7 +96,7 @@ struct Note {
     /// Whether GitLab wrote it.
     #[serde(default)]
     system: bool,
-    /// Older servers tell of new ones alone.
+    /// Older servers omit this, and only send events for new comments.
     #[serde(default = "create")]
     action: String,
 }
@@ -120,10 +120,10 @@ struct LastCommit {
 }
 
 impl<'a> GitLabWebhook<'a> {
-    /// Looks which project a delivery claims to be about.
+    /// Reads the event type and the project from a delivery, without authenticating it.
     ///
     /// # Errors
-    /// Where it does not say.
+    /// If either is missing, or the body is malformed.
     pub fn read(delivery: Delivery<'a>) -> Result<GitLabWebhook<'a>, WebhookError> {
         let event = delivery.headers.get("x-gitlab-event");
         let event = event.ok_or_else(|| {
@@ -137,15 +137,15 @@ impl<'a> GitLabWebhook<'a> {
         Ok(GitLabWebhook { delivery, event: event.clone(), repository })
     }
 
-    /// The repository that it claims to be about, whose token it has to bring.
+    /// The repository that the delivery claims to be from. Pass its secret to `verify`.
     pub fn repository(&self) -> &str {
         &self.repository
     }
 
-    /// Compares the token, in constant time, and says what is asked for.
+    /// Verifies the token in constant time, and returns the requested action.
     ///
     /// # Errors
-    /// Where the token is missing or wrong, or the body is not understood.
+    /// If the token is missing or wrong, or the body is malformed.
     pub fn verify(&self, secret: &Secret) -> Result<WebhookAction, WebhookError> {
         self.verified_event(secret).map(WebhookAction::from)
     }
@@ -194,7 +194,7 @@ impl<'a> GitLabWebhook<'a> {
         let event: MergeRequestEvent =
             serde_json::from_slice(self.delivery.body).map_err(|e| WebhookError::malformed(&e))?;
         let request = event.object_attributes;
-        // Another branch has other estates.
+        // A new target branch may have different estates.
         let retargeted = event.changes.is_some_and(|changes| changes.target_branch.is_some());
         let is_new = match request.action.as_str() {
             "open" | "reopen" => true,
@@ -204,7 +204,7 @@ impl<'a> GitLabWebhook<'a> {
         if !is_new {
             return Ok(Event::Nothing("the merge request has no new commits"));
         }
-        // Whoever may fork would run providers with the account's credentials.
+        // Otherwise anyone who can fork could run providers with the account's credentials.
         if request.source_project_id != Some(request.target_project_id) {
             return Ok(Event::Nothing("merge requests from forks are not planned"));
         }
@@ -213,7 +213,7 @@ impl<'a> GitLabWebhook<'a> {
             commit: self.commit(sha, branch, Some(request.iid)),
             files: None,
             login: event.user.username,
-            // Nothing of it is ever applied.
+            // Authors only matter for approvals, and this plan is never applied.
             authors: BTreeSet::new(),
             mode: Mode::Plan,
             before: request.oldrev,
@@ -251,7 +251,7 @@ impl<'a> GitLabWebhook<'a> {
     }
 }
 
-/// Compares without telling by its time where two texts differ: MACs of both under one key are compared.
+/// Constant-time string comparison. It compares the MACs of both strings under one key.
 fn is_same(a: &str, b: &str) -> bool {
     let mac = || Hmac::<Sha256>::new_from_slice(b"plumbline token").ok();
     let (Some(mut of_a), Some(mut of_b)) = (mac(), mac()) else { return false };

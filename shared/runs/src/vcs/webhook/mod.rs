@@ -15,40 +15,42 @@ use bytes::Bytes;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A request as it came. Names of headers are in lower case.
+/// A raw webhook request. Header names are in lower case.
 #[derive(Clone, Copy, Debug)]
 pub struct Delivery<'a> {
     /// Its headers.
     pub headers: &'a BTreeMap<String, String>,
-    /// Its body, byte for byte: the signature is made over it.
+    /// Its exact body, which the signature covers.
     pub body: &'a Bytes,
 }
 
-/// Something that asks for runs.
+/// An event that starts runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Trigger {
     /// The commit to plan.
     pub commit: Commit,
-    /// The files that changed; `None` where the host does not say, or not all of them.
+    /// The changed files. `None` if the host does not list them all.
     pub files: Option<Vec<String>>,
-    /// The login of who is behind it.
+    /// The login of the user who caused the event, or opened the pull request.
     pub login: String,
-    /// Who wrote the commits that it brings, as far as the host tells: logins, or addresses of e-mail where it knows no login.
+    /// The authors of the listed commits: their logins, or their email addresses if the host knows
+    /// no login.
     pub authors: BTreeSet<String>,
-    /// Whether to go on to an approval, or to end with the plan.
+    /// Whether to deploy or only to plan.
     pub mode: Mode,
-    /// The commit that the branch or pull request had before. Where a forced push takes it back to an earlier one, that is planned anew.
+    /// The previous head of the branch or pull request. With it, a force push back to an earlier
+    /// commit is planned again.
     pub before: Option<String>,
 }
 
-/// What a delivery asks for.
+/// The action that a delivery requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WebhookAction {
-    /// Runs.
+    /// Start runs.
     Runs(Trigger),
-    /// The plans of a pull request once more.
+    /// Plan a pull request again.
     Again(PlanAgain),
-    /// Nothing, and why.
+    /// Do nothing, for this reason.
     Nothing(&'static str),
 }
 
@@ -77,11 +79,11 @@ impl From<Event> for WebhookAction {
     }
 }
 
-/// A delivery is not believed or not understood.
+/// A delivery cannot be authenticated or parsed.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum WebhookError {
-    /// It does not prove where it comes from.
+    /// Authentication failed.
     #[error(
         "webhook authentication failed: {0}; the webhook's secret must match the repository's \
          webhook_secret in deployment.toml"
@@ -90,19 +92,19 @@ pub enum WebhookError {
     /// The repository is not configured.
     #[error("the repository is not defined in deployment.toml")]
     Unknown,
-    /// It is not what the host sends.
+    /// A header or the body is malformed.
     #[error("invalid webhook payload: {0}")]
     Malformed(String),
 }
 
 impl WebhookError {
     fn malformed(error: &serde_json::Error) -> WebhookError {
-        // Line and column; the text of a body that nobody vouches for is repeated nowhere.
+        // Only the position: the body is untrusted, so it is never quoted.
         WebhookError::Malformed(format!("line {}, column {}", error.line(), error.column()))
     }
 }
 
-/// A commit of a push, as both hosts tell of it.
+/// A commit in a push event. Both hosts use this format.
 #[derive(Deserialize)]
 struct PushedCommit {
     #[serde(default)]
@@ -121,17 +123,15 @@ impl PushedCommit {
     }
 }
 
-/// Who wrote a commit, as git has it.
 #[derive(Deserialize)]
 struct CommitAuthor {
-    /// The login, where the host knows whose address it is.
+    /// The login, if the host recognizes the email address.
     #[serde(default)]
     username: Option<String>,
     #[serde(default)]
     email: Option<String>,
 }
 
-/// Who wrote commits.
 fn authors(commits: &[PushedCommit]) -> BTreeSet<String> {
     let authors = commits.iter().filter_map(|commit| commit.author.as_ref());
     let known = |name: &&String| !name.is_empty();
@@ -141,25 +141,24 @@ fn authors(commits: &[PushedCommit]) -> BTreeSet<String> {
     names.cloned().collect()
 }
 
-/// The files that commits touch.
 fn files(commits: Vec<PushedCommit>) -> Vec<String> {
     let commits = commits.into_iter();
     commits.flat_map(|commit| [commit.added, commit.modified, commit.removed].concat()).collect()
 }
 
-/// The host and the path of a repository whose page is at `page`.
+/// Builds `HOST/PATH`, taking the host from the URL of the repository's web page.
 fn repository_name(page: &str, usual_host: &str, path: &str) -> String {
     let address = page.split_once("://").map(|(_, rest)| rest);
     let host = address.and_then(|rest| rest.split('/').next()).unwrap_or(usual_host);
     format!("{host}/{path}")
 }
 
-/// The branch of a reference; `None` for tags and the like.
+/// The branch name in a full ref. `None` for tags and other refs.
 fn branch(reference: &str) -> Option<String> {
     reference.strip_prefix("refs/heads/").map(str::to_owned)
 }
 
-/// Whether a commit's hash stands for "no commit": what a deleted branch has.
+/// Whether the hash is all zeros, as for a deleted branch.
 fn is_nothing(sha: &str) -> bool {
     sha.bytes().all(|byte| byte == b'0')
 }
