@@ -1,9 +1,9 @@
-//! The deployment of `plumb serve`, which keeps in a folder what a stack keeps in AWS.
+//! The deployment of `plumb serve`, which stores in a folder the data that a stack stores in AWS.
 //!
 //! ```text
-//! deployment.toml   who may do what, as the deployed bundle has it; no repository's file
-//! secrets/NAME      what deployment.toml names as secrets
-//! tokens/NAME       what proves that a request is a principal's
+//! deployment.toml   settings and permissions, as in a stack; never read from a repository
+//! secrets/NAME      the secrets that deployment.toml refers to
+//! tokens/NAME       each principal's access token
 //! address           where the running server listens
 //! providers/        packages, as `plumb providers mirror` lays them out
 //! key               the key that authenticates plans
