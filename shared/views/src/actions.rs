@@ -5,28 +5,21 @@ use crate::diff::{Change, DiffRow, Paths, RowValue, Style, of_block};
 use crate::json::{Escape, Fields, Json};
 use crate::plan_view::PlanView;
 use crate::value_json::{Shape, index_json, known, sensitive, unknown};
+use engine::object::concealment::as_sensitive;
 use engine::plan::Plan;
 use engine::plan::actions::{ActionInvocation, InvocationTrigger};
 use values::address::{ActionInstance, ResourceInstance};
 use values::schema::Block;
-use values::{Marks, Value};
 
 fn block(plan: &Plan, invocation: &ActionInvocation) -> Block {
     let schema = plan.changes.actions.schema(invocation);
     schema.map(|schema| schema.block.clone()).unwrap_or_default()
 }
 
-/// `true` at each secret argument. Ephemeral values need no mask: only write-only arguments accept them, and a plan has null there.
-fn mask(config: &Value, block: &Block) -> Json {
-    let marked = config.marked_paths();
-    let secret = marked.iter().filter(|(_, marks)| marks.is_secret());
-    let config = config.mark_paths(secret.map(|(path, _)| (path, Marks::SENSITIVE)));
-    sensitive(&config, Shape::Block(block))
-}
-
 /// The arguments of an invocation as a difference without changes, masked like the values of a resource.
 fn arguments(view: &PlanView<'_>, invocation: &ActionInvocation, block: &Block) -> Change {
-    let hidden = mask(&view.upstream_secrets.mark(&invocation.config), block);
+    let config = as_sensitive(&view.upstream_secrets.mark(&invocation.config));
+    let hidden = sensitive(&config, Shape::Block(block));
     Change {
         before: known(&invocation.config),
         after: known(&invocation.config),
@@ -127,7 +120,7 @@ pub(crate) fn push(plan: &Plan, invocation: &ActionInvocation, out: &mut String)
     fields.string("type", &invocation.address.action.ty);
     fields.string("name", &invocation.address.action.name);
     fields.json("config_values", &known(config));
-    fields.json("config_sensitive", &mask(config, &block));
+    fields.json("config_sensitive", &sensitive(config, Shape::Block(&block)));
     fields.json("config_unknown", &unknown(config));
     fields.string("provider_name", &invocation.provider.provider.to_string());
     match &invocation.trigger {

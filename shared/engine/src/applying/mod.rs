@@ -20,6 +20,7 @@ mod pausing;
 mod placement;
 mod planned_calls;
 mod provisioning;
+mod rebase;
 mod relocation;
 mod remaining;
 mod request_token;
@@ -35,6 +36,7 @@ pub(crate) use adoption::complete_adopted;
 pub(crate) use graph::rehearse;
 pub use placement::{TimeBudget, long_calls};
 pub(crate) use provisioning::RemovedProvisioners;
+pub(crate) use rebase::ValidatedUpdates;
 pub(crate) use settling::Settling;
 pub use takeover::ProviderSettler;
 pub(crate) use takeover::{Takeover, asked, settle, settled_without_asking};
@@ -174,6 +176,7 @@ pub(crate) struct Invocation {
     pub(crate) impure: Option<Arc<StoredImpureValues>>,
     /// Whether the invocation before it finished nothing.
     pub(crate) is_stalled: bool,
+    pub(crate) validated: Arc<ValidatedUpdates>,
 }
 
 /// The state of one apply walk.
@@ -202,6 +205,7 @@ pub(crate) struct ApplyWalk {
     pub(crate) waivers: Vec<Waiver>,
     /// `None` if providers are configured with planned values.
     fresh_inputs: Option<Arc<FreshInputs>>,
+    validated: Arc<ValidatedUpdates>,
     schedule: Arc<CallSchedule>,
     /// `None` without a deadline.
     pausing: Option<Pausing>,
@@ -320,6 +324,10 @@ impl ApplyWalk {
     pub(crate) fn is_unmoved(&self, address: &ResourceInstance) -> bool {
         self.unmoved.contains(address)
     }
+    /// The changes that this invocation has finished.
+    fn summary(&self) -> Summary {
+        *self.summary.lock().unwrap_or_else(PoisonError::into_inner)
+    }
     pub(crate) fn count(&self, count: impl FnOnce(&mut Summary)) {
         count(&mut self.summary.lock().unwrap_or_else(PoisonError::into_inner));
     }
@@ -332,7 +340,7 @@ pub(crate) async fn apply(
     plan: Arc<Plan>,
     recorder: Arc<dyn Recorder>,
     options: ApplyOptions,
-    Invocation { schedule, impure, is_stalled }: Invocation,
+    Invocation { schedule, impure, is_stalled, validated }: Invocation,
     pass: Pass,
     inputs: ProviderInputs,
 ) -> (Option<Applied>, Diagnostics) {
@@ -340,9 +348,7 @@ pub(crate) async fn apply(
     let graph::ApplyGraph { mut graph, deposed } =
         graph::build(&context, &plan, options.resumed.as_ref());
     let fresh_inputs = (inputs == ProviderInputs::Fresh).then(|| {
-        let recorded = context.inputs.planned.as_deref();
-        let inputs =
-            FreshInputs::new(&context.configuration, &plan, recorded, options.waivers.clone());
+        let inputs = FreshInputs::new(&context.configuration, &plan, options.waivers.clone());
         inputs.attach_to_apply(&mut graph);
         Arc::new(inputs)
     });
@@ -421,6 +427,7 @@ pub(crate) async fn apply(
         members,
         waivers: options.waivers,
         fresh_inputs,
+        validated,
         schedule,
         pausing,
         lost,
@@ -463,7 +470,7 @@ pub(crate) async fn apply(
             not updated. Plan and apply again until nothing is deferred.";
         diagnostics.push(Diagnostic::warning("Some changes were deferred", detail));
     }
-    let summary = *walk_state.summary.lock().unwrap_or_else(PoisonError::into_inner);
+    let summary = walk_state.summary();
     let checks = check_results::results(&walk_state);
     if ending != Ending::Continue {
         // A successful destroy clears the stored check results.

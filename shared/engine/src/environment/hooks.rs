@@ -8,8 +8,9 @@ use crate::plan::query::{ListRequested, Listing};
 use jiff::Timestamp;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use values::Value;
 use values::address::ResourceInstance;
+use values::schema::Block;
+use values::{Path, Value};
 
 /// Whether the engine continues after a hook.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
@@ -61,6 +62,16 @@ pub trait Hook: Send + Sync {
     fn post_import(&self, address: &ResourceInstance, key: &ImportKey) -> HookAction {
         HookAction::Continue
     }
+    /// The configuration of a managed instance was evaluated for a plan. `ignored` has the paths of `ignore_changes`.
+    #[doc(hidden)]
+    fn configured(
+        &self,
+        address: &ResourceInstance,
+        schema: &Block,
+        config: &Value,
+        ignored: &[Path],
+    ) {
+    }
     /// A change is about to be planned.
     fn pre_diff(&self, object: &HookObject<'_>) -> HookAction {
         HookAction::Continue
@@ -97,6 +108,16 @@ pub trait Hook: Send + Sync {
         after: &Value,
         error: Option<&str>,
     ) -> HookAction {
+        HookAction::Continue
+    }
+    /// An apply has evaluated an instance's arguments. The marks say which parts are secret.
+    #[doc(hidden)]
+    fn arguments_known(&self, arguments: &Value) -> HookAction {
+        HookAction::Continue
+    }
+    /// An apply has decoded a recorded object, which an earlier invocation may have created.
+    #[doc(hidden)]
+    fn object_known(&self, object: &Value) -> HookAction {
         HookAction::Continue
     }
     /// A provisioner of this kind is about to run.

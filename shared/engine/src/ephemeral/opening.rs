@@ -169,8 +169,7 @@ impl Opening {
     /// configuration's sensitive marks. As in Terraform, the schema adds no marks.
     fn set(&self, config: &Value, value: &Value) -> Value {
         let paths = config.marked_paths();
-        let sensitive = paths.iter().filter(|(_, marks)| marks.is_sensitive());
-        let sensitive = sensitive.map(|(path, _)| (path, Marks::SENSITIVE));
+        let sensitive = paths.iter().map(|(path, marks)| (path, marks.without(Marks::EPHEMERAL)));
         let value = value.unmark_deep().mark_paths(sensitive).with_marks(Marks::EPHEMERAL);
         self.context.working.set_instance(&self.address, value.clone());
         value

@@ -2,6 +2,8 @@
 
 pub(crate) mod change;
 pub(crate) mod codec;
+#[doc(hidden)]
+pub mod concealment;
 pub(crate) mod read;
 pub mod upstream_secrets;
 
@@ -23,7 +25,8 @@ pub struct StoredObject {
     /// The attributes as JSON, in the form of that schema.
     pub attributes: Arc<str>,
     /// Paths that are sensitive because of the values they came from, and not because of the
-    /// schema.
+    /// schema. Paths that are only hidden from people, because they came from a sensitive output of
+    /// another state, start with the step `(concealed)`.
     pub sensitive_paths: Vec<Path>,
     /// The remote object's identity, if the provider returns one.
     pub identity: Option<StoredIdentity>,
@@ -46,8 +49,8 @@ impl StoredObject {
     pub(crate) fn marked(&self, value: &Value, schema: &Block) -> Value {
         let value = value.unmark_deep();
         let by_schema = schema.sensitive_paths(&value);
-        let sensitive = self.sensitive_paths.iter().chain(&by_schema);
-        value.mark_paths(sensitive.map(|path| (path, Marks::SENSITIVE)))
+        let value = concealment::mark_stored(&value, &self.sensitive_paths);
+        value.mark_paths(by_schema.iter().map(|path| (path, Marks::SENSITIVE)))
     }
 
     /// Builds the object from its decoded attributes, with the recorded marks and those of the
@@ -130,10 +133,11 @@ impl Object {
     }
 }
 
-/// A resource's value as it may be shown to users. `terraform_data` copies `input` to `output`
-/// without its marks, as in Terraform, so `output` is marked here if `input` is sensitive. For
-/// display only: never evaluate with the result.
+/// A resource's value as it may be shown to users: concealed parts are sensitive. `terraform_data`
+/// copies `input` to `output` without its marks, as in Terraform, so `output` is marked here if
+/// `input` is sensitive. For display only: never evaluate with the result.
 pub fn mark_for_display(ty: &str, value: &Value) -> Value {
+    let value = &concealment::as_sensitive(value);
     let output = Path::attribute("output");
     let has_output =
         || output.get(value).is_some_and(|output| output.is_known() && !output.is_null());
@@ -144,8 +148,13 @@ pub fn mark_for_display(ty: &str, value: &Value) -> Value {
 }
 
 /// Like `mark_for_display`, for both sides of a change. If either `input` is sensitive, the old
-/// `output` is hidden.
+/// `output` is hidden. A path that is concealed on one side is hidden on both, so that the mark
+/// never shows as a change.
 pub fn mark_change_for_display(ty: &str, before: &Value, after: &Value) -> (Value, Value) {
+    let hide = |value, other| {
+        concealment::mark_like(&concealment::as_sensitive(value), other, Marks::SENSITIVE)
+    };
+    let (before, after) = (&hide(before, after), &hide(after, before));
     let output = Path::attribute("output");
     let had_output = || output.get(before).is_some_and(|output| !output.is_null());
     match (has_sensitive_input(ty, before) || has_sensitive_input(ty, after)) && had_output() {

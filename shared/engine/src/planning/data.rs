@@ -30,7 +30,8 @@ pub(crate) async fn plan(
     if !validate_configuration(walk, declared, address, &config).await {
         return false;
     }
-    let pending = dependency_pending(walk, declared, address);
+    let pending = dependency_pending(walk, declared, address)
+        || walk.context.inputs.forbids_reading(address, &config);
     let known = config.is_wholly_known();
     if known && !pending {
         return read_now(walk, declared, address, data, &config).await;
@@ -256,5 +257,6 @@ pub(crate) async fn read_with_private(
     // A provider's response has no marks, even if the arguments had some.
     let value = mark_by_configuration(schema, config, &answer.state.unmark_deep());
     let private = upstream_secrets::private_data(&address.resource, &answer.state);
+    let value = upstream_secrets::conceal(&address.resource, &private, &value);
     Ok((Object { private, ..Object::of(value) }, warnings))
 }

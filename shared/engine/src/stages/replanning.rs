@@ -16,6 +16,7 @@ use super::upstream::is_upstream;
 use super::{Waiver, input_verdicts, unexplained};
 use crate::evaluation::EvalContext;
 use crate::inputs::PlanInputs;
+use crate::object::Object;
 use crate::plan::RefreshedInstance;
 use crate::planning::replanning::{Basis, Goal, Pass, Readings, Replanned};
 use crate::provider::inputs::FreshInputs;
@@ -57,6 +58,11 @@ impl Replanning {
         &self.changed_files
     }
 
+    /// The current object of an instance, as it was read.
+    pub(crate) fn reading(&self, address: &ResourceInstance) -> Option<&Object> {
+        self.readings.get(address)?.current.as_ref()
+    }
+
     /// Hides the values that were read of the selected instances.
     pub fn conceal(&mut self, select: impl Fn(&ResourceInstance) -> bool) {
         for (_, reading) in self.readings.iter_mut().filter(|(address, _)| select(address)) {
@@ -85,15 +91,18 @@ impl Replanning {
         new_context: &(dyn Fn() -> EvalContext + Sync),
     ) -> (Replanning, Diagnostics) {
         let EvalContext { inputs: tracking, environment, .. } = new_context();
-        let (files, recorded) = (&*environment.files, tracking.planned.as_deref());
-        let inputs = FreshInputs::new(configuration, &saved.plan, recorded, waivers.to_vec());
-        let none = PlanInputs::default();
-        let recorded = recorded.unwrap_or(&none);
+        let (files, none) = (&*environment.files, PlanInputs::default());
+        let recorded = tracking.planned.as_deref().unwrap_or(&none);
+        let inputs = FreshInputs::new(configuration, &saved.plan, waivers.to_vec());
         let changed_files = recorded.files.changed(files);
-        let rebuilt = recorded.written_files().map(|(address, _)| address);
-        let rebuilt =
-            rebuilt.filter(|at| recorded.needs_rebuilding(at, files, tracking.is_within_apply));
-        let rebuilt: BTreeSet<_> = rebuilt.collect();
+        let missing = |reaches_change: bool| {
+            let written = recorded.written_files().filter(|(_, file)| {
+                file.reaches_change == reaches_change
+                    && file.is_needed(files, tracking.is_within_apply)
+            });
+            written.map(|(address, _)| address).collect::<BTreeSet<_>>()
+        };
+        let rebuilt = missing(true);
         let mut validation = Validation {
             inputs: Arc::new(inputs),
             planned: with_inputs(saved.canonical_changes(), &recorded.changes),
@@ -112,7 +121,7 @@ impl Replanning {
         findings.extend(input_verdicts::written_files(recorded, files, &rebuilt));
         if !changed_files.is_empty() && !recorded.outputs.is_empty() && errors.is_empty() {
             let pass =
-                Box::pin(validation.walk(Goal::Outputs, Basis::Planned, BTreeSet::new())).await;
+                Box::pin(validation.walk(Goal::Outputs, Basis::Planned, missing(false))).await;
             findings.extend(input_verdicts::outputs(&recorded.outputs, &pass.outputs));
             errors.extend(pass.errors);
         }

@@ -77,8 +77,9 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     let settings = step.settings(&deployment)?;
     let session = session_name(settings, &bytes)?;
     let inputs = step.inputs_in_session(settings, &settings.apply, session).await?;
+    let hooks = vec![step.discretion.observer()];
     let mut workplace = environment
-        .workplace_for(ProviderUse::Applying, &estate.0, &step.stores, &bundle, &inputs, Vec::new())
+        .workplace_for(ProviderUse::Applying, &estate.0, &step.stores, &bundle, &inputs, hooks)
         .await?;
     let key = environment.key().await?;
     // Only ephemeral variables are taken from here. The plan holds the other values.

@@ -6,6 +6,7 @@
 
 mod graph;
 mod resource;
+mod unset;
 
 use super::read_set::{Readers, readers};
 use super::{Forgotten, Outcome, PlanOptions, PlanWalk, Rehearsed};
@@ -54,7 +55,7 @@ pub(crate) enum Basis {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Goal {
     Changes,
-    /// The root outputs. Nothing is read or planned.
+    /// The root outputs. Nothing is planned, and a member is visited only if an output needs it.
     Outputs,
 }
 

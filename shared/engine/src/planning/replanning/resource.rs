@@ -1,5 +1,6 @@
 //! One resource in a pass: its expansion, the instances that are read, and the changes that are planned again.
 
+use super::unset::with_saved_unset_values;
 use super::{Basis, Walk, Work};
 use crate::evaluation::declared::Declared;
 use crate::evaluation::{EvalContext, Expansion, Reader, RepetitionData, evaluating};
@@ -156,7 +157,7 @@ impl Walk {
                 }
                 (_, Some((declared, data))) => {
                     let planned = data::plan(&self.plan, declared, address, &data).await;
-                    self.keep_change(address, changes.first(), planned)
+                    self.keep_change(address, changes.first(), planned, |change| change)
                 }
             }
         })
@@ -194,9 +195,17 @@ impl Walk {
                     recorded: object.clone(),
                     now: Some(object.clone()),
                 });
+                let Some(config) = data::configure(&self.plan, declared, address, data).await
+                else {
+                    ok = false;
+                    continue;
+                };
+                let given = Some(config.clone());
                 let planned =
-                    managed::plan_from(&self.plan, declared, address, data, current, None).await;
-                ok &= self.keep_change(address, Some(change), planned);
+                    managed::plan_from(&self.plan, declared, address, data, current, given).await;
+                ok &= self.keep_change(address, Some(change), planned, |fresh| {
+                    with_saved_unset_values(&declared.schema.block, &config, change, fresh)
+                });
             }
         }
         ok
@@ -208,11 +217,12 @@ impl Walk {
         address: &ResourceInstance,
         saved: Option<&ResourceInstanceChange>,
         succeeded: bool,
+        adjust: impl FnOnce(ResourceInstanceChange) -> ResourceInstanceChange,
     ) -> bool {
         if let Some(change) = self.plan.outcome.planned(address).filter(|_| succeeded) {
             // Moves follow from the configuration and the records, which are the plan's.
             let previous_address = saved.and_then(|saved| saved.previous_address.clone());
-            let change = ResourceInstanceChange { previous_address, ..(*change).clone() };
+            let change = adjust(ResourceInstanceChange { previous_address, ..(*change).clone() });
             write(&self.found).changes.push(change);
         }
         succeeded
@@ -243,9 +253,11 @@ impl Walk {
         let Some(config) = data::configure(walk, declared, address, repetition).await else {
             return false;
         };
+        let read_once = self.read_once(declared, address, &config).await;
         let Basis::Fresh { reuse, adjust } = &self.pass.basis else { return true };
-        let read_once = self.read_once(declared, address).await;
-        if read_once.is_none() && !config.is_wholly_known() {
+        let is_readable =
+            config.is_wholly_known() && !walk.context.inputs.forbids_reading(address, &config);
+        if read_once.is_none() && !is_readable {
             working.set_instance(address, Value::unknown(declared.schema.ty().clone()));
             return true;
         }
@@ -270,13 +282,16 @@ impl Walk {
         &self,
         declared: &Declared,
         address: &ResourceInstance,
+        config: &Value,
     ) -> Option<RefreshedInstance> {
         let EvalContext { inputs, environment, .. } = &*self.plan.context;
-        let recorded = inputs.planned.as_ref()?;
-        let planned = self.pass.saved.plan.refreshed.get(address);
-        let planned = planned.filter(|planned| recorded.is_read_once(address, planned))?;
-        if recorded.needs_rebuilding(address, &*environment.files, inputs.is_within_apply) {
-            self.read_data_source(declared, address, planned.configuration.clone()?).await;
+        let planned = self.pass.saved.plan.refreshed.get(address)?;
+        if !inputs.forbids_reading(address, planned.configuration.as_ref()?) {
+            return None;
+        }
+        let (recorded, files) = (inputs.planned.as_ref()?, &*environment.files);
+        if recorded.needs_rebuilding(address, config, files, inputs.is_within_apply) {
+            self.read_data_source(declared, address, config.clone()).await;
         }
         Some(planned.clone())
     }

@@ -43,4 +43,5 @@ mod served;
 mod slices;
 mod soak;
 mod unanswered;
+mod unconfigured_drift;
 mod upgrades;
