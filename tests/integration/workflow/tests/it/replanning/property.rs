@@ -1,10 +1,12 @@
-//! For random configurations and random drift, a saved plan is accepted if and only if a new plan has the same change digest.
+//! For random configurations and random drift, a saved plan is accepted if and only if a new plan has the same change digest
+//! and the same inputs behind unknown values.
 //!
 //! Validation reads only the write set and the read set, so it cannot know of changes that a new plan would add for other
 //! resources. The resources that these plans leave alone therefore ignore their own drift.
 //!
 //! The digest covers the unset `zone` of an updated object, which validation disregards. The new plan does not see its drift.
 
+use super::property_review::reviewed_changes;
 use super::{add_unmanaged, change_digest, remove, save_plan, validate};
 use crate::estate::Estate;
 use crate::soak;
@@ -142,7 +144,8 @@ fn check(seed: u64) -> Vec<bool> {
         let address = format!("test_thing.{}]", name.replace('-', "["));
         actions.contains(&(address, "update".to_owned()))
     };
-    let saved = change_digest(&planned, "plan.bin");
+    let changes = |estate: &Estate| (change_digest(estate, "plan.bin"), reviewed_changes(estate));
+    let saved = changes(&planned);
     let trial = |_| {
         let estate = planned.copy();
         let drifts: Vec<_> = (0..=random.below(3)).map(|_| drift(random, &estate)).collect();
@@ -152,7 +155,7 @@ fn check(seed: u64) -> Vec<bool> {
             reference.drift(&name, "zone", planned.thing(&name)["zone"].clone());
         }
         save_plan(&reference, &["-var=generation=2"]);
-        let same = change_digest(&reference, "plan.bin") == saved;
+        let same = changes(&reference) == saved;
         let case = format!("seed {seed}, {drifts:?}\n{configuration}");
         assert_eq!(
             validated.status.code(),
@@ -170,7 +173,7 @@ fn check(seed: u64) -> Vec<bool> {
 }
 
 #[test]
-fn a_saved_plan_is_accepted_if_and_only_if_a_new_plan_has_the_same_change_digest() {
+fn a_saved_plan_is_accepted_if_and_only_if_a_new_plan_has_the_same_changes_and_inputs() {
     let seeds = Vec::from_iter(0..soak::or(40, 1) as u64 * SEEDS_AT_ONCE as u64);
     let mut accepted = Vec::new();
     for seeds in seeds.chunks(SEEDS_AT_ONCE) {

@@ -20,9 +20,10 @@ const SOURCES: &[Source] = &[
     Source::Literal,
 ];
 
-/// The values and the recorded inputs of each change and each changed output of a plan file.
-pub(super) fn reviewed_changes(estate: &Estate, file: &str) -> BTreeMap<String, String> {
-    let file = UnverifiedPlan::parse(&std::fs::read(estate.path().join(file)).unwrap()).unwrap();
+/// The values and the recorded inputs of each change and each changed output of `plan.bin`.
+pub(super) fn reviewed_changes(estate: &Estate) -> BTreeMap<String, String> {
+    let bytes = std::fs::read(estate.path().join("plan.bin")).unwrap();
+    let file = UnverifiedPlan::parse(&bytes).unwrap();
     let saved = file.contents_for_showing();
     let inputs = saved.inputs_by_change().unwrap();
     let changes = saved.digests_by_change(&[0; 64]).into_iter().map(|(name, values)| {
@@ -40,7 +41,7 @@ pub(super) fn reviewed_changes(estate: &Estate, file: &str) -> BTreeMap<String, 
 /// Plans again in `estate`, and returns the names of the changes that differ from the reviewed ones.
 fn differences(planned: &Planned, estate: &Estate, case: &str) -> Vec<String> {
     plan(estate, case);
-    let [reviewed, now] = [&planned.estate, estate].map(|it| reviewed_changes(it, "plan.bin"));
+    let [reviewed, now] = [&planned.estate, estate].map(reviewed_changes);
     let names = reviewed.keys().chain(now.keys().filter(|name| !reviewed.contains_key(*name)));
     names.filter(|name| reviewed.get(*name) != now.get(*name)).cloned().collect()
 }
