@@ -70,6 +70,12 @@ pub trait Scope {
         None
     }
 
+    /// Receives each secret string that a function has returned.
+    #[doc(hidden)]
+    fn observe_secret(&self, secret: &Value) {
+        let _ = secret;
+    }
+
     /// Receives the objects and attributes that an evaluation used, once it is complete.
     fn observe(&self, reads: &ReadLog) {
         let _ = reads;

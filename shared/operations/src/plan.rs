@@ -137,7 +137,7 @@ async fn make_plan(
         .plan((workplace, &engine), configuration, variables, &reading, options, suspected)
         .await;
     diagnostics.extend(noticed);
-    crate::drift::unaccepted::show(&mut plan, &reading);
+    crate::drift::unaccepted::show(&mut plan, &recorded_options, &reading);
     let verdicts = check_snapshot(&workplace.estate, &reading).await;
     let module = &configuration.root.module;
     let ephemeral_variables = module

@@ -35,7 +35,7 @@ struct Observed(Mutex<ObservedWords>);
 struct ObservedWords {
     /// From objects that providers returned.
     results: BTreeSet<String>,
-    /// From arguments, which the configuration computed from other secrets.
+    /// From arguments and the results of functions, which the configuration computed from other secrets.
     arguments: BTreeSet<String>,
 }
 

@@ -144,3 +144,11 @@ output "checked" {
     let text = hidden(&scene(uses, true), &["plan", "-no-color"], 1);
     assert_eq!(text.matches("Error: ").count(), 3, "{text}");
 }
+
+#[test]
+fn selecting_an_object_hides_only_its_secret_members() {
+    let uses =
+        "output \"plain\" { value = one([{ zone = \"visible\", key = local.up.password }]).zone }";
+    let text = hidden(&scene(uses, true), &["plan"], 0);
+    assert!(text.contains("\"visible\""), "{text}");
+}

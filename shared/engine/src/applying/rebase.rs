@@ -152,24 +152,20 @@ impl Target {
     }
 
     /// The result of a change as other changes see it. They were reviewed with the planned values, so they keep these
-    /// if a validated update has only carried newer ones into its result.
+    /// if a validated update has only carried newer ones into its result. A value that the update itself has changed, such as
+    /// the id of a renamed object, is passed on.
     pub(super) fn for_dependents(&self, change: &ResourceInstanceChange, result: &Value) -> Value {
         let update = self.walk.validated.0.get(&self.address);
         let Some(update) = update.filter(|update| update.used.is_compared()) else {
             return result.clone();
         };
         let [planned, actual] = [&change.after, result].map(Value::unmark_deep);
-        let arguments =
-            [&planned, &actual].map(|value| configurable_attributes(&self.schema.block, value));
-        let is_argument = |path: &Path| arguments.iter().any(|value| path.get(value).is_some());
-        let is_accepted =
-            |path: &Path| self.walk.waivers.iter().any(|it| it.accepts(&self.address, Some(path)));
         let reading = self.reading.get().map(|object| &object.value);
         let was_read = |path: &Path| reading.is_some_and(|read| !changes_at(path, read, &actual));
         let paths = changed_paths(None, &planned, &actual).into_iter().filter(|path| {
             update.used.covers(path)
                 && Untouched::at(path, &change.before, &planned) == Some(Untouched::Kept)
-                && (is_argument(path) || was_read(path) || is_accepted(path))
+                && was_read(path)
         });
         paths.fold(result.clone(), |value, path| restore_path(&value, &change.after, &path))
     }

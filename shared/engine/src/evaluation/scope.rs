@@ -428,6 +428,12 @@ impl Scope for ModuleScope<'_> {
         })
     }
 
+    fn observe_secret(&self, secret: &Value) {
+        if self.context.operation == Operation::Apply {
+            self.context.environment.hook(|hook| hook.arguments_known(secret));
+        }
+    }
+
     fn observe(&self, reads: &ReadLog) {
         deprecations::check_reads(self.context, self.node, reads);
     }

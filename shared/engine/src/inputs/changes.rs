@@ -18,13 +18,20 @@ use values::Value;
 use values::address::{InstanceKey, ModuleInstance};
 use values::schema::{Attribute, AttributeType, Block};
 
+pub(crate) struct ChangeInputs {
+    /// By [`ChangeKey`]. A change that has none is left out.
+    pub(crate) parts: BTreeMap<String, Parts>,
+    /// Whether a change will read a file whose path is unknown.
+    pub(super) reads_unknown_file: bool,
+}
+
 /// The inputs of changes that `context` has just planned. `plan` supplies the schemas.
 pub(crate) fn of_changes<'c>(
     context: &EvalContext,
     plan: &Plan,
     changes: impl IntoIterator<Item = &'c ResourceInstanceChange>,
     invocations: &[ActionInvocation],
-) -> BTreeMap<String, Parts> {
+) -> ChangeInputs {
     let tracer = &Tracer::new(context, Secrets::Included);
     let removed = RemovedProvisioners::find(&context.configuration);
     let changes = changes.into_iter().map(|change| {
@@ -42,7 +49,8 @@ pub(crate) fn of_changes<'c>(
     let invocations = invocations
         .iter()
         .map(|one| (one.id(), of_invocation(tracer, plan, one).unwrap_or_default()));
-    changes.chain(invocations).filter(|(_, parts)| !parts.is_empty()).collect()
+    let parts = changes.chain(invocations).filter(|(_, parts)| !parts.is_empty()).collect();
+    ChangeInputs { parts, reads_unknown_file: tracer.reads_unknown_file.get() }
 }
 
 /// The root outputs that a plan has evaluated, as `context` has them.
@@ -104,7 +112,7 @@ fn arguments(
             None => tracer.digester.digest(&argument),
             // Only attributes that the provider computes are unknown.
             Some(planned) if planned.is_known() && argument.value.is_wholly_known() => return None,
-            Some(planned) => argument.converted(planned, &[], &tracer.digester).pending.digest(),
+            Some(planned) => argument.converted(planned, &tracer.digester).pending.digest(),
         };
         Some((name.to_string(), digest.into()))
     });

@@ -3,6 +3,7 @@
 use super::files::{FileDigests, of_bytes};
 use super::{InputDigest, PlanInputs};
 use crate::plan::Plan;
+use crate::plan::changes::Action;
 use language::files::FileSystem;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -99,6 +100,12 @@ pub(super) fn written_by(
         Some((address.to_string(), file))
     });
     written.collect()
+}
+
+/// Whether the apply will have a data source write a file, from sources that the plan has not read.
+pub(super) fn writes_during_apply(plan: &Plan) -> bool {
+    let mut reads = plan.effective_changes().filter(|change| change.action == Action::Read);
+    reads.any(|change| written_path(&change.address, &change.after).is_some())
 }
 
 impl PlanInputs {

@@ -54,6 +54,8 @@ pub struct PlanInputs {
     /// Types of data source that the user has declared to have effects.
     read_once: BTreeSet<String>,
     directories: UsedDirectories,
+    /// Whether the changes depend on files that only the apply can find, so that no digest covers them.
+    has_unknown_files: bool,
 }
 
 impl PlanInputs {
@@ -102,9 +104,10 @@ impl SavedPlan {
     }
 
     /// The inputs in the form in which two plans are compared. The digests are not keyed, so they must not be published.
+    /// `None` if not all inputs are recorded.
     #[doc(hidden)]
     pub fn inputs_by_change(&self) -> Option<InputsByChange> {
-        let inputs = self.inputs()?;
+        let inputs = self.inputs().filter(|inputs| !inputs.has_unknown_files)?;
         let mut providers = BTreeMap::new();
         let mut digest = |key: ChangeKey, provider: &ProviderConfigAddress, files: Vec<Digest>| {
             let provider = *providers.entry(provider.clone()).or_insert_with(|| {

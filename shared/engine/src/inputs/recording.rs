@@ -115,9 +115,12 @@ fn digests(context: &EvalContext, plan: &Plan) -> PlanInputs {
     let invocations = &plan.changes.actions.all;
     let used = plan.effective_changes().map(|change| &change.provider);
     let used: BTreeSet<_> = used.chain(invocations.iter().map(|one| &one.provider)).collect();
+    let directories = context.inputs.directories();
+    let changes = of_changes(context, plan, plan.effective_changes(), invocations);
     PlanInputs {
-        directories: context.inputs.directories(),
-        changes: of_changes(context, plan, plan.effective_changes(), invocations),
+        directories,
+        changes: changes.parts,
+        has_unknown_files: changes.reads_unknown_file || effects::writes_during_apply(plan),
         outputs: of_outputs(context, plan),
         providers: with_credential_sources(context, &used),
         ..PlanInputs::default()

@@ -17,16 +17,19 @@ use language::scope::{ProviderFunction, ProviderFunctionName, Scope};
 use language::source::{Sources, Span};
 use language::syntax::ast::{Expression, TraversalStep, with_stack};
 use language::typeexpr::{Defaults, TypeConstraint};
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
 use values::address::{InstanceKey, ModuleInstance, Resource, ResourceMode};
-use values::{Kind, Value};
+use values::json::type_to_json;
+use values::{Kind, Type, Value};
 
 /// Reduces the expressions of one finished walk, each named value once.
 pub(super) struct Tracer<'a> {
     pub(super) context: &'a EvalContext,
     pub(super) digester: Digester,
+    /// Whether a reduced expression will read a file whose path is unknown.
+    pub(super) reads_unknown_file: Cell<bool>,
     view: View<'a>,
     memo: Memo,
     caches: RefCell<HashMap<ModuleInstance, Rc<ResidualCache>>>,
@@ -85,6 +88,7 @@ impl<'a> Tracer<'a> {
         Tracer {
             context,
             digester: Digester::new(secrets, working, home),
+            reads_unknown_file: Cell::default(),
             view,
             memo: Memo::default(),
             caches: RefCell::default(),
@@ -167,11 +171,8 @@ impl<'a> Tracer<'a> {
             }
             Named::Output(name) => {
                 let output = declarations.outputs.get(name)?;
-                let defaults = output.constraint.as_ref().and_then(|it| self.defaults(it));
-                (
-                    self.reduce(here, |it| it.expression(&output.expression))?,
-                    Vec::from_iter(defaults),
-                )
+                let ty = output.constraint.as_ref().and_then(|it| self.constraint(it));
+                (self.reduce(here, |it| it.expression(&output.expression))?, Vec::from_iter(ty))
             }
             Named::Variable(name) if module.is_root() => return Some(Pending::of(name, [])),
             Named::Variable(name) => {
@@ -181,7 +182,7 @@ impl<'a> Tracer<'a> {
                 let for_null = for_null.map(|value| self.digester.value(value));
                 let given =
                     self.argument(module, name).or(default.cloned().map(Residual::known))?;
-                (given, self.defaults(&variable.constraint).into_iter().chain(for_null).collect())
+                (given, self.constraint(&variable.constraint).into_iter().chain(for_null).collect())
             }
         };
         let (is_ephemeral, is_sensitive) = match name {
@@ -198,7 +199,8 @@ impl<'a> Tracer<'a> {
             return Some(self.source().definition(module, Definition::Named(name.clone())));
         }
         let value = self.named_value(module, name);
-        Some(residual.converted(value, &conversion, &self.digester).pending)
+        let converted = residual.converted(value, &self.digester).pending;
+        Some(conversion.into_iter().fold(converted, Pending::then))
     }
 
     fn argument(&self, module: &ModuleInstance, name: &str) -> Option<Residual> {
@@ -211,8 +213,11 @@ impl<'a> Tracer<'a> {
         self.reduce(place, |it| it.expression(expression))
     }
 
-    fn defaults(&self, constraint: &TypeConstraint) -> Option<Digest> {
-        constraint.defaults.as_deref().map(|defaults| self.digest_defaults(defaults))
+    /// `None` if the constraint changes no value.
+    fn constraint(&self, constraint: &TypeConstraint) -> Option<Digest> {
+        let defaults = constraint.defaults.as_deref().map(|it| self.digest_defaults(it));
+        (constraint.ty != Type::Dynamic)
+            .then(|| Digest::of(&type_to_json(&constraint.ty), defaults))
     }
 
     fn digest_defaults(&self, defaults: &Defaults) -> Digest {
@@ -379,6 +384,10 @@ impl Scope for TracingScope<'_, '_> {
 }
 
 impl ResidualScope for TracingScope<'_, '_> {
+    fn reads_unknown_file(&self) {
+        self.tracer.reads_unknown_file.set(true);
+    }
+
     fn pending(&self, reference: &Reference) -> Pending {
         let (tracer, module) = (self.tracer, self.place.module);
         let followed = match &reference.subject {

@@ -136,7 +136,13 @@ impl Evaluator<'_> {
             _ => {}
         }
         match result {
-            Ok(value) => self.account_for(value, expression.span),
+            Ok(value) => {
+                let is_secret = value.marks().is_secret() && value.as_str().is_some();
+                if let Some(scope) = self.scope.filter(|_| is_secret) {
+                    scope.observe_secret(&value);
+                }
+                self.account_for(value, expression.span)
+            }
             Err(error) => {
                 let (error, about) =
                     self.failed_call(&error, call, function, &arguments, expression);

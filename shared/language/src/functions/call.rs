@@ -249,8 +249,10 @@ impl Function {
         for (index, argument) in converted.iter_mut().enumerate() {
             let Some(parameter) = self.parameter(index) else { continue };
             if !parameter.allow_marked && !argument.deep_marks().is_empty() {
-                marks = marks | argument.deep_marks();
-                *argument = argument.unmark_deep();
+                // The display-only mark stays on its member, so that it does not hide the others.
+                let is_kept = argument.deep_marks() == Marks::CONCEALED && self.selects_elements();
+                marks = marks | if is_kept { argument.marks() } else { argument.deep_marks() };
+                *argument = if is_kept { argument.unmark() } else { argument.unmark_deep() };
             }
             // After an argument of unknown type, later arguments are not checked for null.
             if !dynamic {
@@ -284,6 +286,11 @@ impl Function {
             false => result.refine_not_null(),
         };
         Ok(result.with_marks(marks))
+    }
+
+    /// Whether the result is an argument or some of its elements, chosen without looking into them.
+    fn selects_elements(&self) -> bool {
+        matches!(self.name, "one" | "coalesce" | "coalescelist" | "slice")
     }
 
     /// Rejects a string result that is over the length limit and longer than the arguments, as repeated encoding can

@@ -6,7 +6,7 @@ use engine::state::State;
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
 use values::Value;
-use values::address::ResourceMode;
+use values::address::{ProviderConfigAddress, ResourceMode};
 
 /// The attributes by which other resources refer to an object.
 const IDENTIFIERS: [&str; 3] = ["id", "arn", "primary_network_interface_id"];
@@ -71,6 +71,19 @@ impl Explanations {
 
     /// Adds all managed objects of a state.
     pub fn add_state(&mut self, state: &State) {
+        self.add_objects(state, &|_| true);
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.keys.is_empty()
+    }
+
+    /// Adds the managed objects of the wanted provider configurations.
+    pub(super) fn add_objects(
+        &mut self,
+        state: &State,
+        is_wanted: &dyn Fn(&ProviderConfigAddress) -> bool,
+    ) {
         for (address, instance) in &state.instances {
             let ty = &*address.resource.ty;
             let is_child = || PARTS.iter().flat_map(|it| it.children).any(|child| child.ty == ty);
@@ -79,7 +92,8 @@ impl Explanations {
             {
                 continue;
             }
-            for object in instance.current.iter().chain(instance.deposed.values()) {
+            let objects = instance.current.iter().chain(instance.deposed.values());
+            for object in objects.filter(|object| is_wanted(&object.provider)) {
                 if let Ok(record) = values::json::decode(object.attributes.as_bytes()) {
                     self.add(ty, &record);
                 }

@@ -7,6 +7,7 @@
 mod aws;
 mod entries;
 mod explanations;
+mod own;
 mod parts;
 mod suspects;
 pub(crate) mod unaccepted;

@@ -3,6 +3,7 @@
 use super::aws::{is_filled_by_service, parts_of};
 use super::entries::{content, strings, with_attribute, with_elements};
 use super::explanations::{Explanations, Question, type_key, value_key};
+use super::own::OwnExplanations;
 use super::parts::Part;
 use super::unset::UnsetAttributes;
 use crate::context::OperationContext;
@@ -58,23 +59,15 @@ pub async fn suspects(
         }
     }
     if !found.is_empty() {
-        let mut own = Explanations::for_questions(found.iter().map(|it| &it.question));
-        add_plan(&mut own, plan);
-        found.iter_mut().for_each(|suspect| own.answer(&mut suspect.question));
+        let new = || Explanations::for_questions(found.iter().map(|it| &it.question));
+        let own = OwnExplanations::of(plan, new);
+        for Suspect { change, question } in &mut found {
+            let ResourceInstanceChange { address, provider, after, .. } = &change.difference;
+            own.of_object(&address.resource.ty, after, provider).answer(question);
+        }
         found.retain(|suspect| suspect.question.is_open());
     }
     Ok(found)
-}
-
-/// Adds the records and the real values. A rule that was edited outside is a finding of its own resource, and not of its group too.
-pub(super) fn add_plan(explanations: &mut Explanations, plan: &Plan) {
-    explanations.add_state(&plan.prior);
-    let imported =
-        plan.changes.resources.iter().filter(|it| plan.imports.contains_key(&it.address));
-    let real = plan.drift.iter().map(|it| (it, &it.after));
-    for (change, value) in real.chain(imported.map(|it| (it, &it.before))) {
-        explanations.add(&change.address.resource.ty, &value.unmark_deep());
-    }
 }
 
 /// Whether a planned change leaves an attribute as it is, or lets the provider read it again.
@@ -181,8 +174,15 @@ impl<'a> Instance<'a> {
             after: object(new),
             ..self.change.clone()
         };
+        let part = parts_of(&self.change.address.resource.ty).find(|it| it.attribute == attribute);
+        let manager = part.and_then(|part| part.children.first()).map(|child| child.ty);
         Suspect {
-            change: UnconfiguredChange { difference, attribute: attribute.to_owned(), is_entry },
+            change: UnconfiguredChange {
+                difference,
+                attribute: attribute.to_owned(),
+                is_entry,
+                manager,
+            },
             question: Question::new(&self.change.address.resource.ty, &self.real, open),
         }
     }

@@ -1,68 +1,128 @@
 //! Keeps an unrelated apply from accepting an opened port.
 //!
-//! Every apply copies what it has read into the records, as Terraform does. Before it does, the digests of the entries that no
-//! record explains are noted in the estate's record. Drift checks treat those entries as if the records lacked them. A refresh-only
-//! plan shows them as changes, and applying it accepts them.
+//! Every apply copies the objects that it has read into the records, as Terraform does. The digests of the entries that no record
+//! explains are noted in the estate's record. Drift checks treat those entries as if the records lacked them. A refresh-only plan
+//! that targets their resource shows them as changes, and applying it accepts them.
 
 use super::aws::parts_of;
 use super::entries::{Entry, retained, with_attribute};
 use super::explanations::{Explanations, identifiers};
+use super::own::OwnExplanations;
 use super::parts::Part;
-use super::suspects::{add_plan, is_kept};
+use super::suspects::is_kept;
 use super::unset::is_ignored;
 use crate::context::OperationContext;
 use crate::error::RunError;
 use engine::estate::EstateReading;
-use engine::ignored_paths;
 use engine::plan::changes::{Action, ResourceInstanceChange};
 use engine::plan::{Plan, PlanMode};
+use engine::saved_plan::{RecordedOptions, SavedPlan};
 use engine::state::State;
+use engine::{Target, ignored_paths};
+use language::diagnostics::Diagnostic;
 use language::module::Configuration;
 use std::collections::{BTreeMap, BTreeSet};
 use values::Value;
+use values::address::{ResourceInstance, ResourceMode};
+
+/// The resources whose entries a plan accepts: those that a refresh-only plan names as targets.
+struct Accepted(Vec<Target>);
+
+impl Accepted {
+    fn by(plan: &Plan, options: &RecordedOptions) -> Accepted {
+        let targets = options.targets.iter().filter(|_| plan.mode == PlanMode::RefreshOnly);
+        Accepted(targets.filter_map(|target| target.parse().ok()).collect())
+    }
+
+    fn names(&self, address: &ResourceInstance) -> bool {
+        self.0.iter().any(|target| match target {
+            Target::Instance(instance) => instance == address,
+            Target::Resource(resource) => *resource == address.containing(),
+            Target::Module(_) => false,
+        })
+    }
+}
 
 /// Notes or accepts the entries that applying a plan will record. It writes only if that changes anything.
 pub(crate) async fn update(
     context: &OperationContext,
     configuration: &Configuration,
-    plan: &Plan,
+    saved: &SavedPlan,
     reading: &EstateReading,
 ) -> Result<(), RunError> {
     let Some(header) = &reading.header else { return Ok(()) };
-    let stored = header.unaccepted_drift();
-    let drifted = plan.drift.iter().map(|it| (&*it.address.resource.ty, it.after.unmark_deep()));
-    let drifted: BTreeSet<_> = drifted.flat_map(|(ty, real)| digests(ty, &real)).collect();
-    let (added, mut removed) = match plan.mode {
-        PlanMode::RefreshOnly => (BTreeSet::new(), drifted.clone()),
-        _ => (unexplained(configuration, plan), BTreeSet::new()),
+    let (plan, stored) = (&saved.plan, header.unaccepted_drift());
+    let accepted = Accepted::by(plan, &saved.options);
+    let drifted = |is_wanted: &dyn Fn(&ResourceInstance) -> bool| -> BTreeSet<String> {
+        let wanted = plan.drift.iter().filter(|it| is_wanted(&it.address));
+        wanted.flat_map(|it| digests(&it.address.resource.ty, &it.after.unmark_deep())).collect()
     };
+    let mut removed = drifted(&|address| accepted.names(address));
     // Another transaction may have noted entries that it has not recorded yet.
     if !stored.is_empty() && header.under_way.len() <= 1 {
-        let recorded = recorded_digests(&reading.state);
+        let (recorded, drifted) = (recorded_digests(&reading.state), drifted(&|_| true));
         let gone = stored.iter().filter(|it| !recorded.contains(*it) && !drifted.contains(*it));
         removed.extend(gone.cloned());
     }
+    let mut added = unexplained(configuration, plan, &accepted);
+    added.extend(leaving(configuration, plan));
     Ok(context.estate.change_unaccepted_drift(header, &added, &removed).await?)
 }
 
-/// Adds the unaccepted entries to the drift of a refresh-only plan, so that there is something to review and to apply.
-pub(crate) fn show(plan: &mut Plan, reading: &EstateReading) {
-    let header = reading.header.as_ref().filter(|_| plan.mode == PlanMode::RefreshOnly);
+/// Notes the entries that updates have recorded although the plan had not seen them, such as a port that was opened while the
+/// plan waited for approval. Returns a warning if that fails.
+pub(crate) async fn after_updates(
+    context: &OperationContext,
+    configuration: &Configuration,
+    plan: &Plan,
+) -> Option<Diagnostic> {
+    let updates = plan.changes.resources.iter();
+    let updates: Vec<_> =
+        updates.filter(|it| it.action == Action::Update && is_parent(&it.address)).collect();
+    if updates.is_empty() {
+        return None;
+    }
+    let note = async {
+        let reading = context.estate.read().await?;
+        let Some(header) = &reading.header else { return Ok(()) };
+        let mut added = BTreeSet::new();
+        for change in updates {
+            let Some(now) = record(&reading.state, &change.address) else { continue };
+            let seen = digests(&change.address.resource.ty, &change.before.unmark_deep());
+            let parts = watched_parts(configuration, plan, &change.address, &now);
+            let entries = parts.filter(|part| is_kept(change, part.attribute));
+            let entries = entries.flat_map(|part| part.entries(&now)).map(|entry| entry.digest);
+            added.extend(entries.filter(|digest| !seen.contains(digest)));
+        }
+        context.estate.change_unaccepted_drift(header, &added, &BTreeSet::new()).await
+    };
+    note.await.err().map(|error| {
+        let detail = format!(
+            "If a rule or a policy was added outside to an object that this apply has updated, drift checks will not report it: {error}."
+        );
+        Diagnostic::warning("Outside changes could not be noted", detail)
+    })
+}
+
+/// Adds the unaccepted entries to the drift of a plan that accepts them, so that there is something to review and to apply.
+pub(crate) fn show(plan: &mut Plan, options: &RecordedOptions, reading: &EstateReading) {
+    let accepted = Accepted::by(plan, options);
+    let header = reading.header.as_ref().filter(|_| !accepted.0.is_empty());
     let unaccepted = header.map(|header| header.unaccepted_drift()).unwrap_or_default();
     if unaccepted.is_empty() {
         return;
     }
-    let mut own = Explanations::default();
-    add_plan(&mut own, plan);
+    let own = OwnExplanations::of(plan, Explanations::default);
     let drift = std::mem::take(&mut plan.drift).into_iter();
     let mut drift: BTreeMap<_, _> = drift.map(|it| (it.address.clone(), it)).collect();
-    for (address, refreshed) in &plan.refreshed {
+    for (address, refreshed) in plan.refreshed.iter().filter(|(address, _)| accepted.names(address))
+    {
         let Some(object) = &refreshed.current else { continue };
         for part in parts_of(&address.resource.ty) {
             let real = object.value.unmark_deep();
+            let own = own.of_object(&address.resource.ty, &real, &refreshed.provider);
             let mut entries = part.entries(&real);
-            entries
-                .retain(|it| unaccepted.contains(&it.digest) && !explains(&own, part, &real, it));
+            entries.retain(|it| unaccepted.contains(&it.digest) && !explains(own, part, &real, it));
             if entries.is_empty() {
                 continue;
             }
@@ -97,45 +157,80 @@ fn without(object: &Value, part: &Part, entries: &[Entry]) -> Value {
     with_attribute(object, part.attribute, &value)
 }
 
-/// The entries that the records will have without a resource that manages them: new ones, and those whose resource the plan
-/// deletes or changes. The latter stay in the parent's record until the next apply, and must count if someone adds them again.
-fn unexplained(configuration: &Configuration, plan: &Plan) -> BTreeSet<String> {
-    let changes = || plan.changes.resources.iter();
-    let is_parent = |change: &&ResourceInstanceChange| {
-        matches!(change.action, Action::NoOp | Action::Update)
-            && parts_of(&change.address.resource.ty).next().is_some()
-    };
+/// The entries that the plan has read, that the records lack, and that no resource manages.
+fn unexplained(
+    configuration: &Configuration,
+    plan: &Plan,
+    accepted: &Accepted,
+) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
-    if !changes().any(|it| is_parent(&it)) {
+    let drift =
+        plan.drift.iter().filter(|it| is_parent(&it.address) && !accepted.names(&it.address));
+    let drift: Vec<_> = drift.collect();
+    if drift.is_empty() {
         return found;
     }
-    let (mut own, mut leaving) = (Explanations::default(), Explanations::default());
-    add_plan(&mut own, plan);
-    for change in changes().filter(|it| !matches!(it.action, Action::NoOp | Action::Forget)) {
-        leaving.add(&change.address.resource.ty, &change.before.unmark_deep());
-    }
-    let drift: BTreeMap<_, _> = plan.drift.iter().map(|it| (&it.address, &it.before)).collect();
-    for change in changes().filter(is_parent) {
-        let (resource, real) = (&change.address.resource, change.before.unmark_deep());
-        let recorded = drift.get(&change.address).map_or(real.clone(), |it| it.unmark_deep());
-        let recorded = digests(&resource.ty, &recorded);
-        let schema = plan.schemas.get(&change.provider.provider, resource.mode, &resource.ty);
-        let block = configuration.resource(&change.address.config());
-        let ignored = block.zip(schema).map_or(Vec::new(), |(block, schema)| {
-            ignored_paths(&block.lifecycle.ignore_changes, &schema.block, &real)
-        });
-        for part in parts_of(&resource.ty) {
-            if is_ignored(&ignored, part.attribute) || !is_kept(change, part.attribute) {
-                continue;
+    let own = OwnExplanations::of(plan, Explanations::default);
+    let changes = plan.changes.resources.iter().filter(|change| change.deposed.is_none());
+    let changes: BTreeMap<_, _> = changes.map(|change| (&change.address, change)).collect();
+    for ResourceInstanceChange { address, provider, before, after, .. } in drift {
+        let (ty, real) = (&address.resource.ty, after.unmark_deep());
+        let (recorded, own) =
+            (digests(ty, &before.unmark_deep()), own.of_object(ty, &real, provider));
+        for part in watched_parts(configuration, plan, address, &real) {
+            if changes.get(address).is_none_or(|change| is_kept(change, part.attribute)) {
+                let new =
+                    part.entries(&real).into_iter().filter(|it| !recorded.contains(&it.digest));
+                found.extend(new.filter(|it| !explains(own, part, &real, it)).map(|it| it.digest));
             }
-            let entries = part.entries(&real).into_iter().filter(|entry| {
-                !recorded.contains(&entry.digest) && !explains(&own, part, &real, entry)
-                    || leaving.has_any(&identifiers(&real), std::slice::from_ref(&entry.key))
-            });
-            found.extend(entries.map(|entry| entry.digest));
         }
     }
     found
+}
+
+/// The entries whose resource the plan deletes or changes. They stay in the parent's record until it is read again, and must
+/// count if someone adds them again. A targeted plan need not have read the parent.
+fn leaving(configuration: &Configuration, plan: &Plan) -> BTreeSet<String> {
+    let mut leaving = Explanations::default();
+    let changes = plan.changes.resources.iter();
+    for change in changes.filter(|it| !matches!(it.action, Action::NoOp | Action::Forget)) {
+        leaving.add(&change.address.resource.ty, &change.before.unmark_deep());
+    }
+    let mut found = BTreeSet::new();
+    for address in plan.prior.instances.keys().filter(|it| !leaving.is_empty() && is_parent(it)) {
+        let read = plan.refreshed.get(address).and_then(|it| it.current.as_ref());
+        let parent = read.map(|object| object.value.unmark_deep());
+        let Some(parent) = parent.or_else(|| record(&plan.prior, address)) else { continue };
+        let parts = watched_parts(configuration, plan, address, &parent);
+        let entries = parts.flat_map(|part| part.entries(&parent));
+        let identifiers = identifiers(&parent);
+        let entries =
+            entries.filter(|it| leaving.has_any(&identifiers, std::slice::from_ref(&it.key)));
+        found.extend(entries.map(|entry| entry.digest));
+    }
+    found
+}
+
+fn is_parent(address: &ResourceInstance) -> bool {
+    address.resource.mode == ResourceMode::Managed
+        && parts_of(&address.resource.ty).next().is_some()
+}
+
+/// The parts of an object that are not under `ignore_changes`.
+fn watched_parts<'a>(
+    configuration: &Configuration,
+    plan: &Plan,
+    address: &'a ResourceInstance,
+    object: &Value,
+) -> impl Iterator<Item = &'static Part> + use<'a> {
+    let resource = &address.resource;
+    let provider = plan.refreshed.get(address).map(|it| &it.provider.provider);
+    let schema = provider.and_then(|it| plan.schemas.get(it, resource.mode, &resource.ty));
+    let block = configuration.resource(&address.config());
+    let ignored = block.zip(schema).map_or(Vec::new(), |(block, schema)| {
+        ignored_paths(&block.lifecycle.ignore_changes, &schema.block, object)
+    });
+    parts_of(&resource.ty).filter(move |part| !is_ignored(&ignored, part.attribute))
 }
 
 fn explains(explanations: &Explanations, part: &Part, parent: &Value, entry: &Entry) -> bool {
@@ -146,11 +241,12 @@ fn digests(ty: &str, object: &Value) -> BTreeSet<String> {
     parts_of(ty).flat_map(|part| part.entries(object)).map(|entry| entry.digest).collect()
 }
 
+fn record(state: &State, address: &ResourceInstance) -> Option<Value> {
+    let object = state.instances.get(address)?.current.as_ref()?;
+    values::json::decode(object.attributes.as_bytes()).ok()
+}
+
 fn recorded_digests(state: &State) -> BTreeSet<String> {
-    let parents = state.instances.iter().filter_map(|(address, instance)| {
-        let ty = &*address.resource.ty;
-        let object = instance.current.as_ref().filter(|_| parts_of(ty).next().is_some())?;
-        Some(digests(ty, &values::json::decode(object.attributes.as_bytes()).ok()?))
-    });
-    parents.flatten().collect()
+    let parents = state.instances.keys().filter(|address| is_parent(address));
+    parents.filter_map(|it| Some(digests(&it.resource.ty, &record(state, it)?))).flatten().collect()
 }

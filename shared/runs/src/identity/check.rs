@@ -2,7 +2,7 @@
 
 use super::caller_sources::{AWS, CALLER_SOURCES, CallerSource};
 use super::provider_block::{self, Credentials};
-use super::usage::{IdentityRead, SESSION_ATTRIBUTES, Usage, Uses, strings};
+use super::usage::{IdentityRead, SESSION_ATTRIBUTES, Usage, User, Uses, strings};
 use super::{
     CALLER_IDENTITY, FIXED_SESSION, Identities, RoleOwner, Roles, SESSION_CONTEXT, UNKNOWN_ROLE_ID,
 };
@@ -21,8 +21,10 @@ impl Identities {
     pub fn check(&self, saved: &SavedPlan, configuration: &Configuration) -> Diagnostics {
         let usage = Usage::of(saved);
         let mut diagnostics = Diagnostics::new();
+        let outputs = Usage::of_outputs(saved);
         for source in &CALLER_SOURCES {
             diagnostics.extend(self.check_unknown_caller(&usage, configuration, source));
+            diagnostics.extend(self.check_unknown_caller(&outputs, configuration, source));
         }
         if let Some(roles) = &self.roles {
             let reads = substituted_reads(&usage, configuration, roles);
@@ -53,6 +55,10 @@ impl Identities {
         let replace = "Replace it with the value for the identity that applies, for example from \
                        a variable. If a module reads it, set the module's input for that identity, \
                        such as kms_key_administrators.";
+        let unknown = match usage.user {
+            User::Changes => unknown,
+            User::Outputs => unknown_in_output,
+        };
         let mut found = Vec::from_iter(unknown(
             &uses(Credentials::ChosenByApplying),
             &format!(
@@ -220,6 +226,18 @@ fn unknown(Uses { reaching, read }: &Uses, reason_and_remedy: &str) -> Option<Di
             list(read)
         );
         Diagnostic::warning(SUMMARY, detail)
+    })
+}
+
+/// An output changes no infrastructure, and is often only informative, so this is a warning.
+fn unknown_in_output(uses: &Uses, reason_and_remedy: &str) -> Option<Diagnostic> {
+    (!uses.reaching.is_empty()).then(|| {
+        let detail = format!(
+            "An output contains {}, which identifies the caller of this plan. Do not grant access \
+             with that output. {reason_and_remedy}",
+            list(&uses.reaching)
+        );
+        Diagnostic::warning("An output names the planning identity", detail)
     })
 }
 

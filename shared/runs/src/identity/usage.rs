@@ -71,9 +71,18 @@ pub(super) struct Uses {
     pub(super) read: Vec<String>,
 }
 
+/// The part of a plan whose uses count.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum User {
+    Changes,
+    /// The outputs that change. Another estate may grant access with one.
+    Outputs,
+}
+
 /// How one plan uses identities.
 pub(super) struct Usage<'p> {
     saved: &'p SavedPlan,
+    pub(super) user: User,
     pub(super) reads: Vec<IdentityRead<'p>>,
     /// The modules with a session context among `reads`.
     context_modules: BTreeSet<&'p ModuleInstance>,
@@ -86,18 +95,32 @@ pub(super) struct Usage<'p> {
 impl<'p> Usage<'p> {
     pub(super) fn of(saved: &'p SavedPlan) -> Usage<'p> {
         let members = saved.read_set.iter().chain(&saved.write_set);
-        let reads = members.filter(|(address, _)| is_identity(address)).map(|(address, member)| {
-            let object = saved.plan.refreshed.get(address).and_then(|read| read.current.as_ref());
-            IdentityRead {
-                address,
-                looked_at: &member.looked_at,
-                value: object.map(|it| &it.value),
-            }
-        });
+        let members = members.map(|(address, member)| (address, &member.looked_at));
+        Usage::new(saved, User::Changes, members)
+    }
+
+    /// The read set does not cover outputs, so every identity that the plan has read counts.
+    pub(super) fn of_outputs(saved: &'p SavedPlan) -> Usage<'p> {
+        static WHOLE: LookedAt = LookedAt::Whole;
+        Usage::new(saved, User::Outputs, saved.plan.refreshed.keys().map(|it| (it, &WHOLE)))
+    }
+
+    fn new(
+        saved: &'p SavedPlan,
+        user: User,
+        members: impl Iterator<Item = (&'p ResourceInstance, &'p LookedAt)>,
+    ) -> Usage<'p> {
+        let reads =
+            members.filter(|(address, _)| is_identity(address)).map(|(address, looked_at)| {
+                let object =
+                    saved.plan.refreshed.get(address).and_then(|read| read.current.as_ref());
+                IdentityRead { address, looked_at, value: object.map(|it| &it.value) }
+            });
         let reads: Vec<_> = reads.collect();
         let contexts = reads.iter().filter(|read| read.ty() == SESSION_CONTEXT);
         Usage {
             saved,
+            user,
             context_modules: contexts.map(|read| &read.address.module).collect(),
             reads,
             changed_strings: OnceCell::new(),
@@ -154,12 +177,19 @@ impl<'p> Usage<'p> {
         *searches.entry(text).or_insert_with(|| !text.is_empty() && strings.contains(text))
     }
 
-    /// The planned values of the changes and the arguments of actions, except for the identity's own data sources.
+    /// The planned values of the changes and the arguments of actions, except for the identity's own data sources; or the
+    /// changed outputs.
     fn changed_values(&self) -> impl Iterator<Item = &'p Value> {
         let changes = &self.saved.plan.changes;
         let resources = changes.resources.iter();
         let changed = resources.filter(|it| it.action != Action::NoOp && !is_identity(&it.address));
-        changed.map(|change| &change.after).chain(changes.actions.all.iter().map(|it| &it.config))
+        let arguments = changes.actions.all.iter().map(|it| &it.config);
+        let outputs = changes.outputs.values().filter(|it| it.action != Action::NoOp);
+        let values: Vec<_> = match self.user {
+            User::Changes => changed.map(|change| &change.after).chain(arguments).collect(),
+            User::Outputs => outputs.map(|output| &output.after).collect(),
+        };
+        values.into_iter()
     }
 }
 

@@ -87,7 +87,7 @@ struct Displayed {
 }
 
 impl<'a> PlanChanges<'a> {
-    /// Returns `None` for a plan that leaves something out, or has not recorded its inputs.
+    /// Returns `None` for a plan that leaves something out, or has not recorded all its inputs.
     pub(super) fn of(
         RenderedPlan { saved: plan, masked }: RenderedPlan<'a>,
     ) -> Option<PlanChanges<'a>> {

@@ -60,7 +60,7 @@ pub(crate) async fn decide(
     let reviews = async {
         let host = hosts.of(&commit.repository).await.map_err(unreadable)?;
         let changes = PlanChanges::of(plan);
-        let changes = changes.ok_or_else(|| refusal("it is partial, or cannot be compared"))?;
+        let changes = changes.ok_or_else(|| refusal("it is partial, or its apply would build an archive or read a file that it has not seen"))?;
         let store = ShownStore { states, estate: &origin.estate };
         let planned = plan.saved.created;
         Search { deployment, host, store, origin, changes, planned }.reviews(commit).await

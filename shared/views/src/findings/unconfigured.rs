@@ -26,6 +26,9 @@ pub struct UnconfiguredChange {
     pub attribute: String,
     /// Whether the change is one of several entries that the attribute can have, each of which is a finding.
     pub is_entry: bool,
+    /// The resource type that manages the attribute, if it has one. Setting the attribute itself would remove the entries of
+    /// such resources.
+    pub manager: Option<&'static str>,
 }
 
 impl Finding {
@@ -51,15 +54,20 @@ pub fn unconfigured<'a>(
     changes: impl IntoIterator<Item = &'a UnconfiguredChange>,
 ) -> Vec<Finding> {
     let classifier = Classifier::new(saved);
-    let finding = |UnconfiguredChange { difference, attribute, is_entry }: &UnconfiguredChange| {
+    let finding = |change: &UnconfiguredChange| {
+        let UnconfiguredChange { difference, attribute, is_entry, manager } = change;
         let path = Path::attribute(attribute.as_str());
         let mut finding = classifier.finding(FindingKind::Changed, difference, Action::NoOp, &path);
         if *is_entry {
             finding.id = short_digest(&[finding.id.as_bytes(), finding.fingerprint.as_bytes()]);
         }
+        let manage = manager.map_or_else(
+            || "add it to the configuration".to_owned(),
+            |ty| format!("manage it with a separate `{ty}` resource"),
+        );
         let instruction = format!(
             "No apply would revert this change, because the configuration does not set `{attribute}`. Undo it where it was \
-             made, add it to the configuration, or accept it by applying with `-refresh-only -target={}`.",
+             made, {manage}, or accept it by applying with `-refresh-only -target={}`.",
             shell_quoted(&difference.address)
         );
         let edit = ConfigurationEdit { instruction, hcl: None, sensitive: false };

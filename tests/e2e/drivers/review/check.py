@@ -231,6 +231,11 @@ class AtGitHub(BothHosts, Scenario):
         run = self.assert_waits(pull, 'terraform_data.grant["writer"] differs from what was reviewed:\n  Its configuration differs')
         self.assertNotIn('["reader"] differs', run["text"])
 
+    def test_a_file_that_the_plan_cannot_read_needs_an_approval(self):
+        files = change("named", '"level.txt"') | change("grant", "file(terraform_data.named.output)")
+        pull = self.reviewed(files | {"app/level.txt": "read"})
+        self.assert_waits(pull, "read a file that it has not seen")
+
     def test_equal_secrets_give_different_digests(self):
         pulls = [self.server.open(change("a", 'sensitive("hunter2")')) for _ in range(2)]
         digests = {re.search("digest `(.*?)`", pull.comments[0]["body"])[1] for pull in pulls}

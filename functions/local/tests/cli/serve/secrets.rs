@@ -10,7 +10,7 @@ fn an_error_does_not_repeat_a_secret_that_the_apply_produced() {
 resource "terraform_data" "seed" {}
 resource "terraform_data" "password" { input = sensitive(upper("canary-${terraform_data.seed.id}")) }
 resource "terraform_data" "user" {
-  provisioner "local-exec" { command = "echo rejected ${nonsensitive(terraform_data.password.input)}; exit 1" }
+  provisioner "local-exec" { command = "echo rejected ${nonsensitive("${terraform_data.password.input}-${lower(terraform_data.password.input)}")}; exit 1" }
 }
 "#,
     );
@@ -23,5 +23,5 @@ resource "terraform_data" "user" {
 
     let logs = laptop.client(&serving, "grace", &["logs", &remote, &run]).stdout;
     assert!(logs.contains("(sensitive value)") && logs.contains("rejected"), "{logs}");
-    assert!(!logs.contains("CANARY"), "{logs}");
+    assert!(!logs.to_lowercase().contains("canary"), "{logs}");
 }

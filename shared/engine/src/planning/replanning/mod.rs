@@ -239,7 +239,7 @@ impl Walk {
         let mut changes = saved.canonicalize(changes, &found.imports, &invocations);
         if context.inputs.planned.is_some() {
             let inputs = of_changes(context, &saved.plan, &found.changes, &invocations);
-            changes = with_inputs(changes, &inputs);
+            changes = with_inputs(changes, &inputs.parts);
         }
         Replanned {
             changes,

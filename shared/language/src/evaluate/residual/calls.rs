@@ -36,6 +36,10 @@ impl Reducer<'_> {
             };
             arguments.extend(self.elements(&last).into_iter().map(|[_, element]| element));
         }
+        let reads_file = name.starts_with("file") || name == "templatefile";
+        if reads_file && arguments.first().is_some_and(|path| !path.value.is_known()) {
+            self.scope.reads_unknown_file();
+        }
         let precise = match (name, &*arguments) {
             ("element", [list, index]) => element(list, &index.value),
             ("lookup", [map, key, default @ ..]) => lookup(map, &key.value, default.first()),

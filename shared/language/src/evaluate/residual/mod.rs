@@ -34,15 +34,17 @@ pub struct Pending {
     digest: Digest,
     /// Set if each member has a computation of its own. Known members are left out.
     members: Option<Arc<BTreeMap<Arc<str>, Pending>>>,
+    /// The conversions that each of those members has yet to go through.
+    conversions: Option<Digest>,
 }
 
 impl Pending {
     /// Nothing is unknown.
-    pub const NOTHING: Pending = Pending { digest: Digest::ZERO, members: None };
+    pub const NOTHING: Pending = Pending { digest: Digest::ZERO, members: None, conversions: None };
 
     /// The result of a named operation, or a named value that only the apply knows.
     pub fn of(name: &str, operands: impl IntoIterator<Item = Digest>) -> Pending {
-        Pending { digest: Digest::of(name, operands), members: None }
+        Pending { digest: Digest::of(name, operands), members: None, conversions: None }
     }
 
     /// A collection, by the names or positions of its members.
@@ -53,7 +55,11 @@ impl Pending {
             return Pending::NOTHING;
         }
         let named = members.iter().map(|(name, member)| Digest::of(name, [member.digest]));
-        Pending { digest: Digest::of("members", named), members: Some(Arc::new(members)) }
+        Pending {
+            digest: Digest::of("members", named),
+            members: Some(Arc::new(members)),
+            conversions: None,
+        }
     }
 
     /// The digest of the computation. It does not cover the value's known members.
@@ -61,10 +67,25 @@ impl Pending {
         self.digest
     }
 
-    /// The same for one member.
+    /// The same, followed by a conversion that may change a value once it is known, such as to a type with defaults.
+    #[must_use]
+    pub fn then(self, conversion: Digest) -> Pending {
+        if self.digest == Digest::ZERO {
+            return self;
+        }
+        Pending {
+            digest: Digest::of("then", [self.digest, conversion]),
+            conversions: Some(Digest::of("then", self.conversions.into_iter().chain([conversion]))),
+            ..self
+        }
+    }
+
+    /// The computation of one member.
     pub fn member(&self, name: &str) -> Pending {
         match &self.members {
-            Some(members) => members.get(name).cloned().unwrap_or(Pending::NOTHING),
+            Some(members) => members.get(name).map_or(Pending::NOTHING, |member| {
+                self.conversions.into_iter().fold(member.clone(), Pending::then)
+            }),
             None => Pending::of("member", [self.digest, Digest::of(name, [])]),
         }
     }
@@ -117,12 +138,12 @@ impl Residual {
     }
 
     /// The residual of `value`, which is this one converted to another type. A conversion may reorder members or make known
-    /// ones unknown. `conversion` identifies whatever else decides it, such as the defaults of optional attributes.
-    pub fn converted(&self, value: Value, conversion: &[Digest], digester: &Digester) -> Residual {
+    /// ones unknown.
+    pub fn converted(&self, value: Value, digester: &Digester) -> Residual {
         if value.is_wholly_known() || digester.hides(&value) {
             return Residual::known(value);
         }
-        if conversion.is_empty() && has_same_unknowns(&value, &self.value, digester) {
+        if has_same_unknowns(&value, &self.value, digester) {
             return Residual { value, pending: self.pending.clone() };
         }
         let is_aligned = match (value.kind(), self.value.kind()) {
@@ -136,11 +157,9 @@ impl Residual {
         let pending = match whole.members().filter(|_| is_aligned) {
             Some(members) => Pending::of_members(members.into_iter().map(|(name, member)| {
                 let from = self.member(&name);
-                (name, with_stack(|| from.converted(member.value, conversion, digester)).pending)
+                (name, with_stack(|| from.converted(member.value, digester)).pending)
             })),
-            None => {
-                Pending::of("converted", conversion.iter().copied().chain([digester.digest(self)]))
-            }
+            None => Pending::of("converted", [digester.digest(self)]),
         };
         Residual { pending, ..whole }
     }

@@ -19,6 +19,9 @@ use crate::syntax::ast::{
 pub trait ResidualScope: Scope {
     /// The same for the whole of [`Scope::value`]. Members that the reference's steps do not select may be left out.
     fn pending(&self, reference: &Reference) -> Pending;
+
+    /// Called for a function that will read a file whose path is unknown, so that no digest can cover its content.
+    fn reads_unknown_file(&self);
 }
 
 /// The residuals of the expressions in one module instance that are the same for all instances of their block.
@@ -67,7 +70,7 @@ impl<'a> Reducer<'a> {
             true => Residual::known(value),
             false => {
                 let operands = with_stack(|| self.operands(expression, &value, locals));
-                operands.converted(value, &[], self.digester)
+                operands.converted(value, self.digester)
             }
         };
         if let Some(node) = node {

@@ -343,6 +343,10 @@ async fn a_provider_that_assumes_a_role_keeps_it_unless_applying_chooses_it() {
     for blocks in [chosen, dynamic] {
         case(ISSUER_ARN, blocks).assert_stopped(ISSUER_ARN, "terraform.applying").await;
     }
+    let output = format!("output \"runner\" {{ value = {ISSUER_ARN} }}\n");
+    let (_, diagnostics) = case("\"unrelated\"", chosen).and(&output).plan("a").await;
+    let summaries: Vec<_> = diagnostics.iter().map(|it| &it.summary).collect();
+    assert_eq!(summaries, ["An output names the planning identity"]);
     let (_, diagnostics) = case("data.aws_caller_identity.me.account_id", chosen).plan("a").await;
     assert!(diagnostics.is_empty(), "{diagnostics:?}");
 }

@@ -80,11 +80,13 @@ class AwsServer(Server):
         assert run["status"] == ("told" if findings else "nothing_to_do"), run["text"]
         return findings
 
-    def apply_ports(self, *ports):
-        files = {"app/main.tf": APP.replace('["443"]', json.dumps(ports))}
+    def plan_update(self, *ports):
+        """Saves a plan that has these ports, and that tags the group."""
+        tagged = APP.replace('name = "web"', 'name = "web"\n  tags = { team = "web" }')
+        files = {"app/main.tf": tagged.replace('["443"]', json.dumps(ports))}
         self.host.main = self.host.commit(files, self.host.main, "ada")
         self.check_out()
-        self.plumb("app", "apply", "-auto-approve")
+        self.plumb("app", "plan", "-out=saved.plan")
 
 
 def places(findings):
@@ -106,13 +108,16 @@ def own_applies_are_quiet(server):
 
 
 def outside_changes_stay_until_accepted(server):
-    open_port(22, "0.0.0.0/0")
     boto3.client("iam").attach_role_policy(RoleName="app", PolicyArn="arn:aws:iam::123456789012:policy/admin")
     boto3.client("s3").put_bucket_acl(Bucket="exports", ACL="public-read")
     boto3.client("iam").put_role_policy(RoleName="app", PolicyName="extra", PolicyDocument=json.dumps(EVERYTHING))
-    server.apply_ports("80")
+    server.plan_update("80")
+    open_port(22, "0.0.0.0/0")
+    server.plumb("app", "apply", "saved.plan")
     open_port(443, "10.0.0.0/8")
-    server.plumb("app", "apply", "-auto-approve", "-refresh-only", "-target=aws_s3_bucket.exports")
+    # The plan reads the role too, but only the bucket is a target.
+    targets = ["-target=aws_s3_bucket.exports", "-target=aws_iam_role_policy.logs"]
+    server.plumb("app", "apply", "-auto-approve", "-refresh-only", *targets)
     found = server.check()
     assert places(found) == [(ROLE, "inline_policy"), (ROLE, "managed_policy_arns"), PORT, PORT], found
     assert all("No apply would revert" in it["configuration"]["instruction"] for it in found), found

@@ -1,23 +1,23 @@
 //! Applying: a saved plan in, changes out.
 
+mod check;
+
 use crate::context::OperationContext;
 use crate::contract;
 use crate::drift::unaccepted;
 use crate::error::RunError;
 use crate::plan::in_doubt;
 use crate::source;
-use crate::validate::{replan, with_ephemeral};
+use crate::validate::with_ephemeral;
+use check::Check;
 use engine::durations::{CallSchedule, DurationSettings, Estimator, LongCall, TimeBudget};
 use engine::environment::clock::moment;
 use engine::environment::identifiers::{Principal, RunId};
-use engine::estate::{EstateHeader, EstateReading};
+use engine::estate::EstateHeader;
 use engine::record::body::{Phase, UNSAVED};
 use engine::saved_plan::{ENGINE_VERSION, PlanVerifier, SavedPlan, UnverifiedPlan};
 use engine::stages::verdict::{RejectCode, Stage, Verdict};
-use engine::stages::{
-    AuthenticityFacts, Replanning, Waiver, World, authenticate, check_lineage, check_resources,
-    check_serial, check_upstream,
-};
+use engine::stages::{AuthenticityFacts, Waiver, authenticate};
 use engine::transaction::Spill;
 use engine::transaction::{Begun, Committed, Progress, Transaction, TransactionRequest, members};
 use engine::{
@@ -279,7 +279,7 @@ async fn apply_with(
                 let diagnostics = checked.diagnostics;
                 return Ok(ApplyOutcome { diagnostics, ..rejected(saved, verdicts) });
             };
-            unaccepted::update(workplace, &source.configuration, &saved.plan, &reading).await?;
+            unaccepted::update(workplace, &source.configuration, &saved, &reading).await?;
             transaction.execute(reading, spill).await?
         }
     };
@@ -294,6 +294,7 @@ async fn apply_with(
         context.execute(&source.configuration, plan.clone(), &executing, options, &schedule).await;
     executing.record_durations(schedule.observed());
     diagnostics.extend(found);
+    diagnostics.extend(unaccepted::after_updates(workplace, &source.configuration, &plan).await);
     let mut is_left = applied.ending == Ending::Continue;
     if !is_left && let Err(unanswered) = context.outlast(&executing, deadline).await {
         is_left = true;
@@ -431,61 +432,6 @@ async fn admit(
             Ok(Box::new(Admitted { saved, digest, verdicts, reread: true, is_decided }))
         }
     })
-}
-
-/// The stages under claim.
-struct Check<'a> {
-    workplace: &'a OperationContext,
-    saved: &'a SavedPlan,
-    ephemeral: &'a Variables,
-    reread: bool,
-    waivers: &'a [Waiver],
-    settler: ProviderSettler,
-}
-
-/// What they came to.
-struct Checked {
-    /// What the records say; `None` where the write set could not be claimed.
-    reading: Option<EstateReading>,
-    replanning: Option<Replanning>,
-    verdicts: Vec<Verdict>,
-    diagnostics: Diagnostics,
-}
-
-impl Check<'_> {
-    /// Claims the write set, then looks at everything that the plan rests on.
-    async fn run(self, transaction: &mut Transaction) -> Result<Checked, RunError> {
-        let (workplace, saved, waivers) = (self.workplace, self.saved, self.waivers);
-        let mut diagnostics = Diagnostics::new();
-        let verdicts = transaction.claim(members(saved), Some(&self.settler)).await?;
-        if !verdicts.is_empty() {
-            return Ok(Checked { reading: None, replanning: None, verdicts, diagnostics });
-        }
-        let (reading, records) = transaction.verify(saved, Some(&self.settler)).await?;
-        // Where the records reject, the world is not asked.
-        let reread = self.reread && !records.iter().any(Verdict::is_reject);
-        let world = match reread {
-            true => Some(
-                replan(&workplace.unobserved().within_apply(), saved, self.ephemeral, waivers)
-                    .await,
-            ),
-            false => None,
-        };
-        let read = world.as_ref().map_or(World::NotRead, |(world, _)| World::Replanned(world));
-        let mut verdicts = check_lineage(saved, workplace.estate.name(), &reading);
-        verdicts.extend(check_serial(saved, &reading));
-        verdicts.extend(records);
-        verdicts.extend(check_resources(saved, read, waivers));
-        verdicts.extend(check_upstream(saved, read, waivers));
-        let (replanning, errors) = world.unzip();
-        if verdicts.iter().any(Verdict::is_reject) {
-            diagnostics.extend(errors.unwrap_or_default());
-        } else if let Some(replanning) = &replanning {
-            transaction.store_volatile_inputs(replanning.volatile_provider_inputs()).await?;
-            transaction.store_changed_files(replanning.changed_files()).await?;
-        }
-        Ok(Checked { reading: Some(reading), replanning, verdicts, diagnostics })
-    }
 }
 
 impl ApplyOutcome {
