@@ -28,7 +28,7 @@ impl Session {
         if self.names_saved_plan && saved.is_some() {
             return Ok(saved);
         }
-        match self.evaluate_storage(&module, &sources) {
+        match self.initialized_storage(&module, &sources) {
             Err(Failure::Diagnostics(errors, _))
                 if saved.is_some() && are_missing_values(&errors) =>
             {
@@ -41,8 +41,37 @@ impl Session {
     /// Evaluates the block with this command's variables.
     ///
     /// # Errors
-    /// If a setting cannot be evaluated.
-    pub(crate) fn evaluate_storage(
+    /// If a setting cannot be evaluated, or the block now names another state than it did for `init`.
+    pub(crate) fn initialized_storage(
+        &self,
+        module: &Module,
+        sources: &Arc<Sources>,
+    ) -> Result<Option<Storage>, Failure> {
+        let storage = self.evaluate_storage(module, sources)?;
+        let Some(saved) = self.saved_storage(module) else { return Ok(storage) };
+        let [then, now] = [Some(&saved), storage.as_ref()]
+            .map(|storage| BackendSettings::of_storage(storage).location());
+        if then == now {
+            return Ok(storage);
+        }
+        let detail = format!(
+            "This directory was initialized for {then}, but this command's variables lead to {now}. Pass the same variables as to `plumb init`. To switch to the other state, run `plumb init -reconfigure` with its variables."
+        );
+        Err(Failure::error("Backend configuration changed", detail))
+    }
+
+    /// Loading a configuration evaluates its block without comparing it with the one that `init` saved.
+    ///
+    /// # Errors
+    /// If they name different states.
+    pub(crate) fn require_initialized_storage(&self) -> Result<(), Failure> {
+        match self.evaluated_backend_file().is_ok_and(|file| file.exists()) {
+            true => self.read_storage().map(drop),
+            false => Ok(()),
+        }
+    }
+
+    fn evaluate_storage(
         &self,
         module: &Module,
         sources: &Arc<Sources>,

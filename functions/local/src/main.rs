@@ -1,5 +1,6 @@
 //! `plumb`: plan, validate and apply in one process, with Terraform's command line.
 
+mod added_backend;
 mod advice;
 mod backend;
 mod cli_config;
@@ -13,9 +14,11 @@ mod fault_injection;
 mod flags;
 mod former_store;
 mod git;
+mod handover;
 mod invocation;
 mod loading;
 mod local_server;
+mod local_state;
 mod logging;
 mod mirror;
 mod pager;

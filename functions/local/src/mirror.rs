@@ -56,7 +56,9 @@ pub(crate) async fn recognize_before(session: &Session, command: &str) {
 /// Updates the mirror after a command. A failure is only a warning, because the command's changes are recorded.
 pub(crate) async fn keep_after(session: &Session, command: &str) {
     let Some((estate, table)) = mirrored(session, command).await else { return };
-    let kept = match place(session, &table).await {
+    let Ok(terraform) = session.terraform_state() else { return };
+    let guarded = async { terraform.guard_mirror(place(session, &table).await?).await };
+    let kept = match Box::pin(guarded).await {
         Ok(place) => keep(&estate, &*place, TERRAFORM_VERSION).await,
         Err(error) => Err(error),
     };

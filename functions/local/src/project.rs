@@ -47,6 +47,18 @@ impl LocatedProject {
         let relative = directory.strip_prefix(&root).unwrap_or(Path::new(""));
         let selection = EstateSelection { directory: relative, name };
         let estate = project.select(selection).map_err(|error| unselected(&file, &error))?;
+        // Otherwise a renamed root module would go on without its variable files and policies.
+        if estate.settings.is_none()
+            && let Some((name, table)) =
+                project.estates.iter().find(|(_, table)| !root.join(&table.directory).is_dir())
+        {
+            let detail = format!(
+                "In {}: the directory {:?} of the estate {name} does not exist, and no estate has this directory. If it was renamed, correct `directory` under [estates.{name}]. Otherwise remove that estate, or add one for this directory.",
+                file.display(),
+                table.directory,
+            );
+            return Err(Failure::error("The directory of an estate is missing", detail));
+        }
         let names_store = Project::names_store(&text, environment.variables());
         Ok(LocatedProject { names_store, ..LocatedProject::new(project, root, estate) })
     }

@@ -68,6 +68,8 @@ pub(crate) struct Session {
     pub(crate) variable_arguments: Vec<VariableArgument>,
     /// Whether the command is given a saved plan.
     pub(crate) names_saved_plan: bool,
+    /// Whether Terragrunt may run the command to read the outputs of a dependency.
+    pub(crate) serves_dependency: bool,
     /// The estate that a person named.
     estate: Option<String>,
     pub(crate) opened: OpenedStores,
@@ -115,6 +117,7 @@ impl Session {
                 workspace_is_overridden,
                 variable_arguments: Vec::new(),
                 names_saved_plan: false,
+                serves_dependency: false,
                 estate,
                 opened: OpenedStores::default(),
                 services: OnceLock::new(),
@@ -346,6 +349,9 @@ impl Session {
         hooks: Vec<Arc<dyn Hook>>,
         parallelism: usize,
     ) -> Environment {
+        let selected = self.workspace.as_str();
+        // Commands that depend on the backend have reported its errors by now.
+        let named = self.estate_backend().map(|backend| backend.workspace_value(selected));
         Environment {
             files: self.directory.files.clone(),
             working_directory: self.directory.path.clone(),
@@ -355,7 +361,7 @@ impl Session {
             providers,
             hooks,
             parallelism,
-            workspace: self.workspace.as_str().into(),
+            workspace: named.as_deref().unwrap_or(selected).into(),
         }
     }
 
@@ -444,9 +450,10 @@ impl Session {
         {
             return Err(Failure::Diagnostics(error.into(), sources));
         }
+        self.require_initialized_storage()?;
         let root = &source.configuration.root.module;
         let storage = match root.has_computed_storage() {
-            true => self.evaluate_storage(root, &sources)?,
+            true => self.initialized_storage(root, &sources)?,
             false => settings.storage.clone(),
         };
         self.storage.get_or_init(|| storage);

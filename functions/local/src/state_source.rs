@@ -7,8 +7,10 @@ use crate::store_location::StoreLocation;
 use crate::{former_store, store_note};
 use engine::estate::{Estate, EstateError};
 use engine::state::existing_state::NewEstate;
+use language::diagnostics::Diagnostic;
 use language::source::Sources;
 use operations::backends::state_source::{StateSource, StateSourceError, TerraformState};
+use operations::backends::terraform::StateObjects;
 use operations::{OperationContext, RunError};
 use records::Opening;
 use std::sync::Arc;
@@ -46,6 +48,12 @@ pub(crate) fn note_read_only(session: &Session, place: &str) {
     }
 }
 
+fn warn_on_stderr(warning: Option<Diagnostic>) {
+    if let Some(warning) = warning {
+        to_stderr(&format!("Warning: {}. {}\n", warning.summary, warning.detail));
+    }
+}
+
 impl Session {
     /// Prepares to plan or apply.
     ///
@@ -69,8 +77,8 @@ impl Session {
             Ok(PreparedEstate { context, new_estate: NewEstate::Declared, read_only })
         };
         match (source, purpose) {
-            // The plan has shown the warning already, and `validate -json` prints only one document.
-            (StateSource::Records { .. }, Purpose::UseSavedPlan) => {}
+            // `validate -json` prints only one document on standard output.
+            (StateSource::Records { warning }, Purpose::UseSavedPlan) => warn_on_stderr(warning),
             (StateSource::Records { warning }, _) => self.reporter.report(warning),
             (StateSource::Terraform { place, copy }, Purpose::Preview | Purpose::SavePlan) => {
                 note_read_only(self, &place);
@@ -85,6 +93,10 @@ impl Session {
                     return in_memory(terraform.scratch_estate()?, false);
                 }
                 new_estate = NewEstate::Declared;
+            }
+            (StateSource::Unknown(_), Purpose::UseSavedPlan) if self.lacks_bucket()? => {
+                let detail = "The records are next to the state, but the backend's bucket or key is not set here. Run `plumb init` with the same -backend-config options as in the job that made the plan.";
+                return Err(Failure::error("Backend initialization required", detail));
             }
             // The job that made the plan has settled this.
             (StateSource::Empty, _) | (StateSource::Unknown(_), Purpose::UseSavedPlan) => {}
@@ -119,7 +131,47 @@ impl Session {
     /// If there are no records and a state may exist elsewhere, or the records cannot be read.
     pub(crate) async fn shown_estate(&self) -> Result<Option<Estate>, Failure> {
         self.refuse_former_store().await?;
-        match self.shown_source().await? {
+        self.estate_in(self.shown_source().await?).await
+    }
+
+    /// Like [`Session::shown_estate`], for outputs. Other programs act on those, so they must not be out of date.
+    ///
+    /// # Errors
+    /// Also if Terraform's state has changes that the records lack.
+    pub(crate) async fn current_estate(&self) -> Result<Option<Estate>, Failure> {
+        self.refuse_former_store().await?;
+        let terraform = self.terraform_state()?;
+        let select =
+            async |it: Option<&Estate>| terraform.for_planning(it, NewEstate::NotDeclared).await;
+        let mut source = self.source(select).await?;
+        if let StateSource::Records { warning } = &mut source {
+            warn_on_stderr(warning.take());
+        }
+        self.estate_in(source).await
+    }
+
+    /// Refuses to give an estate its first records if Terraform's state points to others.
+    ///
+    /// # Errors
+    /// If it does, or the store cannot be read.
+    pub(crate) async fn refuse_second_copy(&self) -> Result<(), Failure> {
+        let origin = self.origin(&self.location().await?, &self.project()?).await;
+        // A damaged estate has records, and must stay repairable.
+        if origin.is_ok_and(|origin| origin.is_none_or(|origin| !origin.has_history)) {
+            Box::pin(self.terraform_state()?.refuse_other_records(None)).await?;
+        }
+        Ok(())
+    }
+
+    /// Whether the records belong next to a state in S3 whose bucket or key is not known.
+    fn lacks_bucket(&self) -> Result<bool, Failure> {
+        let backend = self.estate_backend()?;
+        let is_partial = backend.kind == "s3" && StateObjects::of(&backend).is_none();
+        Ok(is_partial && !self.project()?.names_store)
+    }
+
+    async fn estate_in(&self, source: StateSource) -> Result<Option<Estate>, Failure> {
+        match source {
             StateSource::Terraform { place, copy } => {
                 note_read_only(self, &place);
                 Ok(Some(copy))
@@ -179,7 +231,7 @@ impl Session {
         self.store_location(&self.project()?).await
     }
 
-    fn terraform_state(&self) -> Result<TerraformState, Failure> {
+    pub(crate) fn terraform_state(&self) -> Result<TerraformState, Failure> {
         Ok(TerraformState::new(
             self.estate_backend()?,
             self.workspace.clone(),
@@ -197,7 +249,7 @@ impl Session {
     }
 
     /// A syntax error may hide the `backend` block, and with it the state.
-    fn refuse_unparsed_backend(&self) -> Result<(), Failure> {
+    pub(crate) fn refuse_unparsed_backend(&self) -> Result<(), Failure> {
         if !self.directory.has_configuration() {
             return Ok(());
         }

@@ -3,6 +3,7 @@
 use crate::failure::Failure;
 use crate::fault_injection::mortal;
 use crate::project::LocatedProject;
+use crate::reporter::to_stderr;
 use crate::session::{Session, invalid_workspace};
 use crate::{store_note, terragrunt, working_directory};
 use engine::estate::{Estate, EstateOrigin};
@@ -10,7 +11,7 @@ use engine::record::key::EstateName;
 use operations::RunError;
 use operations::backends::remote_state::normal;
 use operations::backends::stores::{NEXT_TO_STATE, Places, Stores, StoresError};
-use operations::backends::terraform::{BackendSettings, S3Backend, StateObjects};
+use operations::backends::terraform::{BackendError, BackendSettings, S3Backend, StateObjects};
 use operations::contract::ContractTerms;
 use operations::project::workspace::WorkspaceName;
 use operations::project::{Project, StoreTable, unnamed_estate};
@@ -149,6 +150,14 @@ impl Session {
         &self,
         project: &LocatedProject,
     ) -> Result<StoreLocation, Failure> {
+        // Terragrunt passes no PLUMB_UNIT_DIR to read a dependency. Records next to the state need no unit to be found.
+        if self.serves_dependency
+            && self.directory.terragrunt.as_ref().is_some_and(|copy| copy.unit.is_none())
+            && let Some(next) = self.next_to_state(project)?
+            && self.origin(&next, project).await?.is_some_and(|it| it.has_history && !it.moved)
+        {
+            return Ok(next);
+        }
         let configured = self.configured_location(project)?;
         if !configured.is_next_to_state() || !self.directory.store().is_dir() {
             return Ok(configured);
@@ -254,19 +263,24 @@ impl Session {
         }
     }
 
-    /// The workspaces that have a Terraform state in the bucket that also holds the records.
+    /// The workspaces that have a Terraform state in an `s3` backend. If those cannot be listed, it says so on standard error.
     ///
     /// # Errors
-    /// If the bucket cannot be listed. A denial is no error.
+    /// If the backend's settings cannot be read.
     pub(crate) async fn workspaces_in_bucket(&self) -> Result<BTreeSet<String>, Failure> {
-        let location = self.store_location(&self.default_project()?).await?;
-        let StoreLocation::NextToObject { backend, .. } = location else {
+        let backend = self.estate_backend()?;
+        if StateObjects::of(&backend).is_none() {
             return Ok(BTreeSet::new());
-        };
-        match self.bucket(&backend).await?.workspaces().await {
-            Err(error) if error.is_denial() => Ok(BTreeSet::new()),
-            listed => listed.map_err(|error| Failure::of("Failed to list the workspaces", &error)),
         }
+        let surroundings = self.surroundings();
+        let listed = async {
+            let bucket = S3Backend::connect(&backend, &*surroundings).await?;
+            Ok::<_, BackendError>(bucket.workspaces().await?)
+        };
+        Ok(Box::pin(listed).await.unwrap_or_else(|error| {
+            to_stderr(&format!("Warning: Terraform's workspaces could not be listed: {error}.\n"));
+            BTreeSet::new()
+        }))
     }
 
     async fn has_other_workspaces_in_default_store(&self) -> Result<bool, Failure> {

@@ -5,7 +5,8 @@ use crate::session::Session;
 use crate::working_directory::STORE;
 use engine::estate::Estate;
 use engine::record::key::EstateName;
-use engine::state::existing_state::WORKSPACES_BESIDE;
+use engine::state::existing_state::{DEFAULT_WORKSPACE, WORKSPACES_BESIDE};
+use operations::backends::pointer::Pointer;
 use operations::backends::remote_state::normal;
 use operations::backends::stores::{NEXT_TO_STATE, Places, Stores};
 use operations::backends::terraform::BackendSettings;
@@ -47,6 +48,25 @@ pub(crate) async fn migration(
     }
     let (directory, estate) = (shell_word(&relative.to_string_lossy()), shell_word(estate));
     Some(format!("plumb -chdir={directory} -estate={estate} {command}"))
+}
+
+/// The command that leaves a pointer in a shared state that was migrated without one. `None` unless that is known to be so.
+pub(crate) async fn missing_pointer(
+    session: &Session,
+    (root, project): (&Path, &Project),
+    estate: &str,
+    backend: &BackendSettings,
+) -> Option<String> {
+    let relative = &project.estates.get(estate)?.directory;
+    let own_store = normal(&root.join(relative)).join(STORE);
+    let is_writable = matches!(&*backend.kind, "s3" | "http");
+    if !is_writable || !has_records(session, (root, project), estate, &own_store).await? {
+        return None;
+    }
+    let file = session.backends().read(backend, DEFAULT_WORKSPACE).await.ok()?.file?;
+    let (directory, estate) = (shell_word(&relative.to_string_lossy()), shell_word(estate));
+    let command = format!("plumb -chdir={directory} -estate={estate} migrate");
+    Pointer::find(&file).is_none().then_some(command)
 }
 
 fn holds_an_estate(store: &Path) -> bool {

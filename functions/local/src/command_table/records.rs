@@ -106,11 +106,15 @@ pub(super) const COMMANDS: &[Command] = &[
         name: "migrate",
         does: "Migrate a Terraform state into Plumbline",
         usage: "[options]",
-        about: "Copies the Terraform state of the selected workspace into the record store and verifies the copy. Reads the local state file, or the s3, http or kubernetes backend in the configuration. The Terraform state is not modified.\n\nIt is safe to run again after an interruption. To go back to Terraform, use \"plumb state pull\".",
+        about: "Copies the Terraform state of the selected workspace into the record store and verifies the copy. Reads the local state file, or the s3, http or kubernetes backend in the configuration. With s3 and http, it holds Terraform's lock, keeps a backup, and leaves a pointer to the records in the state. Other states are not modified.\n\nIt is safe to run again, which also adds a missing pointer. To go back to Terraform, use -back.",
         flags: &[
             VARIABLES,
             &[
                 NO_COLOR,
+                FlagEntry::switch(
+                    "back",
+                    "Write the records to the backend as a Terraform state, verify it, and remove the records.",
+                ),
                 FlagEntry::value(
                     "state",
                     "FILE",

@@ -15,7 +15,7 @@ use language::rendering::console_text;
 use language::source::Sources;
 use language::syntax::is_unfinished;
 use operations::RunError;
-use operations::backends::state_source::StateSource;
+use operations::backends::state_source::{StateSource, StateSourceError};
 use records::Opening;
 use std::io::{self, BufRead, IsTerminal};
 use std::sync::Arc;
@@ -71,9 +71,15 @@ async fn console(session: &Session, flags: &Flags) -> Result<u8, Failure> {
 /// # Errors
 /// Where the records cannot be read.
 pub(super) async fn recorded(session: &Session) -> Result<Arc<State>, Failure> {
-    if let StateSource::Terraform { place, copy } = session.shown_source().await? {
-        note_read_only(session, &place);
-        return Ok(copy.read().await.map_err(RunError::from)?.state);
+    match session.shown_source().await? {
+        StateSource::Terraform { place, copy } => {
+            note_read_only(session, &place);
+            return Ok(copy.read().await.map_err(RunError::from)?.state);
+        }
+        StateSource::Unknown(error @ StateSourceError::HandedOver { .. }) => {
+            return Err(RunError::from(error).into());
+        }
+        _ => {}
     }
     Ok(match session.estate(Opening::Existing).await? {
         Some((estate, _)) => estate.read().await.map_err(RunError::from)?.state,

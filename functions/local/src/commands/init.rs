@@ -187,6 +187,9 @@ async fn configure_backend(
         store_note::forget(session)?;
     }
     let keep_records = flags.switch("keep-records", false);
+    if keep_records {
+        Box::pin(crate::added_backend::move_records(session)).await?;
+    }
     let has_backend = settings.storage.is_some() || !arguments.is_empty();
     // A store next to the state changes with the backend, so only another store can stand for the wrong state.
     if !(has_backend || keep_records) || session.store_location(&project).await?.is_next_to_state()
@@ -252,7 +255,9 @@ async fn first_contact(
     };
     let project = session.project()?;
     let former_store = former_store::objection(session, &project).await?;
-    if new_estate == NewEstate::NotDeclared && former_store.is_none() {
+    if new_estate == NewEstate::Declared {
+        session.refuse_second_copy().await?;
+    } else if former_store.is_none() {
         match session.shown_source().await? {
             StateSource::Terraform { place, copy } => {
                 state_source::note_read_only(session, &place);

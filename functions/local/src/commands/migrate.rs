@@ -2,21 +2,24 @@
 
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
-use crate::flags::Flags;
+use crate::flags::{Flags, UsageError};
+use crate::handover;
 use crate::invocation::Invocation;
 use crate::session::Session;
-use crate::store_location::{self, StoreLocation};
+use crate::store_location::StoreLocation;
 use crate::working_directory::STORE;
-use engine::estate::Estate;
+use engine::estate::{Estate, EstateError, EstateHeader};
 use engine::state::existing_state::{ConfiguredBackend, WORKSPACES_BESIDE};
 use language::diagnostics::Diagnostic;
-use operations::RunError;
-use operations::backends::terraform::{BackendError, BackendSettings};
-use operations::contract::ContractTerms;
+use operations::backends::handover::{HandoverError, accounted_serial};
+use operations::backends::state_source::require_own_pointer;
+use operations::backends::terraform::{BackendError, BackendReader, BackendSettings, StateBackend};
 use operations::state_edits::migrate::{Migration, TakenOver};
+use operations::{RunError, sentence};
 use records::Opening;
 use records::contract::ContractError;
 
+const FAILED: &str = "Failed to migrate the state";
 /// Where Terraform keeps a state that its configuration says nothing of.
 const DEFAULT: &str = "terraform.tfstate";
 
@@ -24,24 +27,166 @@ pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment
     super::carry_out(invocation, environment, migrate).await
 }
 
+/// A shared backend under Terraform's lock, or why it cannot be locked and written.
+type Locked = Result<Box<dyn StateBackend>, BackendError>;
+
 async fn migrate(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     flags.at_most(0, "To migrate a specific state file, use -state=FILE.")?;
-    let place = match flags.value("state") {
-        Some(file) => Place::File(file.to_owned()),
-        None => configured(session)?,
+    let place = match (flags.switch("back", false), flags.value("state")) {
+        (true, None) => return Box::pin(super::migrate_back::run(session)).await,
+        (true, Some(_)) => {
+            let detail = "-back writes to the configured backend. For a file, run `plumb state pull > FILE`.";
+            return Err(UsageError::other("Incompatible options", detail).into());
+        }
+        (false, Some(file)) => Place::File(file.to_owned()),
+        (false, None) => configured(session)?,
     };
+    let settings = match &place {
+        Place::Backend(settings) => settings.clone(),
+        Place::File(_) => session.estate_backend()?,
+    };
+    let locked = match settings.kind == BackendSettings::LOCAL {
+        true => None,
+        false => match handover::lock(session, &settings, "plumb migrate").await {
+            Err(error @ (BackendError::Locked { .. } | BackendError::NotUnlocked { .. })) => {
+                return Err(handover::failure(FAILED, error.into()));
+            }
+            locked => Some(locked),
+        },
+    };
+    let outcome = Box::pin(hand_over(session, place, &settings, locked.as_ref())).await;
+    if let Some(Ok(backend)) = &locked {
+        handover::unlock(session, &**backend).await;
+    }
+    outcome.map(|()| 0)
+}
+
+async fn hand_over(
+    session: &Session,
+    place: Place,
+    settings: &BackendSettings,
+    locked: Option<&Locked>,
+) -> Result<(), Failure> {
+    let is_file = matches!(place, Place::File(_));
     let (name, file) = read(session, place).await?;
-    let (to, taken) = record(session, &name, &file).await?;
+    if let Some(objection) =
+        crate::former_store::next_to_state(session, &session.project()?).await?
+    {
+        return Err(objection.into());
+    }
+    let existing = existing_records(session).await?;
+    let header = existing.as_ref().map(|(_, header)| header);
+    require_own_pointer(header, &name, &file).map_err(RunError::from)?;
+    if is_file && locked.is_some() {
+        let (terraform, estate) = (session.terraform_state()?, existing.as_ref().map(|it| &it.0));
+        Box::pin(terraform.refuse_other_records(estate)).await?;
+    }
+    let (to, taken) = match existing {
+        // The pointer, a mirror or a rewrite has raised the state's serial, without a change that the records lack.
+        Some((estate, header))
+            if locked.is_some()
+                && accounted_serial(&estate, &header, &name, &file).await.is_ok() =>
+        {
+            (estate, TakenOver { records: None, warnings: Vec::new() })
+        }
+        Some(_) => record(session, &name, &file).await?,
+        None => {
+            require_chosen_store(session, settings).await?;
+            record(session, &name, &file).await?
+        }
+    };
     session.list_workspace().await?;
     session.reporter.report(taken.warnings);
+    let pointer = match locked {
+        Some(locked) => point_to(session, locked, &to, is_file).await?,
+        None => None,
+    };
     let place = format!("{} (estate {})", to.location(), to.name());
     session.reporter.say(&match taken.records {
-        None => format!("The state in {name} was already migrated to {place}.\n"),
+        None => format!(
+            "The state in {name} was already migrated to {place}.\n{}",
+            pointer.unwrap_or_default()
+        ),
         Some(count) => format!(
-            "Migrated {name} to {place}.\nRecords copied and verified: {count}. The Terraform state was not modified.\n\nRun \"plumb plan\" to confirm that there are no changes.\nOnce you apply with Plumbline, stop using Terraform on this state, because Terraform does not see Plumbline's changes.\n"
+            "Migrated {name} to {place}.\nRecords copied and verified: {count}. {}\nRun \"plumb plan\" to confirm that there are no changes.\nOnce you apply with Plumbline, stop using Terraform on this state, because Terraform does not see Plumbline's changes.\n",
+            pointer.as_deref().unwrap_or("The Terraform state was not modified.\n")
         ),
     });
-    Ok(0)
+    Ok(())
+}
+
+/// The estate, if it has records. A sealed one is left to the migration, which restarts or refuses it.
+async fn existing_records(session: &Session) -> Result<Option<(Estate, EstateHeader)>, Failure> {
+    let Some((estate, _)) = session.estate(Opening::Existing).await? else { return Ok(None) };
+    match estate.read_header().await {
+        Ok(header) => Ok(header.filter(EstateHeader::has_history).map(|header| (estate, header))),
+        Err(EstateError::Sealed { .. }) => Ok(None),
+        Err(error) => Err(RunError::from(error).into()),
+    }
+}
+
+/// Refuses to put a shared state into this checkout only, unless `plumb.toml` asks for that. A state that Plumbline cannot read is
+/// exempt, because a migration is the only way to try a plan on it.
+async fn require_chosen_store(
+    session: &Session,
+    settings: &BackendSettings,
+) -> Result<(), Failure> {
+    let project = session.project()?;
+    if !BackendReader::KINDS.contains(&&*settings.kind)
+        || project.names_store
+        || session.store_location(&project).await?.is_next_to_state()
+    {
+        return Ok(());
+    }
+    let detail = format!(
+        "The state is shared through the {:?} backend, but the records would go to {STORE}/ in this checkout, where no one else finds them. Nothing was migrated.\n\nSet a shared store in plumb.toml, such as [store.s3] or [store.kubernetes]. To keep the records in this checkout anyway, add an empty [store.dir] table.",
+        settings.kind
+    );
+    Err(Failure::error("No shared store for the records", detail))
+}
+
+/// Leaves the pointer in the backend's state and says so, or warns that the state is unprotected.
+async fn point_to(
+    session: &Session,
+    locked: &Locked,
+    estate: &Estate,
+    is_file: bool,
+) -> Result<Option<String>, Failure> {
+    let problem = match locked {
+        Ok(backend) => {
+            let written = match backend.read().await {
+                Ok(Some(held)) => {
+                    handover::leave_pointer(session, &**backend, held, estate).await?
+                }
+                Ok(None) => Ok(None),
+                Err(error) => Err(error.into()),
+            };
+            match written {
+                Ok(written) => {
+                    return Ok(written.map(|written| {
+                        let backup = handover::backup_note(&written);
+                        format!("Terraform's state now points to the records.\n{backup}")
+                    }));
+                }
+                Err(error @ HandoverError::Backend(_)) => error.to_string(),
+                Err(error @ HandoverError::Foreign(_)) if is_file => error.to_string(),
+                Err(error) => return Err(handover::failure(FAILED, error)),
+            }
+        }
+        Err(error) => error.to_string(),
+    };
+    let advice = match locked {
+        Err(BackendError::ReadOnly(_)) => "Commit a plumb.toml that sets a shared store",
+        _ => "Run `plumb migrate` again with permission to lock and write the state",
+    };
+    let detail = format!(
+        "{}\n\nThe records are complete, but nothing in the state says so. A checkout that uses another store could migrate it a second time, and then create objects twice. {advice}.",
+        sentence(&problem)
+    );
+    session
+        .reporter
+        .report([Diagnostic::warning("The state does not point to the records", detail)]);
+    Ok(None)
 }
 
 /// Writes the state to the estate's store.
@@ -50,49 +195,24 @@ async fn record(
     name: &str,
     file: &[u8],
 ) -> Result<(Estate, TakenOver), Failure> {
-    let run = async |(to, terms): (Estate, Option<ContractTerms>)| {
-        let migration = Migration { file, name, to: &to, terms: terms.as_ref() };
-        let taken = migration.run(&session.principal()).await;
-        taken.map(|taken| (to, taken))
-    };
-    let project = session.project()?;
-    let location = session.store_location(&project).await?;
-    if let Some(objection) = crate::former_store::next_to_state(session, &project).await? {
-        return Err(objection.into());
+    let location = session.store_location(&session.project()?).await?;
+    let (to, terms) = session.created_estate().await?;
+    let migration = Migration { file, name, to: &to, terms: terms.as_ref() };
+    let outcome = migration.run(&session.principal()).await;
+    let StoreLocation::NextToObject { backend, .. } = &location else { return Ok((to, outcome?)) };
+    if let Err(error @ RunError::Contract(ContractError::Refused(_))) = &outcome {
+        let mut error = error.to_diagnostic();
+        error.detail.push_str("\n\nRecords go next to the state because plumb.toml sets no store. For that bucket, allow_insecure belongs in the table [backend_store] of plumb.toml. To use another store, set [store.s3] or [store.dir].");
+        return Err(error.into());
     }
-    let outcome = run(session.created_estate().await?).await;
-    let StoreLocation::NextToObject { backend, .. } = &location else { return Ok(outcome?) };
-    let settings = project.estate.settings.as_ref();
-    let is_mirrored = settings.and_then(|it| it.mirror.as_ref()).is_some_and(|it| it.s3.is_some());
-    match outcome {
-        // The mirror keeps a complete state in S3, so records on this machine are not the only copy.
-        Err(RunError::Contract(ContractError::Refused(_))) if is_mirrored => {
-            let detail = format!(
-                "The backend's bucket does not meet the requirements for records, so they are kept in {}, and only the state mirror is shared. To share the records, run `plumb migrate-store -from={STORE}`, which lists what the bucket lacks.",
-                session.directory.store().display()
-            );
-            session
-                .reporter
-                .report([Diagnostic::warning("The records stay on this machine", detail)]);
-            let opened = session.open(&StoreLocation::Project, &project, Opening::Create).await?;
-            Ok(run(opened.ok_or_else(store_location::removed)?).await?)
-        }
-        Err(error @ RunError::Contract(ContractError::Refused(_))) => {
-            let mut error = error.to_diagnostic();
-            error.detail.push_str("\n\nRecords go next to the state because plumb.toml sets no store. For that bucket, allow_insecure belongs in the table [backend_store] of plumb.toml. To use another store, set [store.s3] or [store.dir].");
-            Err(error.into())
-        }
-        outcome => {
-            let migrated = outcome?;
-            if backend.string("kms_key_id").is_some() {
-                let detail = "Records are encrypted with the bucket's default encryption. To protect them with the backend's key, make it the bucket's default key.";
-                session
-                    .reporter
-                    .report([Diagnostic::warning("kms_key_id does not apply to records", detail)]);
-            }
-            Ok(migrated)
-        }
+    let taken = outcome?;
+    if backend.string("kms_key_id").is_some() {
+        let detail = "Records are encrypted with the bucket's default encryption. To protect them with the backend's key, make it the bucket's default key.";
+        session
+            .reporter
+            .report([Diagnostic::warning("kms_key_id does not apply to records", detail)]);
     }
+    Ok((to, taken))
 }
 
 /// Where Terraform keeps a state.
@@ -103,7 +223,7 @@ enum Place {
 
 /// What the state is called, and its content.
 async fn read(session: &Session, place: Place) -> Result<(String, Vec<u8>), Failure> {
-    let cannot = |detail: String| Failure::error("Failed to migrate the state", detail);
+    let cannot = |detail: String| Failure::error(FAILED, detail);
     match place {
         Place::File(name) => match std::fs::read(session.directory.path.join(&name)) {
             Ok(file) => Ok((name, file)),

@@ -52,6 +52,7 @@ async fn migrate(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     }
     store_note::accept(session);
     session.reporter.report(migrated.warnings);
+    Box::pin(crate::handover::update_pointer(session, &to)).await?;
     session.reporter.say(&match migrated.records {
         None => format!("The records are already in {}.\n", place(&to)),
         Some(count) => format!(

@@ -24,6 +24,7 @@ mod login;
 mod man;
 mod metadata;
 mod migrate;
+mod migrate_back;
 mod migrate_store;
 mod modules;
 mod operation;
@@ -53,6 +54,7 @@ mod verdict_exit_code;
 mod version;
 mod waivers;
 mod workspace;
+mod workspace_state;
 
 use crate::command_table;
 use crate::environment::ProcessEnvironment;
@@ -209,6 +211,7 @@ fn begin(invocation: &Invocation, environment: ProcessEnvironment) -> Result<(Se
     match Session::begin(invocation, environment, speech) {
         Ok(mut session) => {
             session.variable_arguments = crate::variables::arguments(&flags);
+            session.serves_dependency = matches!(&*name, "init" | "output");
             session.names_saved_plan = flags.value("plan").is_some() && name == "validate"
                 || matches!(&*name, "apply" | "show") && !flags.positional.is_empty();
             match estate_directory::check(&session, &name, &flags) {

@@ -70,7 +70,7 @@ async fn output(session: &Session, flags: &Flags) -> Result<u8, Failure> {
 }
 
 async fn read(session: &Session) -> Result<BTreeMap<Arc<str>, Value>, Failure> {
-    let Some(estate) = session.shown_estate().await? else {
+    let Some(estate) = session.current_estate().await? else {
         return Ok(BTreeMap::new());
     };
     let reading = estate.read().await.map_err(RunError::from)?;

@@ -99,7 +99,11 @@ async fn file(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let Some(estate) = session.shown_estate().await? else {
         return Err(record_edit::no_records());
     };
-    let mut state = Arc::unwrap_or_clone(estate.read().await.map_err(RunError::from)?.state);
+    let reading = estate.read().await.map_err(RunError::from)?;
+    let mut state = Arc::unwrap_or_clone(reading.state);
+    if let Some(header) = &reading.header {
+        header.fit_to_terraform(&mut state);
+    }
     // Pulling is how users rescue a state, so it must work without providers too.
     let marked = match session.directory.locks().and_then(|locks| session.providers(&locks)) {
         Ok(providers) => !mark_sensitive_by_schema(&*providers, &mut state).await.has_errors(),

@@ -24,6 +24,7 @@ async fn push(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let file = read(session, name).map_err(|error| {
         Failure::error("Failed to open the given state file", format!("{name}: {error}."))
     })?;
+    session.refuse_second_copy().await?;
     let opened = session.estate(Opening::Create).await?;
     let (estate, contract) = opened.ok_or_else(record_edit::no_records)?;
     let editor = Editor {

@@ -1,6 +1,7 @@
 //! `plumb workspace list`, `show`, `new`, `select` and `delete`
 
 use super::record_edit;
+use super::workspace_state::{self, NOT_DELETED};
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
@@ -16,7 +17,7 @@ use operations::state_edits::edit::Editor;
 use operations::state_edits::push;
 use records::Opening;
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::PathBuf;
 use values::address::ResourceMode;
 
 pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
@@ -140,7 +141,7 @@ async fn delete(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             "You cannot delete the currently active workspace. Please switch to another workspace and try again.",
         ));
     }
-    let beside = Path::new(WORKSPACES_BESIDE).join(workspace.as_str());
+    let beside = state_folder(session)?.join(workspace.as_str());
     if session.directory.path.join(&beside).exists() {
         let detail = format!(
             "The workspace has a Terraform state in {}, which Plumbline does not delete. If you no longer need that state, remove it and run this command again.",
@@ -149,7 +150,12 @@ async fn delete(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         return Err(Failure::error(format!("Workspace {workspace:?} has a state file"), detail));
     }
     let force = flags.switch("force", false);
-    let (estate, _) = estate_of(session, &workspace, Opening::Existing).await?;
+    let project = session.default_project()?.in_workspace(&workspace)?;
+    let Some((estate, _)) = session.estate_of(&project, Opening::Existing).await? else {
+        workspace_state::delete(session, &workspace, None).await?;
+        session.reporter.print(&format!("Deleted workspace {workspace:?}!\n"));
+        return Ok(0);
+    };
     let managed = match estate.read().await {
         Ok(reading) => {
             let managed = objects(&reading.state, true).next().is_some()
@@ -164,7 +170,9 @@ async fn delete(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         Err(_) if force => true,
         Err(error) => return Err(RunError::from(error).into()),
     };
-    estate.remove().await.map_err(|error| Failure::of("The workspace was not deleted", &error))?;
+    // The state goes first: without the records, it would count as the current one.
+    workspace_state::delete(session, &workspace, Some(&estate)).await?;
+    estate.remove().await.map_err(|error| Failure::of(NOT_DELETED, &error))?;
     let default = session.estate_of(&session.default_project()?, Opening::Existing).await?;
     if let Some((estate, _)) = default {
         estate.forget_workspace(workspace.as_str()).await.map_err(RunError::from)?;
@@ -205,6 +213,11 @@ fn objects(state: &State, managed: bool) -> impl Iterator<Item = String> {
     })
 }
 
+/// The folder in which a `local` backend keeps the states of workspaces.
+fn state_folder(session: &Session) -> Result<PathBuf, Failure> {
+    Ok(session.estate_backend()?.string("workspace_dir").unwrap_or(WORKSPACES_BESIDE).into())
+}
+
 fn named(flags: &Flags) -> Result<WorkspaceName, Failure> {
     let [name] = flags.positional.as_slice() else {
         let detail = "Give the name of a workspace. To list them, run \"plumb workspace list\".";
@@ -238,7 +251,7 @@ pub(super) async fn existing(session: &Session) -> Result<BTreeSet<String>, Fail
         names.extend(estate.workspaces().await.map_err(RunError::from)?);
     }
     names.extend(session.workspaces_in_bucket().await?);
-    let beside = std::fs::read_dir(session.directory.path.join(WORKSPACES_BESIDE));
+    let beside = std::fs::read_dir(session.directory.path.join(state_folder(session)?));
     let beside = beside.into_iter().flatten().flatten().filter(|entry| entry.path().is_dir());
     names.extend(beside.filter_map(|entry| entry.file_name().into_string().ok()));
     Ok(names)

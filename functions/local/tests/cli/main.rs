@@ -20,6 +20,7 @@ mod explaining;
 mod force_release;
 mod formatting;
 mod generating;
+mod handover;
 mod help;
 mod initialization;
 mod language_versions;

@@ -14,6 +14,7 @@ const MAIN: &str = include_str!("migrate/main.tf");
 const MODULE: &str = include_str!("migrate/module.tf");
 const OTHER: &str = include_str!("migrate/other.tfstate");
 const STATE: &str = include_str!("migrate/terraform.tfstate");
+const OWN_STORE: (&str, &str) = ("plumb.toml", "[store.dir]\n");
 
 fn scene(state: &str) -> Scene {
     Scene::new(&[
@@ -117,8 +118,9 @@ fn a_state_in_a_bucket_is_taken_over_for_each_workspace() {
     let taken = scene.succeed(&["migrate"]);
     assert!(taken.stdout.contains("/states/app.tfstate to "), "{}", taken.stdout);
     assert_eq!(scene.succeed(&["output", "-raw", "o"]).stdout, "default");
-    assert_eq!(scene.succeed(&["state", "pull"]).json()["serial"], 7);
-    scene.succeed(&["workspace", "new", "dev"]);
+    // The state with the pointer has serial 8.
+    assert_eq!(scene.succeed(&["state", "pull"]).json()["serial"], 9);
+    scene.succeed(&["workspace", "select", "dev"]);
     scene.succeed(&["migrate"]);
     assert_eq!(scene.succeed(&["output", "-raw", "o"]).stdout, "dev");
     scene.succeed(&["workspace", "new", "none"]);
@@ -222,7 +224,7 @@ fn a_state_behind_an_address_is_taken_over() {
     let main = format!(
         "terraform {{\n  backend \"http\" {{\n    address = {address:?}\n    username = \"me\"\n    password = \"secret\"\n    lock_address = \"x\"\n  }}\n}}\noutput \"o\" {{\n  value = 1\n}}\n"
     );
-    let scene = Scene::new(&[("main.tf", &main)]);
+    let scene = Scene::new(&[("main.tf", &main), OWN_STORE]);
     scene.succeed(&["migrate"]);
     assert_eq!(scene.succeed(&["output", "-raw", "o"]).stdout, "server");
 }
@@ -236,7 +238,7 @@ fn what_authorises_in_an_address_is_used_and_not_shown() {
             "terraform {{\n  backend \"http\" {{\n    address = \"{address}?token=canary\"\n  }}\n}}\noutput \"o\" {{\n  value = 1\n}}\n"
         )
     };
-    let scene = Scene::new(&[("main.tf", &main("wrong"))]);
+    let scene = Scene::new(&[("main.tf", &main("wrong")), OWN_STORE]);
     let refused = scene.run(&["migrate"]);
     refused.assert_refused("401");
     let said = refused.stderr;
@@ -278,7 +280,7 @@ fn a_state_in_secrets_is_taken_over_for_each_workspace_and_read_as_data() {
     let main = format!(
         "terraform {{\n  backend \"kubernetes\" {{\n    {settings}    labels = {{ a = \"b\" }}\n  }}\n}}\noutput \"o\" {{\n  value = 1\n}}\n"
     );
-    let scene = Scene::new(&[("main.tf", &main)]);
+    let scene = Scene::new(&[("main.tf", &main), OWN_STORE]);
     scene.run(&["apply", "-auto-approve"]).assert_refused("plumb migrate");
     let taken = scene.succeed(&["migrate"]).stdout;
     assert!(taken.contains("the Secret tfstate-default-app in namespace team"), "{taken}");
@@ -304,7 +306,7 @@ fn the_environment_says_which_cluster_where_settings_do_not() {
     let server = ClusterServer::start();
     put_in_secrets(&server, "tfstate-default-app", &output("there"), 1 << 20);
     let main = "terraform {\n  backend \"kubernetes\" {\n    secret_suffix = \"app\"\n  }\n}\noutput \"o\" {\n  value = 1\n}\n";
-    let scene = Scene::new(&[("main.tf", main)]);
+    let scene = Scene::new(&[("main.tf", main), OWN_STORE]);
     let config = std::fs::read(server.kubeconfig()).unwrap();
     scene.write("kube/config", &config);
     let path = ("KUBE_CONFIG_PATH", "kube/config");

@@ -359,7 +359,8 @@ fn readers_follow_a_state_file_to_its_records() {
 fn the_http_backend_takes_its_address_and_login_from_the_environment() {
     let (site, [state]) = (Site::start_plain(), states(["old"]));
     site.put("/state", Page::file(state));
-    let scene = Scene::new(&[("main.tf", &with_backend("http", ""))]);
+    let scene =
+        Scene::new(&[("main.tf", &with_backend("http", "")), ("plumb.toml", "[store.dir]\n")]);
     let address = site.url("/state");
     let variables = [
         ("TF_HTTP_ADDRESS", &*address),

@@ -7,6 +7,7 @@ mod checks;
 mod clean_index;
 mod compare_and_swap;
 mod copying;
+mod handover;
 mod header;
 mod history;
 mod journals;
@@ -106,7 +107,7 @@ fn remedy(seal: &Seal) -> &'static str {
         }
         Seal::ArrivingFrom(_) => "Repeat the migrate-store command to resume",
         Seal::TakingOver(_) => "Run `plumb migrate` again to restart the migration",
-        Seal::Removing => "Run `plumb workspace delete` again to resume",
+        Seal::Removing => "Run `plumb workspace delete` or `plumb migrate -back` again to resume",
         Seal::Pushing(_) => {
             "Run `plumb state push` with the same file again to resume, or push another file with -force"
         }

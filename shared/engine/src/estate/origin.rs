@@ -44,6 +44,9 @@ pub struct EstateOrigin {
     pub moved: bool,
     /// See [`Estate::set_owner`].
     pub owner: Option<String>,
+    /// The id by which a pointer in Terraform's state names these records.
+    #[doc(hidden)]
+    pub handover: Option<String>,
 }
 
 impl EstateHeader {
@@ -75,6 +78,7 @@ impl Estate {
             has_history: header.has_history(),
             moved: matches!(header.sealed, Some(Seal::MovedTo(_))),
             owner: header.unknown.get(OWNER).and_then(|json| json.as_str()).map(str::to_owned),
+            handover: header.handover().map(str::to_owned),
             migrated_serial: header.taken_over_at,
             lineage: header.lineage,
             backend: header.backend,

@@ -1,5 +1,6 @@
 use super::form::{InstanceForm, ResourceForm, StateForm, StepForm, StepKind};
 use super::{FORMAT, legacy_providers};
+use super::{POINTER_NAME, POINTER_TYPE};
 use crate::checks::from_forms;
 use crate::object::{DeposedKey, ObjectStatus, StoredIdentity, StoredObject};
 use crate::record::body::SharedAddresses;
@@ -75,6 +76,9 @@ pub fn read(text: &[u8]) -> Result<State, StateFileError> {
         return Err(StateFileError::Format { found: head.version });
     }
     let mut form: StateForm = serde_json::from_str(&text).map_err(StateFileError::NotState)?;
+    form.resources.retain(|it| {
+        (&*it.module, &*it.mode, &*it.ty, &*it.name) != ("", "data", POINTER_TYPE, POINTER_NAME)
+    });
     let names = legacy_providers::upgrade(&mut form.resources);
     if !names.is_empty() {
         return Err(StateFileError::LegacyProviders { names });

@@ -1,5 +1,6 @@
 //! Finds the estate that has replaced a Terraform state.
 
+use super::pointer::Pointer;
 use super::remote_state::{KnownEstates, normal};
 use super::state_comparison::{StateVersion, parse};
 use super::stores::Stores;
@@ -61,9 +62,14 @@ impl MigratedEstates {
         self.only(|entry| entry.stands_for(backend, workspace, directory))
     }
 
-    /// The estate that this very file was migrated to, among those that recorded no bucket. The lineage alone would not do, because
-    /// states that began as copies share it.
+    /// The estate that the file points to. Without a pointer, the one that this very file was migrated to, among those that recorded
+    /// no bucket. The lineage would not be enough, because states that began as copies share it.
     pub(super) fn by_file(&self, file: &[u8]) -> Result<Option<&Estate>, Failure> {
+        if let Some(pointer) = Pointer::find(file) {
+            return self.only(|entry| {
+                !entry.origin.moved && entry.origin.handover.as_ref() == Some(&pointer.id)
+            });
+        }
         let Some(version) = parse::<StateVersion>(file) else { return Ok(None) };
         self.only(|entry| {
             entry.setting("bucket").is_none()

@@ -1,9 +1,14 @@
 //! Places where state is kept: record stores, Terraform's backends, remote state and the state mirror.
 
 mod cluster;
+#[doc(hidden)]
+pub mod handover;
+mod locked_mirror;
 mod migrated_estates;
+#[doc(hidden)]
+pub mod pointer;
 pub mod remote_state;
-mod state_comparison;
+pub(crate) mod state_comparison;
 pub mod state_mirror;
 pub mod state_source;
 pub mod stores;

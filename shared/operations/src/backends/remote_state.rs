@@ -1,14 +1,20 @@
 //! Outputs of other states and estates, as `data "terraform_remote_state"` reads them.
 
 use super::migrated_estates::{MigratedEstates, in_bucket};
+use super::pointer::Pointer;
+use super::state_comparison::{Comparison, compare};
+use super::state_source::{StateSourceError, require_own_pointer};
 use crate::backends::stores::{NEXT_TO_STATE, Places, StoreSurroundings, Stores, StoresError};
-use crate::backends::terraform::{BackendError, BackendReader, BackendSettings, S3Backend};
+use crate::backends::terraform::{
+    BackendError, BackendReader, BackendSettings, BackendState, S3Backend,
+};
+use crate::error::RunError;
 use crate::project::workspace::WorkspaceName;
 use crate::project::{EstateSelection, Project, ProjectError, unnamed_estate};
 use async_trait::async_trait;
 use engine::environment::clock::Clock;
 use engine::environment::random::Random;
-use engine::estate::{Estate, EstateError};
+use engine::estate::Estate;
 use engine::record::key::EstateName;
 use engine::state::existing_state::DEFAULT_WORKSPACE;
 use language::files::FileSystem;
@@ -119,7 +125,8 @@ impl StateFiles {
             let found = migrated.by_backend(&settings, workspace, &reader.directory);
             if let Some(estate) = found.map_err(|error| failed(&error))? {
                 self.read.add(estate.name());
-                return recorded_outputs(estate).await.map_err(|error| failed(&error));
+                let state = reader.read(&settings, workspace).await.ok();
+                return current_outputs(estate, state).await.map_err(|error| failed(&error));
             }
         }
         let state = match &*backend {
@@ -129,7 +136,8 @@ impl StateFiles {
                 if let Some(KnownEstates { clock, random, .. }) = &self.estates {
                     let found = in_bucket(&bucket, workspace, clock.clone(), random.clone()).await;
                     if let Some(estate) = found.map_err(|error| failed(&error))? {
-                        return recorded_outputs(&estate).await.map_err(|error| failed(&error));
+                        let state = bucket.read(workspace).await.ok();
+                        return current_outputs(&estate, state).await.map_err(|e| failed(&e));
                     }
                 }
                 bucket.read(workspace).await
@@ -137,15 +145,20 @@ impl StateFiles {
             _ => reader.read(&settings, workspace).await,
         };
         let state = state.map_err(unreadable)?;
-        let Some(file) = state.file else {
+        let Some(file) = state.file.clone() else {
             return Err(RemoteStateError::Absent { backend: backend.clone() });
         };
         let found = migrated.map_or(Ok(None), |migrated| migrated.by_file(&file));
         if let Some(estate) = found.map_err(|error| failed(&error))? {
             self.read.add(estate.name());
-            return recorded_outputs(estate).await.map_err(|error| failed(&error));
+            return current_outputs(estate, Some(state)).await.map_err(|error| failed(&error));
         }
         let place = &state.place;
+        if let Some(Pointer { store, estate, mirrored: false, .. }) = Pointer::find(&file) {
+            return Err(failed(&format!(
+                "the state in {place} was handed over to the records in {store:?} (estate {estate}), so its outputs may be out of date. Allow this identity to read those records and declare their estate in plumb.toml, or set a state mirror for that estate"
+            )));
+        }
         StateFile::parse(place, &file)?.outputs(place).map_err(|detail| failed(&detail))
     }
 
@@ -155,14 +168,19 @@ impl StateFiles {
         let (default, path) = paths(request)?;
         let (file, workspace) = (self.file(&path)?, &*request.workspace);
         if let Some(estates) = &self.estates {
+            let state = || {
+                let file = self.files.read(Path::new(&path)).ok().map(Into::into);
+                Some(BackendState { place: path.clone(), file })
+            };
             let next = estates.next_to_file(&default, workspace).await.map_err(|e| failed(&e))?;
             if let Some((estate, false)) = &next {
-                return recorded_outputs(estate).await.map_err(|error| failed(&error));
+                return current_outputs(estate, state()).await.map_err(|error| failed(&error));
             }
-            let in_folder =
-                estates.outputs(Path::new(&default), workspace, file.as_ref(), &self.read).await?;
-            if let Some(outputs) = in_folder {
-                return Ok(outputs);
+            let in_folder = estates
+                .in_folder(Path::new(&default), workspace, file.as_ref(), &self.read)
+                .await?;
+            if let Some(estate) = in_folder {
+                return current_outputs(&estate, state()).await.map_err(|error| failed(&error));
             }
             let mut settings = BackendSettings::empty(BACKEND);
             settings.set("path", &default);
@@ -174,7 +192,7 @@ impl StateFiles {
             let moved = next.as_ref().map(|(estate, _)| estate);
             let found = found.map_err(|error| failed(&error))?;
             if let Some(estate) = found.inspect(|estate| self.read.add(estate.name())).or(moved) {
-                return recorded_outputs(estate).await.map_err(|error| failed(&error));
+                return current_outputs(estate, state()).await.map_err(|error| failed(&error));
             }
         }
         let Some(state) = file else {
@@ -201,9 +219,18 @@ impl StateFiles {
     }
 }
 
-/// Fails if the estate is sealed: its outputs may be incomplete or out of date.
-async fn recorded_outputs(estate: &Estate) -> Result<Outputs, EstateError> {
-    estate.read_header().await?;
+/// Fails if the outputs may be out of date: the estate is sealed, or `state` has changes that it lacks or points to other records.
+async fn current_outputs(
+    estate: &Estate,
+    state: Option<BackendState>,
+) -> Result<Outputs, RunError> {
+    let header = estate.read_header().await?;
+    if let (Some(header), Some(BackendState { place, file: Some(file) })) = (header, state) {
+        require_own_pointer(Some(&header), &place, &file)?;
+        if let Comparison::Changed { serial } = compare(estate, &header, &file).await? {
+            return Err(StateSourceError::Diverged { place, serial }.into());
+        }
+    }
     let outputs = estate.outputs().await?;
     Ok(outputs.into_iter().map(|(name, output)| (name, output.value)).collect())
 }
@@ -255,15 +282,14 @@ impl KnownEstates {
         Ok(origin.filter(|origin| origin.has_history).map(|origin| (estate, origin.moved)))
     }
 
-    /// The outputs of a workspace of the estate whose state file would be at `path` in the default one, and is `file`; `None`
-    /// where there is none.
-    async fn outputs(
+    /// The estate whose default workspace would have its state at `path`, in the workspace whose state is `file`.
+    async fn in_folder(
         &self,
         path: &Path,
         workspace: &str,
         file: Option<&StateFile>,
         read: &EstatesRead,
-    ) -> Result<Option<BTreeMap<Arc<str>, Value>>, RemoteStateError> {
+    ) -> Result<Option<Estate>, RemoteStateError> {
         let failed = |error: &dyn Display| read_failed(error.to_string());
         let Some(folder) = path.parent() else { return Ok(None) };
         let directory = normal(&self.working_directory.join(folder));
@@ -299,12 +325,10 @@ impl KnownEstates {
         if is_own {
             read.add(estate.name());
         }
-        let outputs = estate.outputs().await.map_err(|e| failed(&e))?;
         // An estate that was only initialized has no state yet.
-        if header.serial == 0 && outputs.is_empty() {
-            return Ok(None);
-        }
-        Ok(Some(outputs.into_iter().map(|(name, output)| (name, output.value)).collect()))
+        let is_new =
+            header.serial == 0 && estate.outputs().await.map_err(|e| failed(&e))?.is_empty();
+        Ok((!is_new).then_some(estate))
     }
 }
 

@@ -1,5 +1,6 @@
 //! Compares a Terraform state file with an estate's records, to find changes that only the file has.
 
+use super::pointer::Pointer;
 use crate::error::RunError;
 use crate::state_edits::migrate::state_as_file;
 use engine::estate::{Estate, EstateError, EstateHeader, KnownState};
@@ -17,7 +18,7 @@ pub(super) enum Comparison {
     Accounted,
     /// Another tool has changed it since.
     Changed { serial: u64 },
-    /// It has another lineage, or it is not a state file.
+    /// It has another lineage and no pointer to the records, or it is not a state file.
     Unrelated,
 }
 
@@ -72,7 +73,7 @@ impl Content {
 }
 
 /// Reads some fields of a state file, in any encoding that a migration accepts.
-pub(super) fn parse<T: DeserializeOwned>(file: &[u8]) -> Option<T> {
+pub(crate) fn parse<T: DeserializeOwned>(file: &[u8]) -> Option<T> {
     serde_json::from_str(&language::encoding::decode(file).ok()?).ok()
 }
 
@@ -92,6 +93,15 @@ pub(super) fn fingerprint(file: &[u8]) -> Option<String> {
     Some(format!("{}:{}", content.serial, hex::encode(&digest[..16])))
 }
 
+fn digest_of(fingerprint: &str) -> &str {
+    fingerprint.split_once(':').map_or(fingerprint, |(_, digest)| digest)
+}
+
+/// Whether the file is a state with the lineage of the records.
+pub(super) fn has_lineage_of(header: &EstateHeader, file: &[u8]) -> bool {
+    parse::<StateVersion>(file).is_some_and(|version| *version.lineage == *header.lineage.0)
+}
+
 /// Compares the file with the records. A file that has the same content is noted in the estate, so that it is still recognized
 /// after the records have changed.
 pub(super) async fn compare(
@@ -99,18 +109,22 @@ pub(super) async fn compare(
     header: &EstateHeader,
     file: &[u8],
 ) -> Result<Comparison, RunError> {
-    let version = parse::<StateVersion>(file);
-    let Some(StateVersion { serial, .. }) = version.filter(|v| *v.lineage == *header.lineage.0)
-    else {
+    let Some(StateVersion { serial, lineage }) = parse(file) else {
         return Ok(Comparison::Unrelated);
     };
-    if header.migrated_serial().is_some_and(|migrated| serial <= migrated) {
+    // `terraform init -migrate-state` gives a state a new lineage and serial, but keeps its pointer.
+    let is_copy = *lineage != *header.lineage.0;
+    if is_copy && Pointer::find(file).is_none_or(|it| header.handover() != Some(&*it.id)) {
+        return Ok(Comparison::Unrelated);
+    }
+    if !is_copy && header.migrated_serial().is_some_and(|migrated| serial <= migrated) {
         return Ok(Comparison::Accounted);
     }
     let Some(fingerprint) = fingerprint(file) else { return Ok(Comparison::Changed { serial }) };
     let is_known = |header: &EstateHeader| {
         let kinds = [KnownState::Superseded, KnownState::Mirrored];
-        kinds.into_iter().any(|kind| header.known_states(kind).contains(&&*fingerprint))
+        let mut known = kinds.into_iter().flat_map(|kind| header.known_states(kind));
+        known.any(|it| it == fingerprint || is_copy && digest_of(it) == digest_of(&fingerprint))
     };
     // Another run may have written the mirror since `header` was read.
     if is_known(header) || estate.read_header().await?.as_ref().is_some_and(is_known) {

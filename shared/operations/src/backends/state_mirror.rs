@@ -1,6 +1,8 @@
 //! The state as a file of Terraform, kept beside the records for whoever still reads such files.
 
+use super::pointer::Pointer;
 use super::state_comparison::{Comparison, StateVersion, compare, fingerprint, parse};
+use super::terraform::BackendError;
 use crate::backends::stores::StoreSurroundings;
 use crate::error::RunError;
 use crate::project::MirrorObjectTable;
@@ -49,6 +51,9 @@ pub enum MirrorError {
     /// The bucket cannot be reached.
     #[error(transparent)]
     Store(#[from] StoreError),
+    /// The lock or digest of Terraform's backend cannot be written.
+    #[error(transparent)]
+    Backend(#[from] BackendError),
     /// The records cannot be read.
     #[error(transparent)]
     Records(#[from] RunError),
@@ -111,12 +116,20 @@ pub async fn keep(
             return Ok(());
         };
         let present = held.as_ref().map(|held| &held.content).filter(|it| !it.is_empty());
+        let pointer = present.and_then(|file| Pointer::find(file));
+        // A state with a pointer stays one serial behind, so that Terraform accepts a pulled state in its place.
+        let lag = u64::from(pointer.is_some());
         if let Some(present) = present
-            && own_serial(estate, &header, place, present).await? == header.serial
+            && own_serial(estate, &header, place, present).await? + lag == header.serial
         {
             return Ok(());
         }
-        let content = state_as_file(estate, terraform_version).await?;
+        let mut content = state_as_file(estate, terraform_version).await?;
+        if let Some((pointer, version)) = pointer.zip(parse::<StateVersion>(&content)) {
+            let pointer = Pointer { mirrored: true, ..pointer };
+            let serial = version.serial.saturating_sub(lag);
+            content = pointer.insert(&content, &version.lineage, serial).unwrap_or(content);
+        }
         // Both are noted first, so that either is recognized if the write fails or the process dies.
         let files = present.into_iter().map(|file| &file[..]).chain([&content[..]]);
         let fingerprints: Vec<String> = files.filter_map(fingerprint).collect();
@@ -140,6 +153,9 @@ async fn own_serial(
         parse(file).ok_or_else(|| foreign("data that is not a Terraform state".to_owned()))?;
     if *lineage != *header.lineage.0 {
         return Err(foreign(format!("a state with a different lineage, {lineage:?}")));
+    }
+    if Pointer::find(file).is_some_and(|pointer| header.handover() != Some(&*pointer.id)) {
+        return Err(foreign("a state that was migrated to other records".to_owned()));
     }
     if serial > header.serial || compare(estate, header, file).await? != Comparison::Accounted {
         return Err(foreign(format!(

@@ -1,10 +1,13 @@
 //! Decides what a command works from: the estate's records, or the state that Terraform keeps for the same configuration.
 
+use super::locked_mirror::LockedMirror;
 use super::migrated_estates::in_bucket;
-use super::state_comparison::{Comparison, compare, fingerprint, has_content};
+use super::pointer::Pointer;
+use super::state_comparison::{Comparison, compare, fingerprint, has_content, has_lineage_of};
+use super::state_mirror::{MirrorError, MirrorPlace};
 use super::stores::NEXT_TO_STATE;
 use super::terraform::{
-    BackendError, BackendReader, BackendSettings, BackendState, S3Backend, StateObjects,
+    BackendError, BackendReader, BackendSettings, BackendState, LockHolder, S3Backend, StateObjects,
 };
 use crate::error::RunError;
 use crate::project::workspace::WorkspaceName;
@@ -67,6 +70,33 @@ pub enum StateSourceError {
         /// Its serial now.
         serial: u64,
     },
+    /// The state points to records that are not in the estate's store.
+    #[error(
+        "the state in {place} was handed over to the records in {:?} (estate {}), and may lack what was applied since. This estate's \
+         store does not have those records. Nothing was changed.\n\n{}",
+        pointer.store, pointer.estate, pointer.advice()
+    )]
+    #[doc(hidden)]
+    HandedOver {
+        /// Where the state is.
+        place: String,
+        /// The pointer in it.
+        pointer: Pointer,
+    },
+    /// The estate has records, but the state points to others.
+    #[error(
+        "the state in {place} was handed over to the records in {:?} (estate {}), but this estate has other records. Applying both \
+         could create objects twice. Nothing was changed.\n\nSave this copy with `plumb state pull > FILE`. Then switch to the other \
+         records, and import what only this copy has",
+        pointer.store, pointer.estate
+    )]
+    #[doc(hidden)]
+    Forked {
+        /// Where the state is.
+        place: String,
+        /// The pointer in it.
+        pointer: Pointer,
+    },
 }
 
 impl StateSourceError {
@@ -76,6 +106,8 @@ impl StateSourceError {
             StateSourceError::Unreadable { .. } | StateSourceError::NextToState { .. } => {
                 "State may exist elsewhere"
             }
+            StateSourceError::HandedOver { .. } => "The records are in another store",
+            StateSourceError::Forked { .. } => "The state has two sets of records",
             StateSourceError::Diverged { .. } => {
                 "Terraform has changed the state since the migration"
             }
@@ -160,9 +192,43 @@ impl TerraformState {
         }
         match estate.zip(header(estate).await?) {
             Some((estate, header)) if header.has_history() => self.check(estate, &header).await,
-            _ if new_estate == NewEstate::Declared => Ok(RECORDS),
-            found => self.without_records(found.is_some()).await,
+            _ if new_estate == NewEstate::Declared => {
+                self.refuse_other_records(None).await.map(|()| RECORDS)
+            }
+            found => match self.without_records(found.is_some()).await? {
+                StateSource::Unknown(error @ StateSourceError::HandedOver { .. }) => {
+                    Err(error.into())
+                }
+                source => Ok(source),
+            },
         }
+    }
+
+    /// Fails if Terraform's state can be read and points to records other than those of `estate`.
+    #[doc(hidden)]
+    pub async fn refuse_other_records(&self, estate: Option<&Estate>) -> Result<(), RunError> {
+        let Ok(BackendState { place, file: Some(file) }) = self.read().await else { return Ok(()) };
+        if Pointer::find(&file).is_none() {
+            return Ok(());
+        }
+        Ok(require_own_pointer(header(estate).await?.as_ref(), &place, &file)?)
+    }
+
+    /// Makes a mirror that is this very state honor the backend's locks and digest.
+    #[doc(hidden)]
+    pub async fn guard_mirror(
+        &self,
+        mirror: Box<dyn MirrorPlace>,
+    ) -> Result<Box<dyn MirrorPlace>, MirrorError> {
+        let workspace = self.workspace.as_str();
+        let is_state =
+            StateObjects::of(&self.backend).map(|it| it.url(workspace)) == Some(mirror.name());
+        if !is_state || !self.backend.has_s3_locks() {
+            return Ok(mirror);
+        }
+        let holder = LockHolder::new("plumbline", "state mirror", &*self.clock, &*self.random);
+        let state = self.reader.open_s3(&self.backend, workspace, holder).await?;
+        Ok(Box::new(LockedMirror { mirror, state }))
     }
 
     /// Declares that the records replace Terraform's state as it is now. Does nothing if that state cannot be read.
@@ -210,8 +276,9 @@ impl TerraformState {
         let (place, file) = match self.read().await {
             Ok(BackendState { place, file: Some(file) }) => (place, file),
             Ok(_) => return Ok(RECORDS),
-            Err(error) => return Ok(StateSource::Records { warning: unchecked(&error) }),
+            Err(error) => return Ok(StateSource::Records { warning: Some(unchecked(&error)) }),
         };
+        require_own_pointer(Some(header), &place, &file)?;
         match compare(estate, header, &file).await? {
             Comparison::Changed { serial } => {
                 Err(StateSourceError::Diverged { place, serial }.into())
@@ -222,6 +289,19 @@ impl TerraformState {
                      not see the objects in that state. If that is intended, run `plumb init -keep-records`."
                 );
                 let warning = Diagnostic::warning("Terraform keeps a different state", detail);
+                Ok(StateSource::Records { warning: Some(warning) })
+            }
+            _ if header.has_written_pointer()
+                && (Pointer::find(&file).is_none() || !has_lineage_of(header, &file)) =>
+            {
+                let detail = format!(
+                    "Terraform has rewritten or moved {place}, so a second migration or later changes by Terraform could go unnoticed. \
+                     To renew the pointer to the records, run `plumb migrate`. To return to Terraform, run `plumb migrate -back`."
+                );
+                let warning = Diagnostic::warning(
+                    "The pointer to the records is missing or outdated",
+                    detail,
+                );
                 Ok(StateSource::Records { warning: Some(warning) })
             }
             Comparison::Accounted | Comparison::Unrelated => Ok(RECORDS),
@@ -236,10 +316,13 @@ impl TerraformState {
             Ok(_) if initialized => return Ok(RECORDS),
             Ok(_) => return Ok(StateSource::Empty),
             Err(error) if initialized => {
-                return Ok(StateSource::Records { warning: unchecked(&error) });
+                return Ok(StateSource::Records { warning: Some(unchecked(&error)) });
             }
             Err(error) => return unknown(error.to_string()),
         };
+        if let Err(error) = require_own_pointer(None, &place, &file) {
+            return Ok(StateSource::Unknown(error));
+        }
         if initialized && !has_content(&file) {
             return Ok(RECORDS);
         }
@@ -285,17 +368,33 @@ async fn header(estate: Option<&Estate>) -> Result<Option<EstateHeader>, EstateE
     }
 }
 
-fn is_superseded(header: &EstateHeader, file: &[u8]) -> bool {
+/// Fails if the state file points to records other than those with this header.
+#[doc(hidden)]
+pub fn require_own_pointer(
+    header: Option<&EstateHeader>,
+    place: &str,
+    file: &[u8],
+) -> Result<(), StateSourceError> {
+    let Some(pointer) = Pointer::find(file) else { return Ok(()) };
+    let place = place.to_owned();
+    match header.filter(|header| header.has_history()) {
+        Some(header) if header.handover() == Some(&*pointer.id) => Ok(()),
+        Some(_) => Err(StateSourceError::Forked { place, pointer }),
+        None => Err(StateSourceError::HandedOver { place, pointer }),
+    }
+}
+
+pub(super) fn is_superseded(header: &EstateHeader, file: &[u8]) -> bool {
     fingerprint(file).is_some_and(|it| header.known_states(KnownState::Superseded).contains(&&*it))
 }
 
-/// A backend that Plumbline never reads, or one with incomplete settings, is not worth a warning in every plan.
-fn unchecked(error: &BackendError) -> Option<Diagnostic> {
-    if matches!(error, BackendError::Unknown(_) | BackendError::Setting { .. }) {
-        return None;
-    }
+fn unchecked(error: &BackendError) -> Diagnostic {
+    let advice = match error {
+        BackendError::Unknown(_) => " If Terraform is no longer used, remove the block.",
+        _ => "",
+    };
     let detail = format!(
-        "Plumbline could not check whether Terraform has applied changes that the records lack: {error}."
+        "Plumbline could not check whether Terraform has applied changes that the records lack: {error}.{advice}"
     );
-    Some(Diagnostic::warning("Terraform's state was not checked", detail))
+    Diagnostic::warning("Terraform's state was not checked", detail)
 }

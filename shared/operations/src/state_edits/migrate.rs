@@ -1,11 +1,13 @@
 //! Taking over the state of Terraform, and giving it back.
 
+use crate::backends::state_comparison::parse;
 use crate::contract::{self, ContractTerms};
 use crate::error::RunError;
 use engine::environment::identifiers::Principal;
 use engine::estate::Estate;
 use engine::state_file;
 use language::diagnostics::Diagnostic;
+use std::sync::Arc;
 
 /// A state file on its way into an estate.
 pub struct Migration<'a> {
@@ -28,6 +30,11 @@ pub struct TakenOver {
     pub warnings: Vec<Diagnostic>,
 }
 
+#[derive(serde::Deserialize)]
+struct Writer {
+    terraform_version: String,
+}
+
 impl Migration<'_> {
     /// Records all that the file holds. Killed anywhere, the estate stays sealed and the same call begins anew.
     ///
@@ -38,6 +45,9 @@ impl Migration<'_> {
         let state = state_file::read(self.file).map_err(read)?;
         let warnings = contract::assert(self.terms).await?;
         let records = self.to.take_over(&state, self.name, principal).await?;
+        if let Some(Writer { terraform_version }) = parse(self.file) {
+            self.to.note_terraform_version(&terraform_version).await?;
+        }
         Ok(TakenOver { records, warnings })
     }
 }
@@ -47,6 +57,10 @@ impl Migration<'_> {
 /// # Errors
 /// Where the store fails, or a record cannot be read or said in such a file.
 pub async fn state_as_file(estate: &Estate, terraform_version: &str) -> Result<Vec<u8>, RunError> {
-    let state = estate.read().await?.state;
+    let reading = estate.read().await?;
+    let mut state = Arc::unwrap_or_clone(reading.state);
+    if let Some(header) = &reading.header {
+        header.fit_to_terraform(&mut state);
+    }
     state_file::write(&state, terraform_version).map_err(RunError::StateUnwritable)
 }

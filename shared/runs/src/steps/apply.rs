@@ -23,6 +23,7 @@ use engine::{Deadline, Ending};
 use language::source::Sources;
 use operations::RunError;
 use operations::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply};
+use operations::backends::state_source::StateSource;
 use operations::source;
 use std::time::Duration;
 use views::verdicts::PlanVerdicts;
@@ -90,6 +91,10 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
         return step.misconfigured(&found, &source).await;
     }
     let options = step.options();
+    state_source::name_workspace(&mut workplace, settings, &source, &inputs);
+    let terraform =
+        state_source::terraform_state(&workplace, settings, (&source, &bundle), &inputs);
+    let mut unchecked = None;
     if options.new_estate {
         state_source::record_backend(&mut workplace, settings, &source, &inputs);
     }
@@ -106,13 +111,17 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
             return step.misconfigured(&state_source::read_only().into(), &source).await;
         }
         // Terraform may have applied while the plan waited for its approval.
-        let terraform =
-            state_source::terraform_state(&workplace, settings, (&source, &bundle), &inputs);
-        Box::pin(terraform.for_planning(Some(&workplace.estate), NewEstate::Declared)).await?;
+        let checked = terraform.for_planning(Some(&workplace.estate), NewEstate::Declared);
+        if let StateSource::Records { warning } = Box::pin(checked).await? {
+            unchecked = warning;
+        }
         state_source::list_workspace(step, &inputs).await?;
         Box::pin(state_mirror::recognize(&workplace, settings, &inputs)).await;
     }
-    step.note(StepOutput::default(), |state| {
+    let unchecked = unchecked.into_iter().collect();
+    let output =
+        StepOutput::default().diagnostics(&unchecked, &Sources::new(), &step.discretion)?;
+    step.note(output, |state| {
         // It may have been stopped since this step began. From this write on nobody stops it any more.
         if !state.is_stopped() {
             state.status = Status::Applying;
@@ -127,7 +136,8 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
         step.redact(&inputs);
         if matches!(answer, Ok(Answer::Success { .. })) {
             let warning =
-                state_mirror::keep(&workplace, settings, &bundle, &inputs, deadline).await;
+                state_mirror::keep(&workplace, settings, &bundle, &inputs, &terraform, deadline)
+                    .await;
             let warning = warning.into_iter().collect();
             let told =
                 StepOutput::default().diagnostics(&warning, &Sources::new(), &step.discretion)?;
@@ -165,7 +175,8 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     };
     step.discretion.of_planned_variables(&source.configuration.root.module, &outcome.plan.plan);
     if outcome.header.is_some() {
-        let warning = state_mirror::keep(&workplace, settings, &bundle, &inputs, deadline).await;
+        let warning =
+            state_mirror::keep(&workplace, settings, &bundle, &inputs, &terraform, deadline).await;
         outcome.diagnostics.extend(warning);
     }
     if outcome.applied.as_ref().is_some_and(|applied| applied.ending != Ending::Continue) {

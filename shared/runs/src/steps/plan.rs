@@ -91,6 +91,7 @@ pub(super) async fn make_plan(
     let mut workplace = environment
         .workplace_for(used_for, &estate, &step.stores, &bundle, &inputs, Vec::new())
         .await?;
+    state_source::name_workspace(&mut workplace, settings, &source, &inputs);
     let terraform =
         state_source::terraform_state(&workplace, settings, (&source, &bundle), &inputs);
     let selected = state_source::select(&mut workplace, settings, &terraform, &options);

@@ -7,6 +7,7 @@ use engine::Deadline;
 use language::diagnostics::Diagnostic;
 use operations::OperationContext;
 use operations::backends::state_mirror::{self, MirrorError, MirrorObject};
+use operations::backends::state_source::TerraformState;
 use operations::project::MirrorObjectTable;
 use std::time::Duration;
 use views::product::TERRAFORM_VERSION;
@@ -42,6 +43,7 @@ pub(super) async fn keep(
     settings: &DeployedEstate,
     bundle: &OpenBundle,
     inputs: &EstateInputs,
+    terraform: &TerraformState,
     deadline: Deadline,
 ) -> Option<Diagnostic> {
     let warning = |problem: &str| {
@@ -56,8 +58,9 @@ pub(super) async fn keep(
         return bundle.settings.mirror.as_ref().map(|_| warning(problem));
     };
     let kept = async {
-        let place = connect(object, inputs).await?;
-        state_mirror::keep(&workplace.estate, &place, TERRAFORM_VERSION).await
+        let place = Box::new(connect(object, inputs).await?);
+        let place = Box::pin(terraform.guard_mirror(place)).await?;
+        state_mirror::keep(&workplace.estate, &*place, TERRAFORM_VERSION).await
     };
     // The other half is for saying what was applied.
     let left = deadline.end.duration_since(workplace.environment.clock.now());

@@ -53,6 +53,17 @@ fn backend(settings: &DeployedEstate, source: &Source, inputs: &EstateInputs) ->
     backend.with_variables(|name| inputs.variable(name))
 }
 
+/// Makes `terraform.workspace` the workspace that a `cloud` or `remote` block names.
+pub(super) fn name_workspace(
+    context: &mut OperationContext,
+    settings: &DeployedEstate,
+    source: &Source,
+    inputs: &EstateInputs,
+) {
+    let name = backend(settings, source, inputs).workspace_value(inputs.workspace.as_str());
+    context.environment.workspace = name.into();
+}
+
 /// Makes a new estate record which state it stands for, so that remote states with the same backend find it.
 pub(super) fn record_backend(
     workplace: &mut OperationContext,
@@ -74,7 +85,16 @@ pub(super) async fn select(
     terraform: &TerraformState,
     options: &RunOptions,
 ) -> Result<Selected, RunError> {
-    let source = terraform.for_planning(Some(&workplace.estate), NewEstate::NotDeclared).await?;
+    let source = terraform.for_planning(Some(&workplace.estate), NewEstate::NotDeclared).await;
+    let source = match source {
+        // The pointer selects nothing. The only other records that a deployment reads are those next to the state.
+        Err(RunError::StateSource(StateSourceError::HandedOver { .. }))
+            if terraform.records_in_bucket().await.is_ok_and(|found| found.is_some()) =>
+        {
+            StateSource::Empty
+        }
+        source => source?,
+    };
     let state = match source {
         StateSource::Records { warning } => return Ok(Selected { warning, ..Selected::default() }),
         StateSource::Unknown(_) if options.new_estate => {

@@ -52,12 +52,13 @@ async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
     let deployment = environment.deployment().await?;
     let settings = step.settings(&deployment)?;
     let inputs = step.inputs(settings, &settings.plan).await?;
-    let workplace =
+    let mut workplace =
         environment.workplace(&estate, &step.stores, &bundle, &inputs, Vec::new()).await?;
     let key = environment.key().await?;
     let files = bundle.files();
     let loading = variables::load_inputs(&*files, &bundle, &environment.variables, settings);
     let (source, _) = source::from_fetched_with(&loading);
+    super::state_source::name_workspace(&mut workplace, settings, &source, &inputs);
     let (given, found) = variables::values(&bundle, &source, &environment.variables, &inputs);
     step.discretion.of_variables(&source.configuration.root.module, &given.values);
     if found.has_errors() {

@@ -130,7 +130,9 @@ locals {{ vpc = data.terraform_remote_state.net.outputs.vpc }}
     run(net, PLUMB, "apply", "-auto-approve", "-var=cidr=new")
     run(app, PLUMB, "apply", "-auto-approve")
     assert run(app, PLUMB, "output", "-raw", "service").stdout == "new"
-    assert before.items() <= objects(bucket).items() and not list(root.glob("*/.plumb"))
+    assert before.keys() <= objects(bucket).keys() and not list(root.glob("*/.plumb"))
+    assert "plumbline_records" in run(net, TERRAFORM, "state", "list").stdout
+    run(net, TERRAFORM, "plan", "-detailed-exitcode")
     print("ok: after migrate, a changed output reaches the second estate")
 
     for unit, arguments in ((net, ["-var=cidr=new"]), (app, [])):
@@ -142,6 +144,33 @@ locals {{ vpc = data.terraform_remote_state.net.outputs.vpc }}
     run(net, TERRAFORM, "apply", "-auto-approve", "-var=cidr=terraform")
     assert "Terraform has changed the state" in run(net, PLUMB, "plan", code=1).stderr
     print("ok: plumb notices that Terraform has applied since")
+
+
+def with_locks(root):
+    bucket = "locked"
+    S3.create_bucket(Bucket=bucket)
+    meet_contract(bucket)
+    tables = boto3.client("dynamodb", endpoint_url=ENDPOINT, region_name="us-east-1", aws_access_key_id="test", aws_secret_access_key="test")
+    tables.create_table(TableName="locks", BillingMode="PAY_PER_REQUEST", KeySchema=[{"AttributeName": "LockID", "KeyType": "HASH"}],
+                        AttributeDefinitions=[{"AttributeName": "LockID", "AttributeType": "S"}])
+    backend = settings(bucket, "net/terraform.tfstate").replace("{ s3 =", f'{{ dynamodb = "{ENDPOINT}", s3 =')
+    write(root, {"main.tf": f'terraform {{\n  backend "s3" {{{backend}    dynamodb_table = "locks"\n  }}\n}}\n{NET}'})
+    run(root, TERRAFORM, "init")
+    run(root, TERRAFORM, "apply", "-auto-approve")
+
+    lock = {"LockID": {"S": f"{bucket}/net/terraform.tfstate"}}
+    tables.put_item(TableName="locks", Item={**lock, "Info": {"S": '{"ID": "held"}'}})
+    assert "is locked" in run(root, PLUMB, "migrate", code=1).stderr
+    tables.delete_item(TableName="locks", Key=lock)
+    for command, cidr in ((["migrate"], []), (["migrate", "-back"], ["-var=cidr=new"])):
+        if cidr:
+            run(root, PLUMB, "apply", "-auto-approve", *cidr)
+        run(root, PLUMB, *command)
+        [digest] = tables.scan(TableName="locks")["Items"]
+        assert digest["Digest"]["S"] == objects(bucket)["net/terraform.tfstate"].strip('"')
+        run(root, TERRAFORM, "plan", "-detailed-exitcode", *cidr)
+    assert "plumbline_records" not in run(root, TERRAFORM, "state", "list").stdout
+    print("ok: with a lock table, Terraform plans no changes after migrate, and after apply and migrate -back")
 
 
 def under_terragrunt(root):
@@ -198,7 +227,7 @@ generate "locals" {
     print("ok: both units plan, migrate and apply under terragrunt run --all, also after its cache is deleted")
 
 
-for check in (directly, under_terragrunt):
+for check in (directly, with_locks, under_terragrunt):
     with tempfile.TemporaryDirectory() as folder:
         (pathlib.Path(folder) / ".git").mkdir()
         check(pathlib.Path(folder))

@@ -7,6 +7,7 @@
 
 mod bucket;
 mod cluster;
+mod http_backend;
 mod provider_registry;
 mod proxy;
 mod site;
@@ -14,6 +15,7 @@ mod wire;
 
 pub use bucket::{BucketServer, Received};
 pub use cluster::{ClusterRequest, ClusterServer, Fault, Phase, World};
+pub use http_backend::HttpBackend;
 pub use provider_registry::{AuthorKey, ProviderRegistry, Release, package, sha256};
 pub use proxy::{ProxyServer, ProxyVisit};
 pub use site::{BodyEnd, Page, Site, Visit};

@@ -14,11 +14,14 @@ use views::drift_report::{DriftOutcome, EstateDrift};
 
 /// Checks the estate that `-estate` names, or else all of `plumb.toml`, or else the working directory.
 pub(super) async fn check(session: &Session) -> Result<Vec<EstateDrift>, Failure> {
-    let (root, project) = project::locate(&session.directory.path, &session.environment)?;
+    let (root, project) = project::locate(session.directory.origin(), &session.environment)?;
     let selected = session.names_estate().then(|| session.deployed_estate()).transpose()?;
-    if project.estates.is_empty() && session.directory.has_configuration() {
-        let name = session.project()?.estate.name;
-        return Ok(vec![check_one(session, &session.directory.path, None, name.as_str()).await]);
+    // Only Terragrunt's copy of a unit has its configuration and inputs.
+    let is_only_one = project.estates.is_empty() || session.directory.terragrunt.is_some();
+    if is_only_one && session.directory.has_configuration() {
+        let (name, own) = (session.project()?.estate.name, session.default_project()?.estate.name);
+        let estate = session.names_estate().then(|| own.as_str());
+        return Ok(vec![check_one(session, &session.directory.path, estate, name.as_str()).await]);
     }
     let mut found = Vec::new();
     for (name, estate) in &project.estates {

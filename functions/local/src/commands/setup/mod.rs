@@ -22,6 +22,7 @@ use crate::{git, local_server, unmigrated_state};
 use files::DeploymentSettings;
 use language::encoding;
 use next_steps::NextSteps;
+use operations::backends::terraform::BackendSettings;
 use operations::project::{self, Project, StoreTable};
 use runs::deployment::{self, Deployment};
 use std::collections::{BTreeMap, BTreeSet};
@@ -161,6 +162,11 @@ fn new_layout(root: &Path, bucket: Option<&str>) -> Result<Layout, Failure> {
                 "{name} has variable files that runs do not read: {unused:?}. List them in var_files in plumb.toml, with one estate for each environment."
             ));
         }
+    }
+    if bucket.is_none() && estates.values().any(|it| it.backend.kind != BackendSettings::LOCAL) {
+        notes.push(format!(
+            "Some states are shared, but plumb serve keeps records in {STORE}/ in this clone. Once you migrate a state, other clones cannot plan or apply it except through this server. To share the records, use -bucket."
+        ));
     }
     let project = Project::parse(&text, []).map_err(|error| Failure::of(NOT_GENERATED, &error))?;
     Ok(Layout { project, new_text: Some(text), estates, notes })

@@ -25,7 +25,32 @@ const IGNORED_OF_ROLE: [&str; 2] = ["duration", "transitive_tag_keys"];
 /// Seconds: the most that every role allows.
 const SESSION: i32 = 60 * 60;
 
-/// AWS as the settings have it reached.
+/// The top-level settings with which Terraform 1.5 and OpenTofu assume a role, and their names in `assume_role`.
+const TOP_LEVEL_ROLE: [(&str, &str); 8] = [
+    ("role_arn", "role_arn"),
+    ("session_name", "session_name"),
+    ("external_id", "external_id"),
+    ("assume_role_policy", "policy"),
+    ("assume_role_policy_arns", "policy_arns"),
+    ("assume_role_tags", "tags"),
+    ("assume_role_duration_seconds", "duration"),
+    ("assume_role_transitive_tag_keys", "transitive_tag_keys"),
+];
+
+/// Moves the top-level settings of a role into `assume_role`, unless that is set.
+pub(super) fn with_nested_role(settings: &BackendSettings) -> BackendSettings {
+    let mut nested = settings.clone();
+    let role: serde_json::Map<_, _> = TOP_LEVEL_ROLE
+        .into_iter()
+        .filter_map(|(outer, inner)| Some((inner.to_owned(), nested.settings.remove(outer)?)))
+        .collect();
+    if settings.string("role_arn").is_some() {
+        nested.settings.entry("assume_role").or_insert(role.into());
+    }
+    nested
+}
+
+/// The AWS configuration with the backend's credentials.
 pub(super) async fn of(
     settings: &BackendSettings,
     surroundings: &dyn StoreSurroundings,

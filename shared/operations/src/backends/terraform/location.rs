@@ -2,6 +2,7 @@
 
 use super::BackendSettings;
 use engine::state::backend_location::BackendLocation;
+use engine::state::existing_state::DEFAULT_WORKSPACE;
 use serde_json::Value as Json;
 use sha2::{Digest, Sha256};
 
@@ -28,6 +29,13 @@ const ADDRESSES: [&str; 2] = ["address", "conn_str"];
 const CREDENTIALS: [&str; 5] = ["password", "secret", "sig", "token", "user"];
 
 impl BackendSettings {
+    /// The value of `terraform.workspace`. A `cloud` or `remote` block that names its workspace needs none to be selected.
+    #[doc(hidden)]
+    pub fn workspace_value(&self, selected: &str) -> String {
+        let named = self.location().0.remove("workspaces.name");
+        named.filter(|_| selected == DEFAULT_WORKSPACE).unwrap_or_else(|| selected.to_owned())
+    }
+
     /// Which state they mean.
     pub fn location(&self) -> BackendLocation {
         let text = |name: &str| {

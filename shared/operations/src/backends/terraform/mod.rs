@@ -1,14 +1,21 @@
-//! Reads the state in a Terraform backend.
+//! Reads, locks and writes the state in a Terraform backend.
 
 mod aws_credentials;
 mod http;
 mod kubernetes;
 mod location;
+mod lock_table;
 mod s3;
+mod s3_writing;
 mod settings;
+mod writing;
 
 pub use s3::{S3Backend, StateObjects};
+#[doc(hidden)]
+pub use s3_writing::S3State;
 pub use settings::BackendSettings;
+#[doc(hidden)]
+pub use writing::{LockHolder, StateBackend};
 
 use crate::backends::stores::StoreSurroundings;
 use bytes::Bytes;
@@ -72,6 +79,39 @@ pub enum BackendError {
         place: String,
         /// What was answered.
         problem: String,
+    },
+    /// There is no writer for this kind.
+    #[error("Plumbline cannot lock or write a state in the backend {0:?}")]
+    ReadOnly(String),
+    /// The state or its lock could not be written.
+    #[error("{place} could not be written: {problem}")]
+    Unwritable {
+        /// Where the state is.
+        place: String,
+        /// The cause.
+        problem: String,
+    },
+    /// Another process holds Terraform's lock.
+    #[error(
+        "{place} is locked by {holder}. Wait until that command has finished. If it has crashed, run `terraform force-unlock {id}`"
+    )]
+    Locked {
+        /// Where the state is.
+        place: String,
+        /// Who holds the lock, and since when.
+        holder: String,
+        /// The lock's id, quoted for a shell.
+        id: String,
+    },
+    /// This process's lock may still be there.
+    #[error("the lock on {place} was not released: {problem}. Run `terraform force-unlock {id}`")]
+    NotUnlocked {
+        /// Where the state is.
+        place: String,
+        /// The cause.
+        problem: String,
+        /// The lock's id.
+        id: String,
     },
 }
 

@@ -1,7 +1,9 @@
 //! The backend `s3`: one object for each workspace.
 
 use super::{BackendError, BackendSettings, BackendState, aws_credentials, causes};
+use crate::backends::state_mirror::Held;
 use crate::backends::stores::{NEXT_TO_STATE, StoreSurroundings};
+use aws_config::SdkConfig;
 use engine::state::existing_state::DEFAULT_WORKSPACE;
 use records::s3::{S3Connection, S3Settings, S3Store};
 use records::{RecordStore, StoreError};
@@ -19,7 +21,7 @@ const USED: [&str; 10] = [
     "allowed_account_ids",
     "forbidden_account_ids",
 ];
-/// Settings for Terraform's own writes and locks, and checks that are not made here.
+/// Settings that only writing and locking use, and checks that are not made here.
 const IGNORED: [&str; 14] = [
     "acl",
     "encrypt",
@@ -60,7 +62,7 @@ impl StateObjects {
         })
     }
 
-    fn key(&self, workspace: &str) -> String {
+    pub(super) fn key(&self, workspace: &str) -> String {
         match (workspace, &*self.workspace_prefix) {
             (DEFAULT_WORKSPACE, _) => self.key.clone(),
             (workspace, "") => format!("{workspace}/{}", self.key),
@@ -77,8 +79,9 @@ impl StateObjects {
 /// A connection to the bucket of an `s3` backend, with the backend's credentials.
 #[derive(Clone, Debug)]
 pub struct S3Backend {
-    connection: S3Connection,
-    objects: StateObjects,
+    pub(super) connection: S3Connection,
+    pub(super) objects: StateObjects,
+    pub(super) sdk: SdkConfig,
 }
 
 impl S3Backend {
@@ -90,6 +93,7 @@ impl S3Backend {
         settings: &BackendSettings,
         surroundings: &dyn StoreSurroundings,
     ) -> Result<S3Backend, BackendError> {
+        let settings = &aws_credentials::with_nested_role(settings);
         settings.check(&[&USED[..], &aws_credentials::USED].concat(), &IGNORED)?;
         let bucket = settings.required("bucket")?;
         let objects =
@@ -103,25 +107,32 @@ impl S3Backend {
         };
         let sdk = aws_credentials::of(settings, surroundings).await?;
         aws_credentials::check_account(settings, &sdk).await?;
-        Ok(S3Backend { connection: S3Connection::new(s3, &sdk)?, objects })
+        Ok(S3Backend { connection: S3Connection::new(s3, &sdk)?, objects, sdk })
     }
 
     pub(crate) async fn read(&self, workspace: &str) -> Result<BackendState, BackendError> {
         let place = self.objects.url(workspace);
-        let refused = |problem: String| BackendError::Refused { place: place.clone(), problem };
+        match self.get(&self.objects.key(workspace)).await {
+            Ok(held) => Ok(BackendState { place, file: held.map(|held| held.content) }),
+            Err(problem) => Err(BackendError::Refused { place, problem }),
+        }
+    }
+
+    /// An object of the bucket, or why it could not be read.
+    pub(super) async fn get(&self, key: &str) -> Result<Option<Held>, String> {
         let request = self.connection.s3().get_object().bucket(&self.objects.bucket);
-        let file = match request.key(self.objects.key(workspace)).send().await {
+        match request.key(key).send().await {
             Ok(object) => {
-                let body = object.body.collect().await;
-                Some(body.map_err(|error| refused(causes(&error)))?.into_bytes())
+                let version = object.e_tag().map(str::to_owned);
+                let body = object.body.collect().await.map_err(|error| causes(&error))?;
+                Ok(Some(Held { content: body.into_bytes(), version }))
             }
-            Err(error) if error.as_service_error().is_some_and(|e| e.is_no_such_key()) => None,
+            Err(error) if error.as_service_error().is_some_and(|e| e.is_no_such_key()) => Ok(None),
             Err(error) => {
                 let said = error.as_service_error().map(|error| error.meta().to_string());
-                return Err(refused(said.unwrap_or_else(|| causes(&error))));
+                Err(said.unwrap_or_else(|| causes(&error)))
             }
-        };
-        Ok(BackendState { place, file })
+        }
     }
 
     /// The connection for one part of the store that is next to a workspace's state.

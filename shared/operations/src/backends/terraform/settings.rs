@@ -11,10 +11,15 @@ use values::Value;
 use values::json::{JsonError, to_json};
 
 /// The backend, setting and environment variable of each setting that Terraform takes from the environment if it is not configured.
-const VARIABLES: [(&str, &str, &str); 4] = [
+const VARIABLES: [(&str, &str, &str); 9] = [
     ("http", "address", "TF_HTTP_ADDRESS"),
     ("http", "username", "TF_HTTP_USERNAME"),
     ("http", "password", "TF_HTTP_PASSWORD"),
+    ("http", "update_method", "TF_HTTP_UPDATE_METHOD"),
+    ("http", "lock_address", "TF_HTTP_LOCK_ADDRESS"),
+    ("http", "lock_method", "TF_HTTP_LOCK_METHOD"),
+    ("http", "unlock_address", "TF_HTTP_UNLOCK_ADDRESS"),
+    ("http", "unlock_method", "TF_HTTP_UNLOCK_METHOD"),
     ("pg", "conn_str", "PG_CONN_STR"),
 ];
 
@@ -137,6 +142,11 @@ impl BackendSettings {
         BackendSettings { kind, settings }
     }
 
+    /// Whether an `s3` backend has a lock file or a lock table.
+    pub(crate) fn has_s3_locks(&self) -> bool {
+        self.string("dynamodb_table").is_some() || self.switch("use_lockfile").unwrap_or(true)
+    }
+
     pub(super) fn wrong(&self, name: &str, problem: &'static str) -> BackendError {
         BackendError::Setting { backend: self.kind.clone(), name: name.to_owned(), problem }
     }
@@ -145,11 +155,7 @@ impl BackendSettings {
     pub(super) fn check(&self, used: &[&str], ignored: &[&str]) -> Result<(), BackendError> {
         let unknown = self.settings.iter().find(|(name, value)| {
             let known = used.contains(&name.as_str()) || ignored.contains(&name.as_str());
-            // As if it were not set.
-            let empty = matches!(value, Json::Bool(false))
-                || value.as_str().is_some_and(str::is_empty)
-                || value.as_array().is_some_and(Vec::is_empty);
-            !known && !empty
+            !known && !is_unset(value)
         });
         match unknown {
             None => Ok(()),
@@ -177,6 +183,7 @@ impl BackendSettings {
         match self.settings.get(name) {
             None => Ok(false),
             Some(Json::Bool(on)) => Ok(*on),
+            Some(Json::String(text)) if text.is_empty() => Ok(false),
             Some(Json::String(text)) if text == "true" || text == "false" => Ok(text == "true"),
             Some(_) => Err(self.wrong(name, "must be true or false")),
         }
@@ -218,6 +225,18 @@ impl BackendSettings {
             Ok((key.as_str(), text))
         })
         .collect()
+    }
+}
+
+/// Whether a value means the same as no value. `-backend-config=NAME=false` gives a string.
+fn is_unset(value: &Json) -> bool {
+    match value {
+        Json::Null => true,
+        Json::Bool(on) => !on,
+        Json::Number(_) => false,
+        Json::String(text) => text.is_empty() || text == "false",
+        Json::Array(items) => items.is_empty(),
+        Json::Object(members) => members.values().all(is_unset),
     }
 }
 

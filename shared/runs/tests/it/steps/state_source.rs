@@ -94,6 +94,20 @@ async fn changes_by_terraform_after_the_migration_stop_plan_and_apply() {
 }
 
 #[tokio::test]
+async fn a_pointer_to_another_store_stops_a_run_and_is_not_followed() {
+    let server = BucketServer::start();
+    let pointer = r#"[{"mode":"data","type":"terraform_remote_state","name":"plumbline_records","instances":[
+        {"attributes":{"config":{"value":{"id":"1","store":"s3://records/elsewhere","estate":"network"}}}}]}]"#;
+    server.put("net", state(3, "old").replace("[]", pointer));
+    for settings in ["", "read_only = true"] {
+        let scene = deployed(settings);
+        let said = refusal(&scene, plan(&scene, "r1", Mode::Plan, &in_bucket(&server)).await).await;
+        assert!(said.contains("was handed over"), "{said}");
+    }
+    assert!(server.take_received().iter().all(|request| !request.key.contains("elsewhere")));
+}
+
+#[tokio::test]
 async fn a_workspace_has_its_own_records_and_a_mistyped_one_is_refused() {
     let main = "output \"o\" { value = terraform.workspace }\n";
     let scene = deployed("workspace = 'prod'");

@@ -102,6 +102,11 @@ impl BucketServer {
         self.state().put(key, body.into());
     }
 
+    /// The content of an object, without a request.
+    pub fn get(&self, key: &str) -> Option<Bytes> {
+        self.state().objects.get(key).map(|object| object.body.clone())
+    }
+
     /// The keys that there are.
     pub fn keys(&self) -> Vec<String> {
         self.state().objects.keys().cloned().collect()

@@ -14,7 +14,7 @@ const PAGE: usize = 1000;
 
 #[derive(Clone)]
 pub(super) struct Object {
-    body: Bytes,
+    pub(super) body: Bytes,
     etag: String,
 }
 

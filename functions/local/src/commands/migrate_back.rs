@@ -1,0 +1,67 @@
+//! `plumb migrate -back`
+
+use crate::failure::Failure;
+use crate::handover;
+use crate::local_state::LocalState;
+use crate::session::Session;
+use crate::unmigrated_state::STATE_FILE;
+use engine::state::existing_state::WORKSPACES_BESIDE;
+use operations::backends::handover::{HandoverError, give_back};
+use operations::backends::terraform::{BackendError, BackendSettings, StateBackend};
+use records::Opening;
+use views::product::TERRAFORM_VERSION;
+
+const FAILED: &str = "Failed to return the state to Terraform";
+
+pub(super) async fn run(session: &Session) -> Result<u8, Failure> {
+    if !session.directory.has_configuration() {
+        return Err(super::no_configuration(
+            "The configuration's backend says where the state goes.",
+        ));
+    }
+    // A syntax error may hide the backend block.
+    session.refuse_unparsed_backend()?;
+    let Some((estate, _)) = session.estate(Opening::Existing).await? else {
+        let detail = "This estate has no records in its store, so there is nothing to return.";
+        return Err(Failure::error(FAILED, detail));
+    };
+    let backend = lock(session).await?;
+    let written = Box::pin(give_back(&*backend, &estate, TERRAFORM_VERSION)).await;
+    handover::unlock(session, &*backend).await;
+    let written = written.map_err(|error| handover::failure(FAILED, error))?;
+    session.reporter.say(&format!(
+        "Returned the state to {}, and removed the records from {} (estate {}).\n{}\nRun \"terraform plan\" to confirm that there are no changes.\n",
+        backend.place(),
+        estate.location(),
+        estate.name(),
+        handover::backup_note(&written),
+    ));
+    Ok(0)
+}
+
+async fn lock(session: &Session) -> Result<Box<dyn StateBackend>, Failure> {
+    let settings = session.estate_backend()?;
+    let failed = |error: BackendError| match error {
+        BackendError::ReadOnly(_) => Failure::error(
+            FAILED,
+            format!("{error}. Run `plumb state pull | terraform state push -` instead."),
+        ),
+        error => handover::failure(FAILED, HandoverError::Backend(error)),
+    };
+    if settings.kind != BackendSettings::LOCAL {
+        return handover::lock(session, &settings, "plumb migrate -back").await.map_err(failed);
+    }
+    let workspaces = settings.string("workspace_dir").unwrap_or(WORKSPACES_BESIDE);
+    let name =
+        session.workspace.state_file(settings.string("path").unwrap_or(STATE_FILE), workspaces);
+    let path = operations::backends::remote_state::normal(&session.directory.path.join(&name));
+    if session.directory.terragrunt.as_ref().is_some_and(|copy| path.starts_with(&copy.cache)) {
+        let detail = format!(
+            "{name} is in Terragrunt's cache, which may be deleted at any time. Give the unit a backend outside the cache, then run `plumb init -keep-records` and this command again."
+        );
+        return Err(Failure::error(FAILED, detail));
+    }
+    let state = LocalState::new(path, name);
+    state.lock().await.map_err(failed)?;
+    Ok(Box::new(state))
+}

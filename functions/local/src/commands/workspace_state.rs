@@ -1,0 +1,72 @@
+//! Deletes a workspace's state from an `s3` backend. Otherwise the workspace would come back as it was before its migration.
+
+use crate::failure::Failure;
+use crate::handover;
+use crate::session::Session;
+use engine::estate::Estate;
+use engine::state_file;
+use operations::RunError;
+use operations::backends::handover::{HandoverError, accounted_serial};
+use operations::backends::state_source::require_own_pointer;
+use operations::backends::terraform::{S3State, StateBackend, StateObjects};
+use operations::project::workspace::WorkspaceName;
+
+pub(super) const NOT_DELETED: &str = "The workspace was not deleted";
+
+/// # Errors
+/// If the state has anything that the records lack, is locked, or cannot be read or deleted.
+pub(super) async fn delete(
+    session: &Session,
+    workspace: &WorkspaceName,
+    estate: Option<&Estate>,
+) -> Result<(), Failure> {
+    let settings = session.estate_backend()?;
+    if StateObjects::of(&settings).is_none() {
+        return Ok(());
+    }
+    let (backends, holder) =
+        (session.backends(), handover::lock_holder(session, "plumb workspace delete"));
+    let state = Box::pin(backends.open_s3(&settings, workspace.as_str(), holder)).await;
+    let state = state.map_err(failed)?;
+    if state.read().await.map_err(failed)?.is_none() {
+        return Ok(());
+    }
+    state.lock().await.map_err(failed)?;
+    let deleted = Box::pin(delete_locked(&state, estate)).await;
+    handover::unlock(session, &state).await;
+    deleted
+}
+
+async fn delete_locked(state: &S3State, estate: Option<&Estate>) -> Result<(), Failure> {
+    let Some(held) = state.read().await.map_err(failed)? else { return Ok(()) };
+    let (place, file) = (state.place(), held.content);
+    let header = match estate {
+        Some(estate) => estate.read_header().await.map_err(RunError::from)?,
+        None => None,
+    };
+    match estate.zip(header.filter(|header| header.has_history())) {
+        Some((estate, header)) => {
+            if let Some(plan) = header.under_way.first() {
+                let detail = format!(
+                    "Plan {plan} is being applied to it. Wait for it to finish; if it crashed, run `plumb force-release {plan}`."
+                );
+                return Err(Failure::error(NOT_DELETED, detail));
+            }
+            accounted_serial(estate, &header, &place, &file).await.map_err(failed)?;
+        }
+        None => {
+            require_own_pointer(None, &place, &file).map_err(RunError::from)?;
+            if !state_file::read(&file).is_ok_and(|state| state.instances.is_empty()) {
+                let detail = format!(
+                    "Terraform's state in {place} is not empty and has not been migrated. Delete the workspace with Terraform, or select it and run `plumb migrate` first."
+                );
+                return Err(Failure::error("Workspace is not empty", detail));
+            }
+        }
+    }
+    state.delete().await.map_err(failed)
+}
+
+fn failed(error: impl Into<HandoverError>) -> Failure {
+    handover::failure(NOT_DELETED, error.into())
+}

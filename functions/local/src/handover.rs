@@ -1,0 +1,105 @@
+//! Locks Terraform's state and leaves the pointer to the records in it.
+
+use crate::failure::Failure;
+use crate::session::Session;
+use engine::estate::Estate;
+use language::diagnostics::Diagnostic;
+use operations::backends::handover::{self, HandoverError, Written};
+use operations::backends::pointer::Pointer;
+use operations::backends::state_mirror::Held;
+use operations::backends::terraform::{BackendError, BackendSettings, LockHolder, StateBackend};
+use operations::sentence;
+
+pub(crate) fn lock_holder(session: &Session, operation: &str) -> LockHolder {
+    LockHolder::new(&session.environment.user(), operation, &*session.clock, &*session.random)
+}
+
+/// Opens the selected workspace's state and takes Terraform's lock. The caller must [`unlock`] it.
+pub(crate) async fn lock(
+    session: &Session,
+    settings: &BackendSettings,
+    operation: &str,
+) -> Result<Box<dyn StateBackend>, BackendError> {
+    let (backends, holder) = (session.backends(), lock_holder(session, operation));
+    let backend = Box::pin(backends.open(settings, session.workspace.as_str(), holder)).await?;
+    backend.lock().await?;
+    Ok(backend)
+}
+
+/// A failure is a warning, because the command's work is done.
+pub(crate) async fn unlock(session: &Session, backend: &dyn StateBackend) {
+    if let Err(error) = backend.unlock().await {
+        let detail = sentence(&error.to_string());
+        session.reporter.report([Diagnostic::warning("Terraform's state is still locked", detail)]);
+    }
+}
+
+pub(crate) fn failure(summary: &str, error: HandoverError) -> Failure {
+    match error {
+        HandoverError::Records(error) => error.into(),
+        error @ HandoverError::Backend(BackendError::Locked { .. }) => {
+            Failure::of("Error acquiring the state lock", &error)
+        }
+        error => Failure::of(summary, &error),
+    }
+}
+
+/// Leaves the pointer to the selected estate in a locked state.
+///
+/// # Errors
+/// The outer error is one of the settings.
+pub(crate) async fn leave_pointer(
+    session: &Session,
+    backend: &dyn StateBackend,
+    held: Held,
+    estate: &Estate,
+) -> Result<Result<Option<Written>, HandoverError>, Failure> {
+    let project = session.project()?;
+    let location = session.store_location(&project).await?;
+    let store = match location.directory(session, &project) {
+        Some(_) => estate.location(),
+        None => location.describe(session, &project),
+    };
+    let mirror = project.estate.settings.and_then(|it| it.mirror?.s3);
+    let mirrored = mirror.is_some_and(|mirror| {
+        let folder = match session.workspace.is_default() {
+            true => String::new(),
+            false => format!("env:/{}/", session.workspace),
+        };
+        backend.place() == format!("s3://{}/{folder}{}", mirror.bucket, mirror.key)
+    });
+    Ok(Box::pin(handover::leave_pointer(backend, held, estate, &store, mirrored)).await)
+}
+
+/// Names the records' new store in the pointer, if Terraform's state has one. An outdated pointer still protects the records.
+pub(crate) async fn update_pointer(session: &Session, estate: &Estate) -> Result<(), Failure> {
+    let settings = session.estate_backend()?;
+    let state = session.backends().read(&settings, session.workspace.as_str()).await;
+    if state.ok().and_then(|state| Pointer::find(&state.file?)).is_none() {
+        return Ok(());
+    }
+    let updated = match lock(session, &settings, "plumb migrate-store").await {
+        Ok(backend) => {
+            let updated = match backend.read().await {
+                Ok(Some(held)) => leave_pointer(session, &*backend, held, estate).await,
+                Ok(None) => Ok(Ok(None)),
+                Err(error) => Ok(Err(error.into())),
+            };
+            unlock(session, &*backend).await;
+            updated?
+        }
+        Err(error) => Err(error.into()),
+    };
+    if let Err(error) = updated {
+        let detail = format!("{} To update it, run `plumb migrate`.", sentence(&error.to_string()));
+        let summary = "The pointer in Terraform's state names the old store";
+        session.reporter.report([Diagnostic::warning(summary, detail)]);
+    }
+    Ok(())
+}
+
+/// Says where a backup is.
+pub(crate) fn backup_note(written: &Written) -> String {
+    let note = |key| format!("The previous state is kept among the store's artifacts as {key}.\n");
+    written.backup.as_ref().map(note).unwrap_or_default()
+}

@@ -1,0 +1,100 @@
+//! The state file of a `local` backend, with the lock that Terraform takes on it.
+
+use crate::whole_file::{self, Readers};
+use async_trait::async_trait;
+use bytes::Bytes;
+use operations::backends::state_mirror::Held;
+use operations::backends::terraform::{BackendError, StateBackend};
+use rustix::fs::{FlockOperation, fcntl_lock};
+use rustix::io::Errno;
+use std::fs::{File, OpenOptions};
+use std::io::{self, Read, Seek};
+use std::path::PathBuf;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+pub(crate) struct LocalState {
+    path: PathBuf,
+    name: String,
+    /// Closing any descriptor of a file releases its lock, so the file is read through this one.
+    locked: Mutex<Option<File>>,
+}
+
+impl LocalState {
+    pub(crate) fn new(path: PathBuf, name: String) -> LocalState {
+        LocalState { path, name, locked: Mutex::default() }
+    }
+
+    fn locked(&self) -> MutexGuard<'_, Option<File>> {
+        self.locked.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn unwritable(&self, problem: &dyn std::fmt::Display) -> BackendError {
+        BackendError::Unwritable { place: self.place(), problem: problem.to_string() }
+    }
+
+    fn content(&self) -> io::Result<Vec<u8>> {
+        let mut locked = self.locked();
+        let Some(file) = locked.as_mut() else { return std::fs::read(&self.path) };
+        let mut content = Vec::new();
+        file.rewind()?;
+        file.read_to_end(&mut content)?;
+        Ok(content)
+    }
+
+    /// Follows a link, so that the file is replaced where Terraform would write it.
+    fn replace(&self, content: &[u8]) -> io::Result<()> {
+        if let Ok(target) = self.path.canonicalize() {
+            return whole_file::write(&target, content, Readers::Unchanged);
+        }
+        self.path.parent().map_or(Ok(()), std::fs::create_dir_all)?;
+        whole_file::write(&self.path, content, Readers::Owner)
+    }
+}
+
+#[async_trait]
+impl StateBackend for LocalState {
+    fn place(&self) -> String {
+        self.name.clone()
+    }
+
+    async fn lock(&self) -> Result<(), BackendError> {
+        let file = match OpenOptions::new().read(true).write(true).open(&self.path) {
+            Ok(file) => file,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+            Err(error) => return Err(self.unwritable(&error)),
+        };
+        match fcntl_lock(&file, FlockOperation::NonBlockingLockExclusive) {
+            Ok(()) => {}
+            Err(Errno::AGAIN | Errno::ACCESS) => {
+                return Err(self.unwritable(&"a running Terraform command has locked it"));
+            }
+            Err(error) => return Err(self.unwritable(&error)),
+        }
+        *self.locked() = Some(file);
+        Ok(())
+    }
+
+    async fn unlock(&self) -> Result<(), BackendError> {
+        *self.locked() = None;
+        Ok(())
+    }
+
+    async fn read(&self) -> Result<Option<Held>, BackendError> {
+        match self.content() {
+            Ok(content) => Ok(Some(Held { content: content.into(), version: None })),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(error) => {
+                Err(BackendError::Refused { place: self.place(), problem: error.to_string() })
+            }
+        }
+    }
+
+    async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, BackendError> {
+        if self.read().await?.map(|it| it.content) != over.map(|it| it.content) {
+            return Ok(false);
+        }
+        self.replace(&content).map_err(|error| self.unwritable(&error))?;
+        // The locked file is no longer the one at this path.
+        self.unlock().await.map(|()| true)
+    }
+}

@@ -1,0 +1,108 @@
+//! Writes to a Terraform backend as Terraform does, under its lock.
+
+use super::s3_writing::S3State;
+use super::{BackendError, BackendReader, BackendSettings, S3Backend, http::HttpState};
+use crate::backends::state_mirror::Held;
+use async_trait::async_trait;
+use bytes::Bytes;
+use engine::environment::clock::Clock;
+use engine::environment::random::Random;
+use serde_json::{Value as Json, json};
+use views::product::{TERRAFORM_VERSION, shell_word};
+
+/// One workspace's state in a backend.
+#[async_trait]
+pub trait StateBackend: Send + Sync {
+    /// Where the state is, for messages.
+    fn place(&self) -> String;
+    /// Takes every lock that the backend's settings ask for. After an error none is held.
+    async fn lock(&self) -> Result<(), BackendError>;
+    /// Releases this process's locks, and no others.
+    async fn unlock(&self) -> Result<(), BackendError>;
+    /// The state, if there is one.
+    async fn read(&self) -> Result<Option<Held>, BackendError>;
+    /// Replaces the state that was read. Returns false if it has changed since.
+    async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, BackendError>;
+}
+
+/// Describes the holder of a lock, in the form that Terraform shows and `terraform force-unlock` accepts.
+pub struct LockHolder {
+    pub(super) id: String,
+    info: Json,
+}
+
+impl LockHolder {
+    /// A holder with a new id.
+    pub fn new(who: &str, operation: &str, clock: &dyn Clock, random: &dyn Random) -> LockHolder {
+        let mut id = [0; 16];
+        random.fill(&mut id);
+        let id = [&id[..4], &id[4..6], &id[6..8], &id[8..10], &id[10..]].map(hex::encode).join("-");
+        let info = json!({
+            "ID": id,
+            "Operation": operation,
+            "Info": "",
+            "Who": who,
+            "Version": TERRAFORM_VERSION,
+            "Created": clock.now().to_string(),
+        });
+        LockHolder { id, info }
+    }
+
+    pub(super) fn to_json(&self, path: &str) -> String {
+        let mut info = self.info.clone();
+        info["Path"] = path.into();
+        info.to_string()
+    }
+
+    pub(super) fn wrote(&self, info: &[u8]) -> bool {
+        serde_json::from_slice::<Json>(info).is_ok_and(|info| info["ID"] == *self.id)
+    }
+
+    /// The error for a lock of this holder that may still be there.
+    pub(super) fn not_released(&self, place: String, problem: String) -> BackendError {
+        BackendError::NotUnlocked { place, problem, id: self.id.clone() }
+    }
+}
+
+/// The error for a lock that another process holds, from the description that it left.
+pub(super) fn locked(place: String, info: &[u8]) -> BackendError {
+    let info: Json = serde_json::from_slice(info).unwrap_or_default();
+    let field = |name: &str| info[name].as_str().map(|it| it.replace(char::is_control, " "));
+    let holder = match (field("Who"), field("Operation"), field("Created")) {
+        (Some(who), Some(operation), Some(since)) => format!("{who} ({operation}, since {since})"),
+        _ => "another process".to_owned(),
+    };
+    let id = field("ID").map_or_else(|| "ID".to_owned(), |id| shell_word(&id));
+    BackendError::Locked { place, holder, id }
+}
+
+#[doc(hidden)]
+impl BackendReader {
+    /// Opens a workspace's state for writing. Sends no request to the backend.
+    pub async fn open(
+        &self,
+        settings: &BackendSettings,
+        workspace: &str,
+        holder: LockHolder,
+    ) -> Result<Box<dyn StateBackend>, BackendError> {
+        match &*settings.kind {
+            "s3" => Ok(Box::new(self.open_s3(settings, workspace, holder).await?)),
+            "http" => {
+                let settings = settings.clone().with_variables(|it| self.surroundings.variable(it));
+                Ok(Box::new(HttpState::new(settings, workspace, self.https.clone(), holder)?))
+            }
+            other => Err(BackendError::ReadOnly(other.to_owned())),
+        }
+    }
+
+    /// Like [`BackendReader::open`], for an `s3` backend.
+    pub async fn open_s3(
+        &self,
+        settings: &BackendSettings,
+        workspace: &str,
+        holder: LockHolder,
+    ) -> Result<S3State, BackendError> {
+        let bucket = S3Backend::connect(settings, &*self.surroundings).await?;
+        S3State::new(bucket, settings, workspace, self, holder)
+    }
+}
