@@ -1,4 +1,4 @@
-//! Reading an object from the world.
+//! Reads an object's current state from its provider.
 
 use crate::environment::hooks::HookObject;
 use crate::evaluation::EvalContext;
@@ -10,7 +10,8 @@ use providers::{Provider, ProviderDiagnostic, ReadResourceRequest, TypedSchema};
 use values::Marks;
 use values::address::ResourceInstance;
 
-/// What the world has where `known` was; `None` where that is gone. Warnings beside it.
+/// Refreshes `known`. Returns the current object, or `None` if it no longer exists, and any
+/// warnings.
 pub(crate) async fn read_object(
     context: &EvalContext,
     provider: &dyn Provider,
@@ -19,16 +20,29 @@ pub(crate) async fn read_object(
     known: &Object,
 ) -> Result<(Option<Object>, Vec<ProviderDiagnostic>), CallFailure> {
     context.environment.hook(|h| h.pre_refresh(object, &known.value));
-    let request = read_request(context, schema, object.address, known);
+    let (now, warnings) = read_unobserved(context, provider, schema, object.address, known).await?;
+    let after = now.as_ref().map_or_else(|| schema.null(), |now| now.value.clone());
+    context.environment.hook(|h| h.post_refresh(object, &known.value, &after));
+    Ok((now, warnings))
+}
+
+/// Like [`read_object`], but hooks are not called.
+pub(crate) async fn read_unobserved(
+    context: &EvalContext,
+    provider: &dyn Provider,
+    schema: &TypedSchema,
+    address: &ResourceInstance,
+    known: &Object,
+) -> Result<(Option<Object>, Vec<ProviderDiagnostic>), CallFailure> {
+    let request = read_request(context, schema, address, known);
     let (answer, warnings) = accepted(provider.read_resource(request).await)?;
     not_deferred(answer.deferred)?;
-    check_storable(provider, schema, object.address, &answer.state)?;
+    check_storable(provider, schema, address, &answer.state)?;
     let state = with_empty_blocks(&schema.block, &answer.state);
-    let sensitive = known.value.marked_paths();
-    let sensitive = sensitive.iter().filter(|(_, marks)| marks.is_sensitive());
-    let after = state.mark_paths(sensitive.map(|(path, _)| (path, Marks::SENSITIVE)));
+    let marked = known.value.marked_paths();
+    let kept = marked.iter().map(|(path, marks)| (path, marks.without(Marks::EPHEMERAL)));
+    let after = state.mark_paths(kept);
     let after = mark_by_schema(schema, &after);
-    context.environment.hook(|h| h.post_refresh(object, &known.value, &after));
     let now = (!after.is_null()).then(|| Object {
         value: after,
         private: answer.private,
@@ -39,7 +53,7 @@ pub(crate) async fn read_object(
     Ok((now, warnings))
 }
 
-/// What a provider is asked for that.
+/// The request that refreshes `known`.
 pub(crate) fn read_request(
     context: &EvalContext,
     schema: &TypedSchema,

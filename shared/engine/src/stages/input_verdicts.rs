@@ -55,7 +55,7 @@ pub(super) fn outputs(planned: &Parts, now: &Parts) -> Vec<Verdict> {
     changed.map(|(name, _)| verdict(name)).collect()
 }
 
-/// `rebuilt` says of which data sources validation has tried to write the file again.
+/// `rebuilt` lists the data sources whose files validation has tried to write again.
 pub(super) fn written_files(
     inputs: &PlanInputs,
     files: &dyn FileSystem,
@@ -85,5 +85,5 @@ pub(super) fn written_files(
         // It names no address, because `-accept-drift` cannot restore a file.
         Some(Verdict { message: format!("the file of {address}: {}", verdict.message), ..verdict })
     };
-    inputs.written_files().filter_map(verdict).collect()
+    inputs.written_files().filter(|(_, file)| file.reaches_change).filter_map(verdict).collect()
 }

@@ -9,7 +9,8 @@ use super::{Evaluator, Locals};
 use crate::Dialect;
 use crate::diagnostics::{Diagnostic, FunctionCallNote, FunctionParameter, FunctionSignature};
 use crate::dialect::HOW_TO_SELECT_OPENTOFU;
-use crate::functions::{self, CallError, Function, Parameter, ParameterType};
+use crate::functions::{self, CallError, Function, FunctionContext, Parameter, ParameterType};
+use crate::scope::Scope;
 use crate::source::Span;
 use crate::syntax::ast::{Expression, FunctionCall};
 use crate::syntax::suggest;
@@ -117,13 +118,13 @@ impl Evaluator<'_> {
                     return Value::dynamic();
                 }
                 match (function.name, values.as_slice()) {
-                    ("templatefile", [path, vars]) => self.template_file(path, vars),
+                    ("templatefile", [path, vars]) => {
+                        self.template_file(call.name_span, path, vars)
+                    }
                     ("templatestring", [text, vars]) => self.template_text(text, vars),
                     ("type", [value]) => Ok(self.type_of(value)),
                     _ => match self.scope {
-                        Some(scope) => {
-                            function.call(&scope.context_of_call(function.name), &values)
-                        }
+                        Some(scope) => call_at(scope, call.name_span, function, &values),
                         None => Ok(Value::dynamic()),
                     },
                 }
@@ -171,7 +172,10 @@ impl Evaluator<'_> {
             (false, _) => "must be of a tuple, list, or set type",
             (true, true) => "must not be null",
             (true, false) => {
-                let elements = value.as_slice()?;
+                let Some(elements) = value.as_slice() else {
+                    self.log_postponed(plain, locals);
+                    return None;
+                };
                 arguments.extend(elements.iter().map(|element| {
                     Argument::Element(element.clone().with_marks(value.marks()), last)
                 }));
@@ -310,15 +314,21 @@ impl Evaluator<'_> {
             return Err(CallError::Other { message });
         }
         let start = self.diagnostics.len();
-        for argument in arguments {
+        for (at, argument) in arguments.iter().enumerate() {
             let before = self.diagnostics.len();
             self.attempts += 1;
             let value = self.argument_value(argument, locals);
             self.attempts -= 1;
             if !self.has_failed_since(before) {
                 self.diagnostics.truncate(start);
+                if value.is_wholly_known() {
+                    return Ok(value);
+                }
                 // An unknown value may still fail later, in which case `try` would return another argument.
-                return Ok(if value.is_wholly_known() { value } else { Value::dynamic() });
+                self.log_postponed_with(|trial| {
+                    let _ = trial.try_each(&arguments[at + 1..], locals);
+                });
+                return Ok(Value::dynamic());
             }
         }
         let mut message = String::from("no expression succeeded:\n");
@@ -348,6 +358,19 @@ impl Evaluator<'_> {
             false => Value::unknown(Type::Bool),
         }
     }
+}
+
+/// Calls a built-in function with the context that the scope has for this call.
+pub(super) fn call_at(
+    scope: &dyn Scope,
+    site: Span,
+    function: &Function,
+    arguments: &[Value],
+) -> Result<Value, CallError> {
+    let context = scope.context_of_call(function.name);
+    let files = function.name.starts_with("file").then(|| scope.files_of_call(site)).flatten();
+    let files = files.as_deref().unwrap_or(context.files);
+    function.call(&FunctionContext { files, ..context }, arguments)
 }
 
 fn note(call: &FunctionCall, function: &'static Function) -> FunctionCallNote {

@@ -1,4 +1,4 @@
-//! Planning: a bundle in, a saved plan out.
+//! The plan step: turns a source archive into a saved plan.
 
 use super::apply_overlap::overlaps_apply;
 use super::long_runner::{TOO_LONG, calls_too_long, refuse_interrupted, restartable_step};
@@ -23,18 +23,20 @@ use engine::stages::verdict::Outcome;
 use engine::state::existing_state::NewEstate;
 use engine::{AbsentInstances, PlanOptions};
 use operations::RunError;
+use operations::drift::UnsetAttributes;
 use operations::plan::PlanRequest;
 use operations::policy::PolicyGate;
 use operations::project::Refresh;
 use operations::refresh::{IndexAccess, RefreshSettings, SuspectedDrift};
 use operations::source;
+use std::sync::Arc;
 use views::PlanView;
 use views::verdicts::PlanVerdicts;
 
-/// Plans what a run's bundle says, and stores the plan.
+/// Plans a run's configuration, and stores the plan.
 ///
 /// # Errors
-/// Where it may succeed in a moment. Everything else is an answer.
+/// On a transient failure. Other failures are returned as an [`Answer`].
 pub async fn plan(
     environment: &FunctionEnvironment,
     invocation: Invocation,
@@ -112,7 +114,8 @@ pub(super) async fn make_plan(
     let planning = options.for_planning()?;
     // Advice against `-target` does not apply to targets that the deployment has chosen.
     let advice = step.origin()?.trigger.and_then(|_| planning.targeting_warning());
-    // That an object is gone is to be reported, whatever names it. A plan that may be applied behaves as in Terraform.
+    // A refresh-only plan must report a deleted object even if other expressions refer to it. A
+    // plan that may be applied behaves as in Terraform.
     let absent = match options.refresh_only {
         true => AbsentInstances::LeftOut,
         false => AbsentInstances::Unknown,
@@ -138,6 +141,10 @@ pub(super) async fn make_plan(
         RefreshScope::All => SuspectedDrift::default(),
         _ => events::suspected_drift(&step.states, &step.run.estate).await,
     };
+    let unset = Arc::new(UnsetAttributes::default());
+    if step.run.mode == Mode::Drift {
+        workplace.environment.hooks.push(unset.clone());
+    }
     let outcome = operations::plan::plan_suspecting(&workplace, request, refresh, &suspected).await;
     step.redact(&inputs);
     refuse_interrupted(&workplace)?;
@@ -190,7 +197,7 @@ pub(super) async fn make_plan(
     let may_be_applied = asked && !settings.read_only && too_long.is_none();
     let mut told = match verdicts.is_empty() || diagnostics.has_errors() {
         true => told,
-        // Their text ends with whether the plan can be applied, which nobody asks here.
+        // The verdicts' text ends with whether the plan can be applied, which would mislead here.
         false
             if !may_be_applied
                 && verdicts.iter().all(|verdict| verdict.outcome == Outcome::Pass) =>
@@ -214,7 +221,7 @@ pub(super) async fn make_plan(
         rejection.get_or_insert(TOO_LONG);
     }
     if let Some(code) = rejection {
-        // A plan that nobody may approve is not kept.
+        // A rejected plan cannot be approved, so it is not stored.
         let (code, told) = (code.to_owned(), show(step, &outcome.saved, told).await?);
         step.note(told, |state| {
             state.status = Status::Planned;
@@ -226,7 +233,9 @@ pub(super) async fn make_plan(
         return Ok(Answer::Rejected { run: step.run.clone(), code });
     }
     if step.run.mode == Mode::Drift {
-        return Box::pin(drift_check::conclude(step, &deployment, &outcome.saved, told)).await;
+        let saved = &outcome.saved;
+        return Box::pin(drift_check::conclude(step, &deployment, &workplace, saved, &unset, told))
+            .await;
     }
     let has_work = applyable || options.unresolved().is_some();
     let goes_on = has_work && !settings.read_only && step.run.mode == Mode::Deploy;

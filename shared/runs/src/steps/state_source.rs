@@ -13,12 +13,12 @@ use operations::backends::terraform::BackendSettings;
 use operations::source::Source;
 use operations::{OperationContext, RunError};
 
-/// What a run says about the state that it plans from.
+/// Describes the state that a run plans from.
 #[derive(Default)]
 pub(super) struct Selected {
     /// Whether the estate is known to have no state.
     pub(super) is_new: bool,
-    /// Whether that is not the estate in the deployment's store.
+    /// Whether the state comes from outside the deployment's store.
     pub(super) is_external: bool,
     pub(super) warning: Option<Diagnostic>,
 }
@@ -64,7 +64,8 @@ pub(super) fn name_workspace(
     context.environment.workspace = name.into();
 }
 
-/// Makes a new estate record which state it stands for, so that remote states with the same backend find it.
+/// Makes a new estate record its backend location, so that remote states with the same backend find
+/// it.
 pub(super) fn record_backend(
     workplace: &mut OperationContext,
     settings: &DeployedEstate,

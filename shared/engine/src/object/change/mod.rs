@@ -6,6 +6,7 @@ mod plan_request;
 mod plan_valid;
 mod proposed;
 mod storable;
+mod unset;
 
 pub(crate) use compatible::assert_object_compatible;
 pub(crate) use ignore_changes::{all_configurable, ignore_changes};
@@ -14,16 +15,17 @@ pub(crate) use plan_valid::assert_plan_valid;
 pub(crate) use proposed::planned_unknown;
 use proposed::proposed_new;
 pub(crate) use storable::{assert_write_only_null, with_empty_blocks, without_write_only};
+pub(crate) use unset::{Untouched, changed_unset_paths, is_empty};
 
 use std::collections::BTreeSet;
 use values::{Path, Value};
 
-/// One rule that an answer breaks.
+/// A protocol rule that a provider's response breaks.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Violation {
-    /// Where in the object.
+    /// The path in the object.
     pub(crate) path: Path,
-    /// What is wrong there; without sensitive values.
+    /// The problem, without sensitive values.
     pub(crate) message: String,
 }
 
@@ -32,13 +34,14 @@ impl Violation {
         Violation { path: path.clone(), message: message.into() }
     }
 
-    /// The same without values, where one of these objects has something marked at its place, within it or around it.
+    /// Removes values from the message if any of these objects has a mark at, inside or above the
+    /// path.
     pub(crate) fn concealed(self, objects: &[&Value]) -> Violation {
         let marked = objects.iter().flat_map(|object| object.marked_paths()).map(|(path, _)| path);
         let mut near =
             marked.filter(|path| self.path.starts_with(path) || path.starts_with(&self.path));
         match near.next().filter(|_| !self.path.is_root()) {
-            // Keys and elements within what is sensitive are values, too.
+            // Shorten the path too, because keys inside a sensitive value are also sensitive.
             Some(path) => {
                 Violation::new(&path.min(self.path), "inconsistent values for sensitive attribute")
             }
@@ -47,7 +50,7 @@ impl Violation {
     }
 }
 
-/// As Terraform names the place: `.attribute: what is wrong`.
+/// Terraform's format: `.attribute: problem`.
 impl std::fmt::Display for Violation {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self.path.is_root() {
@@ -68,7 +71,7 @@ fn unrefined(value: &Value) -> Value {
     }
 }
 
-/// Null where something is unknown.
+/// The value with every unknown replaced by null.
 pub(crate) fn without_unknowns(value: &Value) -> Value {
     if value.is_wholly_known() {
         return value.clone();
@@ -79,7 +82,7 @@ pub(crate) fn without_unknowns(value: &Value) -> Value {
     }
 }
 
-/// Equal but for refinements.
+/// Whether two values are equal, ignoring refinements.
 fn same(a: &Value, b: &Value) -> bool {
     unrefined(a) == unrefined(b)
 }
@@ -90,7 +93,8 @@ pub(crate) fn same_marks(a: &Value, b: &Value) -> bool {
         let paths = v.marked_paths().into_iter().filter(|(_, marks)| marks.is_sensitive());
         paths.map(|(path, _)| path).collect::<BTreeSet<_>>()
     };
-    a.deep_marks() == b.deep_marks() && (a.deep_marks().is_empty() || sensitive(a) == sensitive(b))
+    let marks = |v: &Value| v.deep_marks().without(values::Marks::CONCEALED);
+    marks(a) == marks(b) && (marks(a).is_empty() || sensitive(a) == sensitive(b))
 }
 
 /// The attribute of an object that may be null or unknown.
@@ -103,7 +107,8 @@ fn length(value: &Value) -> usize {
     value.as_slice().map(<[Value]>::len).or_else(|| value.as_map().map(|m| m.len())).unwrap_or(0)
 }
 
-/// Whether a plan may change the value at a path. Nulls are the same whatever their types, and so is what is not there.
+/// Whether a plan may change the value at a path. Missing values and nulls of any type count as
+/// equal.
 pub(crate) fn changes_at(path: &Path, prior: &Value, planned: &Value) -> bool {
     let at =
         |object| path.get(object).filter(|value| !value.is_null()).map(|value| value.unmark_deep());

@@ -14,7 +14,6 @@ use crate::evaluation::{EvalContext, named_values};
 use crate::graph::vertex::Vertex;
 use crate::graph::{Graph, VertexId, Walked, walk};
 use crate::hashing::{HashMap, HashSet};
-use crate::inputs::PlanInputs;
 use crate::locking::{read, write};
 use crate::plan::Plan;
 use crate::planning::PlannedValues;
@@ -38,19 +37,20 @@ pub enum ProviderInputs {
     Fresh,
 }
 
-/// The paths at which data sources returned other values than they did while planning, with the new values. Sensitive
-/// values are left out: they are taken for credentials, which are always used fresh.
+/// The paths at which data sources returned different values than during planning, with the new
+/// values. Sensitive values are left out: they are assumed to be credentials, which are always used
+/// fresh.
 pub(crate) type ChangedInputs = BTreeMap<(ResourceInstance, Path), Option<Value>>;
 
 /// Configures providers and opens ephemeral resources for the walks of one provider pool.
 pub(crate) struct FreshInputs {
     pub(crate) planned: PlannedValues,
-    /// What provider blocks and ephemeral resources are made of, down to managed resources.
+    /// The dependencies of provider blocks and ephemeral resources, down to managed resources.
     graph: Graph<Vertex>,
-    /// Data resources of which planning read an instance.
+    /// Data sources of which planning read at least one instance.
     readable: HashSet<ConfigResource>,
-    /// Data source instances that the plan reads during the apply, or whose read has effects.
-    not_read: HashSet<ResourceInstance>,
+    /// Data source instances that the plan reads during the apply.
+    deferred: HashSet<ResourceInstance>,
     progress: RwLock<Progress>,
 }
 
@@ -72,24 +72,16 @@ struct Scoped {
 }
 
 impl FreshInputs {
-    pub(crate) fn new(
-        configuration: &Configuration,
-        plan: &Plan,
-        recorded: Option<&PlanInputs>,
-        waivers: Vec<Waiver>,
-    ) -> Self {
+    pub(crate) fn new(configuration: &Configuration, plan: &Plan, waivers: Vec<Waiver>) -> Self {
         let read_by_plan = plan.refreshed.iter().filter(|(_, seen)| seen.configuration.is_some());
         let readable = read_by_plan.map(|(address, _)| address.config()).collect();
         let changed = plan.changes.resources.iter().map(|change| &change.address);
         let deferred = changed.filter(|address| address.resource.mode == ResourceMode::Data);
-        let read_once = plan.refreshed.iter().filter(|(address, planned)| {
-            recorded.is_some_and(|recorded| recorded.is_read_once(address, planned))
-        });
         FreshInputs {
             planned: PlannedValues::of(plan),
             graph: value_graph(configuration, &readable),
             readable,
-            not_read: deferred.chain(read_once.map(|(address, _)| address)).cloned().collect(),
+            deferred: deferred.cloned().collect(),
             progress: RwLock::new(Progress { waivers, ..Progress::default() }),
         }
     }
@@ -245,7 +237,8 @@ impl FreshInputs {
         }
     }
 
-    /// Everything that a vertex is made of, without itself. Other providers and ephemeral resources are leaves.
+    /// The transitive dependencies of a vertex, without itself. Other providers and ephemeral
+    /// resources are leaves.
     fn scope_graph(&self, root: &Vertex) -> Graph<Vertex> {
         let mut scope = Graph::new();
         let roots = self.graph.id(root).into_iter().flat_map(|id| self.graph.dependencies(id));

@@ -9,6 +9,7 @@ mod property_inputs;
 mod property_review;
 mod property_trials;
 mod providers;
+mod updates;
 mod volatile;
 
 use crate::estate::{Estate, Ran, THING};

@@ -1,8 +1,12 @@
-//! For random configurations and random drift, a saved plan is accepted if and only if a new plan has the same change digest.
+//! For random configurations and random drift, a saved plan is accepted if and only if a new plan has the same change digest
+//! and the same inputs behind unknown values.
 //!
 //! Validation reads only the write set and the read set, so it cannot know of changes that a new plan would add for other
 //! resources. The resources that these plans leave alone therefore ignore their own drift.
+//!
+//! The digest covers the unset `zone` of an updated object, which validation disregards. The new plan does not see its drift.
 
+use super::property_review::reviewed_changes;
 use super::{add_unmanaged, change_digest, remove, save_plan, validate};
 use crate::estate::Estate;
 use crate::soak;
@@ -134,14 +138,24 @@ fn check(seed: u64) -> Vec<bool> {
     let targets = STABLE.map(|name| format!("-target=test_thing.{name}"));
     planned.succeed(&["apply", "-auto-approve", &targets[0], &targets[1]]);
     planned.succeed(&["apply", "-auto-approve"]);
-    save_plan(&planned, &["-var=generation=2"]);
-    let saved = change_digest(&planned, "plan.bin");
+    let actions =
+        planned.succeed(&["plan", "-json", "-var=generation=2", "-out=plan.bin"]).planned();
+    let is_updated = |name: &String| {
+        let address = format!("test_thing.{}]", name.replace('-', "["));
+        actions.contains(&(address, "update".to_owned()))
+    };
+    let changes = |estate: &Estate| (change_digest(estate, "plan.bin"), reviewed_changes(estate));
+    let saved = changes(&planned);
     let trial = |_| {
         let estate = planned.copy();
         let drifts: Vec<_> = (0..=random.below(3)).map(|_| drift(random, &estate)).collect();
         let validated = validate(&estate, &[]);
-        estate.succeed(&["plan", "-var=generation=2", "-out=new.bin"]);
-        let same = change_digest(&estate, "new.bin") == saved;
+        let reference = estate.copy();
+        for name in estate.names().into_iter().filter(is_updated) {
+            reference.drift(&name, "zone", planned.thing(&name)["zone"].clone());
+        }
+        save_plan(&reference, &["-var=generation=2"]);
+        let same = changes(&reference) == saved;
         let case = format!("seed {seed}, {drifts:?}\n{configuration}");
         assert_eq!(
             validated.status.code(),
@@ -159,7 +173,7 @@ fn check(seed: u64) -> Vec<bool> {
 }
 
 #[test]
-fn a_saved_plan_is_accepted_if_and_only_if_a_new_plan_has_the_same_change_digest() {
+fn a_saved_plan_is_accepted_if_and_only_if_a_new_plan_has_the_same_changes_and_inputs() {
     let seeds = Vec::from_iter(0..soak::or(40, 1) as u64 * SEEDS_AT_ONCE as u64);
     let mut accepted = Vec::new();
     for seeds in seeds.chunks(SEEDS_AT_ONCE) {
