@@ -23,11 +23,15 @@ pub(super) struct Target {
 
 /// Checks the estate that `-estate` names, or else all of `plumb.toml`, or else the working directory.
 pub(super) async fn check(session: &Session) -> Result<Vec<EstateDrift>, Failure> {
-    let (root, project) = project::locate(&session.directory.path, &session.environment)?;
+    let (root, project) = project::locate(session.directory.origin(), &session.environment)?;
     let selected = session.names_estate().then(|| session.deployed_estate()).transpose()?;
-    if project.estates.is_empty() && session.directory.has_configuration() {
-        let name = session.project()?.estate.name.as_str().to_owned();
-        let target = Target { name, directory: session.directory.path.clone(), is_defined: false };
+    // Only Terragrunt's copy of a unit has its configuration and inputs.
+    let is_only_one = project.estates.is_empty() || session.directory.terragrunt.is_some();
+    if is_only_one && session.directory.has_configuration() {
+        let is_defined = session.names_estate();
+        let project = if is_defined { session.default_project()? } else { session.project()? };
+        let name = project.estate.name.as_str().to_owned();
+        let target = Target { name, directory: session.directory.path.clone(), is_defined };
         return Ok(vec![check_one(session, &target).await.conclude()]);
     }
     let targets = project.estates.iter().map(|(name, estate)| Target {
