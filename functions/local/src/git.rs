@@ -1,7 +1,9 @@
 //! Runs git in a clone.
 
+use engine::history::CommitSource;
 use std::path::Path;
 use std::process::{Command, Stdio};
+use std::sync::Arc;
 
 /// Git did not succeed.
 #[derive(Debug)]
@@ -28,6 +30,12 @@ pub(crate) fn run(directory: &Path, arguments: &[&str]) -> Result<String, GitErr
         true => Ok(text(&output.stdout)),
         false => Err(GitError(format!("git failed: {}", text(&output.stderr)))),
     }
+}
+
+/// The commit that is checked out in a directory, for the history.
+pub(crate) fn checked_out_commit(directory: &Path) -> CommitSource {
+    let directory = directory.to_owned();
+    Arc::new(move || run(&directory, &["rev-parse", "--verify", "HEAD"]).ok())
 }
 
 /// The `HOST/PATH` of a remote's URL, without credentials. `None` for a local path.

@@ -17,7 +17,7 @@ use std::path::PathBuf;
 use views::product::TERRAFORM_VERSION;
 
 /// Commands that may change records.
-const CHANGING: [&str; 13] = [
+const CHANGING: [&str; 14] = [
     "adopt",
     "apply",
     "destroy",
@@ -28,6 +28,7 @@ const CHANGING: [&str; 13] = [
     "state mv",
     "state push",
     "state replace-provider",
+    "state restore",
     "state rm",
     "taint",
     "untaint",

@@ -374,7 +374,7 @@ impl Session {
         let environment = self.engine(providers, self.reporter.hooks(), parallelism);
         let terms = self.project()?.project.terms();
         Ok(OperationContext {
-            estate,
+            estate: estate.with_commit(crate::git::checked_out_commit(&self.directory.path)),
             contract,
             environment,
             stop: self.stop.clone(),

@@ -14,6 +14,8 @@ mod evaluation;
 pub mod graph;
 mod hashing;
 #[doc(hidden)]
+pub mod history;
+#[doc(hidden)]
 pub mod inputs;
 pub mod inspection;
 mod locking;

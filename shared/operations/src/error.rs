@@ -19,6 +19,10 @@ pub enum RunError {
     /// The records cannot be read or written.
     #[error(transparent)]
     Estate(#[from] EstateError),
+    /// The history of the records cannot be used as requested.
+    #[doc(hidden)]
+    #[error(transparent)]
+    History(#[from] engine::history::HistoryError),
     /// The store does not keep its contract.
     #[error(transparent)]
     Contract(#[from] ContractError),
@@ -95,6 +99,8 @@ impl RunError {
     pub fn to_diagnostic(&self) -> Diagnostic {
         let summary = match self {
             RunError::Estate(EstateError::OtherBackend { .. }) => "Backend configuration changed",
+            RunError::Estate(EstateError::Vanished { .. }) => "A record has vanished",
+            RunError::History(_) => "Failed to use the history",
             RunError::Estate(_) => "Failed to read or write the records",
             RunError::Adoption(AdoptionError::Estate(_)) => "Failed to read or write the records",
             RunError::Adoption(_) => "Failed to adopt or dismiss",

@@ -301,6 +301,7 @@ pub(crate) async fn first_reading(
 ) -> Result<(EstateReading, Vec<Diagnostic>), RunError> {
     let mut noticed = reminders(workplace.contract.as_ref());
     let mut reading = workplace.estate.read().await?;
+    workplace.estate.refuse_vanished(&reading).await?;
     let files = RootFolder(&*workplace.environment.files);
     let workspace = &workplace.environment.workspace;
     let recorded = reading.header.is_some();

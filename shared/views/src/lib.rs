@@ -61,6 +61,8 @@ pub mod run_history;
 pub mod run_report;
 pub mod sets;
 mod shown_state;
+#[doc(hidden)]
+pub mod state_history;
 pub mod state_json;
 pub mod state_text;
 pub mod stream;

@@ -8,6 +8,7 @@ mod records;
 mod sections;
 mod setting_up;
 mod shells;
+mod state_history;
 
 pub(crate) use entry::{Candidates, Command, FlagEntry};
 pub(crate) use sections::sections;

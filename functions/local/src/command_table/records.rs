@@ -4,6 +4,7 @@ use super::entry::{Candidates, Command, FlagEntry};
 use super::operations::{
     BACKEND_VARIABLES, DOCUMENT, LOCKS, NO_COLOR, NO_INPUT, QUIET, STATE_FILE, VARIABLES,
 };
+use super::state_history;
 use crate::flags::Flag;
 
 /// Of commands that edit records.
@@ -144,6 +145,7 @@ pub(super) const COMMANDS: &[Command] = &[
         ]],
         arguments: &[],
     },
+    state_history::HISTORY,
     Command {
         name: "state list",
         does: "List resource instances in the state",
@@ -180,11 +182,23 @@ pub(super) const COMMANDS: &[Command] = &[
     Command {
         name: "state pull",
         does: "Print the state as a Terraform state file",
-        usage: "",
+        usage: "[options]",
         about: "",
-        flags: &[BACKEND_VARIABLES, &[QUIET]],
+        flags: &[
+            BACKEND_VARIABLES,
+            &[
+                FlagEntry::value(
+                    "at",
+                    "RUN",
+                    "Print the state as it was after this run, from the history. Also accepts before-RUN and latest.",
+                    Candidates::None,
+                ),
+                QUIET,
+            ],
+        ],
         arguments: &[],
     },
+    state_history::PURGE,
     Command {
         name: "state push",
         does: "Replace the state with a Terraform state file",
@@ -217,6 +231,8 @@ pub(super) const COMMANDS: &[Command] = &[
         ],
         arguments: &[Candidates::None],
     },
+    state_history::RESTORE,
+    state_history::RETENTION,
     Command {
         name: "state rm",
         does: "Remove instances from the state without destroying them",

@@ -41,10 +41,12 @@ mod serve;
 mod setup;
 mod show;
 mod state;
+mod state_history;
 mod state_move;
 mod state_push;
 mod state_remove;
 mod state_replace_provider;
+mod state_restore;
 mod taint;
 mod test;
 mod unknown;
@@ -137,6 +139,10 @@ pub(crate) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u
             ["state", "replace-provider"] => {
                 state_replace_provider::run(invocation, environment).await
             }
+            ["state", "history"] => state_history::history(invocation, environment).await,
+            ["state", "purge"] => state_history::purge(invocation, environment).await,
+            ["state", "retention"] => state_history::retention(invocation, environment).await,
+            ["state", "restore"] => state_restore::run(invocation, environment).await,
             ["state", "push"] => state_push::run(invocation, environment).await,
             ["taint"] => taint::run(invocation, environment, taint::Kind::Taint).await,
             ["untaint"] => taint::run(invocation, environment, taint::Kind::Untaint).await,

@@ -2,6 +2,8 @@
 
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
+use crate::git::checked_out_commit;
+use crate::prompt;
 use crate::session::Session;
 use crate::whole_file::{self, Readers};
 use engine::Target;
@@ -52,6 +54,7 @@ impl Editable {
         };
         let header = estate.read_header().await.map_err(RunError::from)?;
         let terms = session.project()?.project.terms();
+        let estate = estate.with_commit(checked_out_commit(&session.directory.path));
         Ok(header.map(|_| Editable { estate, contract, terms }))
     }
 
@@ -86,6 +89,21 @@ pub(super) fn report<T>(session: &Session, edited: Edited<T>) -> (T, bool) {
     let errors = edited.errors.into_iter();
     session.reporter.report(errors.map(|error| Diagnostic::error(error.summary, error.detail)));
     (edited.told, complete)
+}
+
+/// Asks for approval, unless `-auto-approve` is given.
+pub(super) async fn approved(session: &Session, flags: &Flags) -> Result<bool, Failure> {
+    if flags.switch("auto-approve", false) {
+        return Ok(true);
+    }
+    let (title, description) =
+        ("\nDo you want to make these changes?", "Only 'yes' will be accepted to continue.");
+    let answer = prompt::ask(&session.stop, title.into(), description.into()).await;
+    let answer = answer.map_err(|error| {
+        let detail = format!("Could not read the answer: {error}. Nothing was changed. To skip the prompt, use -auto-approve.");
+        Failure::error("Error asking for approval", detail)
+    })?;
+    Ok(answer == "yes")
 }
 
 /// An address as a person writes it.

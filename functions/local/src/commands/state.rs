@@ -1,6 +1,6 @@
 //! `plumb state list`, `plumb state show` and `plumb state pull`
 
-use super::{record_edit, show};
+use super::{record_edit, show, state_history};
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::Flags;
@@ -8,6 +8,7 @@ use crate::invocation::Invocation;
 use crate::reporter::to_stderr;
 use crate::session::Session;
 use engine::editing::{identifier, select};
+use engine::history::Selection;
 use engine::state_file;
 use language::diagnostics::Diagnostic;
 use operations::RunError;
@@ -99,7 +100,17 @@ async fn file(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let Some(estate) = session.shown_estate().await? else {
         return Err(record_edit::no_records());
     };
-    let mut state = Arc::unwrap_or_clone(estate.read().await.map_err(RunError::from)?.state);
+    let mut state = match flags.value("at") {
+        None => Arc::unwrap_or_clone(estate.read().await.map_err(RunError::from)?.state),
+        Some(name) => {
+            estate.read_header().await.map_err(RunError::from)?;
+            let log = estate.history_log().await.map_err(RunError::from)?;
+            let past = log.state_at(name).map_err(RunError::from)?;
+            past.require(&Selection::default()).map_err(RunError::from)?;
+            state_history::note_caveats(&past);
+            past.state
+        }
+    };
     // Pulling is how users rescue a state, so it must work without providers too.
     let marked = match session.directory.locks().and_then(|locks| session.providers(&locks)) {
         Ok(providers) => !mark_sensitive_by_schema(&*providers, &mut state).await.has_errors(),

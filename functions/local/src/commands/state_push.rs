@@ -4,6 +4,7 @@ use super::record_edit;
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
+use crate::git::checked_out_commit;
 use crate::invocation::Invocation;
 use crate::session::Session;
 use engine::estate::PushRules;
@@ -26,6 +27,7 @@ async fn push(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     })?;
     let opened = session.estate(Opening::Create).await?;
     let (estate, contract) = opened.ok_or_else(record_edit::no_records)?;
+    let estate = estate.with_commit(checked_out_commit(&session.directory.path));
     let editor = Editor {
         estate: &estate,
         contract: contract.as_ref(),

@@ -8,6 +8,7 @@ use crate::invocation::Invocation;
 use crate::session::Session;
 use engine::Target;
 use engine::editing::forget;
+use engine::estate::EstateReading;
 use operations::RunError;
 use values::address::ResourceInstance;
 
@@ -29,9 +30,18 @@ async fn remove(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             session.reporter.print(&format!("{word} {address}\n"));
         }
     };
+    let reading = editable.estate.read().await.map_err(RunError::from)?;
+    let vanished = editable.estate.vanished(&reading).await.map_err(RunError::from)?;
+    // Removing an instance whose record has vanished confirms the loss.
+    let decide = |reading: &EstateReading| {
+        let mut state = (*reading.state).clone();
+        for address in &vanished {
+            state.instances.entry(address.clone()).or_default();
+        }
+        forget(&state, &targets)
+    };
     if flags.switch("dry-run", false) {
-        let reading = editable.estate.read().await.map_err(RunError::from)?;
-        match forget(&reading.state, &targets) {
+        match decide(&reading) {
             Ok((forgotten, _)) => told(&forgotten, "Would remove"),
             Err(_) => session.reporter.print("Would have removed nothing.\n"),
         }
@@ -39,7 +49,7 @@ async fn remove(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     }
     editable.back_up(session, flags).await?;
     let editor = editable.editor(session);
-    let edited = editor.edit(|reading| forget(&reading.state, &targets)).await?;
+    let edited = editor.edit(decide).await?;
     let (forgotten, complete) = record_edit::report(session, edited);
     if !complete {
         return Ok(1);

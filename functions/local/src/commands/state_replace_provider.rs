@@ -5,7 +5,6 @@ use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
-use crate::prompt;
 use crate::session::Session;
 use engine::editing::replace_provider;
 use operations::RunError;
@@ -33,7 +32,7 @@ async fn replace(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         "Plumbline will perform the following actions:\n\n  ~ Updating provider:\n    - {from}\n    + {to}\n\nChanging {} resources:\n\n{listed}",
         resources.len(),
     ));
-    if !flags.switch("auto-approve", false) && !approved(session).await? {
+    if !record_edit::approved(session, flags).await? {
         session.reporter.print("Cancelled replacing providers.\n");
         return Ok(0);
     }
@@ -47,17 +46,6 @@ async fn replace(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let count = replaced.len();
     session.reporter.print(&format!("\nSuccessfully replaced provider for {count} resources.\n"));
     Ok(0)
-}
-
-async fn approved(session: &Session) -> Result<bool, Failure> {
-    let (title, description) =
-        ("\nDo you want to make these changes?", "Only 'yes' will be accepted to continue.");
-    let answer = prompt::ask(&session.stop, title.into(), description.into()).await;
-    let answer = answer.map_err(|error| {
-        let detail = format!("Could not read the answer: {error}. Nothing was changed. To skip the prompt, use -auto-approve.");
-        Failure::error("Error asking for approval", detail)
-    })?;
-    Ok(answer == "yes")
 }
 
 fn provider(session: &Session, which: &str, source: &str) -> Result<ProviderAddress, Failure> {

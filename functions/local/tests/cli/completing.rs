@@ -20,7 +20,7 @@ fn scene() -> Scene {
 fn commands_flags_and_names_in_the_records_are_offered() {
     let scene = scene();
     assert_eq!(offered(&scene, "plumb unt"), ["untaint"]);
-    assert_eq!(offered(&scene, "plumb state re"), ["replace-provider"]);
+    assert_eq!(offered(&scene, "plumb state re"), ["replace-provider", "restore", "retention"]);
     assert_eq!(offered(&scene, "plumb -estate=x plan -ref"), ["-refresh=false", "-refresh-only"]);
     assert_eq!(offered(&scene, "plumb plan -out"), ["-out="]);
     assert_eq!(offered(&scene, "plumb plan -out=p"), [":files"]);

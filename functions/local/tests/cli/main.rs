@@ -51,6 +51,7 @@ mod secret_variables;
 mod serve;
 mod setup;
 mod snapshot;
+mod state_history;
 mod state_mirror;
 mod stores;
 mod terraform_states;

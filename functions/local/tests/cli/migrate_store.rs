@@ -26,7 +26,7 @@ fn an_estate_moves_and_nothing_is_planned_in_the_old_place() {
     scene.succeed(&["plan", "-destroy", "-out=plan.bin"]);
     scene.write("plumb.toml", TEAM.as_bytes());
     let moved = scene.succeed(&["migrate-store", "-from=.plumb"]);
-    assert!(moved.stdout.contains("the records (4)"), "{}", moved.stdout);
+    assert!(moved.stdout.contains("the records (5)"), "{}", moved.stdout);
 
     let planned = scene.run(&["plan", "-detailed-exitcode"]);
     assert_eq!(planned.code, 0, "{}\n{}", planned.stdout, planned.stderr);

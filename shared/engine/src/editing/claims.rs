@@ -15,7 +15,7 @@ impl Edits {
     /// What a transaction of these edits claims, at the revisions of a reading: every record that is written.
     pub fn members(&self, reading: &EstateReading) -> BTreeMap<ResourceInstance, Member> {
         let revision = |address: &ResourceInstance| reading.version_and_revision(address).1;
-        let mut members = BTreeMap::new();
+        let mut members = self.restoration.members(reading);
         for (address, edit) in &self.by_instance {
             let mut member = Member::new(revision(address), action(edit));
             match edit {

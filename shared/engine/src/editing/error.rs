@@ -6,6 +6,11 @@ use values::address::{AbsoluteResource, ModuleInstance, ResourceInstance};
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum EditError {
+    /// A restore would no longer do what it showed.
+    #[error(
+        "another run changed the records after the restore was shown. Nothing was restored; run the same command again"
+    )]
+    RestoreOutdated,
     /// Nothing is recorded at what is to be moved.
     #[error("cannot move {0}: does not match anything in the current state")]
     NothingToMove(Box<Target>),
@@ -100,6 +105,7 @@ impl EditError {
     /// One line.
     pub fn summary(&self) -> &'static str {
         match self {
+            EditError::RestoreOutdated => "The records have changed",
             EditError::NothingToMove(_) | EditError::NotRecorded(_) => "Invalid source address",
             EditError::NotAModule(..)
             | EditError::NotAWholeResource(..)

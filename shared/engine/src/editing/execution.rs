@@ -18,6 +18,9 @@ impl Edits {
     pub async fn carry_out(&self, executing: &Executing) -> Vec<RecordError> {
         let recorder = executing.recorder();
         let state = &executing.reading().state;
+        if !self.restoration.is_empty() {
+            return self.restoration.carry_out(&*recorder, state).await;
+        }
         let renames = Renames::of(self, state);
         // Dependents know both names while objects move: a death in between must not cost the order of deletions.
         let unprepared =

@@ -12,6 +12,7 @@ mod marking;
 mod moving;
 mod provider_replacement;
 mod recording;
+mod restoring;
 mod selection;
 
 pub use error::EditError;
@@ -20,7 +21,11 @@ pub use marking::{taint, untaint};
 pub use moving::{Relocation, relocate};
 pub use provider_replacement::replace_provider;
 pub use recording::record_import;
+#[doc(hidden)]
+pub use restoring::restore;
 pub use selection::{identifier, select};
+
+pub(crate) use selection::covers;
 
 use crate::object::StoredObject;
 use std::collections::{BTreeMap, BTreeSet};
@@ -54,12 +59,13 @@ pub struct Edits {
     by_instance: BTreeMap<ResourceInstance, Edit>,
     /// Resources that are meant as a whole: which instances they have must not change meanwhile.
     whole: BTreeSet<AbsoluteResource>,
+    restoration: restoring::Restoration,
 }
 
 impl Edits {
     /// Whether there is nothing to do.
     pub fn is_empty(&self) -> bool {
-        self.by_instance.is_empty()
+        self.by_instance.is_empty() && self.restoration.is_empty()
     }
 
     fn add(&mut self, address: ResourceInstance, edit: Edit) {
@@ -67,6 +73,6 @@ impl Edits {
     }
 
     fn of_one(address: ResourceInstance, edit: Edit) -> Edits {
-        Edits { by_instance: [(address, edit)].into(), whole: BTreeSet::new() }
+        Edits { by_instance: [(address, edit)].into(), ..Edits::default() }
     }
 }

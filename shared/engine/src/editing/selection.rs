@@ -24,15 +24,15 @@ pub fn select(state: &State, target: &Target) -> Result<Vec<ResourceInstance>, E
 
 /// The same, where nothing at all may be recorded.
 pub(super) fn matching(state: &State, target: &Target) -> Vec<ResourceInstance> {
-    let addresses = state.instances.keys();
+    state.instances.keys().filter(|address| covers(target, address)).cloned().collect()
+}
+
+/// Whether an instance is the target or a part of it.
+pub(crate) fn covers(target: &Target, address: &ResourceInstance) -> bool {
     match target {
-        Target::Module(module) => {
-            addresses.filter(|address| is_within(&address.module, module)).cloned().collect()
-        }
-        Target::Resource(resource) => {
-            addresses.filter(|address| address.containing() == *resource).cloned().collect()
-        }
-        Target::Instance(instance) => addresses.filter(|a| *a == instance).cloned().collect(),
+        Target::Module(module) => is_within(&address.module, module),
+        Target::Resource(resource) => address.containing() == *resource,
+        Target::Instance(instance) => address == instance,
     }
 }
 

@@ -5,6 +5,7 @@ use super::{Estate, EstateError, Swapped, swap_instance};
 use crate::environment::clock::moment;
 use crate::environment::identifiers::{PlanId, Principal, RunId, WriteId, hexadecimal};
 use crate::estate::TransactionConfig;
+use crate::history::Checkpoint;
 use crate::object::StoredObject;
 use crate::record::body::{
     ClaimState, Decided, DecisionBody, DoubtDetails, FORMAT, InstanceBody, ObjectBody, Phase,
@@ -297,6 +298,7 @@ impl Estate {
         let mut dismissed = 0;
         if let Some(mut body) = doubted {
             let run = self.note(address, Decided::DismissDoubt, by).await?;
+            let author = self.by(run, by);
             // Nothing was made: what was put aside for it is current again.
             let put_aside = body.doubt.take().and_then(|doubt| doubt.put_aside);
             DoubtDetails::remove(&mut body.unknown);
@@ -305,14 +307,11 @@ impl Estate {
             {
                 body.object = Some(object);
                 body.revision = hexadecimal(&*self.random);
-                (body.written_by, body.written_at) = (self.by(run, by), self.clock.seconds());
+                (body.written_by, body.written_at) = (author.clone(), self.clock.seconds());
             }
             body.write_id = WriteId::new(&*self.random);
             let bytes = encode(&found.key, &body)?;
-            self.written(
-                swap_instance(&*self.store, &found.key, bytes, &found.version).await?,
-                &found.key,
-            )?;
+            self.write_decided(&found.key, bytes, &found.version, &author).await?;
             dismissed += 1;
         }
         for stray in strays {
@@ -425,20 +424,25 @@ impl Estate {
             DoubtDetails::remove(&mut adopted.unknown);
         }
         let bytes = encode(&found.key, &adopted)?;
-        self.written(
-            swap_instance(&*self.store, &found.key, bytes, &found.version).await?,
-            &found.key,
-        )?;
+        self.write_decided(&found.key, bytes, &found.version, &adopted.written_by).await?;
         Ok(Adopted { run, replaced })
     }
 
-    fn written(&self, swapped: Swapped, key: &Key) -> Result<(), AdoptionError> {
-        match swapped {
-            Swapped::Written(_) => Ok(()),
-            Swapped::Lost(_) => {
-                Err(EstateError::Contended { key: key.clone(), attempts: 1 }.into())
-            }
+    /// Writes a record, and keeps the states before and after in the history.
+    async fn write_decided(
+        &self,
+        key: &Key,
+        body: bytes::Bytes,
+        expected: &Version,
+        by: &WrittenBy,
+    ) -> Result<(), EstateError> {
+        let history = self.record_start(None, by).await?;
+        if let Swapped::Lost(_) = swap_instance(&*self.store, key, body, expected).await? {
+            return Err(EstateError::Contended { key: key.clone(), attempts: 1 });
         }
+        let history = self.record_end(Some(history), &Checkpoint::of(by)).await?;
+        self.change_header(self.read_header().await?, |header| history.note_in(header)).await?;
+        Ok(())
     }
 
     fn by(&self, run: RunId, principal: &Principal) -> WrittenBy {

@@ -7,6 +7,7 @@ mod checks;
 mod clean_index;
 mod compare_and_swap;
 mod copying;
+mod damage;
 mod header;
 mod history;
 mod journals;
@@ -26,6 +27,8 @@ mod workspaces;
 pub use crate::compat::estate_items::*;
 pub use adoption::{Adopted, AdoptionError};
 pub use copying::CopyError;
+#[doc(hidden)]
+pub use damage::DamagedRecord;
 pub use header::{EstateHeader, FirstContactError};
 pub use history::RunHistory;
 pub use journals::Journals;
@@ -40,11 +43,15 @@ pub(crate) use compare_and_swap::{Swapped, swap, swap_instance};
 
 use crate::environment::clock::Clock;
 use crate::environment::random::Random;
+use crate::history::CommitSource;
 use crate::record::body::{BodyError, Seal};
 use crate::record::key::{EstateKeys, EstateName};
 use crate::state::backend_location::BackendLocation;
+use damage::OnDamage;
 use records::{ArtifactStore, Key, RecordStore, StoreError};
 use std::sync::Arc;
+use values::address::ResourceInstance;
+use values::quote::shell_quoted;
 
 /// An estate cannot be read or written.
 #[derive(Debug, thiserror::Error)]
@@ -96,6 +103,28 @@ pub enum EstateError {
         /// What is meant now.
         configured: BackendLocation,
     },
+    /// Records are gone, and no run removed them.
+    #[error("{}", vanished(.addresses))]
+    Vanished {
+        /// Their instances.
+        addresses: Vec<ResourceInstance>,
+    },
+}
+
+fn vanished(addresses: &[ResourceInstance]) -> String {
+    const SHOWN: usize = 10;
+    let shown = || addresses.iter().take(SHOWN);
+    let mut names = shown().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+    if addresses.len() > SHOWN {
+        names.push_str(&format!(" and {} more", addresses.len() - SHOWN));
+    }
+    let quoted = shown().map(shell_quoted).collect::<Vec<_>>();
+    let quoted = quoted.join(" ");
+    format!(
+        "the store has no record of {names}, although no run removed it. A plan would create the object again, so \
+         nothing was planned or changed.\n\nTo get the record back from the history, run `plumb state restore \
+         -to=latest {quoted}`. If it was removed on purpose, run `plumb state rm {quoted}`"
+    )
 }
 
 fn remedy(seal: &Seal) -> &'static str {
@@ -122,6 +151,8 @@ pub struct Estate {
     pub(crate) keys: EstateKeys,
     pub(crate) name: EstateName,
     backend: Option<BackendLocation>,
+    on_damage: OnDamage,
+    pub(crate) commit: Option<CommitSource>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) random: Arc<dyn Random>,
     /// Held while looking whether a transaction lives, which takes its hold for a moment: of two who look at once
@@ -151,6 +182,8 @@ impl Estate {
             keys,
             name,
             backend: None,
+            on_damage: OnDamage::Fail,
+            commit: None,
             clock,
             random,
             looking,
@@ -173,6 +206,12 @@ impl Estate {
     #[must_use]
     pub fn for_backend(self, backend: BackendLocation) -> Estate {
         Estate { backend: Some(backend), ..self }
+    }
+    /// The estate with a way to name the commit in the history entries that it writes.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_commit(self, commit: CommitSource) -> Estate {
+        Estate { commit: Some(commit), ..self }
     }
     /// Its name.
     pub fn name(&self) -> &EstateName {

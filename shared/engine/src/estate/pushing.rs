@@ -1,10 +1,12 @@
 //! Putting a state file in place of what is recorded: sealed while records are written, verified before the estate is
 //! opened. Records that say the same stay as they are.
 
+use super::damage::OnDamage;
 use super::{
     Estate, EstateError, EstateHeader, EstateReading, Swapped, TakeOverError, swap, swap_instance,
 };
 use crate::environment::identifiers::{PlanId, Principal, RunId, WriteId};
+use crate::history::{Checkpoint, Losses};
 use crate::object::StoredObject;
 use crate::record::body::{
     BodyError, Decided, DecisionBody, FORMAT, InstanceBody, Seal, UnknownFields, WrittenBy, decode,
@@ -14,7 +16,7 @@ use crate::state::{InstanceState, State};
 use bytes::Bytes;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use records::{Key, Record, StoreError, Version};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::address::ResourceInstance;
 
@@ -123,7 +125,11 @@ impl Estate {
         if let Some(plan) = header.under_way.first() {
             return Err(PushError::UnderWay { plan: plan.clone() });
         }
-        let recorded = self.recorded().await?;
+        let on_damage = match rules {
+            PushRules::Forced => OnDamage::Skip,
+            PushRules::Checked => OnDamage::Fail,
+        };
+        let recorded = self.recorded(&header, on_damage).await?;
         if !goes_on && rules == PushRules::Checked {
             check_rules(state, &header, &recorded.reading.state)?;
         }
@@ -138,9 +144,11 @@ impl Estate {
             && writes.is_empty()
             && lineage == header.lineage
             && header.serial == state.serial
+            && self.vanished(&recorded.reading).await?.is_empty()
         {
             return Ok(0);
         }
+        let history = self.record_start(Some(&recorded.reading), &written_by).await?;
         self.note_push(&run, from, by).await?;
         let header = match header.sealed.as_ref() == Some(&seal) {
             true => header,
@@ -151,19 +159,32 @@ impl Estate {
             .buffer_unordered(PARALLELISM)
             .try_collect::<()>()
             .await?;
-        let now = self.recorded().await?;
+        let now = self.recorded(&header, OnDamage::Fail).await?;
         if let Some(left) = self.writes(state, &now, &written_by)?.into_iter().next() {
             let place = self.location();
             return Err(TakeOverError::Different { key: left.key, place }.into());
         }
-        self.set_seal(EstateHeader { lineage, serial, ..header }, None).await?;
+        let mut header = EstateHeader { lineage, serial, ..header };
+        let end = Checkpoint {
+            header: Some(&header),
+            accepted: Losses::All,
+            ..Checkpoint::of(&written_by)
+        };
+        let history = self.record_end(Some(history), &end).await?;
+        history.note_in(&mut header);
+        self.set_seal(header, None).await?;
         Ok(writes.len())
     }
 
-    async fn recorded(&self) -> Result<Recorded, PushError> {
+    async fn recorded(
+        &self,
+        header: &EstateHeader,
+        on_damage: OnDamage,
+    ) -> Result<Recorded, PushError> {
         let records: Vec<(Key, Record)> = self.store.get_all(&self.keys.records()).await?;
-        let reading = self.assemble(None, records.clone())?;
-        Ok(Recorded { records: records.into_iter().collect(), reading })
+        let (reading, damaged) = self.assemble(Some(header.clone()), records.clone(), on_damage)?;
+        let damaged = damaged.into_iter().map(|record| record.key).collect();
+        Ok(Recorded { records: records.into_iter().collect(), reading, damaged })
     }
 
     /// What has to be written so that the records say what the state says.
@@ -205,6 +226,10 @@ impl Estate {
             let (key, body) = self.checks_body(&state.checks.results, by)?;
             writes.push(Write { expected: recorded.version(&key), key, body });
         }
+        let replaced: BTreeSet<Key> = writes.iter().map(|write| write.key.clone()).collect();
+        for key in recorded.damaged.difference(&replaced) {
+            writes.push(Write { expected: recorded.version(key), key: key.clone(), body: None });
+        }
         Ok(writes)
     }
 
@@ -225,7 +250,7 @@ impl Estate {
             return Ok(None);
         }
         let mut body = self.shell(address, by.clone());
-        if let Some(record) = recorded.records.get(&key) {
+        if let Some(record) = recorded.records.get(&key).filter(|_| facts.is_some()) {
             let InstanceBody { kind, moved_from, doubt, unknown, .. } = decode(&key, &record.body)?;
             body = InstanceBody { kind, moved_from, doubt, unknown, ..body };
         }
@@ -276,6 +301,8 @@ impl Estate {
 struct Recorded {
     records: BTreeMap<Key, Record>,
     reading: EstateReading,
+    /// The records that `reading` leaves out.
+    damaged: BTreeSet<Key>,
 }
 
 impl Recorded {

@@ -1,4 +1,5 @@
 use super::checks::read_checks;
+use super::damage::{DamagedRecord, OnDamage};
 use super::outputs::read_output;
 use super::{Estate, EstateError, EstateHeader};
 use crate::object::DeposedKey;
@@ -106,7 +107,7 @@ impl Estate {
     pub async fn read(&self) -> Result<EstateReading, EstateError> {
         let header = self.read_header().await?;
         let bodies = self.bodies().await?;
-        let mut reading = self.assemble(header, bodies.records)?;
+        let (mut reading, _) = self.assemble(header, bodies.records, self.on_damage)?;
         reading.fetched = bodies.fetched;
         Ok(reading)
     }
@@ -115,7 +116,8 @@ impl Estate {
         &self,
         header: Option<EstateHeader>,
         bodies: Vec<(Key, Record)>,
-    ) -> Result<EstateReading, EstateError> {
+        on_damage: OnDamage,
+    ) -> Result<(EstateReading, Vec<DamagedRecord>), EstateError> {
         let mut shared = SharedAddresses::default();
         let mut reading = EstateReading::default();
         let mut state = State {
@@ -127,46 +129,57 @@ impl Estate {
         // Keys come nearly in the order of addresses, from which maps are built faster than one entry at a time.
         let (mut records, mut instances) =
             (Vec::with_capacity(bodies.len()), Vec::with_capacity(bodies.len()));
-        for (key, record) in bodies {
-            match self.keys.kind(&key) {
-                Some(KeyKind::Instance) => {
+        let mut add = |key: &Key, kind: KeyKind, record: Record| -> Result<(), EstateError> {
+            match kind {
+                KeyKind::Instance => {
                     let (address, facts, instance) =
-                        self.read_instance(&key, record, &mut shared)?;
+                        self.read_instance(key, record, &mut shared)?;
                     if let Some(instance) = instance {
                         instances.push((address.clone(), Arc::new(instance)));
                     }
                     records.push((address, facts));
                 }
-                Some(KeyKind::Output) => {
-                    let (name, output) = read_output(&key, record)?;
-                    if self.keys.output(&name)? != key {
-                        return Err(misplaced(&key).into());
+                KeyKind::Output => {
+                    let (name, output) = read_output(key, record)?;
+                    if self.keys.output(&name)? != *key {
+                        return Err(misplaced(key).into());
                     }
                     state.outputs.insert(name, output);
                 }
-                Some(KeyKind::Checks) => state.checks = read_checks(&key, record)?,
-                Some(KeyKind::Stray) => {
-                    let body = decode::<InstanceBody>(&key, &record.body)?;
-                    let address = parse_address(&key, &body.address)?;
-                    let written_by = body.written_by;
+                KeyKind::Checks => state.checks = read_checks(key, record)?,
+                KeyKind::Stray => {
+                    let body = decode::<InstanceBody>(key, &record.body)?;
+                    let address = parse_address(key, &body.address)?;
+                    let (key, written_by) = (key.clone(), body.written_by);
                     let objects = body.object.into_iter().chain(body.deposed.into_values());
                     let dependencies = objects.flat_map(|object| object.dependencies).collect();
                     reading.strays.push(StrayFacts { address, key, written_by, dependencies });
                 }
-                None => {
-                    return Err(BodyError::damaged(
-                        &key,
-                        "its key is not a known kind of record; a newer version may have written it",
-                    )
-                    .into());
+            }
+            Ok(())
+        };
+        let mut damaged = Vec::new();
+        for (key, record) in bodies {
+            let Some(kind) = self.keys.kind(&key) else {
+                let problem =
+                    "its key is not a known kind of record; a newer version may have written it";
+                return Err(BodyError::damaged(&key, problem).into());
+            };
+            let version = record.version.clone();
+            match add(&key, kind, record) {
+                Err(EstateError::Body(BodyError::Damaged { .. }))
+                    if on_damage == OnDamage::Skip =>
+                {
+                    damaged.push(DamagedRecord { key, version });
                 }
+                result => result?,
             }
         }
         reading.records = records.into_iter().collect();
         state.instances = instances.into_iter().collect();
         void_moved_sources(&mut reading.records, &mut state);
         reading.state = Arc::new(state);
-        Ok(reading)
+        Ok((reading, damaged))
     }
 
     fn read_instance(

@@ -83,12 +83,13 @@ impl Estate {
         let Some(header) = self.header_to_fill(state).await? else { return Ok(None) };
         // What cannot be recorded is refused before anything is changed.
         let bodies = self.bodies_of(state, by)?;
-        let header = EstateHeader {
+        let mut header = EstateHeader {
             lineage: state.lineage.clone().unwrap_or_else(|| header.lineage.clone()),
             serial: state.serial,
             taken_over_at: Some(state.serial),
             ..header
         };
+        crate::history::Head::forget_in(&mut header);
         let header = self.set_seal(header, Some(Seal::TakingOver(from.to_owned()))).await?;
         // Of an attempt before this one.
         self.remove_records(&self.keys.records()).await?;

@@ -213,6 +213,14 @@ impl EstateKeys {
     pub fn journal(&self, run: &RunId, attempt: u32) -> Result<Key, StoreError> {
         Key::new(format!("{}/j/{}/{attempt}", self.root, encode(run.as_str())))
     }
+    /// The prefix of the entries of the history.
+    pub(crate) fn history(&self) -> String {
+        format!("{}/h/", self.root)
+    }
+    /// One entry of the history. Keys sort by number.
+    pub(crate) fn history_entry(&self, number: u64) -> Result<Key, StoreError> {
+        Key::new(format!("{}/h/{number:012}", self.root))
+    }
     /// That a workspace is one of this estate's.
     ///
     /// # Errors

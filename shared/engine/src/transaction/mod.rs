@@ -8,6 +8,7 @@
 
 mod claiming;
 mod error;
+mod history;
 mod impure_inputs;
 mod invocations;
 mod lease;
@@ -43,6 +44,7 @@ use crate::durations::RecordedDurations;
 use crate::environment::identifiers::{PlanId, Principal, RunId, WriteId};
 use crate::environment::stop::Deadline;
 use crate::estate::{Estate, EstateHeader, EstateReading, TransactionConfig};
+use crate::history::Head;
 use crate::plan::dependents::SelfReferringModules;
 use crate::provider::in_flight::InFlightCalls;
 use crate::record::body::{
@@ -117,6 +119,8 @@ pub struct Executing {
     /// asked for: by then they have ended.
     quiet: OnceLock<Duration>,
     result: Option<StoredResult>,
+    /// The end of the history when this invocation decided. `None` if an earlier one did.
+    history: Option<Head>,
 }
 
 impl Transaction {
@@ -205,8 +209,10 @@ impl Transaction {
         reading: EstateReading,
         spill: Option<Arc<dyn Spill>>,
     ) -> Result<Executing, TransactionError> {
+        let by = self.written_by_of(&self.lease.body().await);
+        let history = Box::pin(self.estate.record_start(Some(&reading), &by)).await?;
         self.lease.change(|body| body.phase = Phase::Executing).await?;
-        Ok(self.executing(reading, spill).await)
+        Ok(Executing { history: Some(history), ..self.executing(reading, spill).await })
     }
 
     async fn executing(self, reading: EstateReading, spill: Option<Arc<dyn Spill>>) -> Executing {
@@ -222,7 +228,14 @@ impl Transaction {
             members: self.members.clone(),
             lease: self.lease.clone(),
         }));
-        Executing { transaction: self, recorder, reading, quiet: OnceLock::new(), result: None }
+        Executing {
+            transaction: self,
+            recorder,
+            reading,
+            quiet: OnceLock::new(),
+            result: None,
+            history: None,
+        }
     }
 
     /// Refuses for good: the claims are taken back, and the plan cannot be used again.
@@ -247,14 +260,21 @@ impl Transaction {
 
     /// Leaves the estate's list, and raises the serial.
     async fn leave(&mut self) -> Result<(), TransactionError> {
-        self.leave_with(&[]).await
+        self.leave_with(&[], None).await
     }
 
-    async fn leave_with(&mut self, finished: &[PlanId]) -> Result<(), TransactionError> {
+    async fn leave_with(
+        &mut self,
+        finished: &[PlanId],
+        history: Option<&Head>,
+    ) -> Result<(), TransactionError> {
         let plan = self.plan.clone();
         let change = |header: &mut EstateHeader| {
             if header.under_way.contains(&plan) {
                 header.add_durations(&self.observed);
+                if let Some(history) = history {
+                    history.note_in(header);
+                }
                 let before = header.under_way.len();
                 header.under_way.retain(|other| *other != plan && !finished.contains(other));
                 // For each that ends, whoever strikes it off.
@@ -414,7 +434,7 @@ impl Executing {
         self.transaction.cut_off_invocations()
     }
 
-    /// Ends: three writes, one for each move that an earlier transaction left half done and for each call that was
+    /// Ends: four writes, one for each move that an earlier transaction left half done and for each call that was
     /// begun and never answered, and the sweep of what no living plan can know. What [`Executing::unanswered`] names is
     /// outlasted first, as far as nobody has done that yet.
     ///
@@ -429,6 +449,7 @@ impl Executing {
         self.recorder.doubt_what_was_not_answered().await?;
         let outputs = self.write_journal().await?;
         let finished = self.transaction.finished_others().await;
+        let history = Box::pin(self.record_history(&finished)).await;
         // Done before it leaves the list: whoever reads in between sees that its claims have ended.
         let end = |body: &mut TransactionBody| {
             body.phase = Phase::Done;
@@ -438,11 +459,14 @@ impl Executing {
             impure_inputs::forget(body);
         };
         self.transaction.lease.release(end).await?;
-        self.transaction.leave_with(&finished).await?;
+        self.transaction.leave_with(&finished, history.as_ref()).await?;
         let expiry = self.transaction.terms.plan_expiry;
         let header = &self.transaction.header;
         let written = self.recorder.written();
-        estate.sweep(&self.reading, header, &written, expiry).await;
+        // Without its tombstone, a removal that the history lacks would look like a vanished record.
+        if history.is_some() {
+            estate.sweep(&self.reading, header, &written, expiry).await;
+        }
         estate.renew_snapshot(&self.reading, written.len() + outputs).await;
         Ok(self.transaction.header)
     }

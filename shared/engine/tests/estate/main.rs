@@ -9,6 +9,7 @@ mod copying;
 mod crashes;
 mod editing;
 mod existing_state;
+mod history;
 mod key;
 mod provisioning;
 mod reading;

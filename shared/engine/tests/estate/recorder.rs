@@ -59,7 +59,7 @@ async fn an_apply_costs_k_plus_two_for_each_call_plus_outputs_plus_ten_writes_at
     assert_eq!(before, 3 + 2 * 5);
     run.recorder().write_outputs(&BTreeMap::new(), &outputs).await.unwrap();
     run.commit().await.unwrap();
-    assert_eq!(store.counts().writes() - before, 3, "outputs that stay are not written");
+    assert_eq!(store.counts().writes() - before, 4, "outputs that stay are not written");
     let reading = estate.read().await.unwrap();
     assert!(reading.state.instances[&first].same_objects(&instance("j")));
     assert!(reading.state.instances[&second].same_objects(&instance("j")));

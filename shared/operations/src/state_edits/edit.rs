@@ -94,21 +94,31 @@ impl Editor<'_> {
         &self,
         decide: impl Fn(&EstateReading) -> Result<(T, Edits), EditError>,
     ) -> Result<Edited<T>, RunError> {
+        Ok(self.edit_in_run(decide).await?.0)
+    }
+
+    /// Like [`Editor::edit`], and also returns the run that made the edits, if there were any.
+    pub(crate) async fn edit_in_run<T>(
+        &self,
+        decide: impl Fn(&EstateReading) -> Result<(T, Edits), EditError>,
+    ) -> Result<(Edited<T>, Option<RunId>), RunError> {
         let mut warnings = None;
         for attempt in 1.. {
             let reading = self.estate.read().await?;
             let (told, edits) = decide(&reading)?;
             if edits.is_empty() {
                 let warnings = warnings.unwrap_or_default();
-                return Ok(Edited { told, warnings, errors: Vec::new() });
+                return Ok((Edited { told, warnings, errors: Vec::new() }, None));
             }
             if warnings.is_none() {
                 warnings = Some(contract::assert(self.contract).await?);
             }
             let again = |reading: &EstateReading| decide(reading).is_ok_and(|(_, e)| e == edits);
-            match self.attempt(&reading, &edits, again).await? {
+            let run = RunId::new(&*self.estate.random());
+            match self.attempt(run.clone(), &reading, &edits, again).await? {
                 Attempt::Done(errors) => {
-                    return Ok(Edited { told, warnings: warnings.unwrap_or_default(), errors });
+                    let warnings = warnings.unwrap_or_default();
+                    return Ok((Edited { told, warnings, errors }, Some(run)));
                 }
                 Attempt::Moved(_) if attempt < ATTEMPTS => {}
                 Attempt::Moved(verdicts) => return Err(EditRefusal::Contended(verdicts).into()),
@@ -120,11 +130,12 @@ impl Editor<'_> {
 
     async fn attempt(
         &self,
+        run: RunId,
         reading: &EstateReading,
         edits: &Edits,
         again: impl Fn(&EstateReading) -> bool,
     ) -> Result<Attempt, RunError> {
-        let mut transaction = self.begin().await?;
+        let mut transaction = self.begin_run(run).await?;
         let plan = edits.as_plan(transaction.plan().clone(), self.estate, reading);
         let checked = async {
             let mut verdicts =
@@ -158,15 +169,18 @@ impl Editor<'_> {
 
     /// A transaction of a plan that nobody can try again.
     pub(crate) async fn begin(&self) -> Result<Transaction, RunError> {
-        let random = &*self.estate.random();
-        let plan = PlanId::new(random);
+        self.begin_run(RunId::new(&*self.estate.random())).await
+    }
+
+    async fn begin_run(&self, run: RunId) -> Result<Transaction, RunError> {
+        let plan = PlanId::new(&*self.estate.random());
         let request = TransactionRequest {
             self_referring_modules: Default::default(),
             plan: plan.clone(),
             plan_digest: UNSAVED.into(),
             // For as long as a request of it may be on its way.
             expires: self.estate.now() + self.terms.lease + self.terms.margin + self.terms.skew,
-            run: RunId::new(random),
+            run,
             principal: self.principal.clone(),
             approved_by: None,
             deadline: None,

@@ -10,3 +10,5 @@ pub mod import;
 pub mod migrate;
 pub mod migrate_store;
 pub mod push;
+#[doc(hidden)]
+pub mod restore;

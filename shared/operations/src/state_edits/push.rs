@@ -31,7 +31,11 @@ pub async fn push(
     file: &[u8],
     rules: PushRules,
 ) -> Result<Pushed, RunError> {
-    let estate = editor.estate;
+    let estate = &match rules {
+        PushRules::Forced => editor.estate.clone().skipping_damaged(),
+        PushRules::Checked => editor.estate.clone(),
+    };
+    let editor = &Editor { estate, principal: editor.principal.clone(), ..*editor };
     let read = |source| RunError::StateFile { file: name.to_owned(), source };
     let state = state_file::read(file).map_err(read)?;
     let warnings = contract::assert(editor.contract).await?;

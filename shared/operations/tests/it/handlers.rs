@@ -203,10 +203,10 @@ async fn an_apply_costs_few_writes_for_each_change_and_no_reads_for_what_stays()
     assert_eq!(applied.applied.unwrap().summary.change, 1);
     let counts = scene.store.reset();
     assert!(counts.writes() <= 3 + 1 + 10, "{counts}");
-    // All records at once to verify, the list of old transactions to sweep; the estate, the transaction and the one
+    // All records at once to verify and for the history, the list of old transactions to sweep; the estate, the transaction and the one
     // that changes by themselves.
-    assert_eq!((counts.of(Method::GetAll), counts.of(Method::List)), (1, 1), "{counts}");
-    assert!(counts.of(Method::Get) <= 10, "{counts}");
+    assert_eq!((counts.of(Method::GetAll), counts.of(Method::List)), (2, 1), "{counts}");
+    assert!(counts.of(Method::Get) <= 11, "{counts}");
 }
 
 #[tokio::test]

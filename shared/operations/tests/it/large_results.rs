@@ -3,6 +3,8 @@
 use crate::requests::{files, plan, workplace};
 use crate::usual_requests::to_apply;
 use engine::Ending;
+use engine::environment::identifiers::Principal;
+use engine::history::Selection;
 use operations::OperationContext;
 use operations::apply::{ApplyOutcome, PlanToApply};
 use serde_json::Value;
@@ -85,5 +87,9 @@ async fn a_result_that_is_too_large_is_kept_in_parts_and_can_be_destroyed() {
     // Nothing comes back from what only goes.
     let gone = "resource \"terraform_data\" \"small\" {\n  input = \"one\"\n}\n";
     assert_done(&apply(&estate(&server, folder.path(), gone).await, "third").await);
+    // The history keeps the value, in parts too, until it expires or is purged.
+    assert!(parts(&server) > 0);
+    let by = Principal::from_stored("ada");
+    estate_now.purge_history(&Selection::default(), &by).await.unwrap();
     assert_eq!(parts(&server), 0);
 }

@@ -74,6 +74,8 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     let mut workplace = environment
         .workplace_for(ProviderUse::Applying, &estate.0, &step.stores, &bundle, &inputs, Vec::new())
         .await?;
+    let commit = step.origin().ok().and_then(|origin| Some(origin.commit.as_ref()?.sha.clone()));
+    workplace.estate = workplace.estate.with_commit(std::sync::Arc::new(move || commit.clone()));
     let key = environment.key().await?;
     // Only what the plan does not carry is taken of these.
     let files = bundle.files();

@@ -77,8 +77,9 @@ pub enum BodyError {
     },
     /// It is cut off, or no JSON, or not what the format says.
     #[error(
-        "the record {key} is damaged: {problem}. Nothing was planned or changed based on it; restore an earlier \
-         version of this key from the store's history"
+        "the record {key} is damaged: {problem}. Nothing was planned or changed based on it. Repair a resource or \
+         output with `plumb state restore -to=latest ADDRESS` or `plumb state push -force BACKUP`; otherwise, restore an earlier \
+         version of this key in the store"
     )]
     Damaged {
         /// The record.

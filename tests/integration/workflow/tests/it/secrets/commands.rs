@@ -77,6 +77,10 @@ fn no_command_prints_a_secret() {
         ("import", &["ADDRESS ID"], &["ADDRESS ID"]),
         // An import does not evaluate the configuration, so the next apply records what that makes sensitive.
         ("apply", &["-auto-approve -var=size=2"], &[]),
+        ("state history", &["", "-json", "ADDRESS"], &[]),
+        ("state restore", &["-dry-run -to=RUN"], &["-to=absent"]),
+        ("state retention", &["", "30d"], &["soon"]),
+        ("state purge", &["-auto-approve ADDRESS"], &[]),
         ("adopt", &[], &["ADDRESS ID"]),
         ("dismiss", &[], &["ADDRESS"]),
         ("force-release", &[], &["-force absent"]),
