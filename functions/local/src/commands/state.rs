@@ -103,6 +103,11 @@ async fn file(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let (header, mut state) = match flags.value("at") {
         None => {
             let reading = estate.read().await.map_err(RunError::from)?;
+            for address in estate.vanished(&reading).await.map_err(RunError::from)? {
+                to_stderr(&format!(
+                    "Warning: this state lacks {address}, whose record has vanished. The history has it: plumb state pull -at=latest\n"
+                ));
+            }
             (reading.header, Arc::unwrap_or_clone(reading.state))
         }
         Some(name) => {

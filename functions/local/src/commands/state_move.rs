@@ -27,8 +27,9 @@ async fn relocate_objects(session: &Session, flags: &Flags) -> Result<u8, Failur
             session.reporter.print(&format!("{word} {from:?} to {to:?}\n"));
         }
     };
+    let reading = editable.estate.read().await.map_err(RunError::from)?;
+    editable.estate.refuse_vanished(&reading).await.map_err(RunError::from)?;
     if flags.switch("dry-run", false) {
-        let reading = editable.estate.read().await.map_err(RunError::from)?;
         let (moved, _) = relocate(&reading, &source, &target).map_err(RunError::from)?;
         told(&moved, "Would move");
         return Ok(0);

@@ -163,6 +163,9 @@ async fn delete(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             if managed && !force {
                 return Err(not_empty(&workspace, &reading));
             }
+            if !force {
+                estate.refuse_vanished(&reading).await.map_err(RunError::from)?;
+            }
             managed
         }
         // One whose removal was begun is gone on with, and one that cannot be read is removed on demand.

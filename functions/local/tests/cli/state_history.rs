@@ -248,6 +248,68 @@ fn a_vanished_record_stops_plans_until_it_is_restored_or_removed() {
 }
 
 #[test]
+fn no_command_accepts_a_vanished_record_in_passing() {
+    let scene = applied();
+    scene.succeed(&["taint", "terraform_data.web"]);
+    std::fs::remove_file(stored(&scene, "r/i/terraform_5fdata.db")).unwrap();
+    let pulled = scene.succeed(&["state", "pull"]);
+    assert!(pulled.stderr.contains("lacks terraform_data.db"), "{}", pulled.stderr);
+    scene.write("pulled.tfstate", pulled.stdout.as_bytes());
+    let said = "no record of terraform_data.db";
+    scene.run(&["state", "push", "pulled.tfstate"]).assert_refused(said);
+    scene.run(&["state", "mv", "terraform_data.web", "terraform_data.db"]).assert_refused(said);
+    std::fs::remove_file(stored(&scene, "h/000000000002")).unwrap();
+    scene.run(&["plan"]).assert_refused(said);
+}
+
+#[test]
+fn a_restore_follows_a_move_to_a_record_that_is_lost() {
+    for (selected, damaged) in [("terraform_data.db", false), ("terraform_data.orders", true)] {
+        let scene = applied();
+        let (good, run) = (pull(&scene), last_run(&scene));
+        scene.succeed(&["state", "mv", "terraform_data.db", "terraform_data.orders"]);
+        let record = stored(&scene, "r/i/terraform_5fdata.orders");
+        match damaged {
+            true => std::fs::write(record, "{").unwrap(),
+            false => std::fs::remove_file(record).unwrap(),
+        }
+        restore(&scene, &run, &[selected]);
+        assert_eq!(content(&pull(&scene)), content(&good));
+        scene.succeed(&["plan", "-detailed-exitcode"]);
+    }
+}
+
+#[test]
+fn a_restore_shows_the_object_that_a_move_back_displaces() {
+    let scene = applied();
+    let run = last_run(&scene);
+    scene.succeed(&["state", "mv", "terraform_data.db", "terraform_data.old"]);
+    scene.succeed(&["apply", "-auto-approve", "-target=terraform_data.db"]);
+    let said = restore(&scene, &run, &["terraform_data.old"]);
+    assert!(said.contains("- terraform_data.db") && said.contains("no longer managed"), "{said}");
+}
+
+#[test]
+fn a_placeholder_id_does_not_make_two_objects_one() {
+    let scene = applied();
+    let mut state: Value = serde_json::from_str(&pull(&scene)).unwrap();
+    let mut push_only = |kept: usize| {
+        for resource in state["resources"].as_array_mut().unwrap() {
+            resource["instances"][0]["attributes"]["id"] = json!("none");
+        }
+        let mut state = state.clone();
+        state["resources"] = json!([state["resources"][kept]]);
+        scene.write("pushed.tfstate", state.to_string().as_bytes());
+        scene.succeed(&["state", "push", "-force", "pushed.tfstate"]);
+        last_run(&scene)
+    };
+    let run = push_only(0);
+    push_only(1);
+    restore(&scene, &run, &["terraform_data.db"]);
+    assert_eq!(scene.succeed(&["state", "list"]).stdout, "terraform_data.db\nterraform_data.web\n");
+}
+
+#[test]
 fn damaged_records_block_neither_a_restore_nor_a_forced_push() {
     let scene = applied();
     let good = pull(&scene);

@@ -6,7 +6,7 @@ use crate::estate::EstateReading;
 use crate::history::{ChangeKind, RecordChange, Selection, Subject, instance_differences};
 use crate::record::body::ClaimedAction;
 use crate::recorder::{OutputsWritten, RecordError, Recorder, Step};
-use crate::state::{InstanceState, State};
+use crate::state::{InstanceState, State, StoredObject};
 use crate::transaction::Member;
 use futures::stream::{self, StreamExt};
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,6 +16,8 @@ use values::address::{ResourceInstance, ResourceMode};
 
 /// How many records are written at once.
 const PARALLELISM: usize = 16;
+/// What providers put in `id` for all objects of a type, such as `random_password`.
+const PLACEHOLDER_IDS: [&str; 5] = ["", "-", "none", "static", "id-attribute-not-set"];
 
 type Addresses = BTreeSet<ResourceInstance>;
 /// For each address, the one that has its object now.
@@ -35,13 +37,13 @@ pub(super) struct Restoration {
 /// The edits that make the selected records equal to those of `past`, with their description.
 ///
 /// If an object has moved since, both of its addresses are restored, even if only one is selected. Otherwise the object would have
-/// two records, or none. `vanished` are instances whose records are gone; those that `past` lacks are recorded as removed.
+/// two records, or none. `vanished` has the last known content of records that are gone; those that `past` lacks are recorded as removed.
 #[doc(hidden)]
 pub fn restore(
     reading: &EstateReading,
     past: &State,
     selection: &Selection,
-    vanished: &BTreeSet<ResourceInstance>,
+    vanished: &BTreeMap<ResourceInstance, Arc<InstanceState>>,
 ) -> (Vec<RecordChange>, Edits) {
     let now = &*reading.state;
     let differs = |address: &&ResourceInstance| match (
@@ -51,11 +53,13 @@ pub fn restore(
         (Some(now), Some(past)) => !now.same_objects(past),
         _ => true,
     };
-    let all = now.instances.keys().chain(past.instances.keys()).chain(vanished);
+    let all = now.instances.keys().chain(past.instances.keys()).chain(vanished.keys());
     let differing: Addresses = all.filter(differs).cloned().collect();
-    let mut moves = moves(reading, past, &differing);
+    let mut last_known = State { instances: vanished.clone(), ..State::default() };
+    last_known.instances.extend(now.instances.clone());
+    let mut moves = moves(reading, &last_known, past, &differing);
     let selected = with_move_partners(&differing, selection, &moves);
-    moves.retain(|to, _| selected.contains(to));
+    moves.retain(|to, from| selected.contains(to) && now.instances.contains_key(from));
     let sources: BTreeSet<&ResourceInstance> = moves.values().collect();
     let mut restoration = Restoration::default();
     let mut changes = Vec::new();
@@ -69,6 +73,9 @@ pub fn restore(
         let names = present.zip(wanted).map(|(now, past)| instance_differences(now, past));
         match (from, wanted, names) {
             (Some(from), _, names) => {
+                if now.instances.contains_key(&address) && !sources.contains(&address) {
+                    describe(subject.clone(), ChangeKind::Removed, Vec::new());
+                }
                 let kind = ChangeKind::MovedFrom(Box::new(Subject::Instance(from.clone())));
                 describe(subject, kind, names.unwrap_or_default());
             }
@@ -112,11 +119,16 @@ fn same_output(a: &Value, b: &Value) -> bool {
         && a.unmark_deep() == b.unmark_deep()
 }
 
-/// Finds the objects that have changed their address: by their `id`, or else by the move that their record names.
-fn moves(reading: &EstateReading, past: &State, differing: &Addresses) -> Moves {
-    let now = &*reading.state;
+/// What an object is recognised by at another address: its `id`, or all attributes if it has no `id` of its own.
+fn identity(object: &StoredObject) -> String {
+    let id = identifier(object).filter(|id| !PLACEHOLDER_IDS.contains(&id.as_str()));
+    id.unwrap_or_else(|| object.attributes.to_string())
+}
+
+/// Finds the objects that have changed their address: by their identity, or else by the move that their record names.
+fn moves(reading: &EstateReading, now: &State, past: &State, differing: &Addresses) -> Moves {
     let id = |state: &State, address: &ResourceInstance| {
-        let id = identifier(state.instances.get(address)?.current.as_ref()?)?;
+        let id = identity(state.instances.get(address)?.current.as_ref()?);
         (address.resource.mode == ResourceMode::Managed).then(|| (address.resource.ty.clone(), id))
     };
     let mut earlier = BTreeMap::<_, Vec<&ResourceInstance>>::new();

@@ -131,8 +131,14 @@ impl Estate {
             PushRules::Checked => OnDamage::Fail,
         };
         let recorded = self.recorded(&header, on_damage).await?;
+        let vanished = self.vanished(&recorded.reading).await?;
         if !goes_on && rules == PushRules::Checked {
             check_rules(state, &header, &recorded.reading.state)?;
+            let lost = vanished.iter().filter(|address| !state.instances.contains_key(*address));
+            let addresses = Vec::from_iter(lost.cloned());
+            if !addresses.is_empty() {
+                return Err(EstateError::Vanished { addresses }.into());
+            }
         }
         let run = RunId::new(&*self.random);
         let written_by = WrittenBy { transaction: None, run: run.clone(), principal: by.clone() };
@@ -145,7 +151,7 @@ impl Estate {
             && writes.is_empty()
             && lineage == header.lineage
             && header.serial == state.serial
-            && self.vanished(&recorded.reading).await?.is_empty()
+            && vanished.is_empty()
         {
             return Ok(0);
         }

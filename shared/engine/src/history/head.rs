@@ -84,8 +84,14 @@ pub(super) fn number_of(key: &Key) -> Option<u64> {
 }
 
 impl Estate {
-    /// Reads the newest entries, back to one that lists all records. `at_least` is a number that is known to be taken.
+    /// The state that the history ends with. `at_least` is a number that is known to be taken.
     pub(super) async fn history_head(&self, at_least: u64) -> Result<Head, EstateError> {
+        let (head, is_exact) = self.readable_head(at_least).await?;
+        Ok(Head { index: head.index.filter(|_| is_exact), ..head })
+    }
+
+    /// Reads the newest entries, back to one that lists all records. Also returns whether none was damaged or missing.
+    pub(super) async fn readable_head(&self, at_least: u64) -> Result<(Head, bool), EstateError> {
         let listed = self.store.list(&self.keys.history()).await?.into_iter();
         let keys: Vec<Key> = listed.map(|e| e.key).filter(|key| number_of(key).is_some()).collect();
         let number = keys.last().and_then(number_of).unwrap_or(0).max(at_least);
@@ -116,6 +122,6 @@ impl Estate {
             }
         }
         let is_exact = read_number == number && Digest::sum(index.values().copied()) == checksum;
-        Ok(Head { number, time, index: is_exact.then_some(index), pruned_until: None })
+        Ok((Head { number, time, index: Some(index), pruned_until: None }, is_exact))
     }
 }

@@ -6,9 +6,11 @@ use super::{HistoryError, Selection, Subject, content};
 use crate::environment::identifiers::{PlanId, RunId};
 use crate::estate::{Estate, EstateError};
 use crate::record::body::{BodyError, decode};
-use crate::state::{Lineage, State};
+use crate::state::{InstanceState, Lineage, State};
 use records::{Key, Version};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use values::address::ResourceInstance;
 
 /// The name of the newest state.
 const LATEST: &str = "latest";
@@ -147,6 +149,26 @@ impl HistoryLog {
             missing: entry.missing.clone(),
             concurrent: entry.concurrent.clone(),
         })
+    }
+
+    /// The newest content that the history has for each address. It is empty if there is none.
+    pub fn last_known(
+        &self,
+        addresses: BTreeSet<ResourceInstance>,
+    ) -> BTreeMap<ResourceInstance, Arc<InstanceState>> {
+        let mut known: BTreeMap<_, _> =
+            addresses.into_iter().map(|a| (a, Arc::default())).collect();
+        for StoredEntry { key, entry, .. } in &self.entries {
+            for (subject, change) in &entry.changes {
+                if let Some(slot) = subject.managed().and_then(|address| known.get_mut(address))
+                    && let Some(stored) = &change.content
+                    && let Some(instance) = content::instance(key, stored)
+                {
+                    *slot = Arc::new(instance);
+                }
+            }
+        }
+        known
     }
 
     fn position(&self, name: &str) -> Result<usize, HistoryError> {

@@ -32,8 +32,14 @@ impl Estate {
         if address_checksum(present.iter()) == summary.addresses {
             return Ok(vanished);
         }
-        let head = self.history_head(summary.number).await?;
-        for address in self.absent_from(&head, reading).await? {
+        let (head, is_exact) = self.readable_head(summary.number).await?;
+        let absent = self.absent_from(&head, reading).await?;
+        // An incomplete history may lack a removal. It counts only if the summary confirms that these instances existed.
+        let lost = Vec::from_iter(absent.iter().cloned().map(Subject::Instance));
+        if !is_exact && address_checksum(present.iter().chain(&lost)) != summary.addresses {
+            return Ok(vanished);
+        }
+        for address in absent {
             // The head is newer than the reading, so another run may have created the record in between.
             let key = self.keys.instance(&address)?;
             let record = self.store.get(&key).await?;
@@ -74,11 +80,9 @@ impl Estate {
         if absent.is_empty() {
             return Ok(absent);
         }
-        // Earlier releases clean up tombstones without writing history, but their journals name what they removed.
-        let runs = match self.history().await {
-            Err(EstateError::Body(_)) => Vec::new(),
-            runs => runs?,
-        };
+        // Earlier releases clean up tombstones without writing history, but their journals name what they removed. Without the
+        // journals, which the plan function may not read on Kubernetes, the instances count as vanished.
+        let runs = self.history().await.unwrap_or_default();
         let attempts = runs.iter().flat_map(|run| &run.attempts);
         for entry in attempts.filter(|a| a.started > head.time).flat_map(|a| &a.entries) {
             if matches!(entry.action.as_slice(), [word] if matches!(&**word, "delete" | "forget" | "move"))

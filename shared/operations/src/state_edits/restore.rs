@@ -6,7 +6,9 @@ use engine::editing::{EditError, restore};
 use engine::environment::identifiers::RunId;
 use engine::estate::{DamagedRecord, Estate, EstateReading};
 use engine::history::{PastState, RecordChange, Selection, Subject};
-use std::collections::BTreeSet;
+use engine::state::InstanceState;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use values::address::ResourceInstance;
 
 /// A restore that can be shown and then carried out.
@@ -18,7 +20,7 @@ pub struct Restore {
     /// The damaged records that are discarded.
     pub damaged: Vec<DamagedRecord>,
     selection: Selection,
-    vanished: BTreeSet<ResourceInstance>,
+    vanished: BTreeMap<ResourceInstance, Arc<InstanceState>>,
 }
 
 impl Restore {
@@ -31,10 +33,11 @@ impl Restore {
         name: &str,
         selection: Selection,
     ) -> Result<Restore, RunError> {
-        let past = estate.history_log().await?.state_at(name)?;
+        let log = estate.history_log().await?;
+        let past = log.state_at(name)?;
         past.require(&selection)?;
         let (reading, mut damaged) = estate.read_undamaged().await?;
-        let vanished = estate.vanished(&reading).await?;
+        let vanished = log.last_known(estate.vanished(&reading).await?);
         let (changes, _) = restore(&reading, &past.state, &selection, &vanished);
         if !selection.is_everything() {
             let key = |change: &RecordChange| match &change.subject {
