@@ -22,6 +22,7 @@ pub(crate) async fn lock(
 ) -> Result<Box<dyn StateBackend>, BackendError> {
     let (backends, holder) = (session.backends(), lock_holder(session, operation));
     let backend = Box::pin(backends.open(settings, session.workspace.as_str(), holder)).await?;
+    crate::signals::defer();
     backend.lock().await?;
     Ok(backend)
 }

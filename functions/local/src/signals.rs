@@ -1,6 +1,6 @@
 //! SIGINT and SIGTERM: the first lets changes in flight finish, and the second cancels them.
 
-use crate::reporter::Reporter;
+use crate::reporter::{Reporter, to_stderr};
 use crate::terminal;
 use engine::{Stop, StopLevel};
 use rustix::process::Signal;
@@ -56,5 +56,27 @@ pub(crate) fn listen(stop: Stop, reporter: Arc<Reporter>, words: Words) {
                 _ => reporter.say(words.first),
             }
         }
+    });
+}
+
+/// Lets a command that holds Terraform's lock finish after one signal, so that it releases the lock. The second ends the process.
+pub(crate) fn defer() {
+    let (Ok(mut interrupt), Ok(mut terminate)) =
+        (signal(SignalKind::interrupt()), signal(SignalKind::terminate()))
+    else {
+        return;
+    };
+    tokio::spawn(async move {
+        for message in [
+            "\nInterrupt received.\nPlease wait for plumb to finish and release Terraform's lock. Interrupt again to exit now.\n",
+            "\nTwo interrupts received. Exiting immediately. Run the same command again to see whether the lock remains.\n",
+        ] {
+            tokio::select! {
+                _ = interrupt.recv() => {}
+                _ = terminate.recv() => {}
+            }
+            to_stderr(message);
+        }
+        std::process::exit(1);
     });
 }

@@ -128,6 +128,13 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
             return Ok(1);
         }
         let Planned { workplace, mut outcome, ephemeral, .. } = planned;
+        // Beginning a transaction would create an empty estate in their place.
+        if outcome.saved.lineage.is_some()
+            && workplace.estate.read_header().await.map_err(RunError::from)?.is_none()
+        {
+            let detail = "The estate's records were removed after this plan was made, for example by `plumb migrate -back` or `plumb workspace delete`. Nothing was applied. Run `plumb plan` to see where the state is now.";
+            return Err(Failure::error("The records no longer exist", detail));
+        }
         if kind == Kind::Refresh {
             outcome.saved.plan.keep_outputs_that_are_unknown();
         }

@@ -89,9 +89,14 @@ async fn hand_over(
         {
             (estate, TakenOver { records: None, warnings: Vec::new() })
         }
-        Some(_) => record(session, &name, &file).await?,
-        None => {
-            require_chosen_store(session, settings).await?;
+        existing => {
+            if existing.is_none() {
+                require_chosen_store(session, settings).await?;
+            }
+            if let (Some(Ok(backend)), false) = (locked, is_file) {
+                let verified = backend.verify(&file).await;
+                verified.map_err(|error| handover::failure(FAILED, error.into()))?;
+            }
             record(session, &name, &file).await?
         }
     };

@@ -150,9 +150,13 @@ async fn delete(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         return Err(Failure::error(format!("Workspace {workspace:?} has a state file"), detail));
     }
     let force = flags.switch("force", false);
+    let delete_state = async |estate: Option<&Estate>| match force {
+        true => workspace_state::delete_or_leave(session, &workspace, estate).await,
+        false => workspace_state::delete(session, &workspace, estate).await,
+    };
     let project = session.default_project()?.in_workspace(&workspace)?;
     let Some((estate, _)) = session.estate_of(&project, Opening::Existing).await? else {
-        workspace_state::delete(session, &workspace, None).await?;
+        delete_state(None).await?;
         session.reporter.print(&format!("Deleted workspace {workspace:?}!\n"));
         return Ok(0);
     };
@@ -174,7 +178,7 @@ async fn delete(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         Err(error) => return Err(RunError::from(error).into()),
     };
     // The state goes first: without the records, it would count as the current one.
-    workspace_state::delete(session, &workspace, Some(&estate)).await?;
+    delete_state(Some(&estate)).await?;
     estate.remove().await.map_err(|error| Failure::of(NOT_DELETED, &error))?;
     let default = session.estate_of(&session.default_project()?, Opening::Existing).await?;
     if let Some((estate, _)) = default {

@@ -5,13 +5,35 @@ use crate::handover;
 use crate::session::Session;
 use engine::estate::Estate;
 use engine::state_file;
+use language::diagnostics::Diagnostic;
 use operations::RunError;
-use operations::backends::handover::{HandoverError, accounted_serial};
+use operations::backends::handover::{HandoverError, accounted_serial, was_set_aside};
 use operations::backends::state_source::require_own_pointer;
 use operations::backends::terraform::{S3State, StateBackend, StateObjects};
 use operations::project::workspace::WorkspaceName;
 
 pub(super) const NOT_DELETED: &str = "The workspace was not deleted";
+
+/// Like [`delete`], but a state that cannot be deleted safely is left where it is, with a warning.
+pub(super) async fn delete_or_leave(
+    session: &Session,
+    workspace: &WorkspaceName,
+    estate: Option<&Estate>,
+) -> Result<(), Failure> {
+    match delete(session, workspace, estate).await {
+        Err(Failure::Diagnostics(errors, _) | Failure::Refused(_, errors)) => {
+            let causes: Vec<&str> = errors.iter().map(|error| &*error.detail).collect();
+            let detail = format!(
+                "{}\n\nThe workspace stays listed until you delete it with Terraform.",
+                causes.join("\n\n")
+            );
+            let summary = "Terraform's state of the workspace was not deleted";
+            session.reporter.report([Diagnostic::warning(summary, detail)]);
+            Ok(())
+        }
+        outcome => outcome,
+    }
+}
 
 /// # Errors
 /// If the state has anything that the records lack, is locked, or cannot be read or deleted.
@@ -31,6 +53,7 @@ pub(super) async fn delete(
     if state.read().await.map_err(failed)?.is_none() {
         return Ok(());
     }
+    crate::signals::defer();
     state.lock().await.map_err(failed)?;
     let deleted = Box::pin(delete_locked(&state, estate)).await;
     handover::unlock(session, &state).await;
@@ -53,12 +76,18 @@ async fn delete_locked(state: &S3State, estate: Option<&Estate>) -> Result<(), F
                 return Err(Failure::error(NOT_DELETED, detail));
             }
             accounted_serial(estate, &header, &place, &file).await.map_err(failed)?;
+            if was_set_aside(&header, &file) {
+                let detail = format!(
+                    "Terraform's state in {place} has objects that the records may lack. Destroy them with Terraform, or add -force to delete only the records."
+                );
+                return Err(Failure::error("Workspace is not empty", detail));
+            }
         }
         None => {
             require_own_pointer(None, &place, &file).map_err(RunError::from)?;
             if !state_file::read(&file).is_ok_and(|state| state.instances.is_empty()) {
                 let detail = format!(
-                    "Terraform's state in {place} is not empty and has not been migrated. Delete the workspace with Terraform, or select it and run `plumb migrate` first."
+                    "Terraform's state in {place} is not empty and has not been migrated. Delete the workspace with Terraform. If its objects still exist, you can also select it and run `plumb migrate`."
                 );
                 return Err(Failure::error("Workspace is not empty", detail));
             }

@@ -139,6 +139,57 @@ fn going_back_never_overwrites_what_terraform_has_applied() {
 }
 
 #[test]
+fn going_back_refuses_a_place_that_lacks_the_migrated_state() {
+    let team = Team::http();
+    let scene = team.checkout(OWN_STORE);
+    scene.succeed(&["migrate"]);
+    scene.write("main.tf", b"output \"o\" { value = 1 }\n");
+    scene.run(&["migrate", "-back"]).assert_refused("does not hold the state");
+    assert_eq!(output(&scene), "0");
+}
+
+#[test]
+fn an_apply_that_was_planned_before_going_back_does_not_start_new_records() {
+    use std::io::{Read, Write};
+    let team = Team::s3("default", "");
+    let scene = team.checkout(NEXT_TO_STATE);
+    scene.succeed(&["migrate"]);
+    let mut child = scene.command(&["apply", "-var=v=late"]).spawn().unwrap();
+    let (mut stdout, mut seen) = (child.stdout.take().unwrap(), Vec::new());
+    while !seen.ends_with(b"Enter a value: ") {
+        let mut byte = [0];
+        assert_eq!(stdout.read(&mut byte).unwrap(), 1, "{}", String::from_utf8_lossy(&seen));
+        seen.push(byte[0]);
+    }
+    team.checkout(NEXT_TO_STATE).succeed(&["migrate", "-back"]);
+    child.stdin.take().unwrap().write_all(b"yes\nyes\n").unwrap();
+    assert_eq!(child.wait().unwrap().code(), Some(1));
+    assert_eq!(output(&scene), "0");
+    scene.succeed(&["migrate"]);
+}
+
+#[test]
+fn a_state_with_objects_that_was_set_aside_is_never_deleted() {
+    let team = Team::s3("prod", "");
+    let scene = team.checkout(OWN_STORE);
+    scene.succeed(&["migrate"]);
+    team.terraform_apply("theirs");
+    let mut state = team.state();
+    state["resources"] = serde_json::json!([{
+        "mode": "managed", "type": "terraform_data", "name": "a",
+        "provider": "provider[\"terraform.io/builtin/terraform\"]",
+        "instances": [{ "attributes": { "id": "a" } }],
+    }]);
+    team.put(&state);
+    scene.succeed(&["init", "-keep-records"]);
+    scene.succeed(&["workspace", "select", "default"]);
+    scene.run(&["workspace", "delete", "prod"]).assert_refused("Workspace is not empty");
+    let said = scene.succeed(&["workspace", "delete", "-force", "prod"]).stdout;
+    assert!(said.contains("was not deleted"), "{said}");
+    assert_eq!(team.state(), state);
+}
+
+#[test]
 fn a_local_estate_goes_back_in_a_form_that_its_terraform_version_reads() {
     let main = "variable \"n\" {\ndefault = 1\nvalidation {\ncondition = var.n > 0\nerror_message = \"No.\"\n}\n}\noutput \"o\" { value = \"new\" }\n";
     for (version, has_checks) in [("1.3.9", false), ("1.15.5", true)] {
@@ -176,6 +227,15 @@ fn a_mirror_keeps_the_pointer_and_a_pulled_state_can_replace_it() {
     let said = flat(&scene.succeed(&["apply", "-auto-approve", "-var=v=later"]).stdout);
     assert!(said.contains("locked by grace@host"), "{said}");
     assert_eq!(team.state()["outputs"]["o"]["value"], "new");
+
+    let main = scene.read("main.tf");
+    scene.write(
+        "main.tf",
+        &String::from_utf8(main).unwrap().replace("use_lockfile = true", "").into_bytes(),
+    );
+    scene.write("plumb.toml", format!("{OWN_STORE}[estates.net]\ndirectory = \".\"\n").as_bytes());
+    scene.succeed(&["migrate"]);
+    reader(&team).run(&["plan"]).assert_refused(HANDED_OVER);
 }
 
 #[test]

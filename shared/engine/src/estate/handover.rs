@@ -43,6 +43,12 @@ impl EstateHeader {
 
 #[doc(hidden)]
 impl Estate {
+    /// Whether the records stand for a backend with settings that the caller has left out.
+    pub fn lacks_backend_settings(&self, header: &EstateHeader) -> bool {
+        let both = header.backend.as_ref().zip(self.backend.as_ref());
+        both.is_some_and(|(recorded, configured)| !recorded.may_be(configured))
+    }
+
     /// Records the version of Terraform that wrote the migrated state, unless one is recorded.
     pub async fn note_terraform_version(&self, version: &str) -> Result<(), EstateError> {
         let Some(header) = self.read_header().await? else { return Ok(()) };

@@ -36,6 +36,11 @@ pub enum HandoverError {
         "{0} holds something other than this estate's state, and was not changed. Check the backend's settings, or move that content away"
     )]
     Foreign(String),
+    /// The configured backend may not be the one that Terraform uses.
+    #[error(
+        "{0} does not hold the state that these records replaced, so Terraform may look elsewhere. Nothing was changed. Restore the backend block, and run `plumb init` with all of its -backend-config options. To put the state there anyway, run `plumb state pull | terraform state push -`"
+    )]
+    OtherPlace(String),
     /// There is nothing to give back.
     #[error("this estate has no records, so Terraform's state is already the current one")]
     NoRecords,
@@ -81,8 +86,10 @@ pub async fn leave_pointer(
         mirrored,
     };
     let found = Pointer::find(&held.content);
-    // A deployment may have a mirror that the caller does not know of.
-    let is_current = |found: &Pointer| Pointer { mirrored, ..found.clone() } == pointer(&header);
+    // A new mirror marks the pointer when it is first written. One that was removed loses the mark here.
+    let is_current = |found: &Pointer| {
+        Pointer { mirrored: mirrored || found.mirrored, ..found.clone() } == pointer(&header)
+    };
     if found.as_ref().is_some_and(is_current) && has_lineage_of(&header, &held.content) {
         estate.confirm_handover().await?;
         return Ok(None);
@@ -126,6 +133,12 @@ pub async fn give_back(
     if let Some(address) = reading.unsettled().next() {
         return Err(HandoverError::Unsettled(format!("{address} may exist without a record")));
     }
+    let is_own = |file: &[u8]| has_lineage_of(&header, file) || Pointer::find(file).is_some();
+    if !present.as_deref().is_some_and(|file| is_own(file) || has_content(file))
+        && (header.has_written_pointer() || estate.lacks_backend_settings(&header))
+    {
+        return Err(HandoverError::OtherPlace(place));
+    }
     let mut state = Arc::unwrap_or_clone(reading.state);
     header.fit_to_terraform(&mut state);
     let mut backup = None;
@@ -164,6 +177,13 @@ pub async fn accounted_serial(
         Comparison::Unrelated if !has_content(file) || is_superseded(header, file) => Ok(serial),
         Comparison::Unrelated => Err(foreign()),
     }
+}
+
+/// Whether the file has objects, and was only set aside in favor of the records, which may lack them.
+pub fn was_set_aside(header: &EstateHeader, file: &[u8]) -> bool {
+    Pointer::find(file).is_none()
+        && is_superseded(header, file)
+        && state_file::read(file).is_ok_and(|state| !state.instances.is_empty())
 }
 
 /// Writes a state and reads it back. It is noted first, so that it is never taken for a change by Terraform.

@@ -162,6 +162,10 @@ def with_locks(root):
     tables.put_item(TableName="locks", Item={**lock, "Info": {"S": '{"ID": "held"}'}})
     assert "is locked" in run(root, PLUMB, "migrate", code=1).stderr
     tables.delete_item(TableName="locks", Key=lock)
+    [digest] = tables.scan(TableName="locks")["Items"]
+    tables.put_item(TableName="locks", Item={**digest, "Digest": {"S": "0" * 32}})
+    assert "digest" in run(root, PLUMB, "migrate", code=1).stderr
+    tables.put_item(TableName="locks", Item=digest)
     for command, cidr in ((["migrate"], []), (["migrate", "-back"], ["-var=cidr=new"])):
         if cidr:
             run(root, PLUMB, "apply", "-auto-approve", *cidr)

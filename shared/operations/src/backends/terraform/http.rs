@@ -146,6 +146,10 @@ impl StateBackend for HttpState {
         match response.status() {
             StatusCode::OK => Ok(()),
             StatusCode::CONFLICT | StatusCode::LOCKED => Err(locked(self.place(), response.body())),
+            status if status.is_server_error() => {
+                let problem = format!("the server returned {status}, and may have stored it");
+                Err(self.holder.not_released(self.place(), problem))
+            }
             status => Err(self.unwritable("lock", status)),
         }
     }

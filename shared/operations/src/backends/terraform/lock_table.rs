@@ -73,6 +73,14 @@ impl LockTable {
         self.send("DeleteItem", delete).await.map(drop)
     }
 
+    /// Whether the table has a digest of another state.
+    pub(super) async fn contradicts(&self, state: &[u8]) -> Result<bool, String> {
+        let key = json!({ "LockID": { "S": format!("{}-md5", self.path) } });
+        let found = self.send("GetItem", json!({ "Key": key, "ConsistentRead": true })).await?;
+        let digest = found["Item"]["Digest"]["S"].as_str().unwrap_or_default();
+        Ok(!digest.is_empty() && !digest.eq_ignore_ascii_case(&hex::encode(Md5::digest(state))))
+    }
+
     pub(super) async fn set_digest(&self, state: &[u8]) -> Result<(), String> {
         let (id, digest) = (format!("{}-md5", self.path), hex::encode(Md5::digest(state)));
         let put = json!({ "Item": { "LockID": { "S": id }, "Digest": { "S": digest } } });

@@ -169,6 +169,16 @@ impl StateBackend for S3State {
         held.map_err(|problem| BackendError::Refused { place: self.place(), problem })
     }
 
+    async fn verify(&self, content: &[u8]) -> Result<(), BackendError> {
+        let Some(table) = &self.table else { return Ok(()) };
+        let problem = match table.contradicts(content).await {
+            Ok(false) => return Ok(()),
+            Ok(true) => "it does not match the digest in dynamodb_table, so it may be an older version. Run `terraform plan`, which explains how to repair the state or its digest".to_owned(),
+            Err(problem) => problem,
+        };
+        Err(BackendError::Refused { place: self.place(), problem })
+    }
+
     async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, BackendError> {
         self.remove_digest().await?;
         let written = self.put(&self.key, content.clone(), over.and_then(|it| it.version)).await;

@@ -21,6 +21,10 @@ pub trait StateBackend: Send + Sync {
     async fn unlock(&self) -> Result<(), BackendError>;
     /// The state, if there is one.
     async fn read(&self) -> Result<Option<Held>, BackendError>;
+    /// Fails if the backend knows that this is not the state that Terraform last wrote.
+    async fn verify(&self, _content: &[u8]) -> Result<(), BackendError> {
+        Ok(())
+    }
     /// Replaces the state that was read. Returns false if it has changed since.
     async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, BackendError>;
 }
