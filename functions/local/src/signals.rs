@@ -77,6 +77,7 @@ pub(crate) fn defer() {
             }
             to_stderr(message);
         }
+        #[expect(clippy::exit, reason = "the command itself does not watch for signals")]
         std::process::exit(1);
     });
 }
