@@ -96,7 +96,8 @@ impl FreshInputs {
     ) -> Option<Providers> {
         let (recorded, block) = (&caller.inputs.planned.as_ref()?.providers, address.to_string());
         let own = recorded.range(block.clone()..).take_while(|(name, _)| name.starts_with(&block));
-        let own = own.filter(|(name, _)| !name[block.len()..].starts_with('.'));
+        // An instance adds only its key to the block's address.
+        let own = own.filter(|(name, _)| **name == block || name[block.len()..].starts_with('['));
         let own: Providers = own.map(|(name, it)| (name.clone(), it.clone())).collect();
         if own.is_empty() || Arc::ptr_eq(&fresh.context, caller) {
             return None;

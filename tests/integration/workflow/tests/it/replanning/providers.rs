@@ -162,6 +162,7 @@ fn an_account_in_an_ephemeral_output_is_compared_too() {
     let root = std::fs::read_to_string(estate.path().join("main.tf")).unwrap();
     let call = "module \"role\" {\n  source = \"./role\"\n  account = data.test_thing.accounts.tags.own\n}\n";
     estate.write("main.tf", &(root.replace("\"first\"", "module.role.role") + call));
+    estate.succeed(&["get"]);
     save_plan(&estate, &[]);
     estate.drift("accounts", "tags", json!({"own": "second"}));
     estate.run(&["apply", "plan.bin"]).assert_failed(&["so world of provider"]);
