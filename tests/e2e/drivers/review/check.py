@@ -188,7 +188,8 @@ class AtGitHub(BothHosts, Scenario):
         run = self.assert_waits(pull, "it has no approving review")
         # Reading the plan takes a while.
         self.host.seconds = int(time.time()) + 60
-        self.server.send(*self.host.comment_event(pull, "lin", "plumb approve"))
+        # The comment appears just before the service records that it has. Until then, the reply asks to try again.
+        self.server.until("the approval", lambda: self.server.send(*self.host.comment_event(pull, "lin", "plumb approve"))["approved"])
         self.server.until("the apply", lambda: self.server.status(run) == "applied")
 
     def test_an_edited_comment_waits(self):
