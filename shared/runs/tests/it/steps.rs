@@ -110,6 +110,12 @@ pub(crate) fn scene(deployment: &str) -> Scene {
     Scene { folder, environment, answers: Mutex::default() }
 }
 
+/// Polls a step on a stack as large as a function's. In an unoptimized build, a step needs most of a test thread's.
+fn on_own_stack<T>(step: impl Future<Output = T>) -> impl Future<Output = T> {
+    let mut step = Box::pin(step);
+    std::future::poll_fn(move |cx| stacker::grow(8 << 20, || step.as_mut().poll(cx)))
+}
+
 impl Scene {
     async fn settle_in(&self) {
         // As an administrator puts it there.
@@ -182,7 +188,11 @@ impl Scene {
     }
 
     pub(crate) async fn plan(&self, run: &RunReference) -> Answer {
-        self.note(steps::plan(&self.environment, Invocation { run: run.clone() }).await.unwrap())
+        self.note(
+            on_own_stack(steps::plan(&self.environment, Invocation { run: run.clone() }))
+                .await
+                .unwrap(),
+        )
     }
 
     /// Renders the plan that `run` names.
@@ -197,13 +207,13 @@ impl Scene {
 
     async fn validate(&self, run: &RunReference) -> Answer {
         let invocation = Invocation { run: run.clone() };
-        self.note(steps::validate(&self.environment, invocation).await.unwrap())
+        self.note(on_own_stack(steps::validate(&self.environment, invocation)).await.unwrap())
     }
 
     async fn apply(&self, run: &RunReference) -> Answer {
         let end = Timestamp::from_second(1_000_000).unwrap() + SignedDuration::from_mins(10);
         let invocation = Invocation { run: run.clone() };
-        let step = steps::apply(&self.environment, invocation, Deadline::at(end));
+        let step = on_own_stack(steps::apply(&self.environment, invocation, Deadline::at(end)));
         self.note(step.await.unwrap())
     }
 

@@ -24,7 +24,11 @@ impl Scene {
 
     async fn preview_on(&self, run: &RunReference, runner: &Runner) -> Value {
         let invocation = Invocation { run: run.clone() };
-        json!(steps::preview_on(&self.environment, invocation, runner).await.unwrap())
+        json!(
+            super::on_own_stack(steps::preview_on(&self.environment, invocation, runner))
+                .await
+                .unwrap()
+        )
     }
 
     async fn preview(&self, run: &RunReference) -> Value {
