@@ -46,8 +46,7 @@ pub(crate) async fn migration(
     if has_records(session, (root, project), estate, &own_store).await == Some(true) {
         return None;
     }
-    let (directory, estate) = (shell_word(&relative.to_string_lossy()), shell_word(estate));
-    Some(format!("plumb -chdir={directory} -estate={estate} {command}"))
+    Some(command_line(relative, estate, &command))
 }
 
 /// The command that leaves a pointer in a shared state that was migrated without one. `None` unless that is known to be so.
@@ -64,9 +63,12 @@ pub(crate) async fn missing_pointer(
         return None;
     }
     let file = session.backends().read(backend, DEFAULT_WORKSPACE).await.ok()?.file?;
-    let (directory, estate) = (shell_word(&relative.to_string_lossy()), shell_word(estate));
-    let command = format!("plumb -chdir={directory} -estate={estate} migrate");
-    Pointer::find(&file).is_none().then_some(command)
+    Pointer::find(&file).is_none().then(|| command_line(relative, estate, "migrate"))
+}
+
+fn command_line(directory: &Path, estate: &str, command: &str) -> String {
+    let (directory, estate) = (shell_word(&directory.to_string_lossy()), shell_word(estate));
+    format!("plumb -chdir={directory} -estate={estate} {command}")
 }
 
 fn holds_an_estate(store: &Path) -> bool {
