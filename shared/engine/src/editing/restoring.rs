@@ -17,7 +17,7 @@ use values::address::{ResourceInstance, ResourceMode};
 
 /// How many records are written at once.
 const PARALLELISM: usize = 16;
-/// What providers put in `id` for all objects of a type, such as `random_password`.
+/// IDs that providers give to every object of a type. For example, each `random_password` has the ID `none`.
 const PLACEHOLDER_IDS: [&str; 5] = ["", "-", "none", "static", "id-attribute-not-set"];
 
 type Addresses = BTreeSet<ResourceInstance>;
@@ -120,7 +120,7 @@ fn same_output(a: &Value, b: &Value) -> bool {
         && a.unmark_deep() == b.unmark_deep()
 }
 
-/// What an object is recognised by at another address: its `id`, or all attributes if it has no `id` of its own.
+/// Identifies an object across addresses: its `id`, or all its attributes if the `id` is missing or a placeholder.
 fn identity(object: &StoredObject) -> String {
     let id = identifier(object).filter(|id| !PLACEHOLDER_IDS.contains(&id.as_str()));
     id.unwrap_or_else(|| object.attributes.to_string())

@@ -15,7 +15,7 @@ use language::diagnostics::Diagnostics;
 
 /// The stages that run once the transaction has begun.
 pub(super) struct Check<'a> {
-    pub(super) workplace: &'a OperationContext,
+    pub(super) context: &'a OperationContext,
     pub(super) saved: &'a SavedPlan,
     pub(super) ephemeral: &'a Variables,
     pub(super) reread: bool,
@@ -35,7 +35,7 @@ pub(super) struct Checked {
 impl Check<'_> {
     /// Claims the write set, then checks everything that the plan depends on.
     pub(super) async fn run(self, transaction: &mut Transaction) -> Result<Checked, RunError> {
-        let (workplace, saved, waivers) = (self.workplace, self.saved, self.waivers);
+        let (context, saved, waivers) = (self.context, self.saved, self.waivers);
         let mut diagnostics = Diagnostics::new();
         let verdicts = transaction.claim(members(saved), Some(&self.settler)).await?;
         if !verdicts.is_empty() {
@@ -46,13 +46,12 @@ impl Check<'_> {
         let reread = self.reread && !records.iter().any(Verdict::is_reject);
         let world = match reread {
             true => Some(
-                replan(&workplace.unobserved().within_apply(), saved, self.ephemeral, waivers)
-                    .await,
+                replan(&context.unobserved().within_apply(), saved, self.ephemeral, waivers).await,
             ),
             false => None,
         };
         let read = world.as_ref().map_or(World::NotRead, |(world, _)| World::Replanned(world));
-        let mut verdicts = check_lineage(saved, workplace.estate.name(), &reading);
+        let mut verdicts = check_lineage(saved, context.estate.name(), &reading);
         verdicts.extend(check_serial(saved, &reading));
         verdicts.extend(records);
         verdicts.extend(check_resources(saved, read, waivers));

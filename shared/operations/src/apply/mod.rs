@@ -258,8 +258,14 @@ async fn apply_with(
         Begun::Undecided(mut transaction) => {
             transaction.waive(waivers.iter().map(ToString::to_string));
             let settler = settler();
-            let check =
-                Check { workplace, saved: &saved, ephemeral: &ephemeral, reread, waivers, settler };
+            let check = Check {
+                context: workplace,
+                saved: &saved,
+                ephemeral: &ephemeral,
+                reread,
+                waivers,
+                settler,
+            };
             let checked = match check.run(&mut transaction).await {
                 Ok(checked) => checked,
                 Err(error) => {
