@@ -1,6 +1,6 @@
 //! The settings that decide how many calls providers get. The engine enforces them.
 
-use crate::{Commands, Provider, ProviderError, ProviderSchema, Providers, Response};
+use crate::{Provider, ProviderError, Providers};
 use async_trait::async_trait;
 use std::num::{NonZeroU32, NonZeroUsize};
 use std::sync::Arc;
@@ -75,27 +75,8 @@ impl Providers for LimitedProviders {
         self.providers.start(address).await
     }
 
-    async fn start_early(&self, address: &ProviderAddress) {
-        self.providers.start_early(address).await;
-    }
-
-    async fn close_unused(&self) {
-        self.providers.close_unused().await;
-    }
-
-    async fn fingerprint(&self, address: &ProviderAddress) -> Option<String> {
-        self.providers.fingerprint(address).await
-    }
-
-    async fn schema(
-        &self,
-        address: &ProviderAddress,
-    ) -> Result<Response<Arc<ProviderSchema>>, ProviderError> {
-        self.providers.schema(address).await
-    }
-
-    fn commands(&self) -> Option<Arc<dyn Commands>> {
-        self.providers.commands()
+    fn beneath(&self) -> Option<&dyn Providers> {
+        Some(&*self.providers)
     }
 
     fn call_limits(&self) -> CallLimits {

@@ -4,9 +4,9 @@ use super::remote_state::{StateFiles, Successor};
 use super::terraform::BackendSettings;
 use async_trait::async_trait;
 use providers::{
-    Commands, ConfigureRequest, OpenEphemeralRequest, OpenEphemeralResponse, Provider,
-    ProviderDiagnostic, ProviderError, ProviderSchema, Providers, ReadDataSourceRequest,
-    ReadDataSourceResponse, Response,
+    ConfigureRequest, OpenEphemeralRequest, OpenEphemeralResponse, Provider, ProviderDiagnostic,
+    ProviderError, ProviderSchema, Providers, ReadDataSourceRequest, ReadDataSourceResponse,
+    Response,
 };
 use std::sync::{Arc, OnceLock};
 use values::address::ProviderAddress;
@@ -34,27 +34,8 @@ impl Providers for RedirectingProviders {
         Ok(Arc::new(Tfe { provider, states: self.states.clone(), config: OnceLock::new() }))
     }
 
-    async fn start_early(&self, address: &ProviderAddress) {
-        self.providers.start_early(address).await;
-    }
-
-    async fn close_unused(&self) {
-        self.providers.close_unused().await;
-    }
-
-    async fn fingerprint(&self, address: &ProviderAddress) -> Option<String> {
-        self.providers.fingerprint(address).await
-    }
-
-    async fn schema(
-        &self,
-        address: &ProviderAddress,
-    ) -> Result<Response<Arc<ProviderSchema>>, ProviderError> {
-        self.providers.schema(address).await
-    }
-
-    fn commands(&self) -> Option<Arc<dyn Commands>> {
-        self.providers.commands()
+    fn beneath(&self) -> Option<&dyn Providers> {
+        Some(&*self.providers)
     }
 }
 

@@ -6,8 +6,8 @@
 use async_trait::async_trait;
 use operations::backends::remote_state::normal;
 use providers::{
-    ApplyResourceRequest, Commands, Provider, ProviderError, ProviderSchema, Providers,
-    ReadResourceRequest, ReadResourceResponse, Response,
+    ApplyResourceRequest, Provider, ProviderError, ProviderSchema, Providers, ReadResourceRequest,
+    ReadResourceResponse, Response,
 };
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -50,12 +50,8 @@ impl Providers for RestoringProviders {
         Ok(Arc::new(RestoringProvider { provider, folders: self.folders.clone() }))
     }
 
-    async fn start_early(&self, address: &ProviderAddress) {
-        self.providers.start_early(address).await;
-    }
-
-    async fn close_unused(&self) {
-        self.providers.close_unused().await;
+    fn beneath(&self) -> Option<&dyn Providers> {
+        Some(&*self.providers)
     }
 
     /// A later plan must not skip a file because this check found it unchanged.
@@ -64,17 +60,6 @@ impl Providers for RestoringProviders {
             true => None,
             false => self.providers.fingerprint(address).await,
         }
-    }
-
-    async fn schema(
-        &self,
-        address: &ProviderAddress,
-    ) -> Result<Response<Arc<ProviderSchema>>, ProviderError> {
-        self.providers.schema(address).await
-    }
-
-    fn commands(&self) -> Option<Arc<dyn Commands>> {
-        self.providers.commands()
     }
 }
 

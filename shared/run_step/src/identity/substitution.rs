@@ -3,8 +3,8 @@
 use super::{CALLER_IDENTITY, FIXED_SESSION, Roles, SESSION_CONTEXT, UNKNOWN_ROLE_ID};
 use async_trait::async_trait;
 use providers::{
-    Commands, ConfigureRequest, Provider, ProviderError, ProviderSchema, Providers,
-    ReadDataSourceRequest, ReadDataSourceResponse, Response,
+    ConfigureRequest, Provider, ProviderError, ProviderSchema, Providers, ReadDataSourceRequest,
+    ReadDataSourceResponse, Response,
 };
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -29,28 +29,13 @@ impl Providers for SubstitutingProviders {
         Ok(Arc::new(SubstitutingProvider { provider, roles, assumes_role }))
     }
 
-    async fn start_early(&self, address: &ProviderAddress) {
-        self.providers.start_early(address).await;
-    }
-
-    async fn close_unused(&self) {
-        self.providers.close_unused().await;
+    fn beneath(&self) -> Option<&dyn Providers> {
+        Some(&*self.providers)
     }
 
     async fn fingerprint(&self, address: &ProviderAddress) -> Option<String> {
         let fingerprint = self.providers.fingerprint(address).await?;
         Some(format!("{fingerprint} {}", self.roles.applying.arn))
-    }
-
-    async fn schema(
-        &self,
-        address: &ProviderAddress,
-    ) -> Result<Response<Arc<ProviderSchema>>, ProviderError> {
-        self.providers.schema(address).await
-    }
-
-    fn commands(&self) -> Option<Arc<dyn Commands>> {
-        self.providers.commands()
     }
 }
 
