@@ -3,6 +3,7 @@
 use super::adoption::PlannedObject;
 use super::lookup::{NewObject, Search};
 use super::members::{Part, Place};
+use super::scheduling::VisitPermit;
 use super::target::{FinalPlan, Target};
 use super::{ApplyWalk, Pass, request_token};
 use crate::durations::{CallKind, PlannedCall, has_remote_effects};
@@ -27,18 +28,18 @@ use values::address::{ResourceInstance, ResourceMode};
 
 pub(crate) async fn visit(walk: Arc<ApplyWalk>, address: ResourceInstance) -> Walked {
     let _turn = walk.members.turn(&address).await;
-    let permit = walk.permit(&Vertex::Change(address.clone()), walk.change(&address)).await;
-    let Some(_permit) = permit else { return Walked::Failed };
+    let permit = walk.permit(walk.change(&address), Part::Change).await;
+    let Some(permit) = permit else { return Walked::Failed };
     if !walk.may_begin() || walk.members.is_left_in_flight(&address) {
         return Walked::Failed;
     }
     walk.schedule.ready(walk.context.environment.clock.now());
-    let done = change(&walk, &address).await;
+    let done = change(&walk, &address, &permit).await;
     walk.members.end_part(&address);
     if done { Walked::Done } else { Walked::Failed }
 }
 
-async fn change(walk: &Arc<ApplyWalk>, address: &ResourceInstance) -> bool {
+async fn change(walk: &Arc<ApplyWalk>, address: &ResourceInstance, permit: &VisitPermit) -> bool {
     let Some(target) = Target::of(walk, address).map(Arc::new) else { return false };
     let Some(change) = walk.change(address) else { return false };
     let place = walk.place(change, Part::Change);
@@ -56,8 +57,8 @@ async fn change(walk: &Arc<ApplyWalk>, address: &ResourceInstance) -> bool {
             target.provisioners_were_cut_off(&claim).await;
             false
         }
-        (place, ResourceMode::Managed) => target.apply(change, place).await,
-        _ => walk.admit_read(&Vertex::Change(address.clone())) && target.read(change).await,
+        (place, ResourceMode::Managed) => target.apply(change, place, permit).await,
+        _ => walk.admit_read(&Vertex::Change(address.clone())) && target.read(change, permit).await,
     }
 }
 
@@ -74,7 +75,7 @@ pub(super) enum Work {
 }
 
 impl Target {
-    async fn read(self: &Arc<Self>, change: &ResourceInstanceChange) -> bool {
+    async fn read(self: &Arc<Self>, change: &ResourceInstanceChange, permit: &VisitPermit) -> bool {
         let this = self;
         let Some(config) = this.configuration().await else { return false };
         let environment = &this.walk.context.environment;
@@ -86,6 +87,7 @@ impl Target {
             .await;
         let answer = match accepted(valid) {
             Ok(_) => {
+                permit.mark_used();
                 read_data_source(
                     &*this.provider,
                     &this.schema,
@@ -168,13 +170,22 @@ impl Target {
         });
     }
 
-    async fn apply(self: &Arc<Self>, change: &ResourceInstanceChange, place: Place) -> bool {
+    async fn apply(
+        self: &Arc<Self>,
+        change: &ResourceInstanceChange,
+        place: Place,
+        permit: &VisitPermit,
+    ) -> bool {
         let kind = if change.action.creates() { CallKind::Create } else { CallKind::Update };
         let call = self.walk.planned_call(change, kind);
         if matches!(place, Place::ToDo { .. }) && !self.admit(&call) {
             return false;
         }
         let Some(config) = self.configuration().await else { return false };
+        if place != (Place::ToDo { again: false }) {
+            // The object may be read or looked up first.
+            permit.mark_used();
+        }
         let work = match place {
             Place::ToDo { again } => {
                 if again && !self.is_as_planned(change, &config).await {
@@ -195,6 +206,7 @@ impl Target {
         match work {
             None => false,
             Some(Work::Call { plan, config, token }) => {
+                permit.mark_used();
                 self.call(change, &config, plan, token, &call).await
             }
             Some(Work::Accept(object)) => self.accept(change, *object).await,

@@ -6,6 +6,7 @@ use super::instance_records::{put, stored};
 use super::members::{Part, Place};
 use super::provisioning::{Provisioned, Unprovisioned};
 use super::resuming::stopped_at_deadline;
+use super::scheduling::VisitPermit;
 use super::{ApplyWalk, Pass};
 use crate::durations::{CallKind, PlannedCall, has_remote_effects};
 use crate::environment::hooks::HookObject;
@@ -36,13 +37,13 @@ pub(crate) async fn visit(
 ) -> Walked {
     let _turn = walk.members.turn(&address).await;
     let change = planned_change(&walk, &address, deposed.as_ref());
-    let permit = walk.permit(&Vertex::Destroy(address.clone(), deposed.clone()), change).await;
-    let Some(_permit) = permit else { return Walked::Failed };
+    let permit = walk.permit(change, Part::Destroy(deposed.as_ref())).await;
+    let Some(permit) = permit else { return Walked::Failed };
     if !walk.may_begin() || walk.members.is_left_in_flight(&address) {
         return Walked::Failed;
     }
     walk.schedule.ready(walk.context.environment.clock.now());
-    let deleted = delete(&walk, &address, deposed.as_ref()).await;
+    let deleted = delete(&walk, &address, deposed.as_ref(), &permit).await;
     walk.members.end_part(&address);
     match deleted {
         true => Walked::Done,
@@ -54,6 +55,7 @@ async fn delete(
     walk: &Arc<ApplyWalk>,
     address: &ResourceInstance,
     deposed: Option<&DeposedKey>,
+    permit: &VisitPermit,
 ) -> bool {
     let Some(change) = planned_change(walk, address, deposed) else { return true };
     let place = walk.place(change, Part::Destroy(deposed));
@@ -106,7 +108,7 @@ async fn delete(
     if is_new && !admit() {
         return false;
     }
-    let object = match deletion.subject(&*provider, schema, recorded, &place).await {
+    let object = match deletion.subject(&*provider, schema, recorded, &place, permit).await {
         Subject::Nothing => return false,
         Subject::Gone => return deletion.accept(schema).await,
         Subject::Object(object) => object,
@@ -119,7 +121,11 @@ async fn delete(
         }
         false => walk.pass != Pass::Recovery && admit(),
     };
-    may_start && deletion.call(&*provider, schema, recorded, *object, &call).await
+    if !may_start {
+        return false;
+    }
+    permit.mark_used();
+    deletion.call(&*provider, schema, recorded, *object, &call).await
 }
 
 struct Deletion<'a> {
@@ -164,6 +170,7 @@ impl Deletion<'_> {
         schema: &TypedSchema,
         recorded: &StoredObject,
         place: &Place,
+        permit: &VisitPermit,
     ) -> Subject {
         let object = current_object(self, provider, schema, recorded).await;
         let object = match object {
@@ -179,6 +186,7 @@ impl Deletion<'_> {
         if matches!(place, Place::ToDo { .. }) && (own || !again) {
             return Subject::Object(Box::new(object));
         }
+        permit.mark_used();
         if let Place::InFlight(claim) = place
             && !self.walk.outlast(self.address, self.walk.quiet_from(claim)).await
         {

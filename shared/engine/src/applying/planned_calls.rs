@@ -11,6 +11,11 @@ use crate::plan::changes::{Action, ResourceInstanceChange};
 use language::module::Configuration;
 use values::address::{ActionInstance, ResourceInstance};
 
+/// Whether a change makes a call or a read, which counts against the user's limits.
+pub(super) fn is_limited(change: &ResourceInstanceChange) -> bool {
+    !matches!(change.action, Action::NoOp | Action::Forget)
+}
+
 /// An index of a plan's calls.
 pub(super) struct PlannedCalls<'a> {
     configuration: &'a Configuration,
@@ -50,7 +55,7 @@ impl<'a> PlannedCalls<'a> {
 
     /// The change of a vertex whose call or read counts against the user's limits.
     pub(super) fn limited_change(&self, vertex: &Vertex) -> Option<&'a ResourceInstanceChange> {
-        self.change(vertex).filter(|change| !matches!(change.action, Action::NoOp | Action::Forget))
+        self.change(vertex).filter(|change| is_limited(change))
     }
 
     /// The call that changes an object.

@@ -34,6 +34,8 @@ pub(crate) struct GroupEstimate {
     pub(crate) chain_work: Duration,
     /// The sum of the estimates of its calls, in which a call under a user's limit weighs more.
     pub(crate) work: Duration,
+    /// Whether a user's limit has lengthened the estimate.
+    pub(crate) is_limited: bool,
     pub(crate) parallelism: usize,
     /// When the group ends, measured from the start of the walk, if it has to wait for calls outside it. Some of its own calls may be
     /// ready earlier.

@@ -26,6 +26,8 @@ struct Among {
     /// Why the calls must run in one invocation. `None` if they are the whole plan.
     bond: Option<Bond>,
     own_duration: Duration,
+    /// Whether a user's limit has lengthened the estimate.
+    is_limited: bool,
 }
 
 impl LongCall {
@@ -42,16 +44,20 @@ impl LongCall {
 
     /// Makes this describe a group of calls that must run in one invocation, of which this call is the slowest.
     pub(crate) fn with_group(self, group: &GroupEstimate) -> LongCall {
-        self.among(Some(group.bond.clone()), group.duration(Duration::ZERO))
+        self.among(Some(group.bond.clone()), group.duration(Duration::ZERO), group.is_limited)
     }
 
     /// Makes this describe a whole plan that takes `duration`, of which this call is the slowest.
-    pub(crate) fn with_plan(self, duration: Duration) -> LongCall {
-        self.among(None, duration)
+    pub(crate) fn with_plan(self, duration: Duration, is_limited: bool) -> LongCall {
+        self.among(None, duration, is_limited)
     }
 
-    fn among(self, bond: Option<Bond>, needs: Duration) -> LongCall {
-        LongCall { needs, among: Some(Among { bond, own_duration: self.needs }), ..self }
+    fn among(self, bond: Option<Bond>, needs: Duration, is_limited: bool) -> LongCall {
+        LongCall {
+            needs,
+            among: Some(Among { bond, own_duration: self.needs, is_limited }),
+            ..self
+        }
     }
 
     /// Longest first, without repetitions.
@@ -78,11 +84,14 @@ impl fmt::Display for LongCall {
             Source::Unknown => "no duration is known for this type yet",
         };
         let mut own = self.needs;
-        if let Some(Among { bond, own_duration }) = &self.among {
+        if let Some(Among { bond, own_duration, is_limited }) = &self.among {
             let total = format(self.needs);
             match bond {
                 Some(bond) => write!(f, "{bond} cannot be split, and may take {total}")?,
                 None => write!(f, "the plan as a whole may take {total}")?,
+            }
+            if *is_limited {
+                f.write_str(" under the [[limits]] in plumb.toml")?;
             }
             f.write_str("; among these calls, ")?;
             own = *own_duration;

@@ -15,7 +15,7 @@ const WAITING_WITH_LIMITS: usize = 4096;
 
 /// The right to work on one instance, until this is dropped.
 pub(crate) struct Permit {
-    _limits: LimitPermits,
+    limits: LimitPermits,
     slot: Slot,
 }
 
@@ -34,6 +34,11 @@ impl Permit {
             slot.found();
         }
     }
+
+    /// Ends work that made no call after all, which therefore does not count against a rate.
+    pub(crate) fn return_unused(self) {
+        self.limits.return_unused();
+    }
 }
 
 impl EvalContext {
@@ -45,7 +50,7 @@ impl EvalContext {
 
     /// Waits until the parallelism allows work that makes no remote call.
     pub(crate) async fn permit(&self) -> Option<Permit> {
-        Some(Permit { _limits: LimitPermits::default(), slot: self.shared_slot().await? })
+        Some(Permit { limits: LimitPermits::default(), slot: self.shared_slot().await? })
     }
 
     /// Waits until the parallelism and the user's limits allow a read or a change. A stop ends the wait for the limits, so check
@@ -55,18 +60,7 @@ impl EvalContext {
         provider: &ProviderAddress,
         ty: &str,
     ) -> Option<Permit> {
-        self.permit_to_change(provider, ty, || true).await
-    }
-
-    /// Like [`EvalContext::permit_to_call`], for a call that may still be declined. It counts against a rate only if `starts`
-    /// returns `true` after the wait.
-    pub(crate) async fn permit_to_change(
-        &self,
-        provider: &ProviderAddress,
-        ty: &str,
-        starts: impl FnOnce() -> bool,
-    ) -> Option<Permit> {
-        self.within_limits(provider, ty, self.shared_slot(), starts).await
+        self.within_limits(provider, ty, self.shared_slot()).await
     }
 
     /// Like [`EvalContext::permit_to_call`], for a cloud provider's refresh, whose concurrency may adapt.
@@ -81,7 +75,7 @@ impl EvalContext {
                 None => self.shared_slot().await,
             }
         };
-        self.within_limits(&provider.provider, ty, slot, || true).await
+        self.within_limits(&provider.provider, ty, slot).await
     }
 
     async fn within_limits(
@@ -89,13 +83,11 @@ impl EvalContext {
         provider: &ProviderAddress,
         ty: &str,
         slot: impl Future<Output = Option<Slot>>,
-        starts: impl FnOnce() -> bool,
     ) -> Option<Permit> {
-        let admitted =
-            self.pool.limiter.admit(&*self.environment.clock, provider, ty, slot, starts);
+        let admitted = self.pool.limiter.admit(&*self.environment.clock, provider, ty, slot);
         tokio::select! {
             biased;
-            (limits, slot) = admitted => return Some(Permit { _limits: limits, slot: slot? }),
+            (limits, slot) = admitted => return Some(Permit { limits, slot: slot? }),
             () = self.stop.reached(StopLevel::Draining) => {}
         }
         self.permit().await

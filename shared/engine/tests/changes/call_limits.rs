@@ -137,3 +137,40 @@ fn calls_that_wait_for_a_limit_do_not_delay_those_of_other_types() {
     let (applied, ..) = calls(limits, &(many(ROLE, 150) + &many(BUCKET, 1)), |_| ());
     assert!(of(&applied, BUCKET).next().unwrap().started < Duration::from_secs(1));
 }
+
+#[test]
+fn changes_that_fail_before_their_call_do_not_use_up_a_rate() {
+    let limit = CallLimit {
+        types: vec![ROLE.into()],
+        calls_per_second: NonZeroU32::new(1),
+        ..CallLimit::default()
+    };
+    let cloud = Cloud::default();
+    let estate = cloud.estate(CallLimits { limits: vec![limit], ..CallLimits::default() });
+    let text = many(BUCKET, 1)
+        + r#"
+        resource "aws_iam_thing" "failing" {
+          count = 30
+          name  = "failing"
+          lifecycle {
+            precondition {
+              condition     = timestamp() == aws_s3_thing.many[0].name
+              error_message = "It fails in the apply."
+            }
+          }
+        }
+        resource "aws_s3_thing" "second" {
+          name       = "second"
+          depends_on = [aws_s3_thing.many]
+        }
+        resource "aws_iam_thing" "later" {
+          count      = 2
+          name       = "later"
+          depends_on = [aws_s3_thing.second]
+        }
+    "#;
+    let (.., errors) = cloud.run(estate.apply_in(&[("main.tf", &text)], &[], PlanMode::Normal));
+    assert!(errors.has_errors());
+    let starts: Vec<_> = of(&cloud.take_calls(), ROLE).map(|call| call.started).collect();
+    assert_eq!(starts, [2 * LATENCY, 2 * LATENCY + Duration::from_secs(1)]);
+}

@@ -11,6 +11,8 @@ pub(in crate::applying) struct Cost {
     /// The sum of this over any calls, divided by the parallelism, is how long they take together. It exceeds `duration` if a
     /// user's limit lets fewer of them run.
     pub(in crate::applying) work: Duration,
+    /// Whether a user's limit has raised either of these.
+    pub(in crate::applying) is_limited: bool,
 }
 
 /// The cost of each vertex, in the graph's order.
@@ -31,7 +33,7 @@ impl<'a> Costs<'a> {
         duration: Duration,
         change: Option<&ResourceInstanceChange>,
     ) {
-        let mut cost = Cost { duration, work: duration };
+        let mut cost = Cost { duration, work: duration, is_limited: false };
         let applies = |limit: &&CallLimit| {
             change
                 .is_some_and(|it| limit.applies_to(&it.provider.provider, &it.address.resource.ty))
@@ -47,6 +49,7 @@ impl<'a> Costs<'a> {
                 cost.work = cost.work.max(interval.saturating_mul(parallelism));
             }
         }
+        cost.is_limited = cost.work > duration;
         self.by_vertex.push(cost);
     }
 
@@ -56,7 +59,7 @@ impl<'a> Costs<'a> {
 
     /// How long a limited call keeps the next one from starting. `None` if no limit slows it.
     pub(super) fn spacing(&self, id: VertexId) -> Option<Duration> {
-        let Cost { duration, work } = self.of(id);
+        let Cost { duration, work, .. } = self.of(id);
         (work > duration).then(|| work / saturated(self.parallelism))
     }
 }

@@ -36,6 +36,7 @@ pub(super) struct CallGroups {
 pub(super) struct Group {
     /// The sum of the estimates of its calls.
     pub(super) work: Duration,
+    is_limited: bool,
     /// The indexes of the groups that this one waits for directly. `dependents` has those that wait for this one.
     pub(super) prerequisites: Vec<usize>,
     pub(super) dependents: Vec<usize>,
@@ -111,12 +112,14 @@ impl CallGroups {
             chain_to[id.index()] = Cost {
                 duration: before.duration.saturating_add(cost.duration),
                 work: before.work.saturating_add(cost.work),
+                ..cost
             };
             chains[own] = std::cmp::max_by_key(chains[own], chain_to[id.index()], |it| it.duration);
             ends[own] = ends[own].max(timeline.ends[id.index()]);
             calls[own] += usize::from(has_effects(graph.vertex(id)));
             let group = &mut self.groups[own];
             group.work = group.work.saturating_add(cost.work);
+            group.is_limited |= cost.is_limited;
             let is_slower = |other| costs.of(other).duration < cost.duration;
             if has_effects(graph.vertex(id))
                 && !cost.duration.is_zero()
@@ -144,6 +147,7 @@ impl CallGroups {
                 chain: chains[own].duration,
                 chain_work: chains[own].work,
                 work: group.work,
+                is_limited: group.is_limited,
                 parallelism: costs.parallelism,
                 with_prerequisites,
             });

@@ -38,7 +38,9 @@ async fn a_limit_lengthens_only_the_estimates_of_its_own_calls() {
         let mut scene = Scene { estimate: 60, ..Scene::new(10) };
         let plan = scene.plan(&text).await;
         limit(&mut scene, ty, 1, 0);
-        assert_eq!(scene.invoke(&plan, 1).await.long_calls.is_empty(), fits, "{ty}");
+        let long_calls = scene.invoke(&plan, 1).await.long_calls;
+        assert_eq!(long_calls.is_empty(), fits, "{ty}");
+        assert!(long_calls.iter().all(|call| call.to_string().contains("[[limits]]")));
     }
 }
 
@@ -50,7 +52,8 @@ async fn a_rate_counts_even_for_calls_that_take_no_time_and_for_reads() {
         let plan = scene.plan(&text).await;
         limit(&mut scene, "cloud_*", 0, 1);
         let outcome = scene.invoke(&plan, 1).await;
-        assert!(outcome.long_calls[0].to_string().contains("as a whole"), "{outcome:?}");
+        let refusal = outcome.long_calls[0].to_string();
+        assert!(refusal.contains("as a whole") && refusal.contains("[[limits]]"), "{refusal}");
         assert_eq!(scene.world().calls, 0);
     }
 }
