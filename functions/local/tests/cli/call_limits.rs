@@ -3,7 +3,7 @@
 use crate::scene::Scene;
 
 /// A provisioner fails if another one is running.
-const EXCLUSIVE: &str = r#"
+pub(crate) const EXCLUSIVE: &str = r#"
 resource "terraform_data" "a" {
   count = 6
   provisioner "local-exec" { command = "mkdir busy && sleep 0.1 && rmdir busy" }

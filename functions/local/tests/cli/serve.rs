@@ -2,11 +2,13 @@
 
 mod advice;
 mod browsers;
+mod client;
 mod day_two;
 mod environments;
 mod first_run;
 mod from_ci;
 mod in_order;
+mod interruptions;
 mod look_ups;
 mod programs;
 mod rollouts;
@@ -20,7 +22,6 @@ use sha2::Sha256;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
@@ -47,8 +48,12 @@ struct Serving {
 
 /// A tar archive of a project with this configuration, laid out as GitHub's archives are.
 fn archive(configuration: &str) -> Vec<u8> {
+    archive_with(PLUMB, configuration)
+}
+
+fn archive_with(project: &str, configuration: &str) -> Vec<u8> {
     let scene = Scene::new(&[
-        ("infra-1a2b/plumb.toml", PLUMB),
+        ("infra-1a2b/plumb.toml", project),
         ("infra-1a2b/network/main.tf", configuration),
     ]);
     let tar = Command::new("tar").args(["-cz", "infra-1a2b"]).current_dir(scene.path()).output();
@@ -398,203 +403,15 @@ fn what_proves_nothing_is_refused() {
 }
 
 #[test]
-fn plumb_is_its_client() {
-    let laptop = Laptop::new(CONFIGURATION);
+fn the_limits_in_the_commit_hold_for_its_apply() {
+    let project = format!("{PLUMB}[[limits]]\ntypes = [\"terraform_*\"]\nconcurrency = 1\n");
+    let laptop = Laptop::new("");
+    let commit = archive_with(&project, crate::call_limits::EXCLUSIVE);
+    laptop.github.put("/repos/acme/infra/tarball/", Page::file(commit));
     let serving = laptop.serve();
-    let submitted = laptop.client(&serving, "ada", &["submit", "-apply", "-json", &sha("b")]);
-    assert_eq!(submitted.code, 0, "{}", submitted.stderr);
-    let run = submitted.json()["run"].as_str().unwrap().to_owned();
-    let remote = format!("-remote=http://{}", serving.address);
-    serving.reaches(&run, &laptop.token("grace"), "waiting_for_approval");
-    let listed = laptop.client(&serving, "ada", &["runs", "list", &remote]);
-    assert!(listed.stdout.contains(&run), "{}{}", listed.stdout, listed.stderr);
-    let shown = laptop.client(&serving, "ada", &["runs", "show", "-json", &remote, &run]).json();
-    let digest = format!("-digest={}", shown["plan_digest"].as_str().unwrap());
-    laptop.client(&serving, "ada", &["approve", &digest, &run]).assert_refused("another approver");
-    let approved = laptop.client(&serving, "grace", &["approve", &digest, &run]);
-    assert_eq!(approved.code, 0, "{}", approved.stderr);
-    serving.reaches(&run, &laptop.token("grace"), "applied");
-
-    let submitted = laptop.client(&serving, "ada", &["submit", "-json", "main"]);
-    let run = submitted.json()["run"].as_str().unwrap().to_owned();
-    serving.reaches(&run, &laptop.token("grace"), "nothing_to_do");
-}
-
-#[test]
-fn a_throttled_request_is_sent_again() {
-    let (laptop, api) = (Laptop::new(CONFIGURATION), Site::start_plain());
-    api.put("/runs", Page::status(429));
-    let remote = format!("-remote={}", api.url(""));
-    let arguments = ["-estate=network", "submit", &remote, &sha("a")];
-    assert_eq!(laptop.scene.run_with(&arguments, &[("PLUMB_TOKEN", "token")], "").code, 1);
-    assert_eq!(api.take_visits().len(), 3);
-}
-
-#[test]
-fn a_request_for_a_run_whose_answer_does_not_come_is_sent_again_under_its_name() {
-    let laptop = Laptop::new(CONFIGURATION);
-    let away = Site::start_plain();
-    away.put("/runs", Page::status(503));
-    let remote = away.url("");
-    let environment = [("PLUMB_TOKEN", "token"), ("PLUMB_REMOTE", remote.as_str())];
-    std::fs::create_dir_all(laptop.scene.path().join("network")).unwrap();
-    let arguments = ["-chdir=network", "submit", &sha("a")];
-    let submitted = laptop.scene.run_with(&arguments, &environment, "");
-    assert_eq!(submitted.code, 1, "{}", submitted.stdout);
-    assert!(submitted.stderr.contains("plumb -chdir=network runs list"), "{}", submitted.stderr);
-    let sent = away.take_visits();
-    let names: Vec<Value> = sent
-        .iter()
-        .map(|visit| serde_json::from_slice::<Value>(&visit.body).unwrap()["request"].clone())
-        .collect();
-    assert_eq!(names.len(), 3);
-    assert!(names[0].is_string() && names.iter().all(|name| *name == names[0]), "{names:?}");
-}
-
-#[test]
-fn a_run_waits_across_the_end_of_the_process() {
-    let laptop = Laptop::new(CONFIGURATION);
-    let serving = laptop.serve();
-    let token = laptop.token("grace");
-    let (first, second) = (serving.pushed(&sha("a")), sha("b"));
-    serving.says("waiting for approval");
-    let waiting = serving.reaches(&first, &token, "waiting_for_approval");
-    serving.kill();
-    let serving = laptop.serve();
-    assert_eq!(laptop.token("grace"), token, "a token stays");
-    assert_eq!(serving.look(&first, &token)["status"], "waiting_for_approval");
-    serving.approve(&first, &token, &waiting);
-    serving.reaches(&first, &token, "applied");
-    assert_eq!(serving.pushed(&sha("a")), first, "what is over is not begun again");
-
-    // The restarted server also handles new pushes.
-    let second = serving.pushed(&second);
-    serving.reaches(&second, &token, "nothing_to_do");
-    assert_eq!(serving.stop(), Some(0));
-}
-
-#[test]
-fn a_run_whose_execution_was_not_begun_is_begun_by_the_next_process() {
-    let laptop = Laptop::new(CONFIGURATION);
-    let serving = laptop.serve();
-    let executions = laptop.scene.path().join(".plumb/serve/executions");
-    let away = executions.with_extension("away");
-    std::fs::rename(&executions, &away).unwrap();
-    std::fs::write(&executions, "").unwrap();
-    assert_eq!(serving.push(&sha("a"), SECRET).0, 503, "it is written down, and cannot be begun");
-    serving.kill();
-    std::fs::remove_file(&executions).unwrap();
-    std::fs::rename(&away, &executions).unwrap();
-
-    let serving = laptop.serve();
-    let token = laptop.token("grace");
-    let bearer = format!("Bearer {token}");
-    let (_, listed) = serving.ask("GET", "/runs?estate=network", &[("authorization", &bearer)], "");
-    let run = listed["runs"][0]["run"].as_str().unwrap().to_owned();
-    let waiting = serving.reaches(&run, &token, "waiting_for_approval");
-    assert_eq!(serving.pushed(&sha("a")), run, "the same delivery again");
-    serving.approve(&run, &token, &waiting);
-    serving.reaches(&run, &token, "applied");
-}
-
-/// More provisioners than run at once, each of which waits for a file. Nothing depends on them, so an apply may pause between them.
-fn slow(folder: &Path) -> String {
-    let (begun, go) = (folder.join("begun"), folder.join("go"));
-    format!(
-        r#"
-resource "terraform_data" "first" {{
-  input = "x"
-}}
-resource "terraform_data" "second" {{
-  count      = 11
-  input      = "y"
-  depends_on = [terraform_data.first]
-  provisioner "local-exec" {{
-    command = "touch {begun}; while [ ! -e {go} ]; do sleep 0.05; done"
-  }}
-}}
-"#,
-        begun = begun.display(),
-        go = go.display(),
-    )
-}
-
-#[test]
-fn an_apply_ends_what_it_has_in_flight_and_the_next_process_does_the_rest() {
-    let folder = tempfile::tempdir().unwrap();
-    let laptop = Laptop::new(&slow(folder.path()));
-    let serving = laptop.serve();
-    let token = laptop.token("grace");
-    let run = serving.pushed(&sha("a"));
-    let waiting = serving.reaches(&run, &token, "waiting_for_approval");
-    serving.approve(&run, &token, &waiting);
-    let deadline = Instant::now() + PATIENCE;
-    while !folder.path().join("begun").exists() {
-        assert!(Instant::now() < deadline, "the provisioner never began");
-        std::thread::sleep(Duration::from_millis(20));
-    }
-    let pid = rustix::process::Pid::from_child(&serving.child);
-    rustix::process::kill_process(pid, rustix::process::Signal::TERM).unwrap();
-    serving.says("Stopping");
-    std::fs::write(folder.path().join("go"), "").unwrap();
-    let mut serving = serving;
-    assert_eq!(serving.child.wait().unwrap().code(), Some(0));
-    let records = std::fs::read_dir(laptop.scene.path().join(".plumb/records/network/r/i"));
-    let mut records = records.unwrap().map(|it| std::fs::read_to_string(it.unwrap().path()));
-    assert!(records.any(|it| it.unwrap().contains("\"kind\":\"shell\"")), "nothing new begins");
-    let serving = laptop.serve();
-    let applied = serving.reaches(&run, &token, "applied");
-    assert!(applied["text"].as_str().unwrap().contains("added"), "{applied:#}");
-    std::fs::create_dir_all(laptop.scene.path().join("network")).unwrap();
-    let listed = laptop.scene.succeed(&["-chdir=network", "state", "list"]).stdout;
-    assert_eq!(listed.lines().count(), 12, "{listed}");
-}
-
-#[test]
-fn an_apply_is_followed_stopped_and_retried() {
-    let folder = tempfile::tempdir().unwrap();
-    let laptop = Laptop::new(&slow(folder.path()));
-    let serving = laptop.serve();
-    let (token, remote) = (laptop.token("grace"), format!("-remote=http://{}", serving.address));
-    let plumb = |arguments: &[&str]| laptop.client(&serving, "grace", arguments);
-    // The head of the branch. An earlier commit cannot be retried once the head has its run.
-    let run = serving.pushed(&sha("b"));
-    serving.approve(&run, &token, &serving.reaches(&run, &token, "waiting_for_approval"));
-    let await_line = |line: &str| {
-        let deadline = Instant::now() + PATIENCE;
-        while !serving.look(&run, &token)["text"].as_str().unwrap().contains(line) {
-            assert!(Instant::now() < deadline, "{line:?} never appeared");
-            std::thread::sleep(Duration::from_millis(100));
-        }
-    };
-    std::thread::scope(|scope| {
-        let follow = || {
-            laptop.scene.run_with(
-                &["logs", "-follow", &remote, &run],
-                &[("PLUMB_TOKEN", &token)],
-                "",
-            )
-        };
-        let following = scope.spawn(follow);
-        await_line("(local-exec): Executing");
-        plumb(&["cancel", &remote, &run]).assert_refused("plumb stop");
-        assert_eq!(plumb(&["stop", &remote, &run]).stdout, format!("Run {run} is stopping.\n"));
-        await_line("Stopping, as requested by grace");
-        std::fs::write(folder.path().join("go"), "").unwrap();
-        let followed = following.join().unwrap();
-        assert_eq!(
-            (followed.code, followed.stdout.matches("first: Creation complete").count()),
-            (1, 1),
-            "{}",
-            followed.stdout
-        );
-        assert!(followed.stdout.ends_with("failed (stopped)\n"), "{}", followed.stdout);
-    });
-    let retry = plumb(&["retry", "-json", &remote, &run]);
-    assert_eq!(retry.code, 0, "{}", retry.stderr);
-    let retry = retry.json();
-    let retry = serving.look(retry["run"].as_str().unwrap(), &token);
-    assert_eq!([&retry["author"], &retry["mode"]], ["grace", "deploy"]);
+    let (run, grace) = (serving.pushed(&sha("a")), laptop.token("grace"));
+    serving.approve(&run, &grace, &serving.reaches(&run, &grace, "waiting_for_approval"));
+    serving.reaches(&run, &grace, "applied");
 }
 
 #[test]

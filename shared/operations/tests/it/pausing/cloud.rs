@@ -10,6 +10,7 @@ use providers::{
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use test_environment::SetClock;
+use tokio::sync::Barrier;
 use values::address::ProviderAddress;
 use values::schema::{Attribute, Block, Schema};
 use values::{Path, Type, Value};
@@ -32,6 +33,10 @@ pub(super) struct World {
     pub(super) next_call: i64,
     /// Runs during the next call.
     pub(super) meanwhile: Option<Box<dyn FnOnce() + Send>>,
+    /// The ids of the objects that were read.
+    pub(super) read: Vec<String>,
+    /// Every read waits for this.
+    pub(super) read_barrier: Option<Arc<Barrier>>,
     passwords: usize,
 }
 
@@ -127,7 +132,13 @@ impl Provider for Running {
     }
 
     async fn read_resource(&self, request: ReadResourceRequest) -> Answer<ReadResourceResponse> {
+        let barrier = self.0.world.lock().unwrap().read_barrier.clone();
+        if let Some(barrier) = barrier {
+            barrier.wait().await;
+        }
         let (mut world, id) = (self.0.world.lock().unwrap(), text(&request.current, "id").unwrap());
+
+        world.read.push(id.clone());
         let children = world.things.values().filter(|it| it.get("parent") == Some(&id)).count();
         let state = match world.things.contains_key(&id) || world.disk.contains_key(&id) {
             true => {

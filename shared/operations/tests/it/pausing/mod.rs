@@ -4,6 +4,7 @@ mod cloud;
 mod limits;
 mod property;
 mod updates;
+mod validation_reads;
 
 use crate::usual_requests::{to_apply, to_plan};
 use cloud::{Cloud, World};
@@ -129,7 +130,7 @@ async fn nothing_is_written_for_a_plan_that_does_not_fit() {
     for (configuration, estimate, handover, named) in [
         (chain(1, ""), 1000, Duration::ZERO, "cloud_thing.t0 may take 16m40s"),
         (sharing_a_password(4), 300, Duration::ZERO, "ephemeral.cloud_password.p"),
-        (chain(4, ""), 300, long_runner, "as a whole may take 20m"),
+        (chain(4, ""), 300, long_runner, "as a whole may take 20m;"),
     ] {
         let mut scene = Scene { estimate, handover, ..Scene::new(10) };
         let plan = scene.plan(&configuration).await;
