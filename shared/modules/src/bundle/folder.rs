@@ -89,8 +89,7 @@ pub fn folder_files(
     let mut waiting = vec![PathBuf::new()];
     while let Some(folder) = waiting.pop() {
         let here = root.join(&folder);
-        // Needed to skip links to an enclosing folder, which would recurse forever.
-        let whole = fs::canonicalize(&here).map_err(|e| failed(&here, e))?;
+
         for entry in fs::read_dir(&here).map_err(|e| failed(&here, e))? {
             let entry = entry.map_err(|e| failed(&here, e))?;
             let at = entry.path();
@@ -113,8 +112,7 @@ pub fn folder_files(
                 _ => continue,
             };
             if metadata.is_dir() {
-                let target = fs::canonicalize(&at).map_err(|e| failed(&at, e))?;
-                if !whole.starts_with(target) {
+                if !encloses(&entry, &here).map_err(|e| failed(&at, e))? {
                     waiting.push(path);
                 }
                 continue;
@@ -129,6 +127,12 @@ pub fn folder_files(
         }
     }
     Ok(found)
+}
+
+/// Whether an entry of `folder` is a link to that folder or to one above it, which would recurse forever.
+fn encloses(entry: &fs::DirEntry, folder: &Path) -> io::Result<bool> {
+    Ok(entry.file_type()?.is_symlink()
+        && fs::canonicalize(folder)?.starts_with(fs::canonicalize(entry.path())?))
 }
 
 fn remove(path: &Path) -> io::Result<()> {
