@@ -11,6 +11,7 @@ use super::objects::{ModuleObjects, ObjectLocation};
 use crate::bundle::{ArchiveLayout, Bounds, BundleFiles};
 use bytes::Bytes;
 use bzip2::read::MultiBzDecoder;
+use futures::future::BoxFuture;
 use language::module::RemoteModule;
 use lzma_rust2::XzReader;
 use operations::aws::secrets::Secret;
@@ -150,14 +151,21 @@ impl PackageSources<'_> {
     ///
     /// # Errors
     /// If it cannot be fetched, or is refused.
-    pub(super) async fn fetch(&self, package: &str, to: &Path) -> Result<LeftOut, PackageError> {
-        let address = PackageAddress::parse(package)?;
-        let mut url = address.url.clone();
-        let is_archive = address.way != DownloadMethod::Git && archive_format(&mut url)?.is_some();
-        let fetched = self.follow(package, to).await;
-        fetched.map_err(|source| match is_archive {
-            true => source,
-            false => PackageError::Folder { url: url.to_string(), source: source.into() },
+    pub(super) fn fetch<'a>(
+        &'a self,
+        package: &'a str,
+        to: &'a Path,
+    ) -> BoxFuture<'a, Result<LeftOut, PackageError>> {
+        Box::pin(async move {
+            let address = PackageAddress::parse(package)?;
+            let mut url = address.url.clone();
+            let is_archive =
+                address.way != DownloadMethod::Git && archive_format(&mut url)?.is_some();
+            let fetched = self.follow(package, to).await;
+            fetched.map_err(|source| match is_archive {
+                true => source,
+                false => PackageError::Folder { url: url.to_string(), source: source.into() },
+            })
         })
     }
 

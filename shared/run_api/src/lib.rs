@@ -42,6 +42,7 @@ pub use routes::{Endpoint, ROUTES, Route};
 
 use bytes::Bytes;
 use engine::environment::identifiers::Principal;
+use futures::future::BoxFuture;
 use operations::aws::secrets::Secrets;
 use responses::Refusal;
 use run_model::deployment::{Action, Deployment, Settings, Stages};
@@ -173,35 +174,40 @@ impl<'a> Api<'a> {
     ///
     /// # Errors
     /// If it is refused or cannot be served. [`ApiError::response`] gives the response to send.
-    pub async fn answer(&self, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
-        let endpoint = Endpoint::of(&request.method, &request.path)?;
-        // A webhook is authenticated by its own secret, which no page can make a browser send.
-        if request.method != "GET" && !endpoint.is_webhook() {
-            request.check_site()?;
-        }
-        let response = match endpoint {
-            _ if request.header(run_model::trial::HEADER).is_some() => {
-                Box::pin(self.answer_trial(endpoint, request)).await?
+    pub fn answer<'r>(
+        &'r self,
+        request: &'r ApiRequest,
+    ) -> BoxFuture<'r, Result<ApiResponse, ApiError>> {
+        Box::pin(async move {
+            let endpoint = Endpoint::of(&request.method, &request.path)?;
+            // A webhook is authenticated by its own secret, which no page can make a browser send.
+            if request.method != "GET" && !endpoint.is_webhook() {
+                request.check_site()?;
             }
-            Endpoint::ShowTrialQuotas | Endpoint::StartTrialRun => {
-                return Err(ApiError::NoTrialGrant);
+            let response = match endpoint {
+                _ if request.header(run_model::trial::HEADER).is_some() => {
+                    Box::pin(self.answer_trial(endpoint, request)).await?
+                }
+                Endpoint::ShowTrialQuotas | Endpoint::StartTrialRun => {
+                    return Err(ApiError::NoTrialGrant);
+                }
+                Endpoint::Stable(route) => self.dispatch(route, request).await?,
+                Endpoint::StopRun { run } => self.stop(request, &run).await?,
+                Endpoint::RetryRun { run } => self.retry(request, &run).await?,
+                Endpoint::ShowResource { estate } => self.show_resource(request, &estate).await?,
+                Endpoint::Search => self.show_search(request).await?,
+                Endpoint::ShowRollout { commit } => {
+                    Box::pin(self.show_rollout(request, &commit)).await?
+                }
+                Endpoint::ApproveRollout { commit } => {
+                    Box::pin(self.approve_rollout(request, &commit)).await?
+                }
+            };
+            match response_size::fits(&response.body) {
+                true => Ok(response),
+                false => Err(ApiError::ResponseTooLarge),
             }
-            Endpoint::Stable(route) => self.dispatch(route, request).await?,
-            Endpoint::StopRun { run } => self.stop(request, &run).await?,
-            Endpoint::RetryRun { run } => self.retry(request, &run).await?,
-            Endpoint::ShowResource { estate } => self.show_resource(request, &estate).await?,
-            Endpoint::Search => self.show_search(request).await?,
-            Endpoint::ShowRollout { commit } => {
-                Box::pin(self.show_rollout(request, &commit)).await?
-            }
-            Endpoint::ApproveRollout { commit } => {
-                Box::pin(self.approve_rollout(request, &commit)).await?
-            }
-        };
-        match response_size::fits(&response.body) {
-            true => Ok(response),
-            false => Err(ApiError::ResponseTooLarge),
-        }
+        })
     }
 
     async fn dispatch(&self, route: Route, request: &ApiRequest) -> Result<ApiResponse, ApiError> {

@@ -9,6 +9,7 @@ use async_trait::async_trait;
 use aws_config::SdkConfig;
 use engine::estate::Journals;
 use engine::record::key::{EstateKeys, EstateName};
+use futures::future::BoxFuture;
 use records::contract::{Contracts, StoreContract, WaiverError, Waivers};
 use records::kubernetes::{
     AwsCredentials, BearerToken, Cluster, ClusterAccess, ClusterContract, ClusterError,
@@ -145,76 +146,79 @@ impl Stores {
     /// # Errors
     /// If the settings are invalid, or a directory is missing and `opening` does not allow creating
     /// it ([`StoreError::RootMissing`]).
-    pub async fn open(
-        project: &Project,
-        estate: &EstateName,
-        places: Places<'_>,
+    pub fn open<'a>(
+        project: &'a Project,
+        estate: &'a EstateName,
+        places: Places<'a>,
         opening: Opening,
-        environment: &dyn StoreSurroundings,
-    ) -> Result<Stores, StoresError> {
-        let directory = |table: &DirectoryTable| match &table.path {
-            Some(path) => places.root.join(path),
-            None => places.beside.to_owned(),
-        };
-        let mut contracts = Vec::<Arc<dyn StoreContract>>::new();
-        let mut waived = Vec::new();
-        let records: Arc<dyn RecordStore> = match &project.store {
-            StoreTable::Dir(table) => {
-                Arc::new(DirectoryStore::open(directory(table), opening).await?)
-            }
-            StoreTable::S3(table) => {
-                let connection = connect(table, RECORDS, environment).await?;
-                waived.extend(&table.allow_insecure);
-                let artifacts = match &project.artifacts {
-                    None => vec![prefix_of(table, ARTIFACTS)],
-                    Some(_) => Vec::new(),
-                };
-                let prefixes = Prefixes::new([prefix_of(table, RECORDS)], artifacts);
-                contracts.push(Arc::new(BucketContract::new(connection.clone(), prefixes)));
-                Arc::new(S3Store::new(connection)?)
-            }
-            StoreTable::Kubernetes(table) => {
-                let cluster = cluster(table, places.root, environment).await?;
-                let root = Key::new(EstateKeys::new("", estate)?.all().trim_end_matches('/'))?;
-                let options = KubernetesOptions::new(&*table.namespace, estate.as_str(), root);
-                waived.extend(&table.allow_insecure);
-                let store = KubernetesStore::new(&cluster, options).map_err(StoreError::from)?;
-                let store = Arc::new(store);
-                contracts.push(Arc::new(
-                    cluster_contract(table, &cluster, store.clone(), environment).await?,
-                ));
-                store
-            }
-        };
-        let artifacts: Arc<dyn ArtifactStore> = match (&project.artifacts, &project.store) {
-            (Some(ArtifactsTable::Dir(table)), _) | (None, StoreTable::Dir(table)) => {
-                Arc::new(DirectoryArtifacts::open(directory(table), opening).await?)
-            }
-            (Some(ArtifactsTable::S3(table)), _) | (None, StoreTable::S3(table)) => {
-                let connection = connect(table, ARTIFACTS, environment).await?;
-                if project.artifacts.is_some() {
-                    waived.extend(&table.allow_insecure);
-                    let prefixes =
-                        Prefixes::new(Vec::<String>::new(), [prefix_of(table, ARTIFACTS)]);
-                    contracts.push(Arc::new(BucketContract::new(connection.clone(), prefixes)));
+        environment: &'a dyn StoreSurroundings,
+    ) -> BoxFuture<'a, Result<Stores, StoresError>> {
+        Box::pin(async move {
+            let directory = |table: &DirectoryTable| match &table.path {
+                Some(path) => places.root.join(path),
+                None => places.beside.to_owned(),
+            };
+            let mut contracts = Vec::<Arc<dyn StoreContract>>::new();
+            let mut waived = Vec::new();
+            let records: Arc<dyn RecordStore> = match &project.store {
+                StoreTable::Dir(table) => {
+                    Arc::new(DirectoryStore::open(directory(table), opening).await?)
                 }
-                Arc::new(S3Artifacts::new(connection)?)
-            }
-            (None, StoreTable::Kubernetes(_)) => return Err(StoresError::NoArtifacts),
-        };
-        let contract = match contracts.len() {
-            0 => None,
-            _ => {
-                let contract = Contracts(contracts);
-                let waivers = Waivers::parse(waived, &contract.settings())?;
-                Some(ContractTerms { contract: Arc::new(contract), waivers })
-            }
-        };
-        let journals = match &project.store {
-            StoreTable::Kubernetes(_) => Journals::Artifacts,
-            StoreTable::Dir(_) | StoreTable::S3(_) => Journals::Records,
-        };
-        Ok(Stores { records, artifacts, journals, contract })
+                StoreTable::S3(table) => {
+                    let connection = connect(table, RECORDS, environment).await?;
+                    waived.extend(&table.allow_insecure);
+                    let artifacts = match &project.artifacts {
+                        None => vec![prefix_of(table, ARTIFACTS)],
+                        Some(_) => Vec::new(),
+                    };
+                    let prefixes = Prefixes::new([prefix_of(table, RECORDS)], artifacts);
+                    contracts.push(Arc::new(BucketContract::new(connection.clone(), prefixes)));
+                    Arc::new(S3Store::new(connection)?)
+                }
+                StoreTable::Kubernetes(table) => {
+                    let cluster = cluster(table, places.root, environment).await?;
+                    let root = Key::new(EstateKeys::new("", estate)?.all().trim_end_matches('/'))?;
+                    let options = KubernetesOptions::new(&*table.namespace, estate.as_str(), root);
+                    waived.extend(&table.allow_insecure);
+                    let store =
+                        KubernetesStore::new(&cluster, options).map_err(StoreError::from)?;
+                    let store = Arc::new(store);
+                    contracts.push(Arc::new(
+                        cluster_contract(table, &cluster, store.clone(), environment).await?,
+                    ));
+                    store
+                }
+            };
+            let artifacts: Arc<dyn ArtifactStore> = match (&project.artifacts, &project.store) {
+                (Some(ArtifactsTable::Dir(table)), _) | (None, StoreTable::Dir(table)) => {
+                    Arc::new(DirectoryArtifacts::open(directory(table), opening).await?)
+                }
+                (Some(ArtifactsTable::S3(table)), _) | (None, StoreTable::S3(table)) => {
+                    let connection = connect(table, ARTIFACTS, environment).await?;
+                    if project.artifacts.is_some() {
+                        waived.extend(&table.allow_insecure);
+                        let prefixes =
+                            Prefixes::new(Vec::<String>::new(), [prefix_of(table, ARTIFACTS)]);
+                        contracts.push(Arc::new(BucketContract::new(connection.clone(), prefixes)));
+                    }
+                    Arc::new(S3Artifacts::new(connection)?)
+                }
+                (None, StoreTable::Kubernetes(_)) => return Err(StoresError::NoArtifacts),
+            };
+            let contract = match contracts.len() {
+                0 => None,
+                _ => {
+                    let contract = Contracts(contracts);
+                    let waivers = Waivers::parse(waived, &contract.settings())?;
+                    Some(ContractTerms { contract: Arc::new(contract), waivers })
+                }
+            };
+            let journals = match &project.store {
+                StoreTable::Kubernetes(_) => Journals::Artifacts,
+                StoreTable::Dir(_) | StoreTable::S3(_) => Journals::Records,
+            };
+            Ok(Stores { records, artifacts, journals, contract })
+        })
     }
 }
 

@@ -32,6 +32,7 @@ pub use writing::{LockHolder, StateBackend};
 use crate::backends::stores::StoreSurroundings;
 use bytes::Bytes;
 use engine::state::existing_state::DEFAULT_WORKSPACE;
+use futures::future::BoxFuture;
 use providers::https::{Https, HttpsError};
 use records::StoreError;
 use records::kubernetes::ClusterError;
@@ -157,25 +158,29 @@ impl BackendReader {
     ///
     /// # Errors
     /// If a setting is invalid, or the backend cannot be read.
-    pub async fn read(
-        &self,
-        settings: &BackendSettings,
-        workspace: &str,
-    ) -> Result<BackendState, BackendError> {
-        match &*settings.kind {
-            "s3" => S3Backend::connect(settings, &*self.surroundings).await?.read(workspace).await,
-            "kubernetes" => kubernetes::read(&self.secret(settings, workspace).await?).await,
-            "http" => {
-                let settings = settings.clone().with_variables(|it| self.variable(it));
-                http::read(&settings, workspace, &*self.https).await
+    pub fn read<'a>(
+        &'a self,
+        settings: &'a BackendSettings,
+        workspace: &'a str,
+    ) -> BoxFuture<'a, Result<BackendState, BackendError>> {
+        Box::pin(async move {
+            match &*settings.kind {
+                "s3" => {
+                    S3Backend::connect(settings, &*self.surroundings).await?.read(workspace).await
+                }
+                "kubernetes" => kubernetes::read(&self.secret(settings, workspace).await?).await,
+                "http" => {
+                    let settings = settings.clone().with_variables(|it| self.variable(it));
+                    http::read(&settings, workspace, &*self.https).await
+                }
+                "gcs" => Box::pin(self.bucket(settings).await?.read(workspace)).await,
+                "azurerm" => Box::pin(self.container(settings).await?.read(workspace)).await,
+                "cloud" | "remote" => {
+                    Box::pin(self.hcp_workspace(settings, workspace).await?.read()).await
+                }
+                other => Err(BackendError::Unknown(other.to_owned())),
             }
-            "gcs" => Box::pin(self.bucket(settings).await?.read(workspace)).await,
-            "azurerm" => Box::pin(self.container(settings).await?.read(workspace)).await,
-            "cloud" | "remote" => {
-                Box::pin(self.hcp_workspace(settings, workspace).await?.read()).await
-            }
-            other => Err(BackendError::Unknown(other.to_owned())),
-        }
+        })
     }
 }
 
