@@ -52,8 +52,13 @@ pub(super) fn too_short(outcome: &ApplyOutcome) -> Option<Diagnostic> {
         true => "Nothing was changed",
         false => "What was applied so far is recorded",
     };
-    let detail = format!(
-        "These calls cannot finish before the deadline, so they were not started:{list}\n\n{so_far}, and the plan is still usable. Run the same command with -deadline={enough}, or without a deadline. If you know that a type is faster, set its duration in plumb.toml:\n  [durations]\n  {ty} = \"DURATION\""
+    let mut detail = format!(
+        "These calls cannot finish before the deadline:{list}\n\n{so_far}, and the plan is still usable. Run the same command with -deadline={enough}, or without a deadline."
     );
+    if longest.has_estimate() {
+        detail += &format!(
+            " If you know that a type is faster, set its duration in plumb.toml:\n  [durations]\n  {ty} = \"DURATION\""
+        );
+    }
     Some(Diagnostic::error("The deadline is too short", detail))
 }

@@ -88,6 +88,7 @@ impl Target {
         let answer = match accepted(valid) {
             Ok(_) => {
                 permit.mark_used();
+                this.walk.schedule.read_started(&this.address);
                 read_data_source(
                     &*this.provider,
                     &this.schema,
@@ -144,7 +145,10 @@ impl Target {
         let Some(change) = self.change() else { return false };
         let written = self.walk.record(change, &self.schema, None, object, step).await;
         match written {
-            Ok(()) => true,
+            Ok(()) => {
+                self.walk.schedule.read_recorded(&self.address);
+                true
+            }
             Err(e) => {
                 self.fail(&e.summary, e.detail);
                 false
@@ -182,13 +186,10 @@ impl Target {
             return false;
         }
         let Some(config) = self.configuration().await else { return false };
-        if place != (Place::ToDo { again: false }) {
-            // The object may be read or looked up first.
-            permit.mark_used();
-        }
+
         let work = match place {
             Place::ToDo { again } => {
-                if again && !self.is_as_planned(change, &config).await {
+                if again && !self.is_as_planned(change, &config, permit).await {
                     return false;
                 }
                 if !(self.walk.invoke_before(&self.address).await && self.admit(&call)) {
@@ -196,8 +197,12 @@ impl Target {
                 }
                 self.as_planned(change, &config, None).await
             }
-            Place::InFlight(claim) => self.resume(change, &config, &claim, &call).await,
+            Place::InFlight(claim) => {
+                permit.mark_used();
+                self.resume(change, &config, &claim, &call).await
+            }
             Place::Unfinished => {
+                permit.mark_used();
                 self.fail_unfinished(change).await;
                 None
             }

@@ -7,7 +7,7 @@ use crate::environment::stop::{DelayedHandOver, Stop};
 use crate::evaluation::EvalContext;
 use crate::graph::Graph;
 use crate::graph::vertex::Vertex;
-use crate::hashing::HashMap;
+use crate::hashing::{HashMap, HashSet};
 use crate::plan::Plan;
 use jiff::Timestamp;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -33,6 +33,10 @@ struct State {
     backlog: Duration,
     /// Of the admitted groups, the one with the longest chain. Other calls must leave it enough time.
     longest: Option<GroupEstimate>,
+    /// How many vertices that make calls have not ended, for each group.
+    vertices_left: Vec<usize>,
+    /// The admitted groups of several calls that have not ended.
+    unfinished: HashSet<usize>,
     delayed_hand_over: Option<DelayedHandOver>,
 }
 
@@ -53,7 +57,7 @@ impl Pausing {
         }
         let groups = CallGroups::new(&context.configuration, plan, graph, &costs);
         let vertices = graph.ids().filter(|id| graph.vertex(*id).makes_calls());
-        let vertices = vertices
+        let vertices: HashMap<_, _> = vertices
             .map(|id| (graph.vertex(id).clone(), (groups.index_of(id), costs.of(id).work)))
             .collect();
         let slowest = groups.groups.iter().enumerate().filter_map(|(index, group)| {
@@ -63,7 +67,10 @@ impl Pausing {
             Some((index, LongCall::new(call, schedule.estimate(call))))
         });
         let slowest = slowest.collect();
-        let state = State { decisions: vec![None; groups.groups.len()], ..State::default() };
+        let mut vertices_left = vec![0; groups.groups.len()];
+        vertices.values().for_each(|(index, _)| vertices_left[*index] += 1);
+        let decisions = vec![None; groups.groups.len()];
+        let state = State { decisions, vertices_left, ..State::default() };
         let (stop, state) = (context.stop.clone(), Mutex::new(state));
         Pausing { schedule, stop, groups, vertices, slowest, state }
     }
@@ -77,7 +84,7 @@ impl Pausing {
     }
 
     /// Whether a call of a vertex may start now. A data source's read has no `call`. It is held back only with its group, or if
-    /// a rate limit makes it delay a group that has started.
+    /// it may delay a group that has started.
     pub(super) fn admit(
         &self,
         vertex: &Vertex,
@@ -90,7 +97,9 @@ impl Pausing {
             // Only calls that overran their estimates can have used up the time.
             (Some(Admission::Now), _, Some(call)) => self.schedule.admit_promised(call, now),
             (Some(decision), ..) => return decision,
-            (None, None, None) if group.work.is_zero() => return Admission::Now,
+            (None, None, None) if group.work.is_zero() && state.unfinished.is_empty() => {
+                return Admission::Now;
+            }
             (None, ..) if self.stop.is_handing_over() => Admission::Later,
             (None, Some(estimate), _) => {
                 let slowest = self.slowest.get(&index);
@@ -103,7 +112,11 @@ impl Pausing {
                 )
             }
             (None, None, Some(call)) => self.schedule.admit(call, state.reserved(group.work), now),
-            (None, None, None) => self.schedule.admit_read(state.reserved(group.work), now),
+            (None, None, None) => self.schedule.admit_read(
+                state.reserved(group.work),
+                !state.unfinished.is_empty(),
+                now,
+            ),
         };
         match admission {
             Admission::Now => self.promise(&mut state, index),
@@ -119,6 +132,10 @@ impl Pausing {
         if state.decisions[index] == Some(Admission::Now) {
             state.backlog = state.backlog.saturating_sub(cost);
         }
+        state.vertices_left[index] = state.vertices_left[index].saturating_sub(1);
+        if state.vertices_left[index] == 0 {
+            state.unfinished.remove(&index);
+        }
     }
 
     /// Admits a group, and all that it still waits for.
@@ -133,6 +150,9 @@ impl Pausing {
             state.backlog = state.backlog.saturating_add(group.work);
             pending.extend(&group.prerequisites);
             let Some(estimate) = &group.estimate else { continue };
+            if state.vertices_left[index] > 0 {
+                state.unfinished.insert(index);
+            }
             if state.longest.as_ref().is_none_or(|longest| longest.chain < estimate.chain) {
                 state.longest = Some(estimate.clone());
             }

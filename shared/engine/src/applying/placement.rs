@@ -100,7 +100,7 @@ impl TimeBudget {
 }
 
 /// The calls of a plan that cannot finish in an invocation of this length, longest first. Calls that must run in one invocation
-/// count as one.
+/// count as one. It assumes the default parallelism and no limits on calls.
 pub fn long_calls(
     configuration: &Configuration,
     plan: &Plan,

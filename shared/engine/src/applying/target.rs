@@ -3,6 +3,7 @@
 use super::ApplyWalk;
 use super::drift::Intent;
 use super::rebase::Rebase;
+use super::scheduling::VisitPermit;
 use crate::durations::PlannedCall;
 use crate::environment::hooks::HookObject;
 use crate::evaluation::{CheckedObject, RepetitionData, Site, check_rules, evaluating};
@@ -324,12 +325,14 @@ impl Target {
         &self,
         change: &ResourceInstanceChange,
         config: &Value,
+        permit: &VisitPermit,
     ) -> bool {
         let Some(planned) = self.refreshed() else { return true };
         if self.walk.records.get(&self.address).current.is_none() {
             // The delete step of this replacement has already checked and deleted the old object.
             return true;
         }
+        permit.mark_used();
         let actual = match self.read_world(planned).await {
             Ok(actual) => actual,
             Err(failure) => {

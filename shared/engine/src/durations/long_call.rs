@@ -1,10 +1,11 @@
 //! A call, a group of calls or a plan that does not fit into an invocation, as messages name it.
 
 use super::call::{CallKind, PlannedCall};
-use super::estimate::{Estimate, Source};
+use super::estimate::{Estimate, SLOW, Source};
 use super::{Bond, GroupEstimate, format};
 use std::fmt;
 use std::time::Duration;
+use values::address::ResourceInstance;
 
 /// A provider call that an invocation is too short for.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,10 +16,16 @@ pub struct LongCall {
     pub ty: String,
     /// How long the call may take.
     pub needs: Duration,
-    kind: CallKind,
-    source: Source,
+    subject: Subject,
     /// Set if `needs` is the time of several calls, of which this is the slowest.
     among: Option<Among>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Subject {
+    Call(CallKind, Source),
+    /// The read of a data source, which has no estimate.
+    Read,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,10 +43,21 @@ impl LongCall {
             address: call.address.clone(),
             ty: call.ty.to_string(),
             needs: estimate.duration,
-            kind: call.kind,
-            source: estimate.source,
+            subject: Subject::Call(call.kind, estimate.source),
             among: None,
         }
+    }
+
+    /// A read that did not succeed.
+    pub(super) fn of_read(address: &ResourceInstance) -> LongCall {
+        let (address, ty) = (address.to_string(), address.resource.ty.to_string());
+        LongCall { address, ty, needs: SLOW, subject: Subject::Read, among: None }
+    }
+
+    /// Whether `[durations]` can set its estimate.
+    #[doc(hidden)]
+    pub fn has_estimate(&self) -> bool {
+        self.subject != Subject::Read
     }
 
     /// Makes this describe a group of calls that must run in one invocation, of which this call is the slowest.
@@ -70,7 +88,14 @@ impl LongCall {
 
 impl fmt::Display for LongCall {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let source = match self.source {
+        let Subject::Call(kind, source) = self.subject else {
+            return write!(
+                f,
+                "{} failed or did not finish, in invocations that made no progress",
+                self.address
+            );
+        };
+        let source = match source {
             Source::Setting => "set in [durations]",
             Source::Recorded => "twice as long as earlier calls took",
             Source::Interrupted => "an earlier call was interrupted at a deadline",
@@ -96,7 +121,7 @@ impl fmt::Display for LongCall {
             f.write_str("; among these calls, ")?;
             own = *own_duration;
         }
-        let (address, verb, own) = (&self.address, self.kind.as_str(), format(own));
+        let (address, verb, own) = (&self.address, kind.as_str(), format(own));
         write!(f, "{address} may take {own} to {verb} ({source})")
     }
 }

@@ -5,8 +5,10 @@ use super::estimate::{Estimate, SLOW, Source};
 use super::{Estimator, GroupEstimate, LongCall, RecordedDurations};
 use crate::environment::stop::Deadline;
 use jiff::Timestamp;
+use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+use values::address::ResourceInstance;
 
 /// Whether a call may start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,6 +46,8 @@ struct State {
     /// Whether work is left that another invocation of the same length can do.
     postponed: bool,
     declined: Vec<(LongCall, Admission)>,
+    /// The reads of data sources that have started, and that no record keeps the next invocation from repeating.
+    unrecorded_reads: BTreeSet<ResourceInstance>,
     observed: RecordedDurations,
 }
 
@@ -86,9 +90,21 @@ impl CallSchedule {
         }
     }
 
-    /// Every call that was not started, or not finished, for lack of time.
+    /// Every call that was not started, or not finished, for lack of time. If there is none, the reads that the time was spent on.
     pub fn declined_calls(&self) -> Vec<LongCall> {
-        sorted(self.state().declined.iter())
+        let state = self.state();
+        match state.declined.is_empty() {
+            true => state.unrecorded_reads.iter().map(LongCall::of_read).collect(),
+            false => sorted(state.declined.iter()),
+        }
+    }
+
+    pub(crate) fn read_started(&self, address: &ResourceInstance) {
+        self.state().unrecorded_reads.insert(address.clone());
+    }
+
+    pub(crate) fn read_recorded(&self, address: &ResourceInstance) {
+        self.state().unrecorded_reads.remove(address);
     }
 
     /// How long the calls of this invocation took.
@@ -122,10 +138,16 @@ impl CallSchedule {
         self.deadline.is_some()
     }
 
-    /// Decides whether a data source is read now, if a rate limit makes that delay other calls. `reserved` is the time that the
-    /// groups already started would then need.
-    pub(crate) fn admit_read(&self, reserved: Duration, now: Timestamp) -> Admission {
-        match self.time(now).is_none_or(|time| reserved <= time.group.left) {
+    /// Decides whether a data source is read now, if that may delay the groups already started. `reserved` is the time that those
+    /// would then need. Reads have no estimates, so none starts late while a group is `unfinished`.
+    pub(crate) fn admit_read(
+        &self,
+        reserved: Duration,
+        unfinished: bool,
+        now: Timestamp,
+    ) -> Admission {
+        let fits = |time: Time| reserved <= time.group.left && (time.is_early || !unfinished);
+        match self.time(now).is_none_or(fits) {
             true => Admission::Now,
             false => Admission::Later,
         }

@@ -1,9 +1,13 @@
 //! How many calls providers get: the adaptive concurrency of refreshes, and the user's limits.
 
 use crate::cloud::{Call, Cloud, Kind, LATENCY, many, most_at_once};
+use crate::harness::memory;
+use engine::ApplyOptions;
 use engine::plan::PlanMode;
+use engine::transaction::Progress;
 use providers::limits::{CallLimit, CallLimits, RefreshConcurrency};
 use std::num::{NonZeroU32, NonZeroUsize};
+use std::sync::Arc;
 use std::time::Duration;
 
 const BUCKET: &str = "aws_s3_thing";
@@ -140,37 +144,32 @@ fn calls_that_wait_for_a_limit_do_not_delay_those_of_other_types() {
 
 #[test]
 fn changes_that_fail_before_their_call_do_not_use_up_a_rate() {
-    let limit = CallLimit {
-        types: vec![ROLE.into()],
-        calls_per_second: NonZeroU32::new(1),
-        ..CallLimit::default()
-    };
-    let cloud = Cloud::default();
-    let estate = cloud.estate(CallLimits { limits: vec![limit], ..CallLimits::default() });
     let text = many(BUCKET, 1)
+        + &many(ROLE, 30)
         + r#"
-        resource "aws_iam_thing" "failing" {
-          count = 30
-          name  = "failing"
-          lifecycle {
-            precondition {
-              condition     = timestamp() == aws_s3_thing.many[0].name
-              error_message = "It fails in the apply."
-            }
-          }
-        }
-        resource "aws_s3_thing" "second" {
-          name       = "second"
-          depends_on = [aws_s3_thing.many]
-        }
         resource "aws_iam_thing" "later" {
           count      = 2
           name       = "later"
-          depends_on = [aws_s3_thing.second]
+          depends_on = [aws_s3_thing.many]
         }
     "#;
-    let (.., errors) = cloud.run(estate.apply_in(&[("main.tf", &text)], &[], PlanMode::Normal));
-    assert!(errors.has_errors());
-    let starts: Vec<_> = of(&cloud.take_calls(), ROLE).map(|call| call.started).collect();
-    assert_eq!(starts, [2 * LATENCY, 2 * LATENCY + Duration::from_secs(1)]);
+    let files = [("main.tf", &*text)];
+    for resumed in [None, Some(Progress::default())] {
+        let limit = CallLimit {
+            types: vec![ROLE.into()],
+            calls_per_second: NonZeroU32::new(1),
+            ..CallLimit::default()
+        };
+        let cloud = Cloud::default();
+        let estate = cloud.estate(CallLimits { limits: vec![limit], ..CallLimits::default() });
+        let (configuration, plan, _) = cloud.run(estate.plan_in(&files, &[], PlanMode::Normal));
+        cloud.state().invalid.extend((0..30).map(|at| format!("{ROLE}-{at}")));
+        let (context, records) = (estate.context(memory(&files)), estate.records.clone());
+        let options = ApplyOptions { resumed, ..ApplyOptions::default() };
+        let (_, errors) =
+            cloud.run(context.apply(&configuration, Arc::new(plan), records, options));
+        assert!(errors.has_errors());
+        let starts: Vec<_> = of(&cloud.take_calls(), ROLE).map(|call| call.started).collect();
+        assert_eq!(starts, [LATENCY, LATENCY + Duration::from_secs(1)]);
+    }
 }

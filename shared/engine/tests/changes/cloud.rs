@@ -57,6 +57,8 @@ pub(crate) struct State {
     pub(crate) gone: BTreeSet<String>,
     pub(crate) drifted: BTreeSet<String>,
     pub(crate) denied: BTreeSet<String>,
+    /// The names of objects that cannot be planned.
+    pub(crate) invalid: BTreeSet<String>,
 }
 
 #[derive(Clone, Default)]
@@ -227,6 +229,10 @@ impl Provider for Running {
         &self,
         request: PlanResourceRequest,
     ) -> Result<Response<PlanResourceResponse>, ProviderError> {
+        let name = request.config.attribute("name").and_then(|it| Some(it.as_str()?.to_owned()));
+        if name.is_some_and(|name| self.1.state().invalid.contains(&name)) {
+            return Ok(Response::failed(ProviderDiagnostic::error("Invalid name", "")));
+        }
         Ok(Response::ok(PlanResourceResponse {
             planned_state: request.proposed_new_state,
             requires_replace: Vec::new(),

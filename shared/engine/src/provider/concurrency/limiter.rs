@@ -101,7 +101,7 @@ impl Limiter {
     ) -> (LimitPermits, T) {
         let mut rules: Vec<&Rule> =
             self.0.iter().filter(|rule| rule.limit.applies_to(provider, ty)).collect();
-        // The tightest limit comes first, so that a call does not hold a broader one while it waits.
+        // The lowest concurrency comes first, so that a call does not hold a higher one while it waits for that.
         rules.sort_by_key(|rule| rule.limit.concurrency);
         let mut held = Vec::new();
         for rule in &rules {

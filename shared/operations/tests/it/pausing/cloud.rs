@@ -4,8 +4,9 @@ use async_trait::async_trait;
 use providers::{
     ApplyResourceRequest, ApplyResourceResponse, ConfigureRequest, EphemeralHandle,
     OpenEphemeralRequest, OpenEphemeralResponse, PlanResourceRequest, PlanResourceResponse,
-    Provider, ProviderDiagnostic, ProviderError, ProviderSchema, Providers, ReadResourceRequest,
-    ReadResourceResponse, Response, TypedSchema, UpgradeResourceStateRequest,
+    Provider, ProviderDiagnostic, ProviderError, ProviderSchema, Providers, ReadDataSourceRequest,
+    ReadDataSourceResponse, ReadResourceRequest, ReadResourceResponse, Response, TypedSchema,
+    UpgradeResourceStateRequest,
 };
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -149,6 +150,20 @@ impl Provider for Running {
         };
         let private = request.private;
         Ok(Response::ok(ReadResourceResponse { state, private, deferred: None, identity: None }))
+    }
+
+    /// Takes 30 seconds, and fails for the thing named "missing".
+    async fn read_data_source(
+        &self,
+        request: ReadDataSourceRequest,
+    ) -> Answer<ReadDataSourceResponse> {
+        self.0.clock.advance(30);
+        self.0.world.lock().unwrap().meanwhile.take().into_iter().for_each(|meanwhile| meanwhile());
+        if text(&request.config, "name").unwrap() == "missing/" {
+            return Ok(Response::failed(ProviderDiagnostic::error("Not found", "")));
+        }
+        let state = with(&request.config, "id", Value::string("found"));
+        Ok(Response::ok(ReadDataSourceResponse { state, deferred: None }))
     }
 
     async fn plan_resource(&self, request: PlanResourceRequest) -> Answer<PlanResourceResponse> {
