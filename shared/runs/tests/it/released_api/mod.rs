@@ -1,5 +1,6 @@
 //! A program written against release 443fdb22. It must keep compiling unchanged.
 
+mod futures;
 mod paths;
 mod release_bdb9b435;
 
