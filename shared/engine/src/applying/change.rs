@@ -3,8 +3,8 @@
 use super::adoption::PlannedObject;
 use super::lookup::{NewObject, Search};
 use super::members::{Part, Place};
-use super::scheduling::VisitPermit;
 use super::target::{FinalPlan, Target};
+use super::visit_permit::VisitPermit;
 use super::{ApplyWalk, Pass, request_token};
 use crate::durations::{CallKind, PlannedCall, has_remote_effects};
 use crate::environment::hooks::HookObject;

@@ -6,7 +6,7 @@ use super::instance_records::{put, stored};
 use super::members::{Part, Place};
 use super::provisioning::{Provisioned, Unprovisioned};
 use super::resuming::stopped_at_deadline;
-use super::scheduling::VisitPermit;
+use super::visit_permit::VisitPermit;
 use super::{ApplyWalk, Pass};
 use crate::durations::{CallKind, PlannedCall, has_remote_effects};
 use crate::environment::hooks::HookObject;

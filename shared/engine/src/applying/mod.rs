@@ -31,6 +31,7 @@ mod scheduling;
 mod settling;
 mod takeover;
 mod target;
+mod visit_permit;
 
 pub(crate) use adoption::complete_adopted;
 pub(crate) use graph::rehearse;

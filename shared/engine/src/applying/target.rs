@@ -3,7 +3,7 @@
 use super::ApplyWalk;
 use super::drift::Intent;
 use super::rebase::Rebase;
-use super::scheduling::VisitPermit;
+use super::visit_permit::VisitPermit;
 use crate::durations::PlannedCall;
 use crate::environment::hooks::HookObject;
 use crate::evaluation::{CheckedObject, RepetitionData, Site, check_rules, evaluating};
