@@ -262,16 +262,18 @@ impl Context {
         let _busy = self.busy.lock().await;
         let (pool, deadline) = (self.pool(), options.deadline);
         let changing = self.for_changes();
-        let work = async {
-            let context = changing.planned(configuration, &plan, Operation::Apply, &pool);
-            let inputs = self.provider_inputs;
-            applying::apply(context, plan.clone(), recorder, options, invocation, pass, inputs)
-                .await
-        };
+        let context = changing.planned(configuration, &plan, Operation::Apply, &pool);
+        let (reported, inputs) = (context.diagnostics.clone(), self.provider_inputs);
+        let work = applying::apply(context, plan, recorder, options, invocation, pass, inputs);
         let applied = changing.supervise_until(&pool, deadline, work).await;
-        applied.unwrap_or_else(|| match self.stop.cause() {
-            Some(StopCause::Deadline) => (Some(Applied::continued()), Diagnostics::new()),
-            _ => (Some(Applied::default()), interrupted()),
+        applied.unwrap_or_else(|| {
+            // A failed change is not tried again, so no later invocation could report its error.
+            let mut diagnostics = reported.take();
+            if self.stop.cause() == Some(StopCause::Deadline) {
+                return (Some(Applied::continued()), diagnostics);
+            }
+            diagnostics.extend(interrupted());
+            (Some(Applied::default()), diagnostics)
         })
     }
 

@@ -3,6 +3,7 @@
 
 use super::expansion::{MOST_INSTANCES, too_many_instances};
 use super::read_logs::{ReadLogs, Reader};
+use super::reported::ReportedDiagnostics;
 use super::scope::ModuleScope;
 use super::{Expansion, ImpureValues, RepetitionData, Site, Working, evaluate_expansion_in_parts};
 use crate::checks::{CheckStatus, Collected, Rule};
@@ -12,7 +13,6 @@ use crate::graph::vertex::Vertex;
 use crate::inputs::InputTracking;
 use crate::plan::deferral::{DeferralReason, Deferrals, Obstacle};
 use crate::planning::CleanTracker;
-use crate::provider::diagnostics::without_repeated_crashes;
 use crate::provider::pool::ProviderPool;
 use jiff::Timestamp;
 use language::diagnostics::{Checkable, Diagnostic, Diagnostics};
@@ -23,8 +23,8 @@ use language::source::Span;
 use language::variables::{InputValue, check_variable};
 use providers::Provider;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::Semaphore;
 use values::address::{ModuleInstance, ModulePath, ProviderConfigAddress};
 use values::{Extent, Value};
@@ -70,7 +70,7 @@ pub(crate) struct EvalContext {
     pub(super) permits: Arc<Semaphore>,
     /// How many instances `count` and `for_each` have made so far.
     instances: AtomicU64,
-    diagnostics: Mutex<Diagnostics>,
+    pub(crate) diagnostics: ReportedDiagnostics,
 }
 
 impl EvalContext {
@@ -104,7 +104,7 @@ impl EvalContext {
             memo: Memo::default(),
             permits,
             instances: AtomicU64::new(0),
-            diagnostics: Mutex::new(Diagnostics::new()),
+            diagnostics: ReportedDiagnostics::default(),
         }
     }
 
@@ -119,24 +119,16 @@ impl EvalContext {
 
     /// Adds diagnostics, and returns whether any is an error.
     pub(crate) fn report(&self, diagnostics: impl IntoIterator<Item = Diagnostic>) -> bool {
-        let mut all = self.diagnostics.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut errors = false;
-        for diagnostic in diagnostics {
-            errors |= diagnostic.is_error();
-            all.push(diagnostic);
-        }
-        errors
+        self.diagnostics.add(diagnostics)
     }
 
     /// Adds diagnostics in front of all others, so that the user cannot miss them.
     pub(crate) fn report_first(&self, diagnostics: impl IntoIterator<Item = Diagnostic>) {
-        let mut all = self.diagnostics.lock().unwrap_or_else(PoisonError::into_inner);
-        *all = diagnostics.into_iter().chain(std::mem::take(&mut *all)).collect();
+        self.diagnostics.add_first(diagnostics);
     }
 
     pub(crate) fn take_diagnostics(&self) -> Diagnostics {
-        let mut all = self.diagnostics.lock().unwrap_or_else(PoisonError::into_inner);
-        without_repeated_crashes(std::mem::take(&mut *all))
+        self.diagnostics.take()
     }
 
     /// The declarations of a module.

@@ -14,6 +14,7 @@ mod permits;
 mod provider_functions;
 pub(crate) mod provider_instances;
 mod read_logs;
+mod reported;
 mod scope;
 mod threads;
 mod working;

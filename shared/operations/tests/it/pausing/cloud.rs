@@ -152,15 +152,20 @@ impl Provider for Running {
         Ok(Response::ok(ReadResourceResponse { state, private, deferred: None, identity: None }))
     }
 
-    /// Takes 30 seconds, and fails for the thing named "missing".
+    /// Takes 30 seconds. It fails for the thing named "missing", and outlasts the invocation for the one named "hanging".
     async fn read_data_source(
         &self,
         request: ReadDataSourceRequest,
     ) -> Answer<ReadDataSourceResponse> {
         self.0.clock.advance(30);
         self.0.world.lock().unwrap().meanwhile.take().into_iter().for_each(|meanwhile| meanwhile());
-        if text(&request.config, "name").unwrap() == "missing/" {
-            return Ok(Response::failed(ProviderDiagnostic::error("Not found", "")));
+        match &*text(&request.config, "name").unwrap() {
+            "missing/" => return Ok(Response::failed(ProviderDiagnostic::error("Not found", ""))),
+            "hanging/" => {
+                self.0.clock.advance(super::INVOCATION);
+                std::future::pending::<()>().await;
+            }
+            _ => {}
         }
         let state = with(&request.config, "id", Value::string("found"));
         Ok(Response::ok(ReadDataSourceResponse { state, deferred: None }))
