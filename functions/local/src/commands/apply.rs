@@ -307,7 +307,11 @@ fn is_stale(outcome: &ApplyOutcome) -> bool {
 /// Reports the outcome of an apply and returns the exit code.
 fn conclude(session: &Session, outcome: &ApplyOutcome, kind: Kind, flags: &Flags) -> u8 {
     let reporter = &session.reporter;
-    let mut diagnostics: Diagnostics = outcome.diagnostics.clone();
+    // The reason why the apply did not end comes first, because only the first errors are shown.
+    let unended = outcome.unended.as_ref().map(RunError::to_diagnostic);
+    let mut diagnostics: Diagnostics =
+        unended.into_iter().chain(deadline::too_short(outcome)).collect();
+    diagnostics.extend(outcome.diagnostics.clone());
     let sources = &source::sources_of(&diagnostics, &outcome.plan.bundle);
     let view = PlanVerdicts { plan: outcome.plan.id.as_str(), verdicts: &outcome.verdicts };
     let rejected = outcome.verdicts.iter().any(Verdict::is_reject);
@@ -322,8 +326,6 @@ fn conclude(session: &Session, outcome: &ApplyOutcome, kind: Kind, flags: &Flags
             reporter.say(&note);
         }
     }
-    diagnostics.extend(outcome.unended.as_ref().map(RunError::to_diagnostic));
-    diagnostics.extend(deadline::too_short(outcome));
     if outcome.is_to_be_continued() && outcome.unended.is_none() && outcome.long_calls.is_empty() {
         reporter.diagnostics(&diagnostics, sources);
         reporter.say("\nunfinished: run the same command again\n");

@@ -47,15 +47,19 @@ pub(super) fn too_short(outcome: &ApplyOutcome) -> Option<Diagnostic> {
     if calls.len() > LISTED {
         list += &format!("\n  - and {} more", calls.len() - LISTED);
     }
-    let (enough, ty) = (format(longest.needs.saturating_add(OVERHEAD)), &longest.ty);
+    let longer = match longest.has_estimate() {
+        true => format!("-deadline={}", format(longest.needs.saturating_add(OVERHEAD))),
+        false => "a longer -deadline".to_owned(),
+    };
     let so_far = match outcome.progress.is_fresh() {
         true => "Nothing was changed",
         false => "What was applied so far is recorded",
     };
     let mut detail = format!(
-        "These calls cannot finish before the deadline:{list}\n\n{so_far}, and the plan is still usable. Run the same command with -deadline={enough}, or without a deadline."
+        "These calls cannot finish before the deadline:{list}\n\n{so_far}, and the plan is still usable. Run the same command with {longer}, or without a deadline."
     );
     if longest.has_estimate() {
+        let ty = &longest.ty;
         detail += &format!(
             " If you know that a type is faster, set its duration in plumb.toml:\n  [durations]\n  {ty} = \"DURATION\""
         );

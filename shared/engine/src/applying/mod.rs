@@ -29,6 +29,7 @@ mod resource;
 mod resuming;
 mod scheduling;
 mod settling;
+mod split_groups;
 mod takeover;
 mod target;
 mod visit_permit;
@@ -390,13 +391,14 @@ pub(crate) async fn apply(
         let planned = PlannedCalls::new(&context.configuration, &plan);
         let remaining =
             remaining::remaining(&graph, &planned, &members, &records, &*recorder).await;
-        if schedule.has_deadline() {
-            let new = Pausing::new(&context, &plan, &graph, &remaining, schedule.clone());
-            pausing = Some(if is_stalled { new.without_waiting() } else { new });
-        }
         if members.resumed().is_some() {
             lost = LostInputs::new(&context.configuration, &graph, &remaining);
             next_to_deletes = NextToDeletes::of(&plan);
+        }
+        if schedule.has_deadline() {
+            let new = Pausing::new(&context, &plan, &graph, &remaining, schedule.clone());
+            split_groups::finish_first(&mut graph, new.groups(), &remaining);
+            pausing = Some(if is_stalled { new.without_waiting() } else { new });
         }
     }
     let relocation = Relocation {
@@ -510,16 +512,19 @@ fn incomplete() -> Diagnostic {
 fn visit(walk: Arc<ApplyWalk>, vertex: Vertex) -> Visit {
     Box::pin(async move {
         let walked = visit_vertex(walk.clone(), vertex.clone()).await;
+        let walked = if walk.store_impure_inputs().await { walked } else { Walked::Failed };
         if let Some(pausing) = &walk.pausing {
-            pausing.ended(&vertex);
+            pausing.ended(&vertex, walked);
         }
-        if walk.store_impure_inputs().await { walked } else { Walked::Failed }
+        walked
     })
 }
 
 async fn visit_vertex(walk: Arc<ApplyWalk>, vertex: Vertex) -> Walked {
     match vertex {
-        Vertex::Done(..) | Vertex::Keyed(..) | Vertex::Settled => Walked::Done,
+        Vertex::Done(..) | Vertex::Keyed(..) | Vertex::Settled | Vertex::SplitGroupsEnded => {
+            Walked::Done
+        }
         Vertex::Retire(address) => {
             walk.context.pool.retire(&address).await;
             Walked::Done

@@ -5,8 +5,8 @@ use super::remaining::Remaining;
 use crate::durations::{Admission, CallSchedule, GroupEstimate, LongCall, PlannedCall};
 use crate::environment::stop::{DelayedHandOver, Stop};
 use crate::evaluation::EvalContext;
-use crate::graph::Graph;
 use crate::graph::vertex::Vertex;
+use crate::graph::{Graph, VertexId, Walked};
 use crate::hashing::{HashMap, HashSet};
 use crate::plan::Plan;
 use jiff::Timestamp;
@@ -18,8 +18,10 @@ pub(super) struct Pausing {
     schedule: Arc<CallSchedule>,
     stop: Stop,
     groups: CallGroups,
-    /// The group and the estimate of each vertex that makes calls.
-    vertices: HashMap<Vertex, (usize, Duration)>,
+    ids: HashMap<Vertex, VertexId>,
+    dependents: Vec<Vec<VertexId>>,
+    /// By vertex: its estimate, if it makes calls.
+    work: Vec<Option<Duration>>,
     /// The slowest call of each group that has several, for messages.
     slowest: HashMap<usize, LongCall>,
     state: Mutex<State>,
@@ -35,6 +37,8 @@ struct State {
     longest: Option<GroupEstimate>,
     /// How many vertices that make calls have not ended, for each group.
     vertices_left: Vec<usize>,
+    /// By vertex: whether it was visited or skipped.
+    has_ended: Vec<bool>,
     /// The admitted groups of several calls that have not ended.
     unfinished: HashSet<usize>,
     delayed_hand_over: Option<DelayedHandOver>,
@@ -56,10 +60,8 @@ impl Pausing {
             costs.push(durations.fold(Duration::ZERO, Duration::saturating_add), own.change);
         }
         let groups = CallGroups::new(&context.configuration, plan, graph, &costs);
-        let vertices = graph.ids().filter(|id| graph.vertex(*id).makes_calls());
-        let vertices: HashMap<_, _> = vertices
-            .map(|id| (graph.vertex(id).clone(), (groups.index_of(id), costs.of(id).work)))
-            .collect();
+        let makes_calls = |id: VertexId| graph.vertex(id).makes_calls();
+        let work = graph.ids().map(|id| makes_calls(id).then(|| costs.of(id).work)).collect();
         let slowest = groups.groups.iter().enumerate().filter_map(|(index, group)| {
             group.estimate.as_ref()?;
             let calls = &remaining[group.slowest?.index()].calls;
@@ -68,11 +70,25 @@ impl Pausing {
         });
         let slowest = slowest.collect();
         let mut vertices_left = vec![0; groups.groups.len()];
-        vertices.values().for_each(|(index, _)| vertices_left[*index] += 1);
-        let decisions = vec![None; groups.groups.len()];
-        let state = State { decisions, vertices_left, ..State::default() };
-        let (stop, state) = (context.stop.clone(), Mutex::new(state));
-        Pausing { schedule, stop, groups, vertices, slowest, state }
+        for id in graph.ids().filter(|id| makes_calls(*id)) {
+            vertices_left[groups.index_of(id)] += 1;
+        }
+        let (decisions, has_ended) = (vec![None; groups.groups.len()], vec![false; graph.len()]);
+        let state = State { decisions, vertices_left, has_ended, ..State::default() };
+        Pausing {
+            schedule,
+            stop: context.stop.clone(),
+            groups,
+            ids: graph.ids().map(|id| (graph.vertex(id).clone(), id)).collect(),
+            dependents: graph.dependents(),
+            work,
+            slowest,
+            state: Mutex::new(state),
+        }
+    }
+
+    pub(super) fn groups(&self) -> &CallGroups {
+        &self.groups
     }
 
     /// Lets groups of calls start even if there is no time for the calls that they wait for. Use this after an invocation that finished
@@ -91,7 +107,8 @@ impl Pausing {
         call: Option<&PlannedCall>,
         now: Timestamp,
     ) -> Admission {
-        let Some((index, _)) = self.vertices.get(vertex).copied() else { return Admission::Now };
+        let Some(id) = self.ids.get(vertex) else { return Admission::Now };
+        let index = self.groups.index_of(*id);
         let (group, mut state) = (&self.groups.groups[index], self.state());
         let admission = match (state.decisions[index], &group.estimate, call) {
             // Only calls that overran their estimates can have used up the time.
@@ -125,16 +142,20 @@ impl Pausing {
         admission
     }
 
-    /// Notes that a vertex has ended, whatever its result.
-    pub(super) fn ended(&self, vertex: &Vertex) {
-        let Some((index, cost)) = self.vertices.get(vertex).copied() else { return };
-        let mut state = self.state();
-        if state.decisions[index] == Some(Admission::Now) {
-            state.backlog = state.backlog.saturating_sub(cost);
-        }
-        state.vertices_left[index] = state.vertices_left[index].saturating_sub(1);
-        if state.vertices_left[index] == 0 {
-            state.unfinished.remove(&index);
+    /// Notes that a vertex has ended. If it failed, so have all that depend on it, because the walk skips them.
+    pub(super) fn ended(&self, vertex: &Vertex, walked: Walked) {
+        let (mut pending, mut state) =
+            (Vec::from_iter(self.ids.get(vertex).copied()), self.state());
+        while let Some(id) = pending.pop() {
+            if std::mem::replace(&mut state.has_ended[id.index()], true) {
+                continue;
+            }
+            if walked == Walked::Failed {
+                pending.extend(&self.dependents[id.index()]);
+            }
+            if let Some(work) = self.work[id.index()] {
+                state.end_call(self.groups.index_of(id), work);
+            }
         }
     }
 
@@ -178,6 +199,16 @@ impl Pausing {
 }
 
 impl State {
+    fn end_call(&mut self, group: usize, work: Duration) {
+        if self.decisions[group] == Some(Admission::Now) {
+            self.backlog = self.backlog.saturating_sub(work);
+        }
+        self.vertices_left[group] = self.vertices_left[group].saturating_sub(1);
+        if self.vertices_left[group] == 0 {
+            self.unfinished.remove(&group);
+        }
+    }
+
     /// How long the admitted groups may still take if this much work is admitted too.
     fn reserved(&self, work: Duration) -> Duration {
         let Some(longest) = &self.longest else { return Duration::ZERO };

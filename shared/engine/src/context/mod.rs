@@ -261,11 +261,12 @@ impl Context {
     ) -> (Option<Applied>, Diagnostics) {
         let _busy = self.busy.lock().await;
         let (pool, deadline) = (self.pool(), options.deadline);
-        let changing = self.for_changes();
+        let (changing, schedule) = (self.for_changes(), invocation.schedule.clone());
         let context = changing.planned(configuration, &plan, Operation::Apply, &pool);
         let (reported, inputs) = (context.diagnostics.clone(), self.provider_inputs);
         let work = applying::apply(context, plan, recorder, options, invocation, pass, inputs);
         let applied = changing.supervise_until(&pool, deadline, work).await;
+        schedule.walk_ended(self.stop.cause(), self.environment.clock.now());
         applied.unwrap_or_else(|| {
             // A failed change is not tried again, so no later invocation could report its error.
             let mut diagnostics = reported.take();

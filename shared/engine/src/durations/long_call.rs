@@ -10,7 +10,7 @@ use values::address::ResourceInstance;
 /// A provider call that an invocation is too short for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LongCall {
-    /// The address of the resource instance or action.
+    /// The address of the resource instance or action. Empty, like `ty`, if the time went into no particular one.
     pub address: String,
     /// The resource type or action type, which is the key of its setting.
     pub ty: String,
@@ -26,6 +26,8 @@ enum Subject {
     Call(CallKind, Source),
     /// The read of a data source, which has no estimate.
     Read,
+    /// The work that each invocation does before its changes.
+    Preparation,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,10 +56,16 @@ impl LongCall {
         LongCall { address, ty, needs: SLOW, subject: Subject::Read, among: None }
     }
 
+    /// Stands for the changes that could not start, although none was declined.
+    pub(super) fn of_preparation() -> LongCall {
+        let (address, ty) = (String::new(), String::new());
+        LongCall { address, ty, needs: SLOW, subject: Subject::Preparation, among: None }
+    }
+
     /// Whether `[durations]` can set its estimate.
     #[doc(hidden)]
     pub fn has_estimate(&self) -> bool {
-        self.subject != Subject::Read
+        matches!(self.subject, Subject::Call(..))
     }
 
     /// Makes this describe a group of calls that must run in one invocation, of which this call is the slowest.
@@ -88,12 +96,18 @@ impl LongCall {
 
 impl fmt::Display for LongCall {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Subject::Call(kind, source) = self.subject else {
-            return write!(
-                f,
-                "{} failed or did not finish, in invocations that made no progress",
-                self.address
-            );
+        let (kind, source) = match self.subject {
+            Subject::Call(kind, source) => (kind, source),
+            Subject::Read => {
+                let address = &self.address;
+                return write!(
+                    f,
+                    "{address} failed or did not finish, in invocations that made no progress"
+                );
+            }
+            Subject::Preparation => {
+                return f.write_str("the remaining changes, because configuring providers, opening ephemeral resources or waiting for an interrupted call used up the time");
+            }
         };
         let source = match source {
             Source::Setting => "set in [durations]",

@@ -3,7 +3,7 @@
 use super::call::{PlannedCall, Work};
 use super::estimate::{Estimate, SLOW, Source};
 use super::{Estimator, GroupEstimate, LongCall, RecordedDurations};
-use crate::environment::stop::Deadline;
+use crate::environment::stop::{Deadline, StopCause};
 use jiff::Timestamp;
 use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -48,6 +48,8 @@ struct State {
     declined: Vec<(LongCall, Admission)>,
     /// The reads of data sources that have started, and that no record keeps the next invocation from repeating.
     unrecorded_reads: BTreeSet<ResourceInstance>,
+    /// Whether the deadline, a hand-over or a declined read has left work undone.
+    is_out_of_time: bool,
     observed: RecordedDurations,
 }
 
@@ -90,13 +92,23 @@ impl CallSchedule {
         }
     }
 
-    /// Every call that was not started, or not finished, for lack of time. If there is none, the reads that the time was spent on.
+    /// Every call that was not started, or not finished, for lack of time. If there is none, whatever else used up the time. Empty
+    /// only if time was not short.
     pub fn declined_calls(&self) -> Vec<LongCall> {
         let state = self.state();
-        match state.declined.is_empty() {
-            true => state.unrecorded_reads.iter().map(LongCall::of_read).collect(),
-            false => sorted(state.declined.iter()),
+        if !state.declined.is_empty() || !state.is_out_of_time {
+            return sorted(state.declined.iter());
         }
+        match state.unrecorded_reads.is_empty() {
+            true => vec![LongCall::of_preparation()],
+            false => state.unrecorded_reads.iter().map(LongCall::of_read).collect(),
+        }
+    }
+
+    /// Notes that the walk has ended, and whether the deadline or a hand-over stopped it.
+    pub(crate) fn walk_ended(&self, cause: Option<StopCause>, now: Timestamp) {
+        let is_late = self.deadline.is_some_and(|deadline| !deadline.may_begin_at(now));
+        self.state().is_out_of_time |= is_late || cause == Some(StopCause::Deadline);
     }
 
     pub(crate) fn read_started(&self, address: &ResourceInstance) {
@@ -147,10 +159,11 @@ impl CallSchedule {
         now: Timestamp,
     ) -> Admission {
         let fits = |time: Time| reserved <= time.group.left && (time.is_early || !unfinished);
-        match self.time(now).is_none_or(fits) {
-            true => Admission::Now,
-            false => Admission::Later,
+        if self.time(now).is_none_or(fits) {
+            return Admission::Now;
         }
+        self.state().is_out_of_time = true;
+        Admission::Later
     }
 
     /// Decides whether a call that belongs to no group starts now. `reserved` is the time that the groups already started would then

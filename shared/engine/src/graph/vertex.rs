@@ -33,6 +33,8 @@ pub(crate) enum Vertex {
     Check(ModulePath, Arc<str>),
     /// Applying: the end of all changes, after which check blocks read their data sources.
     Settled,
+    /// Applying: the end of the groups of calls that an earlier invocation left unfinished, whether they succeed or not.
+    SplitGroupsEnded,
     /// Configuring a provider.
     Provider(ProviderConfigAddress),
     /// Stopping a provider's process after its last use.
@@ -98,7 +100,7 @@ impl Vertex {
         match self {
             Vertex::Provider(address) if !address.provider.is_builtin() => Role::TakesSlot,
             Vertex::Retire(_) => Role::FreesSlot,
-            Vertex::Close(_) => Role::CleansUp,
+            Vertex::Close(_) | Vertex::SplitGroupsEnded => Role::CleansUp,
             _ => Role::Works,
         }
     }
@@ -144,6 +146,7 @@ impl fmt::Display for Vertex {
                 write!(f, "check.{name} (expand)")
             }
             Vertex::Settled => write!(f, "changes (done)"),
+            Vertex::SplitGroupsEnded => write!(f, "resumed changes (done)"),
             Vertex::Provider(address) => write!(f, "{address}"),
             Vertex::Retire(address) => write!(f, "{address} (close)"),
             Vertex::Resource(resource) => write!(f, "{resource}"),

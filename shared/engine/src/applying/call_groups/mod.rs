@@ -66,6 +66,17 @@ impl CallGroups {
         self.group_of[id.index()]
     }
 
+    /// Marks these groups and all that they wait for, by index.
+    pub(super) fn with_prerequisites(&self, indexes: impl Iterator<Item = usize>) -> Vec<bool> {
+        let (mut pending, mut seen) = (Vec::from_iter(indexes), vec![false; self.groups.len()]);
+        while let Some(index) = pending.pop() {
+            if !std::mem::replace(&mut seen[index], true) {
+                pending.extend(&self.groups[index].prerequisites);
+            }
+        }
+        seen
+    }
+
     fn of_cycles(tied: &Graph<usize>) -> CallGroups {
         let cycles = tied.cycles();
         let mut in_cycle = vec![None; tied.len()];

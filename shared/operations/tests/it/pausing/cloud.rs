@@ -38,6 +38,7 @@ pub(super) struct World {
     pub(super) read: Vec<String>,
     /// Every read waits for this.
     pub(super) read_barrier: Option<Arc<Barrier>>,
+    pub(super) refuses_passwords: bool,
     passwords: usize,
 }
 
@@ -235,6 +236,9 @@ impl Provider for Running {
 
     async fn open_ephemeral(&self, request: OpenEphemeralRequest) -> Answer<OpenEphemeralResponse> {
         let mut world = self.0.world.lock().unwrap();
+        if world.refuses_passwords {
+            return Ok(Response::failed(ProviderDiagnostic::error("Expired", "")));
+        }
         world.passwords += 1;
         let name = text(&request.config, "name").unwrap();
         let password = Value::string(format!("<{name}={}>", world.passwords));

@@ -1,7 +1,6 @@
 //! The user's limits on calls count when an apply decides where it runs and pauses.
 
 use super::{PAST_THE_FIRST_THIRD, Scene, errors};
-use engine::Stop;
 use engine::environment::clock::Clock;
 use providers::limits::{CallLimit, CallLimits, limited};
 use std::num::{NonZeroU32, NonZeroUsize};
@@ -13,7 +12,7 @@ use test_environment::SetClock;
 
 const INTERVAL: Duration = Duration::from_millis(1);
 
-fn limit(scene: &mut Scene, ty: &str, concurrency: usize, rate: u32) {
+pub(super) fn limit(scene: &mut Scene, ty: &str, concurrency: usize, rate: u32) {
     let limits = vec![CallLimit {
         types: vec![ty.to_owned()],
         concurrency: NonZeroUsize::new(concurrency),
@@ -90,56 +89,4 @@ async fn calls_that_are_left_to_the_next_invocation_do_not_use_up_a_rate() {
     let paused = scene.invoke(&plan, PAST_THE_FIRST_THIRD).await;
     assert!(paused.is_to_be_continued(), "{}", errors(&paused));
     assert!(clock.1.load(Ordering::SeqCst) <= 2);
-}
-
-/// A thing, and data sources that are read after it has been created.
-fn reads_of(name: &str, count: usize) -> String {
-    format!(
-        r#"
-        resource "cloud_thing" "seed" {{ name = "{name}" }}
-        data "cloud_lookup" "l" {{
-          count = {count}
-          name  = cloud_thing.seed.id
-        }}
-        "#
-    )
-}
-
-#[tokio::test]
-async fn slow_reads_do_not_keep_a_replacement_from_finishing() {
-    let replaced = |kind: &str, parent: &str| {
-        format!(
-            "resource \"cloud_thing\" \"z\" {{\nname = \"z\"\nkind = \"{kind}\"\nparent = {parent}\n}}\n"
-        )
-    };
-    let between = "resource \"cloud_thing\" \"between\" { parent = cloud_thing.seed.id }\n";
-    for (parallelism, concurrency) in [(10, 1), (1, 0)] {
-        let mut scene = Scene::new(parallelism);
-        scene.apply(&replaced("old", "null")).await;
-        let text = reads_of("seed", 40) + between + &replaced("new", "cloud_thing.between.id");
-        let plan = scene.plan(&text).await;
-        limit(&mut scene, "cloud_*", concurrency, 0);
-        let outcome = scene.invoke(&plan, 1).await;
-        assert_eq!(errors(&outcome), "");
-        assert!(scene.world().things.keys().any(|id| id.starts_with("z/")), "{parallelism}");
-    }
-}
-
-#[tokio::test]
-async fn reads_that_use_up_every_invocation_need_a_longer_one() {
-    let mut scene = Scene::new(1);
-    let plan = scene.plan(&reads_of("missing", 3)).await;
-    for _ in 0..10 {
-        let stop = Stop::new();
-        scene.context.stop = stop.clone();
-        scene.world().meanwhile = Some(Box::new(move || stop.hand_over()));
-        let outcome = scene.invoke(&plan, 1).await;
-        if let Some(read) = outcome.long_calls.first() {
-            assert!(read.to_string().starts_with("data.cloud_lookup.l["), "{read}");
-            scene.context.stop = Stop::new();
-            let last = scene.invoke(&plan, 1).await;
-            return assert!(!last.is_to_be_continued() && errors(&last).contains("Not found"));
-        }
-    }
-    panic!("the apply does not end");
 }

@@ -3,6 +3,7 @@
 mod cloud;
 mod limits;
 mod property;
+mod reads;
 mod updates;
 mod validation_reads;
 
@@ -236,19 +237,4 @@ async fn a_generated_value_in_for_each_survives_a_pause() {
     assert_eq!(errors(&scene.invoke(&plan, 1).await), "");
     let things = &scene.world().things;
     assert_eq!(things["a/"]["stamp"], things["b/"]["stamp"]);
-}
-
-#[tokio::test]
-async fn an_invocation_that_abandons_a_read_reports_the_errors_before_it() {
-    let mut scene = Scene::new(1);
-    let text = r#"
-        resource "cloud_thing" "failing" { file = "missing" }
-        resource "cloud_thing" "seed" { name = "hanging" }
-        data "cloud_lookup" "l" { name = cloud_thing.seed.id }
-    "#;
-    let plan = scene.plan(text).await;
-    let outcome = scene.invoke(&plan, 1).await;
-    assert_eq!(scene.world().calls, 2);
-    assert!(outcome.is_to_be_continued());
-    assert!(errors(&outcome).contains("No such file"), "{}", errors(&outcome));
 }

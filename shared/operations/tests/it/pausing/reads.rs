@@ -1,0 +1,146 @@
+//! Data sources that are read during an apply have no estimates, and may be slow, fail or never respond.
+
+use super::limits::limit;
+use super::{PAST_THE_FIRST_THIRD, Scene, chain, errors};
+use engine::Stop;
+
+fn replaced(kind: &str, arguments: &str) -> String {
+    format!("resource \"cloud_thing\" \"z\" {{\nname = \"z\"\nkind = \"{kind}\"\n{arguments}\n}}\n")
+}
+
+fn has_replacement(scene: &Scene) -> bool {
+    scene.world().things.contains_key("z/new")
+}
+
+/// Makes the next invocation hand over during its first call or read.
+fn hand_over_at_once(scene: &mut Scene) {
+    let stop = Stop::new();
+    scene.context.stop = stop.clone();
+    scene.world().meanwhile = Some(Box::new(move || stop.hand_over()));
+}
+
+/// A thing, and data sources that are read after it has been created.
+fn reads_of(name: &str, count: usize) -> String {
+    format!(
+        r#"
+        resource "cloud_thing" "seed" {{ name = "{name}" }}
+        data "cloud_lookup" "l" {{
+          count = {count}
+          name  = cloud_thing.seed.id
+        }}
+        "#
+    )
+}
+
+#[tokio::test]
+async fn slow_reads_do_not_keep_a_replacement_from_finishing() {
+    let between = "resource \"cloud_thing\" \"between\" { parent = cloud_thing.seed.id }\n";
+    for (parallelism, concurrency) in [(10, 1), (1, 0)] {
+        let mut scene = Scene::new(parallelism);
+        scene.apply(&replaced("old", "")).await;
+        let text =
+            reads_of("seed", 40) + between + &replaced("new", "parent = cloud_thing.between.id");
+        let plan = scene.plan(&text).await;
+        limit(&mut scene, "cloud_*", concurrency, 0);
+        let outcome = scene.invoke(&plan, 1).await;
+        assert_eq!(errors(&outcome), "");
+        assert!(has_replacement(&scene), "{parallelism}");
+    }
+}
+
+#[tokio::test]
+async fn reads_that_use_up_every_invocation_need_a_longer_one() {
+    let mut scene = Scene::new(1);
+    let plan = scene.plan(&reads_of("missing", 3)).await;
+    for _ in 0..10 {
+        hand_over_at_once(&mut scene);
+        let outcome = scene.invoke(&plan, 1).await;
+        if let Some(read) = outcome.long_calls.first() {
+            assert!(read.to_string().starts_with("data.cloud_lookup.l["), "{read}");
+            scene.context.stop = Stop::new();
+            let last = scene.invoke(&plan, 1).await;
+            return assert!(!last.is_to_be_continued() && errors(&last).contains("Not found"));
+        }
+    }
+    panic!("the apply does not end");
+}
+
+#[tokio::test]
+async fn an_invocation_that_abandons_a_read_reports_the_errors_before_it() {
+    let mut scene = Scene::new(1);
+    let failing = "resource \"cloud_thing\" \"failing\" { file = \"missing\" }\n";
+    let plan = scene.plan(&(reads_of("hanging", 1) + failing)).await;
+    let outcome = scene.invoke(&plan, 1).await;
+    assert_eq!(scene.world().calls, 2);
+    assert!(outcome.is_to_be_continued());
+    assert!(errors(&outcome).contains("No such file"), "{}", errors(&outcome));
+}
+
+#[tokio::test]
+async fn a_replacement_that_a_read_has_split_is_finished_before_that_read() {
+    for (parallelism, concurrency) in [(10, 1), (1, 0)] {
+        let mut scene = Scene::new(parallelism);
+        scene.apply(&replaced("old", "")).await;
+        let text =
+            reads_of("hanging", 1) + &chain(8, "") + &replaced("new", "parent = cloud_thing.t7.id");
+        let plan = scene.plan(&text).await;
+        limit(&mut scene, "cloud_*", concurrency, 0);
+        assert!(scene.invoke(&plan, 1).await.is_to_be_continued());
+        assert!(!has_replacement(&scene) && !scene.world().things.contains_key("z/old"));
+        scene.context.stop = Stop::new();
+        assert_eq!(errors(&scene.invoke(&plan, 1).await), "");
+        assert!(has_replacement(&scene), "{parallelism}");
+    }
+}
+
+#[tokio::test]
+async fn a_replacement_that_has_failed_holds_back_no_read() {
+    let mut scene = Scene::new(1);
+    scene.apply(&replaced("old", "")).await;
+    let failing = "lifecycle {\nprecondition {\ncondition = cloud_thing.t0.id == \"\"\nerror_message = \"No.\"\n}\n}";
+    let rest = r#"
+        resource "cloud_thing" "skipped" { parent = cloud_thing.z.id }
+        data "cloud_lookup" "l" {
+          count = 15
+          name  = cloud_thing.t3.id
+        }
+    "#;
+    let plan = scene.plan(&(chain(4, "") + &replaced("new", failing) + rest)).await;
+    let outcome = scene.invoke(&plan, 1).await;
+    assert!(
+        !outcome.is_to_be_continued() && errors(&outcome).contains("No."),
+        "{}",
+        errors(&outcome)
+    );
+}
+
+#[tokio::test]
+async fn a_provider_block_that_uses_up_every_invocation_needs_a_longer_one() {
+    let mut scene = Scene::new(1);
+    let login = "data \"cloud_lookup\" \"login\" { name = \"login\" }\nprovider \"cloud\" {\nalias = \"b\"\ntoken = data.cloud_lookup.login.id\n}\n";
+    let plan = scene.plan(&(chain(2, "provider = cloud.b") + login)).await;
+    assert!(scene.invoke(&plan, PAST_THE_FIRST_THIRD).await.is_to_be_continued());
+    for attempts_left in (0..scene.context.terms.attempts_without_progress).rev() {
+        hand_over_at_once(&mut scene);
+        let outcome = scene.invoke(&plan, 1).await;
+        assert_eq!(outcome.long_calls.is_empty(), attempts_left > 0);
+    }
+    scene.context.stop = Stop::new();
+    assert_eq!(errors(&scene.invoke(&plan, 1).await), "");
+    assert_eq!(scene.world().things.len(), 2);
+}
+
+#[tokio::test]
+async fn a_read_that_fails_with_time_to_spare_is_not_blamed_on_the_deadline() {
+    let mut scene = Scene::new(1);
+    let login = "ephemeral \"cloud_password\" \"p\" { name = \"p\" }\nprovider \"cloud\" {\nalias = \"b\"\ntoken = ephemeral.cloud_password.p.id\n}\n";
+    let plan =
+        scene.plan(&(reads_of("missing", 1) + &chain(2, "provider = cloud.b") + login)).await;
+    assert!(scene.invoke(&plan, PAST_THE_FIRST_THIRD).await.is_to_be_continued());
+    scene.world().refuses_passwords = true;
+    for _ in 0..scene.context.terms.attempts_without_progress + 2 {
+        let outcome = scene.invoke(&plan, 1).await;
+        assert!(outcome.is_to_be_continued() && errors(&outcome).contains("Expired"));
+        assert_eq!(outcome.long_calls, []);
+    }
+}
