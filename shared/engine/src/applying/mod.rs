@@ -177,8 +177,8 @@ pub(crate) enum Pass {
 pub(crate) struct Invocation {
     pub(crate) schedule: Arc<CallSchedule>,
     pub(crate) impure: Option<Arc<StoredImpureValues>>,
-    /// Whether the previous invocation made no progress.
-    pub(crate) is_stalled: bool,
+    /// How many consecutive invocations before this one made no progress.
+    pub(crate) attempts_without_progress: u32,
     pub(crate) validated: Arc<ValidatedUpdates>,
 }
 
@@ -344,7 +344,7 @@ pub(crate) async fn apply(
     plan: Arc<Plan>,
     recorder: Arc<dyn Recorder>,
     options: ApplyOptions,
-    Invocation { schedule, impure, is_stalled, validated }: Invocation,
+    Invocation { schedule, impure, attempts_without_progress, validated }: Invocation,
     pass: Pass,
     inputs: ProviderInputs,
 ) -> (Option<Applied>, Diagnostics) {
@@ -397,8 +397,11 @@ pub(crate) async fn apply(
         }
         if schedule.has_deadline() {
             let new = Pausing::new(&context, &plan, &graph, &remaining, schedule.clone());
-            split_groups::finish_first(&mut graph, new.groups(), &remaining);
-            pausing = Some(if is_stalled { new.without_waiting() } else { new });
+            // If a split group keeps failing slowly, what waits for it is always late. So without progress they take turns.
+            if attempts_without_progress.is_multiple_of(2) {
+                split_groups::finish_first(&mut graph, new.groups(), &remaining);
+            }
+            pausing = Some(if attempts_without_progress > 0 { new.without_waiting() } else { new });
         }
     }
     let relocation = Relocation {

@@ -17,28 +17,49 @@ pub(super) fn finish_first(
     groups: &CallGroups,
     remaining: &[Remaining<'_>],
 ) {
-    let left = |id: VertexId| &remaining[id.index()];
-    let bond =
-        |id: VertexId| groups.groups[groups.index_of(id)].estimate.as_ref().map(|it| &it.bond);
-    let mut has_begun = vec![false; groups.groups.len()];
-    for id in graph.ids().filter(|id| left(*id).has_begun) {
-        // The group of a written file needs the rest of the apply, so nothing could wait for it.
-        has_begun[groups.index_of(id)] |=
-            bond(id).is_some_and(|bond| !matches!(bond, Bond::WrittenFile(_)));
-    }
-    let is_split = |id: &VertexId| has_begun[groups.index_of(*id)] && !left(*id).calls.is_empty();
-    let split: Vec<VertexId> = graph.ids().filter(is_split).collect();
+    let split = split_calls(graph, groups, remaining);
     if split.is_empty() {
         return;
     }
-    let is_needed = groups.with_prerequisites(split.iter().map(|id| groups.index_of(*id)));
+    let is_needed = graph.reachable(split.iter().copied());
+    // The group of a written file counts the whole apply among its prerequisites, although its calls do not need it.
+    let needed = graph.ids().filter(|id| is_needed[id.index()] && !writes_files(groups, *id));
+    let is_group_needed = groups.with_prerequisites(needed.map(|id| groups.index_of(id)));
     let must_wait = |id: &VertexId| {
-        let reads = left(*id).change.is_some_and(|change| change.action == Action::Read);
-        let is_in_group = bond(*id).is_some() && !left(*id).calls.is_empty();
-        (reads || is_in_group) && !is_needed[groups.index_of(*id)]
+        let left = &remaining[id.index()];
+        let reads = left.change.is_some_and(|change| change.action == Action::Read);
+        let is_in_group = groups.bond_of(*id).is_some() && !left.calls.is_empty();
+        (reads || is_in_group) && !is_needed[id.index()] && !is_group_needed[groups.index_of(*id)]
     };
     let waiting: Vec<VertexId> = graph.ids().filter(must_wait).collect();
     let ended = graph.add(Vertex::SplitGroupsEnded);
     split.into_iter().for_each(|id| graph.connect(ended, id));
     waiting.into_iter().for_each(|id| graph.connect(id, ended));
+}
+
+/// The vertices that have calls left in a group that has begun. Files are best written last, so their group counts only while it
+/// has a replacement left.
+fn split_calls(
+    graph: &Graph<Vertex>,
+    groups: &CallGroups,
+    remaining: &[Remaining<'_>],
+) -> Vec<VertexId> {
+    let mut has_begun = vec![false; groups.groups.len()];
+    let mut is_urgent = has_begun.clone();
+    for id in graph.ids().filter(|id| groups.bond_of(*id).is_some()) {
+        let (left, group) = (&remaining[id.index()], groups.index_of(id));
+        has_begun[group] |= left.has_begun;
+        is_urgent[group] |= !writes_files(groups, id)
+            || left.change.is_some_and(|change| change.action.is_replace());
+    }
+    let is_split = |id: &VertexId| {
+        let group = groups.index_of(*id);
+        has_begun[group] && is_urgent[group] && !remaining[id.index()].calls.is_empty()
+    };
+    graph.ids().filter(is_split).collect()
+}
+
+/// Whether a vertex is in the group of the calls that write files.
+fn writes_files(groups: &CallGroups, id: VertexId) -> bool {
+    matches!(groups.bond_of(id), Some(Bond::WrittenFile(_)))
 }

@@ -31,9 +31,10 @@ impl Context {
         schedule: &Arc<CallSchedule>,
     ) -> (Applied, Diagnostics) {
         let impure = Some(Arc::new(executing.impure_values().await));
-        let is_stalled = executing.attempts_without_progress().await > 0;
+        let attempts_without_progress = executing.attempts_without_progress().await;
         let validated = self.validated.clone();
-        let invocation = Invocation { schedule: schedule.clone(), impure, is_stalled, validated };
+        let invocation =
+            Invocation { schedule: schedule.clone(), impure, attempts_without_progress, validated };
         let run = |options, pass| {
             let (recorder, invocation) = (executing.recorder(), invocation.clone());
             self.apply_pass(configuration, plan.clone(), recorder, options, invocation, pass)

@@ -48,7 +48,7 @@ struct State {
     declined: Vec<(LongCall, Admission)>,
     /// The reads of data sources that have started, and that no record keeps the next invocation from repeating.
     unrecorded_reads: BTreeSet<ResourceInstance>,
-    /// Whether the deadline, a hand-over or a declined read has left work undone.
+    /// Whether the deadline, a hand-over or an admission has left work undone.
     is_out_of_time: bool,
     observed: RecordedDurations,
 }
@@ -162,8 +162,7 @@ impl CallSchedule {
         if self.time(now).is_none_or(fits) {
             return Admission::Now;
         }
-        self.state().is_out_of_time = true;
-        Admission::Later
+        self.decline(None, Admission::Later)
     }
 
     /// Decides whether a call that belongs to no group starts now. `reserved` is the time that the groups already started would then
@@ -223,7 +222,9 @@ impl CallSchedule {
     }
 
     fn decline(&self, call: Option<LongCall>, admission: Admission) -> Admission {
-        self.state().declined.extend(call.map(|call| (call, admission)));
+        let mut state = self.state();
+        state.is_out_of_time = true;
+        state.declined.extend(call.map(|call| (call, admission)));
         admission
     }
 

@@ -66,6 +66,11 @@ impl CallGroups {
         self.group_of[id.index()]
     }
 
+    /// Why a vertex must run in one invocation with others, if it must.
+    pub(super) fn bond_of(&self, id: VertexId) -> Option<&Bond> {
+        self.groups[self.index_of(id)].estimate.as_ref().map(|estimate| &estimate.bond)
+    }
+
     /// Marks these groups and all that they wait for, by index.
     pub(super) fn with_prerequisites(&self, indexes: impl Iterator<Item = usize>) -> Vec<bool> {
         let (mut pending, mut seen) = (Vec::from_iter(indexes), vec![false; self.groups.len()]);

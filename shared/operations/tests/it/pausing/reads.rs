@@ -78,18 +78,21 @@ async fn an_invocation_that_abandons_a_read_reports_the_errors_before_it() {
 
 #[tokio::test]
 async fn a_replacement_that_a_read_has_split_is_finished_before_that_read() {
-    for (parallelism, concurrency) in [(10, 1), (1, 0)] {
+    let file = "resource \"local_file\" \"f\" { name = cloud_thing.z.id }\noutput \"f\" { value = local_file.f.id }\n";
+    for (parallelism, concurrency, file) in [(10, 1, ""), (1, 0, ""), (1, 0, file)] {
         let mut scene = Scene::new(parallelism);
         scene.apply(&replaced("old", "")).await;
-        let text =
-            reads_of("hanging", 1) + &chain(8, "") + &replaced("new", "parent = cloud_thing.t7.id");
+        let text = reads_of("hanging", 1)
+            + &chain(8, "")
+            + &replaced("new", "parent = cloud_thing.t7.id")
+            + file;
         let plan = scene.plan(&text).await;
         limit(&mut scene, "cloud_*", concurrency, 0);
         assert!(scene.invoke(&plan, 1).await.is_to_be_continued());
         assert!(!has_replacement(&scene) && !scene.world().things.contains_key("z/old"));
         scene.context.stop = Stop::new();
         assert_eq!(errors(&scene.invoke(&plan, 1).await), "");
-        assert!(has_replacement(&scene), "{parallelism}");
+        assert!(has_replacement(&scene), "{parallelism} {file}");
     }
 }
 
@@ -143,4 +146,46 @@ async fn a_read_that_fails_with_time_to_spare_is_not_blamed_on_the_deadline() {
         assert!(outcome.is_to_be_continued() && errors(&outcome).contains("Expired"));
         assert_eq!(outcome.long_calls, []);
     }
+}
+
+#[tokio::test]
+async fn a_split_replacement_that_keeps_failing_lets_another_have_its_turn() {
+    let other = |kind: &str| replaced(kind, "").replace("\"z\"", "\"zz\"");
+    let failing = r#"
+        resource "cloud_thing" "seed" {
+          name   = "missing"
+          parent = cloud_thing.z.id
+        }
+        data "cloud_lookup" "l" {
+          count = 11
+          name  = cloud_thing.seed.id
+        }
+        resource "cloud_thing" "skipped" { parent = data.cloud_lookup.l[0].id }
+    "#;
+    let mut scene = Scene::new(1);
+    scene.apply(&(replaced("old", "") + &other("old"))).await;
+    let plan = scene.plan(&(replaced("new", "") + &other("new") + failing)).await;
+    assert!(scene.invoke(&plan, PAST_THE_FIRST_THIRD).await.is_to_be_continued());
+    assert!(has_replacement(&scene) && scene.world().things.contains_key("zz/old"));
+    scene.invoke(&plan, 1).await;
+    let last = scene.invoke(&plan, 1).await;
+    assert!(!last.is_to_be_continued() && scene.world().things.contains_key("zz/new"));
+}
+
+#[tokio::test]
+async fn an_instant_replacement_that_is_always_late_needs_a_longer_invocation() {
+    let first = "lifecycle { create_before_destroy = true }\n";
+    let mut scene = Scene { estimate: 0, ..Scene::new(1) };
+    scene.apply(&replaced("old", first)).await;
+    let last_read = "data \"cloud_lookup\" \"m\" { name = \"${cloud_thing.seed.id}!\" }\n";
+    let replacement = replaced("new", &format!("{first}parent = data.cloud_lookup.m.id"));
+    let plan = scene.plan(&(reads_of("missing", 11) + last_read + &replacement)).await;
+    for _ in 0..10 {
+        let outcome = scene.invoke(&plan, 1).await;
+        assert!(outcome.is_to_be_continued() && !has_replacement(&scene));
+        if !outcome.long_calls.is_empty() {
+            return;
+        }
+    }
+    panic!("the apply does not end");
 }
