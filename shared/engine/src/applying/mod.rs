@@ -397,10 +397,12 @@ pub(crate) async fn apply(
         }
         if schedule.has_deadline() {
             let new = Pausing::new(&context, &plan, &graph, &remaining, schedule.clone());
-            // If a split group keeps failing slowly, what waits for it is always late. So without progress they take turns.
-            if attempts_without_progress.is_multiple_of(2) {
-                split_groups::finish_first(&mut graph, new.groups(), &remaining);
-            }
+            split_groups::finish_first(
+                &mut graph,
+                new.groups(),
+                &remaining,
+                attempts_without_progress,
+            );
             pausing = Some(if attempts_without_progress > 0 { new.without_waiting() } else { new });
         }
     }

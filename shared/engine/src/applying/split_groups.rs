@@ -12,24 +12,33 @@ use crate::plan::changes::Action;
 
 /// Makes the reads that no split group needs wait until those groups have ended. Other groups wait too, because they may need
 /// such a read after their first call.
+///
+/// If a split group keeps failing slowly, what waits for it is always late. So without progress, it waits only in every second
+/// invocation.
 pub(super) fn finish_first(
     graph: &mut Graph<Vertex>,
     groups: &CallGroups,
     remaining: &[Remaining<'_>],
+    attempts_without_progress: u32,
 ) {
+    let has_calls = |id: VertexId| !remaining[id.index()].calls.is_empty();
+    let writes_files = |id: VertexId| matches!(groups.bond_of(id), Some(Bond::WrittenFile(_)));
+    // A file is written if the estimate of the whole apply fits, and that assumes the usual order. So with files the order
+    // changes only after an invocation without progress, and no call is delayed.
+    let has_files = graph.ids().any(writes_files);
     let split = split_calls(graph, groups, remaining);
-    if split.is_empty() {
+    if split.is_empty() || attempts_without_progress % 2 != u32::from(has_files) {
         return;
     }
-    let is_needed = graph.reachable(split.iter().copied());
-    // The group of a written file counts the whole apply among its prerequisites, although its calls do not need it.
-    let needed = graph.ids().filter(|id| is_needed[id.index()] && !writes_files(groups, *id));
-    let is_group_needed = groups.with_prerequisites(needed.map(|id| groups.index_of(id)));
+    let is_needed = if has_files {
+        graph.reachable(graph.ids().filter(|id| has_calls(*id)))
+    } else {
+        let needed = groups.with_prerequisites(split.iter().map(|id| groups.index_of(*id)));
+        graph.ids().map(|id| needed[groups.index_of(id)]).collect()
+    };
     let must_wait = |id: &VertexId| {
-        let left = &remaining[id.index()];
-        let reads = left.change.is_some_and(|change| change.action == Action::Read);
-        let is_in_group = groups.bond_of(*id).is_some() && !left.calls.is_empty();
-        (reads || is_in_group) && !is_needed[id.index()] && !is_group_needed[groups.index_of(*id)]
+        let reads = remaining[id.index()].change.is_some_and(|it| it.action == Action::Read);
+        (reads || groups.bond_of(*id).is_some() && has_calls(*id)) && !is_needed[id.index()]
     };
     let waiting: Vec<VertexId> = graph.ids().filter(must_wait).collect();
     let ended = graph.add(Vertex::SplitGroupsEnded);
@@ -37,29 +46,17 @@ pub(super) fn finish_first(
     waiting.into_iter().for_each(|id| graph.connect(id, ended));
 }
 
-/// The vertices that have calls left in a group that has begun. Files are best written last, so their group counts only while it
-/// has a replacement left.
+/// The vertices that have calls left in a group that has begun.
 fn split_calls(
     graph: &Graph<Vertex>,
     groups: &CallGroups,
     remaining: &[Remaining<'_>],
 ) -> Vec<VertexId> {
     let mut has_begun = vec![false; groups.groups.len()];
-    let mut is_urgent = has_begun.clone();
     for id in graph.ids().filter(|id| groups.bond_of(*id).is_some()) {
-        let (left, group) = (&remaining[id.index()], groups.index_of(id));
-        has_begun[group] |= left.has_begun;
-        is_urgent[group] |= !writes_files(groups, id)
-            || left.change.is_some_and(|change| change.action.is_replace());
+        has_begun[groups.index_of(id)] |= remaining[id.index()].has_begun;
     }
-    let is_split = |id: &VertexId| {
-        let group = groups.index_of(*id);
-        has_begun[group] && is_urgent[group] && !remaining[id.index()].calls.is_empty()
-    };
+    let is_split =
+        |id: &VertexId| has_begun[groups.index_of(*id)] && !remaining[id.index()].calls.is_empty();
     graph.ids().filter(is_split).collect()
-}
-
-/// Whether a vertex is in the group of the calls that write files.
-fn writes_files(groups: &CallGroups, id: VertexId) -> bool {
-    matches!(groups.bond_of(id), Some(Bond::WrittenFile(_)))
 }

@@ -56,7 +56,7 @@ impl LongCall {
         LongCall { address, ty, needs: SLOW, subject: Subject::Read, among: None }
     }
 
-    /// Stands for the changes that could not start, although none was declined.
+    /// Stands for the changes that could not start, if none of them can be named.
     pub(super) fn of_preparation() -> LongCall {
         let (address, ty) = (String::new(), String::new());
         LongCall { address, ty, needs: SLOW, subject: Subject::Preparation, among: None }

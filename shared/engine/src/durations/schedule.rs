@@ -92,8 +92,8 @@ impl CallSchedule {
         }
     }
 
-    /// Every call that was not started, or not finished, for lack of time. If there is none, whatever else used up the time. Empty
-    /// only if time was not short.
+    /// Every call that was not started, or not finished, for lack of time. If time was short but no such call can be named, the
+    /// list says what else used it up.
     pub fn declined_calls(&self) -> Vec<LongCall> {
         let state = self.state();
         if !state.declined.is_empty() || !state.is_out_of_time {

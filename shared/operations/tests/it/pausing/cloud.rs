@@ -30,6 +30,8 @@ pub(super) struct World {
     /// The id of a thing to which another user adds a child during the next call.
     pub(super) added_by_next_call: Option<String>,
     pub(super) calls: usize,
+    /// The ids of the objects that were created or updated, in order.
+    pub(super) changed: Vec<String>,
     /// How many seconds the next call takes. Later ones take one.
     pub(super) next_call: i64,
     /// Runs during the next call.
@@ -210,6 +212,7 @@ impl Provider for Running {
         } else {
             let id = ["name", "kind"].map(|name| text(&state, name).unwrap_or_default()).join("/");
             state = with(&state, "id", Value::string(&id));
+            world.changed.push(id.clone());
             world.sent_children.extend(text(&state, "children").map(|sent| (id.clone(), sent)));
             let names = request.config.as_map().unwrap().keys();
             let mut sent: BTreeMap<_, _> = names

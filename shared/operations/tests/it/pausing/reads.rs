@@ -1,11 +1,19 @@
 //! Data sources that are read during an apply have no estimates, and may be slow, fail or never respond.
 
 use super::limits::limit;
-use super::{PAST_THE_FIRST_THIRD, Scene, chain, errors};
+use super::{INVOCATION, PAST_THE_FIRST_THIRD, Scene, chain, errors};
 use engine::Stop;
 
 fn replaced(kind: &str, arguments: &str) -> String {
     format!("resource \"cloud_thing\" \"z\" {{\nname = \"z\"\nkind = \"{kind}\"\n{arguments}\n}}\n")
+}
+
+/// A file that waits for the replacement.
+const FILE: &str = "resource \"local_file\" \"f\" { name = cloud_thing.z.id }\noutput \"f\" { value = local_file.f.id }\n";
+
+/// A second replacement.
+fn other(kind: &str) -> String {
+    replaced(kind, "").replace("\"z\"", "\"zz\"")
 }
 
 fn has_replacement(scene: &Scene) -> bool {
@@ -78,20 +86,23 @@ async fn an_invocation_that_abandons_a_read_reports_the_errors_before_it() {
 
 #[tokio::test]
 async fn a_replacement_that_a_read_has_split_is_finished_before_that_read() {
-    let file = "resource \"local_file\" \"f\" { name = cloud_thing.z.id }\noutput \"f\" { value = local_file.f.id }\n";
-    for (parallelism, concurrency, file) in [(10, 1, ""), (1, 0, ""), (1, 0, file)] {
+    for (parallelism, concurrency, file, invocations) in
+        [(10, 1, "", 1), (1, 0, "", 1), (1, 0, FILE, 2)]
+    {
         let mut scene = Scene::new(parallelism);
         scene.apply(&replaced("old", "")).await;
         let text = reads_of("hanging", 1)
-            + &chain(8, "")
+            + &chain(8, "depends_on = [cloud_thing.seed]")
             + &replaced("new", "parent = cloud_thing.t7.id")
             + file;
         let plan = scene.plan(&text).await;
         limit(&mut scene, "cloud_*", concurrency, 0);
         assert!(scene.invoke(&plan, 1).await.is_to_be_continued());
         assert!(!has_replacement(&scene) && !scene.world().things.contains_key("z/old"));
-        scene.context.stop = Stop::new();
-        assert_eq!(errors(&scene.invoke(&plan, 1).await), "");
+        for _ in 0..invocations {
+            scene.context.stop = Stop::new();
+            assert_eq!(errors(&scene.invoke(&plan, 1).await), "");
+        }
         assert!(has_replacement(&scene), "{parallelism} {file}");
     }
 }
@@ -150,7 +161,6 @@ async fn a_read_that_fails_with_time_to_spare_is_not_blamed_on_the_deadline() {
 
 #[tokio::test]
 async fn a_split_replacement_that_keeps_failing_lets_another_have_its_turn() {
-    let other = |kind: &str| replaced(kind, "").replace("\"z\"", "\"zz\"");
     let failing = r#"
         resource "cloud_thing" "seed" {
           name   = "missing"
@@ -188,4 +198,21 @@ async fn an_instant_replacement_that_is_always_late_needs_a_longer_invocation() 
         }
     }
     panic!("the apply does not end");
+}
+
+/// Calls that were held back would overrun the estimate by which the file is written.
+#[tokio::test]
+async fn a_split_replacement_delays_no_other_if_the_plan_writes_files() {
+    for (file, is_delayed) in [("", true), (FILE, false)] {
+        let mut scene = Scene::new(1);
+        scene.apply(&(replaced("old", "") + &other("old"))).await;
+        let text = chain(4, "") + &replaced("new", "parent = cloud_thing.t3.id") + &other("new");
+        let plan = scene.plan(&(text + file)).await;
+        assert!(scene.invoke(&plan, INVOCATION - 30).await.is_to_be_continued());
+        assert!(scene.world().things.keys().eq(["zz/old"]));
+        scene.context.stop = Stop::new();
+        assert_eq!(errors(&scene.invoke(&plan, 1).await), "");
+        let position = |id: &str| scene.world().changed.iter().position(|it| it == id).unwrap();
+        assert_eq!(position("z/new") < position("zz/new"), is_delayed);
+    }
 }
