@@ -13,8 +13,8 @@ use crate::plan::changes::Action;
 /// Makes the reads that no split group needs wait until those groups have ended. Other groups wait too, because they may need
 /// such a read after their first call.
 ///
-/// If a split group keeps failing slowly, what waits for it is always late. So without progress, it waits only in every second
-/// invocation.
+/// If a split group keeps failing slowly, what waits for it is always late. So while the apply makes no progress, the order
+/// changes only in every second invocation.
 pub(super) fn finish_first(
     graph: &mut Graph<Vertex>,
     groups: &CallGroups,
@@ -26,14 +26,15 @@ pub(super) fn finish_first(
     // A file is written if the estimate of the whole apply fits, and that assumes the usual order. So with files the order
     // changes only after an invocation without progress, and no call is delayed.
     let has_files = graph.ids().any(writes_files);
+    let first_turn = if has_files { 1 } else { 0 };
     let split = split_calls(graph, groups, remaining);
-    if split.is_empty() || attempts_without_progress % 2 != u32::from(has_files) {
+    if split.is_empty() || attempts_without_progress % 2 != first_turn {
         return;
     }
     let is_needed = if has_files {
         graph.reachable(graph.ids().filter(|id| has_calls(*id)))
     } else {
-        let needed = groups.with_prerequisites(split.iter().map(|id| groups.index_of(*id)));
+        let needed = groups.reachable(split.iter().map(|id| groups.index_of(*id)));
         graph.ids().map(|id| needed[groups.index_of(id)]).collect()
     };
     let must_wait = |id: &VertexId| {

@@ -106,7 +106,7 @@ impl fmt::Display for LongCall {
                 );
             }
             Subject::Preparation => {
-                return f.write_str("the remaining changes, because configuring providers, opening ephemeral resources or waiting for an interrupted call used up the time");
+                return f.write_str("the remaining changes, none of which finished in the last invocations (slow provider blocks, ephemeral resources or the wait for an interrupted call can cause this)");
             }
         };
         let source = match source {

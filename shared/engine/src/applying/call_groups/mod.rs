@@ -72,7 +72,7 @@ impl CallGroups {
     }
 
     /// Marks these groups and all that they wait for, by index.
-    pub(super) fn with_prerequisites(&self, indexes: impl Iterator<Item = usize>) -> Vec<bool> {
+    pub(super) fn reachable(&self, indexes: impl Iterator<Item = usize>) -> Vec<bool> {
         let (mut pending, mut seen) = (Vec::from_iter(indexes), vec![false; self.groups.len()]);
         while let Some(index) = pending.pop() {
             if !std::mem::replace(&mut seen[index], true) {
