@@ -187,7 +187,7 @@ environment = {{ AWS_ENDPOINT_URL = "{aws.url}", AWS_EC2_METADATA_DISABLED = "tr
         for case in cases:
             case(scene, aws, lock)
     except Exception:
-        print("\n".join(scene.cloud.logs()))
+        print("\n".join(scene.cloud.logs()), flush=True)
         raise
 
 

@@ -256,15 +256,19 @@ class Cloud:
         """Returns when no execution is running. One that starts another does so before it ends."""
         until("the end of all executions", lambda: all(execution["status"] != "RUNNING" for execution in self.executions()))
 
+    def execution_arn(self, name):
+        return f"{self.machine.replace(':stateMachine:', ':execution:')}:{name}"
+
+    def wait_for_end(self, name):
+        until(f"the end of {name}", lambda: self.states.describe_execution(executionArn=self.execution_arn(name))["status"] != "RUNNING")
+
     def history(self, run):
-        arn = f"{self.machine.replace(':stateMachine:', ':execution:')}:{run}"
-        pages = self.states.get_paginator("get_execution_history").paginate(executionArn=arn)
+        pages = self.states.get_paginator("get_execution_history").paginate(executionArn=self.execution_arn(run))
         return [event for page in pages for event in page["events"]]
 
     def maps(self, sweep):
         """The executions that the map of a sweep made."""
-        arn = f"{self.machine.replace(':stateMachine:', ':execution:')}:{sweep}"
-        runs = self.states.list_map_runs(executionArn=arn)["mapRuns"]
+        runs = self.states.list_map_runs(executionArn=self.execution_arn(sweep))["mapRuns"]
         pages = [page for run in runs
                  for page in self.states.get_paginator("list_executions").paginate(mapRunArn=run["mapRunArn"])]
         return [self.states.describe_execution(executionArn=execution["executionArn"])

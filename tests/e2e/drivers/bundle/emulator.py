@@ -1,4 +1,4 @@
-"""Starts MiniStack with the Step Functions integration `codebuild:startBuild.sync`, and adjustments to its checks of policies.
+"""Starts MiniStack with the Step Functions integration `codebuild:startBuild.sync`, and adjustments that bring it closer to AWS.
 
 MiniStack needs Docker to run a build. Here the commands of the project's own buildspec run on this machine instead, with the
 credentials of the project's role.
@@ -176,6 +176,35 @@ def report_lambda_quota():
     lambda_svc._get_account_settings = with_quota
 
 
+def limit_distributed_maps():
+    """MiniStack ignores MaxConcurrencyPath, so a drift scan would check all estates at once."""
+    run_map = stepfunctions._run_distributed_map
+
+    def run_limited(state, raw_input, effective_input, iterator, execution, context):
+        if path := state.get("MaxConcurrencyPath"):
+            state = {**state, "MaxConcurrency": stepfunctions._resolve_path_or_ctx(path, effective_input, context)}
+        return run_map(state, raw_input, effective_input, iterator, execution, context)
+
+    stepfunctions._run_distributed_map = run_limited
+
+
+def fail_waiting_tasks():
+    """On AWS, a task that waits for a token fails if its function fails. MiniStack ignores the error and keeps waiting."""
+    call = stepfunctions._call_lambda
+
+    def call_or_fail(function, event):
+        try:
+            return call(function, event)
+        except stepfunctions._ExecutionError as error:
+            task = stepfunctions._task_tokens.get(event.get("task_token"))
+            if task and not task["event"].is_set():
+                task["error"] = {"Error": error.error, "Cause": error.cause}
+                task["event"].set()
+            raise
+
+    stepfunctions._call_lambda = call_or_fail
+
+
 if __name__ == "__main__":
     # Most objects are the emulator's own code and state, which each full collection would visit.
     gc.set_threshold(100_000, 50, 100)
@@ -183,5 +212,7 @@ if __name__ == "__main__":
     adjust_bucket_policies()
     cache_parsed_policies()
     authorize_builds_by_project()
+    limit_distributed_maps()
+    fail_waiting_tasks()
     stepfunctions._SERVICE_DISPATCH["arn:aws:states:::codebuild:startBuild"] = run_build
     app.main()

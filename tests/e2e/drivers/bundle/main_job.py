@@ -105,30 +105,28 @@ def story(scene):
 
 
 def drift(scene, meddle=True):
-    """A schedule finds what was changed behind everybody's back. Both its times name the same moment to this stand-in, so that it
-    looks once."""
+    """A schedule finds what was changed behind everybody's back."""
     cloud = scene.cloud
     if meddle:
         scene.meddle(ESTATE, "network", size=64)
     status, found = cloud.ask("GET", f"/estates/{ESTATE}/drift", keys=scene.keys["grace"])
     assert status == 200 and found["run"] is None, found
     schedules = client("scheduler")
-    name = cloud.resources["DriftSchedule"]
-    known = schedules.get_schedule(Name=name)
-    kept = {key: known[key] for key in ("Name", "FlexibleTimeWindow", "Target")}
-    schedules.update_schedule(**kept, ScheduleExpression="rate(1 minute)")
+    known = schedules.get_schedule(Name=cloud.resources["DriftSchedule"])
+    kept = {key: known[key] for key in ("FlexibleTimeWindow", "Target")}
+    # A copy of the stack's schedule whose only time has passed, so that the emulator fires it at once.
+    schedules.create_schedule(**kept, Name="now", ScheduleExpression="at(2026-01-01T00:00:00)")
+    event = until("the event of the sweep", lambda: scene.swept()[2], pause=1)[0]
+    sweep = event["detail"]["drift"]
+    cloud.wait_for_end(sweep)
 
-    def looked():
-        status, found = cloud.ask("GET", f"/estates/{ESTATE}/drift", keys=scene.keys["grace"])
-        assert status == 200, (status, found)
-        return found["run"]
-
-    found = until("a look for drift", looked, pause=2)
-    assert found["status"] == "told" and found["has_changes"], found
+    status, found = cloud.ask("GET", f"/estates/{ESTATE}/drift", keys=scene.keys["grace"])
+    assert status == 200, (status, found)
+    found = found["run"]
+    assert found and found["status"] == "told" and found["has_changes"], found
     text = scene.look(ESTATE, found["run"])["text"]
     assert "size" in text and "64" in text and "test_thing.network" in text, text
     assert scene.things(ESTATE)["network"][1]["size"] == 64, "looking changes nothing"
-    event = until("the event of the sweep", lambda: scene.swept()[2])[0]
     topic, posted, events = scene.swept()
     # One report of all estates, however many of them there are; those that could not be looked at are named with the others.
     assert len(topic) == len(posted) == len(events) == 1 and topic == posted, (topic, posted, events)
@@ -138,7 +136,6 @@ def drift(scene, meddle=True):
     expected = {"estate": ESTATE, "run": found["run"], "outcome": "drifted", "objects": 1}
     assert any(expected.items() <= look.items() for look in report["looks"]), report
     assert not [told for told in scene.listen("topic") if told.get("run") == found["run"]], "it is told by the report alone"
-    sweep = report["drift"]
     assert cloud.visited(sweep) == ["Begin", "LookForDrift", "ReportDrift", "AnnounceDrift", "Result",
                                     "NotDone" if report["not_checked"] else "Done"], cloud.visited(sweep)
     started = cloud.history(sweep)[0]["executionStartedEventDetails"]

@@ -77,7 +77,7 @@ def run(programs, folder):
     try:
         story(scene, programs)
     except Exception:
-        print("\n".join(scene.cloud.logs()))
+        print("\n".join(scene.cloud.logs()), flush=True)
         raise
 
 

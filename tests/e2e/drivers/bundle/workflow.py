@@ -33,15 +33,31 @@ TRIALS = ["trial", "trial-each"]
 
 def last_state(scene, name, payload):
     """Runs an execution, and returns its last state."""
-    states = scene.cloud.states
-    arn = states.start_execution(stateMachineArn=scene.cloud.machine, name=name, input=json.dumps(payload))["executionArn"]
-    until(f"the end of {name}", lambda: states.describe_execution(executionArn=arn)["status"] != "RUNNING")
+    scene.cloud.states.start_execution(stateMachineArn=scene.cloud.machine, name=name, input=json.dumps(payload))
+    scene.cloud.wait_for_end(name)
     return scene.cloud.visited(name)[-1]
 
 
 def window(scene, estate, name):
     """Executes a window of CloudTrail events, and returns its last state."""
     return last_state(scene, name, {"window": {"id": name, "estate": estate}})
+
+
+def cancelled_before_its_wait(scene, estate):
+    """A run is cancelled after its plan is rendered, but before it has a task token with which the API could wake it."""
+    cloud = scene.cloud
+    activity = cloud.states.create_activity(name="pause")["activityArn"]
+    # This run never needs the state Validate, which therefore serves as a pause that the test ends.
+    cloud.alter(Render={"Next": "Validate"}, Validate={"Resource": activity, "ResultPath": None, "Next": "RenderAnswer"})
+    run, _ = scene.pushed(estate, ONE % 5)
+    until("the pause", lambda: "Validate" in cloud.visited(run))
+    token = cloud.states.get_activity_task(activityArn=activity)["taskToken"]
+    status, found = cloud.ask("POST", f"/runs/{run}/cancel", {"estate": estate}, keys=scene.keys["grace"])
+    assert status == 202, (status, found)
+    cloud.states.send_task_success(taskToken=token, output='{"Payload": {}}')
+    scene.wait(estate, run, "cancelled")
+    cloud.wait_for_end(run)
+    assert "WaitForApproval" in cloud.visited(run), cloud.visited(run)
 
 
 def altered(scene, estate):
@@ -56,6 +72,7 @@ def altered(scene, estate):
     alter(WaitForApproval={"TimeoutSeconds": 10})
     run, _ = scene.pushed(estate, ONE % 1)
     assert scene.wait(estate, run, "timed_out")["plan_digest"]
+    cancelled_before_its_wait(scene, estate)
     alter(Plan=function("Plan", absent))
     run, sha = scene.pushed(estate, ONE % 2)
     broken = scene.wait(estate, run, "failed")
@@ -178,8 +195,8 @@ def run(programs, folder):
         try:
             scene.say(f"{name}: {work(*arguments)}")
         except Exception:
-            failures.append(name)
-            scene.say(f"{name} FAILED\n{traceback.format_exc()}")
+            failures.append(f"{name} FAILED\n{traceback.format_exc()}")
+            scene.say(f"{name} FAILED")
 
     def together(names):
         with concurrent.futures.ThreadPoolExecutor(AT_ONCE) as pool:
@@ -212,8 +229,9 @@ def run(programs, folder):
     if scene.github.mistakes:
         failures.append(f"GitHub would have refused {scene.github.mistakes}")
     if failures:
-        print("\n".join(scene.cloud.logs()))
-        sys.exit(f"failed: {', '.join(failures)}")
+        # The causes come last, because CI may keep only the end of the output.
+        print("\n".join(scene.cloud.logs()), flush=True)
+        sys.exit("\n".join(failures))
 
 
 if __name__ == "__main__":
