@@ -124,7 +124,7 @@ pub enum StoreError {
     Refused(Box<ServiceRefusal>),
 
     /// A remote service refused or failed for a reason that no other variant covers.
-    #[error("{service} refused {operation}")]
+    #[error("{operation} on {service} failed")]
     Service {
         /// The store's location, such as `s3://bucket/prefix`.
         service: String,
