@@ -1,5 +1,6 @@
 //! The apply step. If one invocation does not finish the plan, the next one resumes it.
 
+use crate::apply_retry::Retry;
 use crate::live_log::LiveLog;
 use crate::long_runner::{calls_too_long, movable_step};
 use crate::planned::planned;
@@ -14,7 +15,7 @@ use engine::transaction::{Transaction, TransactionError, is_only_busy};
 use engine::{Deadline, Ending};
 use language::source::Sources;
 use operations::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply};
-use operations::{RunError, source};
+use operations::{OperationContext, RunError, source};
 use run_model::codes::STOPPED;
 use run_model::deployment::DeployedEstate;
 use run_model::lifecycle::Event;
@@ -32,6 +33,7 @@ use run_step::step::{Step, instant, refuse_stopped, retry_at, step};
 
 use run_store::approval::{self, ApprovalError};
 use std::time::Duration;
+use values::remedy::Remedy;
 use views::run_report::ChangeStanding;
 use views::verdicts::PlanVerdicts;
 
@@ -225,7 +227,7 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
         }
     }
     add_verdicts(&mut outcome.verdicts, of_dependencies);
-    conclude(step, outcome, stopped_by, runner).await
+    conclude(step, &context, outcome, stopped_by, runner).await
 }
 
 async fn reject(
@@ -261,6 +263,7 @@ fn interrupted_calls(outcome: &ApplyOutcome) -> String {
 
 async fn conclude(
     step: &mut Step<'_>,
+    context: &OperationContext,
     mut outcome: ApplyOutcome,
     stopped_by: Option<Principal>,
     runner: &Runner,
@@ -306,7 +309,8 @@ async fn conclude(
                     Err(StepError::Stopped { by })
                 }
                 // Continue in Lambda. After a stop request, the next invocation only ends the run, so it needs no long runner.
-                ([], _) | (_, Some(_)) => Ok(Answer::Continue { run: step.run.clone() }),
+                (_, Some(_)) => Ok(Answer::Continue { run: step.run.clone() }),
+                ([], None) => resume(step, context, &outcome).await,
                 (calls, None) => Err(calls_too_long(calls, runner)),
             }
         }
@@ -323,5 +327,29 @@ async fn conclude(
             }
             None => step.failed("apply", step_output).await,
         },
+    }
+}
+
+/// The response for an apply that has paused.
+async fn resume(
+    step: &mut Step<'_>,
+    context: &OperationContext,
+    outcome: &ApplyOutcome,
+) -> Result<Answer, StepError> {
+    match Retry::after(context, outcome).await? {
+        Retry::Now => Ok(Answer::Continue { run: step.run.clone() }),
+        Retry::After { seconds } => {
+            let until = instant(step.environment.clock.seconds() + seconds);
+            let text = format!("The apply made no progress, and is tried again at {until}.");
+            step.note(StepOutput::default().line(&text), |_| {}).await?;
+            Ok(Answer::Busy { run: step.run.clone(), until })
+        }
+        Retry::Exhausted { attempts } => {
+            let text = format!(
+                "Error: The apply made no progress in {attempts} attempts, because of the errors above.\n\nFinished changes are recorded. Fix the cause, then {}.",
+                Remedy::PlanAgain
+            );
+            step.failed("apply", StepOutput::error(text + &interrupted_calls(outcome))).await
+        }
     }
 }

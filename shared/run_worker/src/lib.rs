@@ -8,6 +8,7 @@
 
 pub mod apply;
 mod apply_overlap;
+mod apply_retry;
 mod checkout;
 mod checks;
 mod command;

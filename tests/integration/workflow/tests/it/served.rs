@@ -156,7 +156,12 @@ impl Clone {
     }
 
     fn serve(&self) -> Serving {
+        self.serve_with(&[])
+    }
+
+    fn serve_with(&self, variables: &[(&str, &str)]) -> Serving {
         let mut command = self.plumb(&["serve", "-listen=127.0.0.1:0"]);
+        command.envs(variables.iter().copied());
         let mut child = command.stderr(Stdio::inherit()).spawn().unwrap();
         let (sender, lines) = channel();
         let stdout = BufReader::new(child.stdout.take().unwrap());
@@ -191,8 +196,8 @@ impl Clone {
         eventually(status, || {
             last = self.look(serving, run);
             let ended = ["failed", "rejected", "cancelled"].map(Value::from);
-            assert!(!ended.contains(&last["status"]), "{last:#}");
             let is_reached = last["status"] == status;
+            assert!(is_reached || !ended.contains(&last["status"]), "{last:#}");
             // Each request starts a process, which competes with the server.
             std::thread::sleep(Duration::from_millis(if is_reached { 0 } else { 200 }));
             is_reached
@@ -213,25 +218,41 @@ impl Clone {
     fn world(&self) -> World {
         World::open(self.path().join("world")).unwrap()
     }
+
+    /// Starts an apply and kills the server during its second create. Returns the run's ID.
+    fn kill_during_apply(&self) -> String {
+        let serving = self.serve();
+        let head = self.succeed(self.git(&["rev-parse", "HEAD"]));
+        let held = self.world().hold("link 1").unwrap();
+        let run = self.submit_and_approve(&serving, head.trim());
+        let creating = |phase: &str| {
+            let calls = self.world().calls().unwrap_or_default();
+            calls.iter().filter(|call| call.call == "create" && call.phase == phase).count()
+        };
+        eventually("a second create in flight", || {
+            creating("started") == 2 && creating("finished") == 1
+        });
+        drop(serving);
+        drop(held);
+        run
+    }
+
+    /// Makes the provider fail when it is configured.
+    fn begin_outage(&self) {
+        std::fs::rename(self.path().join("world"), self.path().join("unreachable")).unwrap();
+        self.write("world", "");
+    }
+
+    fn end_outage(&self) {
+        std::fs::remove_file(self.path().join("world")).unwrap();
+        std::fs::rename(self.path().join("unreachable"), self.path().join("world")).unwrap();
+    }
 }
 
 #[test]
 fn an_apply_that_was_killed_with_the_server_goes_on_when_it_is_started_again() {
     let clone = Clone::new();
-    let serving = clone.serve();
-    let head = clone.succeed(clone.git(&["rev-parse", "HEAD"]));
-    let held = clone.world().hold("link 1").unwrap();
-    let run = &*clone.submit_and_approve(&serving, head.trim());
-    let creating = |phase: &str| {
-        let calls = clone.world().calls().unwrap_or_default();
-        calls.iter().filter(|call| call.call == "create" && call.phase == phase).count()
-    };
-    eventually("a second create in flight", || {
-        creating("started") == 2 && creating("finished") == 1
-    });
-    drop(serving);
-    drop(held);
-
+    let run = &*clone.kill_during_apply();
     let serving = clone.serve();
     let applied = clone.reaches(&serving, run, "applied");
     let text = applied["text"].as_str().unwrap();
@@ -241,6 +262,37 @@ fn an_apply_that_was_killed_with_the_server_goes_on_when_it_is_started_again() {
     assert_eq!(listed.lines().count(), LINKS, "{listed}");
     let history = clone.succeed(clone.plumb(&["-chdir=network", "runs", "show", run]));
     assert!(history.contains("grace"), "{history}");
+}
+
+#[test]
+fn a_resumed_apply_waits_for_a_provider_that_fails_for_a_while() {
+    let clone = Clone::new();
+    let run = &*clone.kill_during_apply();
+    clone.begin_outage();
+    let serving = clone.serve();
+    eventually("a wait", || {
+        std::thread::sleep(Duration::from_millis(200));
+        clone.look(&serving, run)["text"].as_str().unwrap().contains("tried again at")
+    });
+    clone.end_outage();
+    clone.reaches(&serving, run, "applied");
+    assert_eq!(clone.world().ids(THING).unwrap().len(), LINKS);
+}
+
+#[test]
+fn a_resumed_apply_whose_provider_keeps_failing_ends_and_names_the_interrupted_call() {
+    let clone = Clone::new();
+    let run = &*clone.kill_during_apply();
+    clone.begin_outage();
+    let serving = clone.serve_with(&[("PLUMB__TRANSACTIONS__ATTEMPTS_WITHOUT_PROGRESS", "2")]);
+    let failed = clone.reaches(&serving, run, "failed");
+    let text = failed["text"].as_str().unwrap();
+    assert_eq!(failed["code"], "apply");
+    assert!(text.contains("File exists") && text.contains("in 2 attempts"), "{text}");
+    assert_eq!(text.matches("tried again at").count(), 1, "{text}");
+    assert!(text.contains("The call for test_thing.link_1 was interrupted"), "{text}");
+    let listed = clone.succeed(clone.plumb(&["-chdir=network", "state", "list"]));
+    assert_eq!(listed, "test_thing.link_0\n");
 }
 
 #[test]
