@@ -1,12 +1,12 @@
 //! The apply step. If one invocation does not finish the plan, the next one resumes it.
 
-use crate::apply_retry::Retry;
 use crate::live_log::LiveLog;
 use crate::long_runner::{calls_too_long, movable_step};
 use crate::planned::planned;
 use crate::resolution::Resolution;
 use crate::state_source::{self, DeployedState};
 use crate::terragrunt::dependencies::add_verdicts;
+use crate::unfinished_apply::{fail_if_taken_over, interrupted_calls, resume};
 use crate::{inventory, state_mirror};
 use engine::environment::identifiers::Principal;
 use engine::saved_plan::{SavedPlan, UnverifiedPlan};
@@ -33,8 +33,6 @@ use run_step::step::{Step, instant, refuse_stopped, retry_at, step};
 
 use run_store::approval::{self, ApprovalError};
 use std::time::Duration;
-use values::remedy::Remedy;
-use views::run_report::ChangeStanding;
 use views::verdicts::PlanVerdicts;
 
 /// How long a paused transaction is reserved for the long runner, whose build has to be provisioned and may be queued.
@@ -249,18 +247,6 @@ fn session_name(settings: &DeployedEstate, plan: &SavedPlan) -> SessionName {
     }
 }
 
-/// Names the calls that an earlier invocation started and did not see finish.
-fn interrupted_calls(outcome: &ApplyOutcome) -> String {
-    let members = outcome.progress.members.iter();
-    let in_flight = members.filter(|(_, it)| ChangeStanding::from(*it) == ChangeStanding::InFlight);
-    let line = |(address, _)| {
-        format!(
-            "\n\nThe call for {address} was interrupted, so its object may exist without a record. The next plan says how to resolve that."
-        )
-    };
-    in_flight.map(line).collect()
-}
-
 async fn conclude(
     step: &mut Step<'_>,
     context: &OperationContext,
@@ -274,6 +260,9 @@ async fn conclude(
     }
     let view = PlanVerdicts { plan: outcome.plan.id.as_str(), verdicts: &outcome.verdicts };
     let rejected = outcome.verdicts.iter().any(Verdict::is_reject);
+    if rejected && let Some(answer) = fail_if_taken_over(step, context, &outcome).await? {
+        return Ok(answer);
+    }
     let mut step_output = StepOutput::default();
     step_output = match rejected {
         true => step_output.verdicts(view.plan, view.verdicts)?,
@@ -327,29 +316,5 @@ async fn conclude(
             }
             None => step.failed("apply", step_output).await,
         },
-    }
-}
-
-/// The response for an apply that has paused.
-async fn resume(
-    step: &mut Step<'_>,
-    context: &OperationContext,
-    outcome: &ApplyOutcome,
-) -> Result<Answer, StepError> {
-    match Retry::after(context, outcome).await? {
-        Retry::Now => Ok(Answer::Continue { run: step.run.clone() }),
-        Retry::After { seconds } => {
-            let until = instant(step.environment.clock.seconds() + seconds);
-            let text = format!("The apply made no progress, and is tried again at {until}.");
-            step.note(StepOutput::default().line(&text), |_| {}).await?;
-            Ok(Answer::Busy { run: step.run.clone(), until })
-        }
-        Retry::Exhausted { attempts } => {
-            let text = format!(
-                "Error: The apply made no progress in {attempts} attempts, because of the errors above.\n\nFinished changes are recorded. Fix the cause, then {}.",
-                Remedy::PlanAgain
-            );
-            step.failed("apply", StepOutput::error(text + &interrupted_calls(outcome))).await
-        }
     }
 }

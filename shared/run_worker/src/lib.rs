@@ -8,7 +8,6 @@
 
 pub mod apply;
 mod apply_overlap;
-mod apply_retry;
 mod checkout;
 mod checks;
 mod command;
@@ -34,5 +33,6 @@ mod state_source;
 mod terragrunt;
 mod trial;
 mod unconfigured_drift;
+mod unfinished_apply;
 pub mod validate;
 mod written_files;

@@ -57,7 +57,7 @@ def cancelled_before_its_wait(scene, estate):
     cloud.states.send_task_success(taskToken=token, output='{"Payload": {}}')
     scene.wait(estate, run, "cancelled")
     cloud.wait_for_end(run)
-    assert "WaitForApproval" in cloud.visited(run), cloud.visited(run)
+    assert {"WaitForApproval", "Cancelled"} <= set(cloud.visited(run)), cloud.visited(run)
 
 
 def altered(scene, estate):

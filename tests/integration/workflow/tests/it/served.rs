@@ -269,10 +269,11 @@ fn a_resumed_apply_waits_for_a_provider_that_fails_for_a_while() {
     let clone = Clone::new();
     let run = &*clone.kill_during_apply();
     clone.begin_outage();
-    let serving = clone.serve();
+    // The attempts are two seconds apart.
+    let serving = clone.serve_with(&[("PLUMB__TRANSACTIONS__MARGIN", "6s")]);
     eventually("a wait", || {
         std::thread::sleep(Duration::from_millis(200));
-        clone.look(&serving, run)["text"].as_str().unwrap().contains("tried again at")
+        clone.look(&serving, run)["text"].as_str().unwrap().contains("is tried again")
     });
     clone.end_outage();
     clone.reaches(&serving, run, "applied");
@@ -284,15 +285,25 @@ fn a_resumed_apply_whose_provider_keeps_failing_ends_and_names_the_interrupted_c
     let clone = Clone::new();
     let run = &*clone.kill_during_apply();
     clone.begin_outage();
-    let serving = clone.serve_with(&[("PLUMB__TRANSACTIONS__ATTEMPTS_WITHOUT_PROGRESS", "2")]);
+    let serving = clone.serve();
     let failed = clone.reaches(&serving, run, "failed");
     let text = failed["text"].as_str().unwrap();
     assert_eq!(failed["code"], "apply");
-    assert!(text.contains("File exists") && text.contains("in 2 attempts"), "{text}");
-    assert_eq!(text.matches("tried again at").count(), 1, "{text}");
+    assert!(text.contains("File exists") && text.contains("in 60 attempts"), "{text}");
+    assert_eq!(text.matches("is tried again").count(), 1, "{text}");
     assert!(text.contains("The call for test_thing.link_1 was interrupted"), "{text}");
     let listed = clone.succeed(clone.plumb(&["-chdir=network", "state", "list"]));
     assert_eq!(listed, "test_thing.link_0\n");
+}
+
+#[test]
+fn a_run_whose_apply_was_taken_over_does_not_say_that_nothing_was_changed() {
+    let clone = Clone::new();
+    let run = &*clone.kill_during_apply();
+    clone.succeed(clone.plumb(&["-chdir=network", "force-release", "-force", run]));
+    let failed = clone.reaches(&clone.serve(), run, "failed");
+    let text = failed["text"].as_str().unwrap();
+    assert!(text.contains("partly applied") && !text.contains("nothing was changed"), "{text}");
 }
 
 #[test]
