@@ -228,7 +228,7 @@ async fn cut_off(
     let dead = claims.into_iter().filter_map(|(address, claim)| {
         let TransactionStatus::Dead(body) = others.fate_of(claim) else { return None };
         let remedy = match body.phase != Phase::Fenced && body.can_go_on(context.now()) {
-            true => format!("Apply its plan {} again to resume.", body.plan),
+            true => format!("Apply its plan {} again to resume. Otherwise the next apply of this estate checks the outcome.", body.plan),
             false => "The next apply of this estate checks the outcome, even if it has no changes.".to_owned(),
         };
         let (run, principal) = (&body.run, &body.principal);

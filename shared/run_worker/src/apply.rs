@@ -6,7 +6,7 @@ use crate::planned::planned;
 use crate::resolution::Resolution;
 use crate::state_source::{self, DeployedState};
 use crate::terragrunt::dependencies::add_verdicts;
-use crate::unfinished_apply::{fail_if_taken_over, interrupted_calls, resume};
+use crate::unfinished_apply::{fail_to_resume, interrupted_calls, may_be_partly_applied, resume};
 use crate::{inventory, state_mirror};
 use engine::environment::identifiers::Principal;
 use engine::saved_plan::{SavedPlan, UnverifiedPlan};
@@ -224,6 +224,11 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
             step.advance(StepOutput::default(), Event::ApplyDeferred).await?;
         }
     }
+    let is_refused =
+        outcome.verdicts.iter().any(Verdict::is_reject) && !is_only_busy(&outcome.verdicts);
+    if is_refused && may_be_partly_applied(step, &context, &outcome, has_begun).await? {
+        return fail_to_resume(step, &outcome).await;
+    }
     add_verdicts(&mut outcome.verdicts, of_dependencies);
     conclude(step, &context, outcome, stopped_by, runner).await
 }
@@ -260,9 +265,6 @@ async fn conclude(
     }
     let view = PlanVerdicts { plan: outcome.plan.id.as_str(), verdicts: &outcome.verdicts };
     let rejected = outcome.verdicts.iter().any(Verdict::is_reject);
-    if rejected && let Some(answer) = fail_if_taken_over(step, context, &outcome).await? {
-        return Ok(answer);
-    }
     let mut step_output = StepOutput::default();
     step_output = match rejected {
         true => step_output.verdicts(view.plan, view.verdicts)?,

@@ -1,4 +1,4 @@
-//! The response to an apply that has paused, or whose transaction another apply has taken over.
+//! The response to an apply that has paused, or that cannot be resumed.
 //!
 //! If a resumed apply cannot reach a provider, it pauses instead of ending, so that a brief outage does not abandon work that has
 //! begun. Its attempts are spaced and limited here.
@@ -36,7 +36,8 @@ pub(crate) async fn resume(
         let reason = format!(
             "The apply made no progress in {attempts} attempts. Fix the cause of the errors above."
         );
-        return fail(step, context, outcome, &reason).await;
+        Box::pin(inventory::publish(step, &context.estate, &outcome.plan.plan)).await;
+        return fail(step, outcome, &reason).await;
     }
     let text =
         format!("The apply made no progress. It is tried again, up to {ATTEMPTS} times in a row.");
@@ -47,19 +48,31 @@ pub(crate) async fn resume(
     Ok(Answer::Busy { run: step.run.clone(), until })
 }
 
-/// Fails the run if its plan was rejected because another apply has taken over its transaction. To report that as a rejection would
-/// say that nothing was changed.
-pub(crate) async fn fail_if_taken_over(
-    step: &mut Step<'_>,
+/// Whether an earlier invocation of this run may have made changes, although this one rejected the plan. `has_begun` is whether
+/// the run was already applying when this invocation started.
+pub(crate) async fn may_be_partly_applied(
+    step: &Step<'_>,
     context: &OperationContext,
     outcome: &ApplyOutcome,
-) -> Result<Option<Answer>, StepError> {
-    let transaction = transaction(context, outcome).await?;
-    if !transaction.is_some_and(|it| it.phase == Phase::Fenced && it.run == step.run.run) {
-        return Ok(None);
-    }
-    let reason = "Another apply took over while this one was interrupted, so this plan may be partly applied and cannot be resumed.";
-    fail(step, context, outcome, reason).await.map(Some)
+    has_begun: bool,
+) -> Result<bool, RunError> {
+    Ok(match transaction(context, outcome).await? {
+        // A fenced transaction no longer shows whether it had begun its changes.
+        Some(it) => it.run == step.run.run && matches!(it.phase, Phase::Executing | Phase::Fenced),
+        // The transactions of expired plans are cleaned up.
+        None => has_begun && outcome.plan.expires <= step.environment.clock.seconds(),
+    })
+}
+
+/// Fails a run whose plan was rejected when it was resumed. To report a rejection would say that nothing was changed.
+pub(crate) async fn fail_to_resume(
+    step: &mut Step<'_>,
+    outcome: &ApplyOutcome,
+) -> Result<Answer, StepError> {
+    let rejections = outcome.verdicts.iter().filter(|verdict| verdict.is_reject());
+    let reasons: String = rejections.map(|verdict| format!("\n  - {}", verdict.message)).collect();
+    let reason = format!("This plan may be partly applied, and cannot be resumed:{reasons}");
+    fail(step, outcome, &reason).await
 }
 
 /// Names the calls that an earlier invocation started and did not see finish.
@@ -84,13 +97,12 @@ async fn transaction(
 /// Ends a run whose transaction will not commit.
 async fn fail(
     step: &mut Step<'_>,
-    context: &OperationContext,
     outcome: &ApplyOutcome,
     reason: &str,
 ) -> Result<Answer, StepError> {
-    Box::pin(inventory::publish(step, &context.estate, &outcome.plan.plan)).await;
     let (remedy, calls) = (Remedy::PlanAgain, interrupted_calls(outcome));
-    let text =
-        format!("Error: {reason}\n\nFinished changes are recorded. For the rest, {remedy}.{calls}");
+    let text = format!(
+        "Error: {reason}\n\nAny finished changes are recorded. For the rest, {remedy}.{calls}"
+    );
     step.failed("apply", StepOutput::error(text)).await
 }

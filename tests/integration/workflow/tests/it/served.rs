@@ -244,8 +244,9 @@ impl Clone {
     }
 
     fn end_outage(&self) {
-        std::fs::remove_file(self.path().join("world")).unwrap();
-        std::fs::rename(self.path().join("unreachable"), self.path().join("world")).unwrap();
+        // One rename replaces the file, so that no provider can create an empty folder in between.
+        std::os::unix::fs::symlink("unreachable", self.path().join("link")).unwrap();
+        std::fs::rename(self.path().join("link"), self.path().join("world")).unwrap();
     }
 }
 
@@ -297,13 +298,21 @@ fn a_resumed_apply_whose_provider_keeps_failing_ends_and_names_the_interrupted_c
 }
 
 #[test]
-fn a_run_whose_apply_was_taken_over_does_not_say_that_nothing_was_changed() {
-    let clone = Clone::new();
-    let run = &*clone.kill_during_apply();
-    clone.succeed(clone.plumb(&["-chdir=network", "force-release", "-force", run]));
-    let failed = clone.reaches(&clone.serve(), run, "failed");
-    let text = failed["text"].as_str().unwrap();
-    assert!(text.contains("partly applied") && !text.contains("nothing was changed"), "{text}");
+fn a_run_that_cannot_be_resumed_does_not_say_that_nothing_was_changed() {
+    let take_over = |clone: &Clone, run: &str| {
+        clone.succeed(clone.plumb(&["-chdir=network", "force-release", "-force", run]));
+    };
+    let lose_key = |clone: &Clone, _: &str| {
+        std::fs::remove_file(clone.path().join(".plumb/serve/key")).unwrap();
+    };
+    for meanwhile in [take_over, lose_key] {
+        let clone = Clone::new();
+        let run = &*clone.kill_during_apply();
+        meanwhile(&clone, run);
+        let failed = clone.reaches(&clone.serve(), run, "failed");
+        let text = failed["text"].as_str().unwrap();
+        assert!(text.contains("partly applied") && !text.contains("nothing was changed"), "{text}");
+    }
 }
 
 #[test]
