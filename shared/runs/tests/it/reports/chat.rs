@@ -182,7 +182,8 @@ async fn only_the_channels_that_refused_are_tried_again() {
     rig.host.once("network-failures", response(200, &[], &throttled));
     let start = rig.clock.seconds() + 1;
     let delivery = rig.announce("network", Mode::Deploy, Status::Failed, "ada").await.1.unwrap();
-    assert_eq!(delivery.at, moment(start + 30));
+    // The channels are notified concurrently, so the one-second pause for Teams may come before Slack's retry is scheduled.
+    assert!([30, 31].map(|wait| moment(start + wait)).contains(&delivery.at), "{}", delivery.at);
     assert_eq!(Vec::from_iter(rig.host.take_chats().into_keys()), ["network-failures"]);
     assert_eq!(rig.deliver(&delivery).await.unwrap(), None);
     assert_eq!(Vec::from_iter(rig.host.take_chats().into_keys()), ["everything"]);
