@@ -14,7 +14,7 @@ pub use standing::{ChangeStanding, StandingChange, standing_line};
 pub use summary::{summary_line, write_summary};
 
 use engine::plan::changes::Action;
-use engine::stages::verdict::Verdict;
+use engine::stages::verdict::{RejectCode, Verdict};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -300,7 +300,9 @@ impl RunReport {
             self.plan = step.plan;
         }
         let checked: Vec<_> = step.verdicts.iter().map(|verdict| verdict.stage).collect();
-        self.verdicts.retain(|verdict| !checked.contains(&verdict.stage));
+        // A resumed apply skips most stages, so any later check ends a wait for another run.
+        let ends_wait = |it: &Verdict| it.code == Some(RejectCode::Busy) && !checked.is_empty();
+        self.verdicts.retain(|verdict| !checked.contains(&verdict.stage) && !ends_wait(verdict));
         self.verdicts.extend(step.verdicts);
         // A repeated step must not duplicate its messages.
         for message in step.messages {

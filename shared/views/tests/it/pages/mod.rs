@@ -6,6 +6,7 @@ mod markup;
 mod scenes;
 mod site;
 
+use engine::stages::verdict::{Outcome, RejectCode, Stage, Verdict};
 use proptest::prelude::*;
 use std::path::PathBuf;
 use views::comment::{CommentOptions, comment};
@@ -413,6 +414,19 @@ fn an_apply_that_ended_on_its_way_shows_how_far_it_came() {
     // A complete apply shows no progress for individual changes.
     run.applied = scenes::applied().applied;
     assert!(run.standings().is_empty() && page(&run).contains("Apply complete!"));
+}
+
+#[test]
+fn a_run_that_had_to_wait_is_not_shown_as_rejected_once_it_has_been_checked_again() {
+    let busy = Verdict::reject(Stage::Records, RejectCode::Busy, "another run holds a claim");
+    // A resumed apply repeats only this stage.
+    let resumed = Verdict::new(Stage::Authenticity, Outcome::Pass, "valid");
+    let mut run = RunReport::default();
+    for (verdict, is_rejected) in [(busy, true), (resumed, false)] {
+        run.tell(StepReport { verdicts: vec![verdict], ..StepReport::new() });
+        let text = comment(&run, options());
+        assert_eq!(text.contains("nothing was changed"), is_rejected, "{text}");
+    }
 }
 
 #[test]
