@@ -5,6 +5,7 @@ use crate::contract::{first_contact, reminders};
 use crate::error::RunError;
 use crate::refresh::{RefreshSettings, SuspectedDrift};
 use crate::source::{RootFolder, Source};
+use engine::environment::clock::moment;
 use engine::environment::identifiers::PlanId;
 use engine::estate::EstateReading;
 use engine::plan::Plan;
@@ -228,7 +229,10 @@ async fn cut_off(
     let dead = claims.into_iter().filter_map(|(address, claim)| {
         let TransactionStatus::Dead(body) = others.fate_of(claim) else { return None };
         let remedy = match body.phase != Phase::Fenced && body.can_go_on(context.now()) {
-            true => format!("Apply its plan {} again to resume. Otherwise the next apply of this estate checks the outcome.", body.plan),
+            true => format!(
+                "Apply its plan {} again to resume. Otherwise the outcome is checked by the next apply that changes this instance, or by any apply after {}.",
+                body.plan, moment(body.expires)
+            ),
             false => "The next apply of this estate checks the outcome, even if it has no changes.".to_owned(),
         };
         let (run, principal) = (&body.run, &body.principal);

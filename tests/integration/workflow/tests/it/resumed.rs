@@ -233,6 +233,10 @@ fn a_plan_tells_of_what_was_cut_off_although_it_does_not_touch_it() {
     let said = ran.flat();
     assert!(said.contains("A change was interrupted"), "{said}");
     assert!(said.contains("stopped while changing test_thing.one"), "{said}");
+    // The interrupted plan can still be resumed, so an unrelated apply leaves its call alone.
+    assert!(said.contains("the next apply that changes this instance"), "{said}");
+    assert!(estate.run_with(&["apply", "-auto-approve"], &[TOKENS]).status.success());
+    assert_eq!(estate.creates_in_flight().len(), 1);
 }
 
 #[test]
