@@ -105,6 +105,7 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     let unverified = &file.contents_for_showing().plan;
     step.redactor.of_plan(unverified);
     step.redactor.of_planned_variables(&source.configuration.root.module, unverified);
+    let has_expired = file.contents_for_showing().expires <= environment.clock.seconds();
     drop(file);
     if found.has_errors() {
         return step.misconfigured(&found, &source).await;
@@ -117,10 +118,12 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
         deployed.record_backend(&mut context);
     }
     // Skip the checks below if the apply may have written something, because it must be able to finish. An apply that was
-    // interrupted before it opened its transaction has written nothing.
+    // interrupted before it opened its transaction has written nothing, but the transaction of an expired plan may have been
+    // cleaned up.
     let has_begun = step.state.status == Status::Applying;
     let may_have_written = has_begun
         && (options.unresolved().is_some()
+            || has_expired
             || Transaction::find(&context.estate, &plan.id)
                 .await
                 .map_err(RunError::from)?
@@ -226,8 +229,12 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     }
     let is_refused =
         outcome.verdicts.iter().any(Verdict::is_reject) && !is_only_busy(&outcome.verdicts);
-    if is_refused && may_be_partly_applied(step, &context, &outcome, has_begun).await? {
-        return fail_to_resume(step, &outcome).await;
+    if is_refused
+        && may_have_written
+        && stopped_by.is_none()
+        && may_be_partly_applied(&context, &outcome).await?
+    {
+        return fail_to_resume(step, &context, &outcome).await;
     }
     add_verdicts(&mut outcome.verdicts, of_dependencies);
     conclude(step, &context, outcome, stopped_by, runner).await
@@ -291,6 +298,9 @@ async fn conclude(
         return reject(step, step_output, view.code().unwrap_or(RejectCode::Stale)).await;
     };
     match applied.ending {
+        Ending::Continue if outcome.long_calls.is_empty() && stopped_by.is_none() => {
+            resume(step, context, &outcome, step_output).await
+        }
         Ending::Continue => {
             step.note(step_output, |_| {}).await?;
             match (outcome.long_calls.as_slice(), stopped_by) {
@@ -301,7 +311,6 @@ async fn conclude(
                 }
                 // Continue in Lambda. After a stop request, the next invocation only ends the run, so it needs no long runner.
                 (_, Some(_)) => Ok(Answer::Continue { run: step.run.clone() }),
-                ([], None) => resume(step, context, &outcome).await,
                 (calls, None) => Err(calls_too_long(calls, runner)),
             }
         }

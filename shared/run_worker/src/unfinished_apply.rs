@@ -19,17 +19,19 @@ use views::run_report::ChangeStanding;
 const ATTEMPTS: u32 = 60;
 const LONGEST_WAIT_SECONDS: i64 = 10;
 
-/// The response after an invocation that has paused.
+/// Stores the output of an invocation that has paused, and returns its response.
 pub(crate) async fn resume(
     step: &mut Step<'_>,
     context: &OperationContext,
     outcome: &ApplyOutcome,
+    output: StepOutput,
 ) -> Result<Answer, StepError> {
     let attempts = match outcome.diagnostics.has_errors() {
         true => transaction(context, outcome).await?.map_or(0, |it| it.progressless_attempts),
         false => 0,
     };
     if attempts == 0 {
+        step.note(output, |_| {}).await?;
         return Ok(Answer::Continue { run: step.run.clone() });
     }
     if attempts >= ATTEMPTS {
@@ -37,42 +39,42 @@ pub(crate) async fn resume(
             "The apply made no progress in {attempts} attempts. Fix the cause of the errors above."
         );
         Box::pin(inventory::publish(step, &context.estate, &outcome.plan.plan)).await;
-        return fail(step, outcome, &reason).await;
+        return fail(step, context, outcome, output, &reason).await;
     }
-    let text =
-        format!("The apply made no progress. It is tried again, up to {ATTEMPTS} times in a row.");
-    step.note(StepOutput::default().line(&text), |_| {}).await?;
+    // Errors that name a request differ each time, so storing them all would flood the run's page and comment.
+    let output = match attempts.is_power_of_two() {
+        true => output.line(&format!(
+            "The apply made no progress in attempt {attempts} of {ATTEMPTS}. It is tried again."
+        )),
+        false => StepOutput::default(),
+    };
+    step.note(output, |_| {}).await?;
     // Other applies may take over a paused transaction after the margin, so most of that is left for the next invocation to start.
     let wait = (context.terms.margin / 3).min(LONGEST_WAIT_SECONDS);
     let until = instant(step.environment.clock.seconds() + wait);
     Ok(Answer::Busy { run: step.run.clone(), until })
 }
 
-/// Whether an earlier invocation of this run may have made changes, although this one rejected the plan. `has_begun` is whether
-/// the run was already applying when this invocation started.
+/// Whether a plan that was rejected on resuming may have made changes in an earlier invocation. Neither a fenced transaction
+/// nor one that was cleaned up shows whether it had begun them.
 pub(crate) async fn may_be_partly_applied(
-    step: &Step<'_>,
     context: &OperationContext,
     outcome: &ApplyOutcome,
-    has_begun: bool,
 ) -> Result<bool, RunError> {
-    Ok(match transaction(context, outcome).await? {
-        // A fenced transaction no longer shows whether it had begun its changes.
-        Some(it) => it.run == step.run.run && matches!(it.phase, Phase::Executing | Phase::Fenced),
-        // The transactions of expired plans are cleaned up.
-        None => has_begun && outcome.plan.expires <= step.environment.clock.seconds(),
-    })
+    let transaction = transaction(context, outcome).await?;
+    Ok(transaction.is_none_or(|it| matches!(it.phase, Phase::Executing | Phase::Fenced)))
 }
 
 /// Fails a run whose plan was rejected when it was resumed. To report a rejection would say that nothing was changed.
 pub(crate) async fn fail_to_resume(
     step: &mut Step<'_>,
+    context: &OperationContext,
     outcome: &ApplyOutcome,
 ) -> Result<Answer, StepError> {
     let rejections = outcome.verdicts.iter().filter(|verdict| verdict.is_reject());
     let reasons: String = rejections.map(|verdict| format!("\n  - {}", verdict.message)).collect();
     let reason = format!("This plan may be partly applied, and cannot be resumed:{reasons}");
-    fail(step, outcome, &reason).await
+    fail(step, context, outcome, StepOutput::default(), &reason).await
 }
 
 /// Names the calls that an earlier invocation started and did not see finish.
@@ -81,7 +83,7 @@ pub(crate) fn interrupted_calls(outcome: &ApplyOutcome) -> String {
     let in_flight = members.filter(|(_, it)| ChangeStanding::from(*it) == ChangeStanding::InFlight);
     let line = |(address, _)| {
         format!(
-            "\n\nThe call for {address} was interrupted, so its object may exist without a record. The next run looks for it, or says how to resolve that."
+            "\n\nThe call for {address} was interrupted, so its object may exist without a record. The next plan says how that is resolved."
         )
     };
     in_flight.map(line).collect()
@@ -97,12 +99,18 @@ async fn transaction(
 /// Ends a run whose transaction will not commit.
 async fn fail(
     step: &mut Step<'_>,
+    context: &OperationContext,
     outcome: &ApplyOutcome,
+    output: StepOutput,
     reason: &str,
 ) -> Result<Answer, StepError> {
+    let (estate, plan) = (&context.estate, &outcome.plan.id);
+    Transaction::give_up(estate, plan, &step.run.run, &context.terms)
+        .await
+        .map_err(RunError::from)?;
     let (remedy, calls) = (Remedy::PlanAgain, interrupted_calls(outcome));
     let text = format!(
-        "Error: {reason}\n\nAny finished changes are recorded. For the rest, {remedy}.{calls}"
+        "Error: {reason}\n\nAny finished changes are recorded, and the next plan warns of any that were interrupted. For the rest, {remedy}.{calls}"
     );
-    step.failed("apply", StepOutput::error(text)).await
+    step.failed("apply", output.and_error(text)).await
 }

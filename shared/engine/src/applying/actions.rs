@@ -162,7 +162,7 @@ async fn invoke(walk: &Arc<ApplyWalk>, invocation: &ActionInvocation) -> bool {
             walk.invoked.set(id, false);
             return false;
         }
-        Some(InvocationStanding::Begun | InvocationStanding::InDoubt) => {
+        Some(standing @ (InvocationStanding::Begun | InvocationStanding::InDoubt)) => {
             walk.invocation_failed(
                 invocation,
                 in_doubt(
@@ -170,7 +170,10 @@ async fn invoke(walk: &Arc<ApplyWalk>, invocation: &ActionInvocation) -> bool {
                     "was started by an earlier attempt of this apply, which stopped before the action finished",
                 ),
             );
-            let _ = walk.recorder.end_invocation(&id, InvocationStanding::InDoubt).await;
+            // Record the doubt only once, because doing so counts as progress.
+            if standing == InvocationStanding::Begun {
+                let _ = walk.recorder.end_invocation(&id, InvocationStanding::InDoubt).await;
+            }
             walk.invoked.set(id, false);
             return false;
         }

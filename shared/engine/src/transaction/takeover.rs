@@ -5,11 +5,11 @@
 
 use super::reservation::{RecordReservation, Reserved};
 use super::settling::{InFlight, Settled, Settlement, Settler};
-use super::{Holder, Transaction, TransactionError, lease};
+use super::{Holder, Transaction, TransactionConfig, TransactionError, lease};
 use crate::environment::clock::moment;
-use crate::environment::identifiers::{PlanId, WriteId, hexadecimal};
+use crate::environment::identifiers::{PlanId, RunId, WriteId, hexadecimal};
 use crate::estate::{
-    EstateError, EstateHeader, EstateReading, RecordFacts, Swapped, swap, swap_instance,
+    Estate, EstateError, EstateHeader, EstateReading, RecordFacts, Swapped, swap, swap_instance,
 };
 use crate::object::ObjectStatus;
 use crate::record::body::{
@@ -46,7 +46,7 @@ impl Transaction {
                 let Some(death) = lease::death(estate, &body, &self.config).await? else {
                     return Ok(());
                 };
-                self.make_fenced(&mut body, death);
+                make_fenced(&mut body, death, estate, &self.config);
                 let bytes = encode(&key, &body)?;
                 // A conflict means that the transaction's owner or another takeover wrote its record. The caller finds out which when
                 // it checks the claims again.
@@ -61,11 +61,29 @@ impl Transaction {
         self.release_claims(&key, &body, settler).await
     }
 
-    /// Marks a dead transaction as ended by another run. `death` is when its process ended, in seconds since the epoch.
-    fn make_fenced(&self, body: &mut TransactionBody, death: i64) {
-        body.quiet_from.insert(body.attempt, death + self.config.margin);
-        body.phase = Phase::Fenced;
-        body.write_id = WriteId::new(&*self.estate.random);
+    /// Marks a paused transaction of `run` as ended, because the run will not resume it. Any later apply then settles its calls
+    /// in flight, even if it changes other instances. Does nothing to a transaction that is not paused.
+    ///
+    /// # Errors
+    /// If the store fails.
+    #[doc(hidden)]
+    pub async fn give_up(
+        estate: &Estate,
+        plan: &PlanId,
+        run: &RunId,
+        config: &TransactionConfig,
+    ) -> Result<(), TransactionError> {
+        let key = estate.keys.transaction(plan)?;
+        let Some(record) = estate.store.get(&key).await? else { return Ok(()) };
+        let mut body = decode::<TransactionBody>(&key, &record.body)?;
+        if body.phase == Phase::Executing && body.released && body.run == *run {
+            // The time may come from another machine's clock.
+            let death = body.lease_until + config.skew;
+            make_fenced(&mut body, death, estate, config);
+            // On a conflict, somebody else has resumed it or taken it over.
+            swap(&*estate.store, &key, encode(&key, &body)?, &record.version).await?;
+        }
+        Ok(())
     }
 
     /// Ends every claim of a fenced transaction, and takes it off the estate's list.
@@ -127,7 +145,7 @@ impl Transaction {
                             holder: Holder::of(&body),
                         });
                     }
-                    self.make_fenced(&mut body, estate.clock.seconds());
+                    make_fenced(&mut body, estate.clock.seconds(), estate, &self.config);
                     let bytes = encode(&key, &body)?;
                     match swap(&*estate.store, &key, bytes, &record.version).await? {
                         Swapped::Written(_) => {}
@@ -391,6 +409,18 @@ impl Transaction {
             swap_instance(&*self.estate.store, key, encode(key, &body)?, expected).await?;
         Ok(matches!(written, Swapped::Written(_)))
     }
+}
+
+/// Marks a transaction as ended, so that it cannot resume. `death` is when its process ended, in seconds since the epoch.
+fn make_fenced(
+    body: &mut TransactionBody,
+    death: i64,
+    estate: &Estate,
+    config: &TransactionConfig,
+) {
+    body.quiet_from.insert(body.attempt, death + config.margin);
+    body.phase = Phase::Fenced;
+    body.write_id = WriteId::new(&*estate.random);
 }
 
 /// Whether an update or a delete is in flight. Unlike a create, it leaves no doubt behind that would keep others away.

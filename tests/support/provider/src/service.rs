@@ -190,7 +190,9 @@ impl Provider for Service {
             let diagnostics = vec![error("The world is not known")];
             return answer(wire::configure_provider::Response { diagnostics });
         };
-        let world = World::open(folder).map_err(internal)?;
+        // As with a cloud's API, the error differs each time.
+        let with_request = |error| internal(format!("{error}; request {}", std::process::id()));
+        let world = World::open(folder).map_err(with_request)?;
         self.arguments.get_or_init(|| ArgumentLog::open(&world, &config, &ty));
         if self.world.set(world).is_err() {
             return Err(Status::failed_precondition("the provider is configured already"));

@@ -17,7 +17,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
-use test_environment::OneBucket;
+use test_environment::{OneBucket, SetClock};
 use test_servers::{Answer as Response, BucketServer};
 
 /// A minimal watchdog that starts provisioners as the real one does.
@@ -290,8 +290,8 @@ async fn a_stop_records_the_call_in_flight_and_starts_no_other() {
     );
 }
 
-#[tokio::test]
-async fn a_stop_between_two_invocations_ends_the_paused_transaction() {
+/// A run that has paused after some of its changes, and its configuration.
+async fn paused_apply() -> (Scene, RunReference, String) {
     let (mut scene, _) = live_scene();
     // More resources than can be applied at once.
     let configuration = provisioned("a", "", "WAIT").replace("depends_on = []", "count = 12");
@@ -303,6 +303,35 @@ async fn a_stop_between_two_invocations_ends_the_paused_transaction() {
     });
     assert!(matches!(answer, Answer::Continue { .. }), "{answer:?}");
     scene.environment.handover = Default::default();
+    (scene, run, configuration)
+}
+
+#[tokio::test]
+async fn a_paused_run_that_was_taken_over_fails_even_after_its_transaction_is_cleaned_up() {
+    const HOUR: i64 = 3600;
+    for (delay, expected) in
+        [(HOUR, "apply"), (HOUR, "stopped"), (48 * HOUR, "apply"), (48 * HOUR, "stopped")]
+    {
+        let (mut scene, run, configuration) = paused_apply().await;
+        let later = Arc::new(SetClock::at(scene.environment.clock.seconds() + delay));
+        scene.environment.clock = Arc::new(QuickClock(later, Arc::default()));
+        let apply = async |run: &RunReference| {
+            stays(apply_on(&scene.environment, invocation(run), &lambda(&scene)).await.unwrap())
+        };
+        success(apply(&scene.ready_to_apply("r2", &configuration).await).await);
+        if expected == "stopped" {
+            scene.stop(&run).await;
+        }
+        let answer = apply(&run).await;
+        assert_eq!(answer, Answer::Failed { run: run.clone(), code: expected.into() }, "{delay}");
+        let log = scene.log(&run).await;
+        assert!(!log.contains("nothing was changed"), "{log}");
+    }
+}
+
+#[tokio::test]
+async fn a_stop_between_two_invocations_ends_the_paused_transaction() {
+    let (scene, run, configuration) = paused_apply().await;
     let created = scene.log(&run).await.matches("Creation complete").count();
     scene.stop(&run).await;
     assert!(matches!(scene.apply(&run).await, Answer::Failed { code, .. } if code == "stopped"));

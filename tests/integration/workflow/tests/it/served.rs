@@ -28,6 +28,31 @@ estates = ["*"]
 actions = ["read", "approve"]
 "#;
 
+/// An action that does not end, and that has a provider configuration of its own.
+const ACTION_ELSEWHERE: &str = r#"
+provider "test" {
+  alias = "elsewhere"
+  world = "ROOT/elsewhere"
+}
+action "test_act" "act" {
+  provider = test.elsewhere
+  config {
+    name    = "act"
+    slow_ms = 3600000
+  }
+}
+resource "test_thing" "trigger" {
+  provider = test.elsewhere
+  name     = "trigger"
+  lifecycle {
+    action_trigger {
+      events  = [before_create]
+      actions = [action.test_act.act]
+    }
+  }
+}
+"#;
+
 /// A local clone, and the folder with its provider's remote objects.
 struct Clone {
     directory: TempDir,
@@ -65,12 +90,18 @@ fn chain(world: &Path) -> String {
 
 impl Clone {
     fn new() -> Clone {
+        Clone::with("")
+    }
+
+    /// A clone with more configuration, in which `ROOT` stands for its folder.
+    fn with(more: &str) -> Clone {
         let directory = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap();
         let clone = Clone { directory };
         clone.publish_provider();
         let plumb = "[store.dir]\npath = \".plumb\"\n[estates.network]\ndirectory = \"network\"\n";
         clone.write("plumb.toml", plumb);
-        clone.write("network/main.tf", &chain(&clone.path().join("world")));
+        let more = more.replace("ROOT", clone.path().to_str().unwrap());
+        clone.write("network/main.tf", &(chain(&clone.path().join("world")) + &more));
         clone.write(
             "cli.tfrc",
             &format!(
@@ -221,6 +252,10 @@ impl Clone {
 
     /// Starts an apply and kills the server during its second create. Returns the run's ID.
     fn kill_during_apply(&self) -> String {
+        self.kill_during_apply_when(|| true)
+    }
+
+    fn kill_during_apply_when(&self, is_ready: impl Fn() -> bool) -> String {
         let serving = self.serve();
         let head = self.succeed(self.git(&["rev-parse", "HEAD"]));
         let held = self.world().hold("link 1").unwrap();
@@ -230,7 +265,7 @@ impl Clone {
             calls.iter().filter(|call| call.call == "create" && call.phase == phase).count()
         };
         eventually("a second create in flight", || {
-            creating("started") == 2 && creating("finished") == 1
+            creating("started") == 2 && creating("finished") == 1 && is_ready()
         });
         drop(serving);
         drop(held);
@@ -283,18 +318,31 @@ fn a_resumed_apply_waits_for_a_provider_that_fails_for_a_while() {
 
 #[test]
 fn a_resumed_apply_whose_provider_keeps_failing_ends_and_names_the_interrupted_call() {
-    let clone = Clone::new();
-    let run = &*clone.kill_during_apply();
+    // Each attempt finds this action in doubt again, which must not count as progress.
+    let clone = Clone::with(ACTION_ELSEWHERE);
+    let elsewhere = World::open(clone.path().join("elsewhere")).unwrap();
+    let run = &*clone.kill_during_apply_when(|| {
+        elsewhere.calls().unwrap_or_default().iter().any(|call| call.call == "invoke")
+    });
     clone.begin_outage();
     let serving = clone.serve();
     let failed = clone.reaches(&serving, run, "failed");
     let text = failed["text"].as_str().unwrap();
     assert_eq!(failed["code"], "apply");
     assert!(text.contains("File exists") && text.contains("in 60 attempts"), "{text}");
-    assert_eq!(text.matches("is tried again").count(), 1, "{text}");
+    assert!(text.matches("File exists").count() < 10, "{text}");
     assert!(text.contains("The call for test_thing.link_1 was interrupted"), "{text}");
     let listed = clone.succeed(clone.plumb(&["-chdir=network", "state", "list"]));
     assert_eq!(listed, "test_thing.link_0\n");
+
+    // Nothing will resume this plan, so even an apply that changes nothing settles the interrupted create.
+    clone.end_outage();
+    let chain = chain(&clone.path().join("world"));
+    clone
+        .write("network/main.tf", chain.split(r#"resource "test_thing" "link_1""#).next().unwrap());
+    clone.succeed(clone.plumb(&["-chdir=network", "apply", "-auto-approve"]));
+    let planned = clone.succeed(clone.plumb(&["-chdir=network", "plan"]));
+    assert!(planned.contains("A create is in doubt"), "{planned}");
 }
 
 #[test]
