@@ -83,7 +83,7 @@ pub(crate) fn interrupted_calls(outcome: &ApplyOutcome) -> String {
     let in_flight = members.filter(|(_, it)| ChangeStanding::from(*it) == ChangeStanding::InFlight);
     let line = |(address, _)| {
         format!(
-            "\n\nThe call for {address} was interrupted, so its object may exist without a record. The next plan says how that is resolved."
+            "\n\nThe call for {address} was interrupted, so its result is not recorded. The next plan says how that is resolved."
         )
     };
     in_flight.map(line).collect()

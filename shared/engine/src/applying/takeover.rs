@@ -9,6 +9,7 @@ use crate::evaluation::EvalContext;
 use crate::evaluation::provider_instances::matches_block;
 use crate::object::codec::{encode, mark_by_schema, resource_schema};
 use crate::object::{DeposedKey, Object, StoredObject};
+use crate::plan::changes::Action;
 use crate::plan::{Plan, PlanMode};
 use crate::planning::with_providers;
 use crate::provider::meta::running_for;
@@ -20,7 +21,7 @@ use language::diagnostics::Diagnostic;
 use language::module::Configuration;
 use std::sync::Arc;
 use values::Marks;
-use values::address::ProviderConfigAddress;
+use values::address::{ProviderConfigAddress, ResourceInstance};
 
 /// Settles calls through providers that are configured from the plan of the run that takes over.
 pub struct ProviderSettler {
@@ -142,11 +143,14 @@ impl Takeover<'_> {
         }
     }
 
-    async fn settle_change(&self, settling: &Settling<'_>) -> Settled {
+    async fn settle_change(&self, settling: &Settling<'_>, plan: &Plan) -> Settled {
         let (key, object) = subject(self.in_flight);
         match settling.settle_change(object).await {
             Outcome::NotNow(errors) => not_now(errors),
             Outcome::There(object) => self.record(settling, *object),
+            // Our provider may be configured for another account or region than the call was. The object therefore stays recorded
+            // until a plan shows that it is gone.
+            Outcome::NotThere if !shows_change(plan, &self.in_flight.address) => Settled::InDoubt,
             Outcome::NotThere => {
                 let mut state = self.in_flight.recorded.clone();
                 super::put(&mut state, key.as_ref(), None);
@@ -168,6 +172,15 @@ impl Takeover<'_> {
             Err(error) => Settled::NotNow(error.to_string()),
         }
     }
+}
+
+/// Whether the plan changes the instance, or reports its drift.
+fn shows_change(plan: &Plan, address: &ResourceInstance) -> bool {
+    let mut changes = plan.changes.resources.iter().chain(&plan.drift);
+    changes.any(|change| {
+        change.action != Action::NoOp
+            && (change.address == *address || change.previous_address.as_ref() == Some(address))
+    })
 }
 
 fn not_now(errors: impl IntoIterator<Item = Diagnostic>) -> Settled {
@@ -249,7 +262,7 @@ pub(crate) async fn settle(
     let settling = Settling { context, provider, schema, configured, address, prior };
     match claim.action {
         ClaimedAction::Create => takeover.settle_create(&settling, plan.mode).await,
-        _ => takeover.settle_change(&settling).await.into(),
+        _ => takeover.settle_change(&settling, plan).await.into(),
     }
 }
 

@@ -24,7 +24,7 @@ pub struct InFlight {
 pub enum Settled {
     /// The instance's objects are known: they were read, adopted, or proven not to exist.
     Known(Box<InstanceState>),
-    /// An object may have been created, and there is no way to find out.
+    /// There is no way to find out. A create is then in doubt, and the object of any other call stays recorded.
     InDoubt,
     /// The provider cannot be asked now. The call is settled later.
     NotNow(String),

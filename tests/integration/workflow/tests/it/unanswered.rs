@@ -194,3 +194,32 @@ fn a_takeover_waits_no_longer_than_its_deadline_lets_it() {
     ran.assert_failed(&["may still take effect until 20", "Nothing was changed here"]);
     assert_eq!(estate.in_flight(), one());
 }
+
+#[test]
+fn a_targeted_apply_whose_provider_looks_elsewhere_keeps_the_record_of_an_interrupted_call() {
+    let configuration = |world: &str, one: &str| {
+        let one = one.replace("stubborn", "provider = test.second\n  stubborn");
+        format!(
+            "provider \"test\" {{\n  alias = \"second\"\n  world = \"{world}\"\n}}\n\
+             resource \"test_thing\" \"other\" {{ name = \"other\" }}\n{one}"
+        )
+    };
+    for (call, interrupted) in [("update", thing(2, 600_000)), ("delete", String::new())] {
+        let estate = Estate::new(&configuration("world", &thing(1, 0)));
+        estate.succeed(&["apply", "-auto-approve"]);
+        // A delete takes its duration from the refreshed object.
+        estate.drift("one", "slow_ms", json!(600_000));
+        estate.configure(&configuration("world", &interrupted));
+        let mut child = estate.start(&["apply", "-auto-approve"]);
+        eventually(call, || estate.started(call) == 1);
+        child.kill().unwrap();
+        child.wait().unwrap();
+        assert_eq!(estate.in_flight(), one());
+
+        estate.configure(&configuration("elsewhere", &interrupted));
+        estate.succeed(&["apply", "-auto-approve", "-target=test_thing.other"]);
+        assert_eq!(estate.in_flight(), BTreeSet::new());
+        assert_eq!(estate.names(), ["one", "other"]);
+        assert!(estate.recorded().contains("test_thing.one"), "{call}");
+    }
+}
