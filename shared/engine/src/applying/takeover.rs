@@ -149,8 +149,10 @@ impl Takeover<'_> {
             Outcome::NotNow(errors) => not_now(errors),
             Outcome::There(object) => self.record(settling, *object),
             // Our provider may be configured for another account or region than the call was. The object therefore stays recorded
-            // until a plan shows that it is gone.
-            Outcome::NotThere if !shows_change(plan, &self.in_flight.address) => Settled::InDoubt,
+            // until a plan shows that it is gone or deletes it.
+            Outcome::NotThere if !removes(plan, &self.in_flight.address, key.as_ref()) => {
+                Settled::InDoubt
+            }
             Outcome::NotThere => {
                 let mut state = self.in_flight.recorded.clone();
                 super::put(&mut state, key.as_ref(), None);
@@ -174,11 +176,14 @@ impl Takeover<'_> {
     }
 }
 
-/// Whether the plan changes the instance, or reports its drift.
-fn shows_change(plan: &Plan, address: &ResourceInstance) -> bool {
+/// Whether the plan deletes this current or deposed object, or its refresh found it deleted.
+fn removes(plan: &Plan, address: &ResourceInstance, deposed: Option<&DeposedKey>) -> bool {
     let mut changes = plan.changes.resources.iter().chain(&plan.drift);
     changes.any(|change| {
-        change.action != Action::NoOp
+        matches!(
+            change.action,
+            Action::Delete | Action::DeleteThenCreate | Action::CreateThenDelete
+        ) && change.deposed.as_ref() == deposed
             && (change.address == *address || change.previous_address.as_ref() == Some(address))
     })
 }

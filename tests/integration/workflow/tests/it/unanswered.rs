@@ -196,7 +196,7 @@ fn a_takeover_waits_no_longer_than_its_deadline_lets_it() {
 }
 
 #[test]
-fn a_targeted_apply_whose_provider_looks_elsewhere_keeps_the_record_of_an_interrupted_call() {
+fn an_apply_whose_provider_looks_elsewhere_keeps_the_record_of_an_interrupted_call() {
     let configuration = |world: &str, one: &str| {
         let one = one.replace("stubborn", "provider = test.second\n  stubborn");
         format!(
@@ -217,6 +217,13 @@ fn a_targeted_apply_whose_provider_looks_elsewhere_keeps_the_record_of_an_interr
         assert_eq!(estate.in_flight(), one());
 
         estate.configure(&configuration("elsewhere", &interrupted));
+        if call == "update" {
+            // This plan changes the object, but has not read it.
+            let copy = estate.copy();
+            copy.succeed(&["plan", "-refresh=false", "-out=plan.bin"]);
+            copy.run(&["apply", "plan.bin"]).assert_failed(&["records check (stale)"]);
+            assert!(copy.in_flight().is_empty() && copy.recorded().contains("test_thing.one"));
+        }
         estate.succeed(&["apply", "-auto-approve", "-target=test_thing.other"]);
         assert_eq!(estate.in_flight(), BTreeSet::new());
         assert_eq!(estate.names(), ["one", "other"]);
