@@ -11,7 +11,7 @@ type ModulePath = Vec<String>;
 type Modules = BTreeMap<ModulePath, String>;
 
 fn folder(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(name)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join(name.trim_start_matches("run_"))
 }
 
 fn modules(name: &str) -> Modules {
@@ -144,7 +144,7 @@ fn only_the_lifecycle_changes_a_status_or_stops_a_run() {
 #[test]
 fn the_functions_that_run_providers_contain_no_trusted_step() {
     let workers = ["preview", "plan", "validate", "apply", "bootstrap"]
-        .map(|it| format!("../functions/{it}"));
+        .map(|it| format!("../../functions/{it}"));
     for name in workers.iter().map(String::as_str).chain([
         "run_worker",
         "run_step",

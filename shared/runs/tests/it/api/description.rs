@@ -93,7 +93,7 @@ fn the_schemas_of_responses_are_those_of_their_types() {
     }
     let schemas = json!({
         "$schema": "https://json-schema.org/draft/2020-12/schema",
-        "$comment": "Generated from the types in shared/run_api/src/responses. Later releases may add fields and values.",
+        "$comment": "Generated from the types in shared/runs/api/src/responses. Later releases may add fields and values.",
         "$defs": generator.take_definitions(true),
     });
     let (path, generated) = (format!("{FOLDER}/responses.json"), format!("{schemas:#}\n"));
