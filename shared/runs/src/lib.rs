@@ -99,12 +99,6 @@ pub mod events {
     pub use run_store::events::{ResourceIndex, suspected_drift_in};
 }
 
-/// Plans for the identity that will apply.
-#[doc(hidden)]
-pub mod identity {
-    pub use run_step::identity::{Identities, needs_fixed_session};
-}
-
 /// Builds the report of a run and sends it to repository hosts, chat channels, SNS and webhooks.
 pub mod notify {
     pub use run_control::notify::{
@@ -116,8 +110,6 @@ pub mod notify {
 
 /// Runs estates in the order of their dependencies, and starts the runs that follow from another run.
 pub mod order {
-    #[doc(hidden)]
-    pub use run_control::order::ReconcileInvocation;
     pub use run_control::order::{
         Coordinator, Dependencies, Dependency, OrderAction, OrderAnswer, OrderInvocation,
     };
@@ -227,20 +219,10 @@ pub mod vcs {
 
     /// Clients for the GitHub and GitLab APIs: source archives, commit statuses and comments.
     pub mod host {
-        #[doc(hidden)]
-        pub use ::vcs::host::{AccessGap, MergeLookup};
         pub use ::vcs::host::{
             GitHub, GitLab, MergedPullRequest, PostedComment, RepositoryHost, RepositoryHosts,
             Review, ReviewVerdict,
         };
-    }
-
-    /// The relation of two commits: their order, the commits between them and the paths that differ.
-    #[doc(hidden)]
-    pub mod range {
-        pub use ::vcs::commits::RangeCommit;
-        pub use ::vcs::range::{CommitOrder, CommitRange};
-        pub use ::vcs::repository::Additions;
     }
 
     /// Read access to git repositories for `fetch`, and the rules for which commits a request may name.

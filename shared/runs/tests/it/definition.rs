@@ -4,15 +4,15 @@
 use engine::environment::identifiers::{PlanId, RunId};
 use engine::record::key::EstateName;
 use run_control::dispatch::Request;
-use run_worker::early_plan::PlanInvocation;
-use runs::events::WindowAnswer;
-use runs::run::artifact::ArtifactReference;
-use runs::run::reference::{
+use run_control::render::RenderInvocation;
+use run_control::window::WindowAnswer;
+use run_model::artifact::ArtifactReference;
+use run_model::reference::{
     Answer, EstateReference, Invocation, Mode, Outcome, PlanReference, RunReference,
 };
-use runs::run::runner::StepAnswer;
-use runs::run::sweep::{SweepAnswer, SweepEnd, SweepReference};
-use runs::steps::RenderInvocation;
+use run_model::runner::StepAnswer;
+use run_model::sweep::{SweepAnswer, SweepEnd, SweepReference};
+use run_worker::early_plan::PlanInvocation;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 
@@ -351,17 +351,17 @@ fn functions_understand_what_they_are_invoked_with() {
                 assert!(serde_json::from_value::<PlanInvocation>(filled).unwrap().early);
             }
             true if filled.get("order").is_some() => {
-                serde_json::from_value::<runs::order::OrderInvocation>(filled).unwrap();
+                serde_json::from_value::<run_control::order::OrderInvocation>(filled).unwrap();
             }
             true if name.ends_with("BuildRefused") => {
                 let request = serde_json::from_value(filled).unwrap();
                 assert!(matches!(request, Request::Refusal(_)), "{name}");
             }
             true if name == "CollectEvents" => {
-                serde_json::from_value::<runs::events::WindowInvocation>(filled).unwrap();
+                serde_json::from_value::<run_control::window::WindowInvocation>(filled).unwrap();
             }
             true if name == "Reconcile" => {
-                serde_json::from_value::<runs::order::ReconcileInvocation>(filled).unwrap();
+                serde_json::from_value::<run_control::order::ReconcileInvocation>(filled).unwrap();
             }
             true => match serde_json::from_value::<Request>(filled).unwrap() {
                 Request::Sweep(_) => assert!(payload.get("drift.$").is_some(), "{name}"),

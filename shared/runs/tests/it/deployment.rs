@@ -2,7 +2,7 @@
 
 use engine::environment::identifiers::Principal;
 use engine::record::key::EstateName;
-use runs::deployment::{Action, Deployment, DeploymentError};
+use run_model::deployment::{Action, Deployment, DeploymentError};
 
 pub(crate) const DEPLOYMENT: &str = r#"
 [repositories."github.com/acme/infra"]

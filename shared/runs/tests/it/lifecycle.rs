@@ -1,11 +1,12 @@
 //! The rules of a run's lifecycle, checked in every state that any sequence of events can reach.
 
 use engine::environment::identifiers::{Principal, RunId};
+use run_model::artifact::ArtifactReference;
 use run_model::counts::PlanCounts;
 use run_model::lifecycle::{Effect, Event, PlanResult, Stop, Transition, handle, pending_effect};
-use runs::run::artifact::ArtifactReference;
-use runs::run::reference::Outcome;
-use runs::run::state::{RunState, Status};
+use run_model::reference::Outcome;
+use run_model::state::RunState;
+use run_model::status::Status;
 use serde_json::json;
 use std::collections::BTreeSet;
 

@@ -4,14 +4,17 @@ use async_trait::async_trait;
 use engine::environment::identifiers::{Principal, RunId};
 use records::testing::{Answer, ObservedStore, Write};
 use records::{CountingStore, Key, MemoryStore, RecordStore};
-use runs::deployment::Deployment;
-use runs::order::{
-    Coordinator, OrderAction, OrderAnswer, OrderInvocation, UsedOutputs, explanation,
-};
-use runs::run::options::RunOptions;
-use runs::run::reference::{EstateReference, Mode};
-use runs::run::source::{Commit, RunSource};
-use runs::run::state::{Author, NewRun, RunState, RunStates, Status};
+use run_control::order::{Coordinator, OrderAction, OrderAnswer, OrderInvocation};
+use run_model::author::Author;
+use run_model::deployment::Deployment;
+use run_model::explanation::explanation;
+use run_model::options::RunOptions;
+use run_model::reference::{EstateReference, Mode};
+use run_model::source::{Commit, RunSource};
+use run_model::state::{NewRun, RunState};
+use run_model::status::Status;
+use run_model::used_outputs::UsedOutputs;
+use run_store::states::RunStates;
 use serde_json::{Value, json};
 use state_machine::executions::{ExecutionError, Executions};
 use std::collections::BTreeSet;

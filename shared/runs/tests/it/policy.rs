@@ -1,9 +1,9 @@
 //! The policy check between a plan and its approval.
 
 use crate::steps::{FILES, Scene, scene, success};
-use runs::notify::comment;
-use runs::run::reference::{Answer, Mode, Outcome};
-use runs::run::state::Status;
+use run_control::notify::comment;
+use run_model::reference::{Answer, Mode, Outcome};
+use run_model::status::Status;
 use std::ffi::OsString;
 use tempfile::TempDir;
 

@@ -3,8 +3,9 @@
 use bytes::Bytes;
 use providers::install::{Locks, PackageHash, Platform, ProviderLock};
 use records::{ArtifactEntry, ArtifactStore, Key, MemoryArtifacts, PutMode, StoreError};
-use runs::environment::provider_mirror::{
-    self, MirrorError, PackageFolder, UnpackedChecksums, package_key,
+use run_step::environment::provider_mirror;
+use run_step::environment::provider_mirror::{
+    MirrorError, PackageFolder, UnpackedChecksums, package_key,
 };
 use std::io::{Cursor, Write};
 use std::sync::atomic::{AtomicUsize, Ordering};

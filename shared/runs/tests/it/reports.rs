@@ -17,20 +17,22 @@ use bytes::Bytes;
 use http::{Request, Response};
 use operations::aws::secrets::Secret;
 use providers::https::{Https, HttpsClient, HttpsError};
-use runs::deployment::HostKind;
-use runs::notify::{
+use run_control::notify::{
     EstateLook, HostNotifier, Notifier, Report, SignedWebhook, SweepReport, comment, status_line,
 };
-use runs::run::reference::Mode;
-use runs::run::source::Commit;
-use runs::run::state::{ChangeCounts, Status, UNTOUCHED};
-use runs::vcs::host::{GitHub, GitLab, RepositoryHost};
-use runs::vcs::repository::CommitState;
-use runs::vcs::repository::{Comparison, HostErrorKind, RefKind, Repository};
+use run_model::codes::UNTOUCHED;
+use run_model::deployment::HostKind;
+use run_model::host_error::HostErrorKind;
+use run_model::reference::Mode;
+use run_model::source::Commit;
+use run_model::state::ChangeCounts;
+use run_model::status::Status;
 use serde_json::json;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use test_servers::{Page, Site};
+use vcs::host::{GitHub, GitLab, RepositoryHost};
+use vcs::repository::{CommitState, Comparison, RefKind, Repository};
 use views::drift_report::{DriftLook, DriftOutcome};
 use views::run_report::{Counts, PlanReport, RunReport};
 

@@ -38,17 +38,21 @@ use modules::Reach;
 use providers::SchemaCache;
 use providers::https::HttpsClient;
 use providers::plugin::watchdog::WatchdogCommand;
-use runs::environment::function::FunctionEnvironment;
-use runs::environment::local::Handover;
-use runs::environment::provider_mirror::UnpackedChecksums;
-use runs::notify::{Notifier, NotifyError, Report, SweepReport};
-use runs::run::approval::{self, Decision};
-use runs::run::reference::{
+use run_control::fetch::module_installation::ModuleNetwork;
+use run_control::notify::{Notifier, NotifyError, Report, SweepReport};
+use run_control::render::RenderInvocation;
+use run_model::author::Author;
+use run_model::reference::{
     Answer, EstateReference, Invocation, Mode, Outcome, ReportInvocation, RunReference,
 };
-use runs::run::source::{Commit, RunSource};
-use runs::run::state::{Author, NewRun, RunState};
-use runs::steps::{self, ModuleNetwork, RenderInvocation, StepError};
+use run_model::source::{Commit, RunSource};
+use run_model::state::{NewRun, RunState};
+use run_step::environment::function::FunctionEnvironment;
+use run_step::environment::local::Handover;
+use run_step::environment::provider_mirror::UnpackedChecksums;
+use run_step::error::StepError;
+use run_store::approval;
+use run_store::approval::Decision;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
@@ -123,7 +127,7 @@ fn on_own_stack<T>(step: impl Future<Output = T>) -> impl Future<Output = T> {
 impl Scene {
     async fn settle_in(&self) {
         // Upload the settings as an administrator would.
-        let stores = runs::environment::stores::DeploymentStores {
+        let stores = run_store::stores::DeploymentStores {
             project: &self.environment.project().unwrap(),
             root: self.folder.path(),
             surroundings: &*self.environment.surroundings,
@@ -135,7 +139,7 @@ impl Scene {
     }
 
     pub(crate) async fn runs_store(&self) -> Arc<dyn records::RecordStore> {
-        let stores = runs::environment::stores::DeploymentStores {
+        let stores = run_store::stores::DeploymentStores {
             project: &self.environment.project().unwrap(),
             root: self.folder.path(),
             surroundings: &*self.environment.surroundings,
@@ -188,14 +192,17 @@ impl Scene {
         let https = Arc::new(HttpsClient::new(Duration::from_secs(120)));
         // The servers that tests fetch from are on this machine.
         let network = ModuleNetwork { https, reach: Reach::Everything };
-        steps::fetch(&self.environment, hosted, &network, invocation).await
+        run_control::fetch::fetch(&self.environment, hosted, &network, invocation).await
     }
 
     pub(crate) async fn plan(&self, run: &RunReference) -> Answer {
         self.note(
-            on_own_stack(steps::plan(&self.environment, Invocation { run: run.clone() }))
-                .await
-                .unwrap(),
+            on_own_stack(run_worker::plan::plan(
+                &self.environment,
+                Invocation { run: run.clone() },
+            ))
+            .await
+            .unwrap(),
         )
     }
 
@@ -206,18 +213,26 @@ impl Scene {
 
     async fn render_response(&self, run: &RunReference, response: serde_json::Value) -> Answer {
         let invocation = RenderInvocation { run: run.clone(), response };
-        steps::render(&self.environment, invocation).await.unwrap()
+        run_control::render::render(&self.environment, invocation).await.unwrap()
     }
 
     async fn validate(&self, run: &RunReference) -> Answer {
         let invocation = Invocation { run: run.clone() };
-        self.note(on_own_stack(steps::validate(&self.environment, invocation)).await.unwrap())
+        self.note(
+            on_own_stack(run_worker::validate::validate(&self.environment, invocation))
+                .await
+                .unwrap(),
+        )
     }
 
     async fn apply(&self, run: &RunReference) -> Answer {
         let end = Timestamp::from_second(1_000_000).unwrap() + SignedDuration::from_mins(10);
         let invocation = Invocation { run: run.clone() };
-        let step = on_own_stack(steps::apply(&self.environment, invocation, Deadline::at(end)));
+        let step = on_own_stack(run_worker::apply::apply(
+            &self.environment,
+            invocation,
+            Deadline::at(end),
+        ));
         self.note(step.await.unwrap())
     }
 
@@ -240,7 +255,9 @@ impl Scene {
                 Err(NotifyError { to: "nobody".into(), problem: "is not there".into() }),
             ]
         };
-        let reported = steps::report(&self.environment, invocation, None, notifiers).await.unwrap();
+        let reported = run_control::report::report(&self.environment, invocation, None, notifiers)
+            .await
+            .unwrap();
         assert_eq!(reported.failures.len(), 1, "who is not told is no reason to fail");
         self.note(reported.answer);
         told.lock().unwrap().pop().unwrap()

@@ -2,10 +2,11 @@
 
 use crate::steps::{FILES, scene, success};
 use engine::environment::identifiers::RunId;
-use runs::notify::{Notifier, NotifyError, comment};
-use runs::run::reference::{Answer, Invocation, Mode, Outcome, ReportInvocation};
-use runs::run::state::{RunState, Status};
-use runs::steps::{self, StepError};
+use run_control::notify::{Notifier, NotifyError, comment};
+use run_model::reference::{Answer, Invocation, Mode, Outcome, ReportInvocation};
+use run_model::state::RunState;
+use run_model::status::Status;
+use run_step::error::StepError;
 use std::sync::Arc;
 use test_environment::SetClock;
 
@@ -23,7 +24,7 @@ fn give_way(state: &mut RunState) {
 #[tokio::test]
 async fn a_run_that_gave_way_to_a_newer_push_ends_at_its_next_step_and_says_so() {
     let scene = scene(DEPLOYMENT);
-    let states = |run: &runs::run::reference::RunReference| {
+    let states = |run: &run_model::reference::RunReference| {
         let (environment, run) = (&scene.environment, run.clone());
         async move {
             let states = environment.run_states().await.unwrap();
@@ -53,7 +54,7 @@ async fn nobody_is_asked_to_approve_what_gave_way_to_a_newer_push() {
     let (outcome, task_token) = (Outcome::Waiting, Some("token".to_owned()));
     let invocation = ReportInvocation { run: run.clone(), outcome, code: None, task_token };
     let told = async |_state: RunState| Vec::<Result<Box<dyn Notifier>, NotifyError>>::new();
-    let asked = steps::report(&scene.environment, invocation, None, told).await;
+    let asked = run_control::report::report(&scene.environment, invocation, None, told).await;
     let error = asked.unwrap_err();
     assert!(matches!(error, StepError::Superseded { .. }), "{error}");
     assert_eq!(scene.state(&run).await.task_token, None);
@@ -82,7 +83,7 @@ async fn a_run_that_begins_a_day_late_changes_nothing_and_says_how_to_go_on() {
             told.contains("plumb -estate=network submit") && told.contains("nothing was changed"),
             "{told}"
         );
-        let again = steps::plan(&scene.environment, Invocation { run }).await.unwrap();
+        let again = run_worker::plan::plan(&scene.environment, Invocation { run }).await.unwrap();
         assert!(matches!(again, Answer::Failed { .. }), "{again:?}");
     }
 }

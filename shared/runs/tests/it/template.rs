@@ -7,7 +7,7 @@ mod permissions;
 mod sizes;
 mod stack;
 
-use runs::api::ROUTES;
+use run_api::ROUTES;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -4,9 +4,10 @@ use super::people::started;
 use super::{ADA, DIGEST, GRACE, READER, Scene, reference, scene};
 use bytes::Bytes;
 use engine::environment::identifiers::{Principal, RunId};
-use runs::api::{ApiRequest, ApiResponse, Authentication};
-use runs::run::approval::{self, Decision};
-use runs::run::state::Status;
+use run_api::{ApiRequest, ApiResponse, Authentication};
+use run_model::status::Status;
+use run_store::approval;
+use run_store::approval::Decision;
 
 const HTML: &str = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8";
 const FORM: &str = "application/x-www-form-urlencoded";

@@ -5,10 +5,12 @@ mod many_estates;
 
 use super::webhooks::{delivery, github, gitlab_delivery, pull_request, runs, signature};
 use super::{SECRET, Scene, body, scene};
-use runs::api::{ApiRequest, ApiResponse};
-use runs::run::reference::Mode;
-use runs::run::source::RunSource;
-use runs::run::state::{Author, RunState, Status};
+use run_api::{ApiRequest, ApiResponse};
+use run_model::author::Author;
+use run_model::reference::Mode;
+use run_model::source::RunSource;
+use run_model::state::RunState;
+use run_model::status::Status;
 use serde_json::{Value, json};
 
 fn comment(number: u64, login: &str, text: &str) -> Value {

@@ -4,11 +4,12 @@ use super::people::started;
 use super::webhooks::{delivery_of_push, runs};
 use super::{ADA, GRACE, READER, Scene, body, reference, scene};
 use engine::environment::identifiers::RunId;
+use run_api::ApiResponse;
 use run_model::progress::ProgressLog;
-use runs::api::ApiResponse;
-use runs::run::runner::StepName;
-use runs::run::source::{RevisionName, RunSource};
-use runs::run::state::{RunState, Status};
+use run_model::runner::StepName;
+use run_model::source::{RevisionName, RunSource};
+use run_model::state::RunState;
+use run_model::status::Status;
 use serde_json::json;
 
 impl Scene {

@@ -1,9 +1,8 @@
 //! The OpenAPI description has exactly the API's routes, and the schemas of the types that it responds with.
 
-use run_api::Endpoint;
+use run_api::intake::Receipt;
 use run_api::responses::*;
-use runs::api::{ApiRequest, ApiResponse, ROUTES, Route};
-use runs::events::Receipt;
+use run_api::{ApiRequest, ApiResponse, Endpoint, ROUTES, Route};
 use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;

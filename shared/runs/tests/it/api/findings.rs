@@ -4,16 +4,17 @@ use super::{DEPLOYMENT, GRACE, Scene, body, reference, scene};
 use async_trait::async_trait;
 use engine::environment::identifiers::RunId;
 use records::{Key, PutMode};
-use runs::api::ApiResponse;
-use runs::deployment::Deployment;
-use runs::environment::stores::DeploymentStores;
-use runs::notify::{Notifier, NotifyError, Report, SweepReport};
-use runs::run::artifact::put_by_digest;
-use runs::run::reference::{Mode, Outcome, ReportInvocation, RunReference};
-use runs::run::source::{Revision, RevisionName, RunSource};
-use runs::run::state::{Author, NewRun, RunState, Status};
-use runs::run::sweep::{SweepInvocation, SweepReference};
-use runs::steps;
+use run_api::ApiResponse;
+use run_control::notify::{Notifier, NotifyError, Report, SweepReport};
+use run_model::author::Author;
+use run_model::deployment::Deployment;
+use run_model::reference::{Mode, Outcome, ReportInvocation, RunReference};
+use run_model::source::{Revision, RevisionName, RunSource};
+use run_model::state::{NewRun, RunState};
+use run_model::status::Status;
+use run_model::sweep::{SweepInvocation, SweepReference};
+use run_store::artifact::put_by_digest;
+use run_store::stores::DeploymentStores;
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex};
 use test_environment::Nowhere;
@@ -108,7 +109,9 @@ impl Scene {
         for _ in 0..2 {
             let (run, outcome) = (run.clone(), Outcome::Planned);
             let invocation = ReportInvocation { run, outcome, code: None, task_token: None };
-            steps::report(&self.environment, invocation, None, async |_| Vec::new()).await.unwrap();
+            run_control::report::report(&self.environment, invocation, None, async |_| Vec::new())
+                .await
+                .unwrap();
         }
         let states = self.environment.run_states().await.unwrap();
         let found = states.drift_transitions(&run.estate, &run.run).await.unwrap();
@@ -290,7 +293,7 @@ async fn a_scan_notifies_only_of_news() {
         states.begin_sweep(&id, vec![run]).await.unwrap();
         let invocation = SweepInvocation { drift: SweepReference { id, runs: String::new() } };
         let notifier: Box<dyn Notifier> = Box::new(Scans(Arc::clone(&sent)));
-        steps::report_sweep(&scene.environment, invocation, None, vec![Ok(notifier)])
+        run_control::sweep::report_sweep(&scene.environment, invocation, None, vec![Ok(notifier)])
             .await
             .unwrap();
     }

@@ -1,6 +1,7 @@
 //! Browser login, against an issuer in memory.
 
-use super::{ADA, DEPLOYMENT, DIGEST, Scene, body, people::started, scene};
+use super::people::started;
+use super::{ADA, DEPLOYMENT, DIGEST, Scene, body, scene};
 use async_trait::async_trait;
 use aws_lc_rs::rand::SystemRandom;
 use aws_lc_rs::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair};
@@ -13,9 +14,9 @@ use jsonwebtoken::jwk::Jwk;
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
 use operations::aws::secrets::{Secret, SecretError, Secrets};
 use providers::https::{Https, HttpsError};
-use runs::api::{Api, ApiRequest, ApiResponse};
-use runs::deployment::Deployment;
-use runs::run::approval;
+use run_api::{Api, ApiRequest, ApiResponse};
+use run_model::deployment::Deployment;
+use run_store::approval;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;

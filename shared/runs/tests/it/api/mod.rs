@@ -23,14 +23,17 @@ use operations::aws::secrets::{Secret, SecretError, Secrets};
 use providers::SchemaCache;
 use providers::plugin::watchdog::WatchdogCommand;
 use records::{Key, PutMode};
-use runs::api::{Api, ApiRequest, ApiResponse};
-use runs::environment::function::FunctionEnvironment;
-use runs::environment::local::Handover;
-use runs::environment::provider_mirror::UnpackedChecksums;
-use runs::environment::stores::DeploymentStores;
-use runs::run::artifact::{self, ArtifactReference, put_by_digest};
-use runs::run::reference::{EstateReference, PlanReference};
-use runs::run::state::{RunState, Status};
+use run_api::{Api, ApiRequest, ApiResponse};
+use run_model::artifact::ArtifactReference;
+use run_model::reference::{EstateReference, PlanReference};
+use run_model::state::RunState;
+use run_model::status::Status;
+use run_step::environment::function::FunctionEnvironment;
+use run_step::environment::local::Handover;
+use run_step::environment::provider_mirror::UnpackedChecksums;
+use run_store::artifact;
+use run_store::artifact::put_by_digest;
+use run_store::stores::DeploymentStores;
 use serde_json::{Value, json};
 use state_machine::executions::{ExecutionError, Executions};
 use std::path::PathBuf;
@@ -229,7 +232,7 @@ impl Scene {
             artifact: ArtifactReference { key: "network/plans/p1".into(), digest: "0".into() },
         };
         // The rendered plan that this digest names is missing until `Scene::tell` stores it.
-        let digest = artifact::digest(&plan_part("p1"));
+        let digest = run_model::artifact::digest(&plan_part("p1"));
         let rendering = json!({
             "plan": plan,
             "changes": {"add": 4, "change": 0, "destroy": 1, "import": 0},

@@ -4,9 +4,11 @@ use super::people::started;
 use super::webhooks::{delivery_of_push, runs};
 use super::{ADA, GRACE, READER, Scene, body, reference, scene};
 use engine::environment::identifiers::{Principal, RunId};
-use runs::api::{ApiRequest, ApiResponse};
-use runs::run::source::{Commit, RunSource};
-use runs::run::state::{RunState, Status, UNTOUCHED};
+use run_api::{ApiRequest, ApiResponse};
+use run_model::codes::UNTOUCHED;
+use run_model::source::{Commit, RunSource};
+use run_model::state::RunState;
+use run_model::status::Status;
 
 /// The markup of the section with the heading `h-ID`, or nothing.
 fn section<'p>(page: &'p ApiResponse, id: &str) -> &'p str {

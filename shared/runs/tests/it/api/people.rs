@@ -2,10 +2,12 @@
 
 use super::{ADA, DIGEST, GRACE, READER, Scene, body, reference, scene};
 use engine::environment::identifiers::{Principal, RunId};
-use runs::api::{Api, ApiResponse};
-use runs::run::approval::{self, Decision};
-use runs::run::reference::Mode;
-use runs::run::state::{RunState, Status};
+use run_api::{Api, ApiResponse};
+use run_model::reference::Mode;
+use run_model::state::RunState;
+use run_model::status::Status;
+use run_store::approval;
+use run_store::approval::Decision;
 use serde_json::json;
 
 const COMMIT: &str = "0123456789abcdef0123456789abcdef01234567";

@@ -2,9 +2,9 @@
 
 use super::{Scene, Vault, scene};
 use records::{Key, PutMode};
-use runs::api::Api;
-use runs::deployment::Deployment;
-use runs::environment::stores::DeploymentStores;
+use run_api::Api;
+use run_model::deployment::Deployment;
+use run_store::stores::DeploymentStores;
 use std::collections::BTreeSet;
 use test_environment::Nowhere;
 

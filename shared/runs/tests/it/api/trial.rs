@@ -1,9 +1,9 @@
 //! The API starts the test runs of `plumb doctor -trial` only for the holder of a stored secret (the grant), which permits nothing else.
 
 use super::{GRACE, Scene, body, scene};
+use run_api::{ApiRequest, ApiResponse};
 use run_model::trial::{ESTATE, Grant, HEADER};
-use runs::api::{ApiRequest, ApiResponse};
-use runs::environment::stores::DeploymentStores;
+use run_store::stores::DeploymentStores;
 use serde_json::{Value, json};
 use test_environment::Nowhere;
 

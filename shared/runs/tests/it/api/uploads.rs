@@ -4,9 +4,9 @@ use super::webhooks::delivery_of_push;
 use super::{ADA, DIGEST, GRACE, body, scene};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use runs::api::LARGEST_UPLOAD;
-use runs::run::artifact;
-use runs::run::source::RunSource;
+use run_api::LARGEST_UPLOAD;
+use run_model::source::RunSource;
+use run_store::artifact;
 use serde_json::json;
 
 #[tokio::test]

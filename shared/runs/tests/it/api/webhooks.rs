@@ -4,12 +4,14 @@ use super::{ADA, DIGEST, GRACE, SECRET, Scene, body, scene};
 use bytes::Bytes;
 use hmac::{Hmac, Mac};
 use operations::aws::secrets::Secret;
-use runs::api::{ApiRequest, ApiResponse};
-use runs::run::reference::Mode;
-use runs::run::state::{Author, RunState, Status};
-use runs::vcs::webhook::{Delivery, GitLabWebhook, WebhookAction};
+use run_api::{ApiRequest, ApiResponse};
+use run_model::author::Author;
+use run_model::reference::Mode;
+use run_model::state::RunState;
+use run_model::status::Status;
 use serde_json::{Value, json};
 use sha2::Sha256;
+use vcs::webhook::{Delivery, GitLabWebhook, WebhookAction};
 
 pub(crate) fn signature(secret: &str, body: &str) -> String {
     let mut mac = Hmac::<Sha256>::new_from_slice(secret.as_bytes()).unwrap();

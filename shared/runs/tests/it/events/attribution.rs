@@ -2,7 +2,7 @@
 
 use super::{ALICE, World, group, group_id};
 use engine::environment::clock::Clock;
-use runs::run::reference::Mode;
+use run_model::reference::Mode;
 use serde_json::{Value, json};
 use views::findings::{Attribution, Finding, FindingKind};
 

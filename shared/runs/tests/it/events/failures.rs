@@ -2,8 +2,8 @@
 
 use super::notifications::messages;
 use super::{ALICE, World, group};
-use runs::run::reference::{Mode, Outcome};
-use runs::run::state::RunState;
+use run_model::reference::{Mode, Outcome};
+use run_model::state::RunState;
 use serde_json::{Value, json};
 use views::findings::{Finding, FindingKind};
 

@@ -2,7 +2,7 @@
 
 use super::{ACCOUNT, DEPLOYMENT, World, group, group_id, put_settings};
 use records::{Key, RecordStore};
-use runs::run::reference::{Mode, Outcome};
+use run_model::reference::{Mode, Outcome};
 use serde_json::{Value, json};
 
 const QUEUE: &str = "https://sqs.eu-west-1.amazonaws.com/111122223333/main";

@@ -14,14 +14,18 @@ use engine::environment::clock::{Clock, moment};
 use engine::environment::identifiers::RunId;
 use operations::redaction::Redactor;
 use records::{CountingStore, Key, PutMode, RecordStore};
-use runs::environment::function::FunctionEnvironment;
-use runs::environment::stores::DeploymentStores;
-use runs::events::{Receipt, ResourceIndex, WindowAnswer, WindowReference, Windows, receive_in};
-use runs::order::{Coordinator, OrderAction, OrderInvocation};
-use runs::run::artifact::put_by_digest;
-use runs::run::reference::{EstateReference, Mode, Outcome, ReportInvocation, RunReference};
-use runs::run::source::{Revision, RevisionName, RunSource};
-use runs::run::state::{Author, NewRun, RunState, RunStates};
+use run_api::intake::{Receipt, receive_in};
+use run_control::order::{Coordinator, OrderAction, OrderInvocation};
+use run_control::window::{WindowAnswer, WindowReference, Windows};
+use run_model::author::Author;
+use run_model::reference::{EstateReference, Mode, Outcome, ReportInvocation, RunReference};
+use run_model::source::{Revision, RevisionName, RunSource};
+use run_model::state::{NewRun, RunState};
+use run_step::environment::function::FunctionEnvironment;
+use run_store::artifact::put_by_digest;
+use run_store::events::ResourceIndex;
+use run_store::states::RunStates;
+use run_store::stores::DeploymentStores;
 use serde_json::{Value, json};
 use state_machine::executions::{ExecutionError, Executions};
 use std::collections::{BTreeMap, BTreeSet};
@@ -267,7 +271,9 @@ impl World {
     async fn end(&self, run: &RunReference, outcome: Outcome, code: Option<&str>) {
         let (environment, code) = (&self.scene.environment, code.map(str::to_owned));
         let invocation = ReportInvocation { run: run.clone(), outcome, code, task_token: None };
-        runs::steps::report(environment, invocation, None, async |_| Vec::new()).await.unwrap();
+        run_control::report::report(environment, invocation, None, async |_| Vec::new())
+            .await
+            .unwrap();
         self.order(OrderAction::FollowUp, run).await;
     }
 

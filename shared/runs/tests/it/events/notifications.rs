@@ -7,12 +7,12 @@ use bytes::Bytes;
 use http::{Request, Response};
 use operations::aws::secrets::{Secret, SecretError, Secrets};
 use providers::https::{Https, HttpsError};
-use runs::notify::{Outbox, Report};
-use runs::run::reference::Outcome;
-use runs::run::state::RunState;
-use runs::vcs::host::RepositoryHosts;
+use run_control::notify::{Outbox, Report};
+use run_model::reference::Outcome;
+use run_model::state::RunState;
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex};
+use vcs::host::RepositoryHosts;
 use views::findings::{Finding, FindingKind};
 
 #[derive(Default)]

@@ -4,8 +4,8 @@ use super::{World, group};
 use async_trait::async_trait;
 use engine::environment::identifiers::Principal;
 use operations::aws::secrets::{Secret, SecretError, Secrets};
-use runs::api::{Api, ApiRequest};
-use runs::run::reference::Mode;
+use run_api::{Api, ApiRequest};
+use run_model::reference::Mode;
 use serde_json::{Value, json};
 use views::findings::{Finding, FindingKind};
 

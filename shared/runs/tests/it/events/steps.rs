@@ -3,8 +3,8 @@
 use super::{World, group};
 use crate::steps::success;
 use records::{Key, RecordStore};
-use runs::run::reference::{Answer, Mode, Outcome};
-use runs::run::state::Status;
+use run_model::reference::{Answer, Mode, Outcome};
+use run_model::status::Status;
 
 const FILES: &[(&str, &str)] = &[
     ("plumb.toml", "[estates.network]\ndirectory = \"network\"\nrefresh = \"changed\"\n"),
@@ -30,9 +30,9 @@ impl World {
         let scene = &world.scene;
         let run = success(scene.fetch(&scene.begin("apply", Mode::Deploy).await, FILES).await);
         let run = success(scene.plan(&run).await);
-        let invocation = runs::run::reference::Invocation { run: run.clone() };
+        let invocation = run_model::reference::Invocation { run: run.clone() };
         let deadline = engine::Deadline::at(jiff::Timestamp::from_second(1_000_600).unwrap());
-        success(runs::steps::apply(&scene.environment, invocation, deadline).await.unwrap());
+        success(run_worker::apply::apply(&scene.environment, invocation, deadline).await.unwrap());
         world.end(&run, Outcome::Applied, None).await;
         world
     }

@@ -7,10 +7,10 @@ use aws_lc_rs::rsa::{KeyPair, KeySize};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use operations::aws::secrets::{Secret, SecretError, Secrets};
-use runs::deployment::Deployment;
-use runs::vcs::host::AccessGap;
+use run_model::deployment::Deployment;
 use serde_json::json;
 use std::sync::Arc;
+use vcs::host::AccessGap;
 
 #[tokio::test]
 async fn a_developer_cannot_set_statuses_on_a_branch_that_only_maintainers_merge_to() {

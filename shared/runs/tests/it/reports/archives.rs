@@ -8,12 +8,12 @@ use base64::engine::general_purpose::STANDARD;
 use engine::environment::clock::Clock;
 use http::Response;
 use modules::bundle::{ArchiveLayout, Bounds, BundleFiles, CommitFiles, Gap, GapKind};
-use runs::deployment::Deployment;
-use runs::environment::local::Clones;
-use runs::run::artifact;
-use runs::run::reference::{Answer, Mode, Outcome, RunReference};
-use runs::vcs::repository::{Comparison, Repositories};
+use run_model::deployment::Deployment;
+use run_model::reference::{Answer, Mode, Outcome, RunReference};
+use run_store::artifact;
 use serde_json::{Value, json};
+use vcs::clones::Clones;
+use vcs::repository::{Comparison, Repositories};
 
 const DATABASE: &str = "resource \"terraform_data\" \"database\" {}\n";
 const POINTER: &str = "version https://git-lfs.github.com/spec/v1\n\

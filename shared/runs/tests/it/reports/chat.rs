@@ -4,13 +4,14 @@ use super::fake_host::response;
 use super::rig::{GITHUB, Rig, rig_with};
 use aws_config::SdkConfig;
 use engine::environment::clock::{Clock, moment};
-use runs::deployment::Deployment;
-use runs::notify::{Delivery, NotifyError, Report};
-use runs::run::artifact::put_by_digest;
-use runs::run::reference::{Mode, Outcome, ReportInvocation};
-use runs::run::state::{Author, RunState, Status};
-use runs::run::trigger::DriftTrigger;
-use runs::steps;
+use run_control::notify::{Delivery, NotifyError, Report};
+use run_model::author::Author;
+use run_model::deployment::Deployment;
+use run_model::reference::{Mode, Outcome, ReportInvocation};
+use run_model::state::RunState;
+use run_model::status::Status;
+use run_model::trigger::DriftTrigger;
+use run_store::artifact::put_by_digest;
 use serde_json::{Value, json};
 use views::findings::{Attribution, Finding, FindingKind};
 use views::run_report::DiffRow;
@@ -68,7 +69,7 @@ impl Rig {
         let invocation =
             ReportInvocation { run, outcome: Outcome::Planned, code: None, task_token: None };
         assert!(
-            steps::report(environment, invocation, None, recipients)
+            run_control::report::report(environment, invocation, None, recipients)
                 .await
                 .unwrap()
                 .failures

@@ -7,12 +7,12 @@ use base64::engine::general_purpose::STANDARD;
 use http::Response;
 use modules::Reach;
 use modules::bundle::BundleFiles;
-use runs::deployment::Deployment;
-use runs::environment::local::Clones;
-use runs::run::reference::{Answer, Invocation, Mode, Outcome};
-use runs::run::source::Commit;
-use runs::steps::{self, ModuleNetwork};
+use run_control::fetch::module_installation::ModuleNetwork;
+use run_model::deployment::Deployment;
+use run_model::reference::{Answer, Invocation, Mode, Outcome};
+use run_model::source::Commit;
 use serde_json::{Value, json};
+use vcs::clones::Clones;
 
 const MODULES: &str = "github.com/acme/modules";
 const PARTIAL: &str = "partial_checkout = true\n";
@@ -341,7 +341,12 @@ async fn a_local_clone_gets_a_submodule_from_the_allowed_clone() {
         let (deployment, environment) = (&hosts.deployment, environment.clone());
         let clones = Clones { deployment, environment, hosts: &hosts };
         let network = ModuleNetwork { https: rig.host.clone(), reach: Reach::Networks };
-        let answer = steps::fetch(&rig.scene.environment, &clones, &network, Invocation { run });
+        let answer = run_control::fetch::fetch(
+            &rig.scene.environment,
+            &clones,
+            &network,
+            Invocation { run },
+        );
         let answer = answer.await.unwrap();
         assert_eq!(matches!(answer, Answer::Success { .. }), is_fetched, "{answer:?}");
     }

@@ -6,10 +6,12 @@ use aws_config::SdkConfig;
 use bytes::Bytes;
 use engine::environment::clock::{Clock, moment};
 use http::Response;
-use runs::notify::{Delivery, Notifier, NotifyError, Outbox, Report};
-use runs::run::reference::{Mode, RunReference};
-use runs::run::state::{RunState, Status, UNTOUCHED};
-use runs::steps::StepError;
+use run_control::notify::{Delivery, Notifier, NotifyError, Outbox, Report};
+use run_model::codes::UNTOUCHED;
+use run_model::reference::{Mode, RunReference};
+use run_model::state::RunState;
+use run_model::status::Status;
+use run_step::error::StepError;
 use serde_json::json;
 
 fn secondary_limit(headers: &[(&str, &str)]) -> Response<Bytes> {

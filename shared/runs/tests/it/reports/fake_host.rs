@@ -7,14 +7,14 @@ use http::{Request, Response};
 use jiff::Timestamp;
 use operations::aws::secrets::{Secret, SecretError, Secrets};
 use providers::https::{Https, HttpsError};
-use runs::environment::function::FunctionEnvironment;
-use runs::vcs::host::RepositoryHosts;
+use run_step::environment::function::FunctionEnvironment;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use test_environment::SetClock;
+use vcs::host::RepositoryHosts;
 
 type Hook = Pin<Box<dyn Future<Output = ()> + Send>>;
 

@@ -3,8 +3,8 @@
 use super::fake_host::response;
 use super::rig::{FILES, GITHUB, GITLAB, Rig, rig, rig_with, sha};
 use crate::steps::success;
-use runs::notify::{Report, comment};
-use runs::run::reference::{Mode, Outcome};
+use run_control::notify::{Report, comment};
+use run_model::reference::{Mode, Outcome};
 use serde_json::{Value, json};
 
 const BOTH: &[(&str, &str)] = &[("network/a.tf", "network/a.tf"), ("service/a.tf", "service/a.tf")];

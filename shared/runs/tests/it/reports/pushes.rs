@@ -3,8 +3,8 @@
 use super::fake_host::response;
 use super::rig::{FILES, GITHUB, GITLAB, rig, sha};
 use crate::steps::success;
-use runs::run::reference::{Answer, Mode};
-use runs::run::state::UNTOUCHED;
+use run_model::codes::UNTOUCHED;
+use run_model::reference::{Answer, Mode};
 use serde_json::json;
 
 const NETWORK: &[(&str, &str)] = &[("network/main.tf", "network/main.tf")];

@@ -3,12 +3,12 @@
 use super::fake_host::response;
 use super::rig::{GITHUB, GITLAB, Rig, rig, sha};
 use engine::environment::clock::Clock;
-use runs::run::reference::Mode;
-use runs::vcs::host::{MergeLookup, RepositoryHost};
-use runs::vcs::range::{CommitOrder, CommitRange};
-use runs::vcs::repository::HostError;
+use run_model::host_error::HostError;
+use run_model::reference::Mode;
 use serde_json::{Value, json};
 use std::sync::Arc;
+use vcs::host::{MergeLookup, RepositoryHost};
+use vcs::range::{CommitOrder, CommitRange};
 
 async fn host(rig: &Rig) -> Arc<dyn RepositoryHost> {
     rig.host.hosts(&rig.scene.environment).await.retrying(rig.repository, 10).await.unwrap()

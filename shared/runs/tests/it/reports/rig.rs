@@ -7,10 +7,12 @@ use engine::environment::identifiers::RunId;
 use http::Response;
 use modules::Reach;
 use modules::bundle::BundleFiles;
-use runs::run::reference::{Answer, Invocation, Mode, RunReference};
-use runs::run::source::{Commit, RunSource};
-use runs::run::state::{Author, NewRun};
-use runs::steps::{self, ModuleNetwork, StepError};
+use run_control::fetch::module_installation::ModuleNetwork;
+use run_model::author::Author;
+use run_model::reference::{Answer, Invocation, Mode, RunReference};
+use run_model::source::{Commit, RunSource};
+use run_model::state::NewRun;
+use run_step::error::StepError;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -98,7 +100,8 @@ impl Rig {
         let environment = &self.scene.environment;
         let network = ModuleNetwork { https: self.host.clone(), reach: Reach::Networks };
         let hosts = self.host.hosts(environment).await;
-        steps::fetch(environment, &hosts, &network, Invocation { run: run.clone() }).await
+        run_control::fetch::fetch(environment, &hosts, &network, Invocation { run: run.clone() })
+            .await
     }
 
     /// Moves the branch to a commit, and fetches the run of that push.

@@ -1,7 +1,7 @@
 //! Drift that `deployment.toml` accepts.
 
 use super::{DEPLOYMENT, PLUMB, scene, success};
-use runs::run::reference::{Answer, Mode};
+use run_model::reference::{Answer, Mode};
 use serde_json::json;
 
 #[tokio::test]

@@ -1,8 +1,8 @@
 //! What a configuration and the programs of a step can reach on the function's machine.
 
 use super::{DEPLOYMENT, PLUMB, Scene, scene, success};
-use runs::environment::step_folder::StepFolder;
-use runs::run::reference::{Answer, Mode, Outcome};
+use run_model::reference::{Answer, Mode, Outcome};
+use run_step::environment::step_folder::StepFolder;
 use std::ffi::OsString;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{PermissionsExt, symlink};

@@ -1,10 +1,10 @@
 //! What `fetch` learns about dependencies.
 
 use super::{DEPLOYMENT, Scene, commit, scene, success};
-use runs::notify::comment;
-use runs::order::UsedOutputs;
-use runs::run::reference::{Mode, Outcome};
-use runs::run::source::{Commit, RunSource};
+use run_control::notify::comment;
+use run_model::reference::{Mode, Outcome};
+use run_model::source::{Commit, RunSource};
+use run_model::used_outputs::UsedOutputs;
 
 fn three_estates() -> Scene {
     let table = |name: &str| format!("[estates.{name}]\nrepository = \"github.com/acme/infra\"\n");
@@ -25,8 +25,7 @@ async fn a_pull_request_names_the_estates_downstream_and_changes_no_dependencies
     let graph = async || {
         let project = scene.environment.project().unwrap();
         let (root, surroundings) = (scene.folder.path(), &*scene.environment.surroundings);
-        let stores =
-            runs::environment::stores::DeploymentStores { project: &project, root, surroundings };
+        let stores = run_store::stores::DeploymentStores { project: &project, root, surroundings };
         let found = stores.runs().await.unwrap().get_all("~order/").await.unwrap();
         found.into_iter().map(|(_, record)| record.body).collect::<Vec<_>>()
     };

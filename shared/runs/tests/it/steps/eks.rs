@@ -2,7 +2,7 @@
 
 use super::{DEPLOYMENT, FILES, scene, success};
 use records::Key;
-use runs::run::reference::{Answer, Mode, Outcome};
+use run_model::reference::{Answer, Mode, Outcome};
 use serde_json::json;
 use std::sync::Arc;
 use test_environment::AwsAt;

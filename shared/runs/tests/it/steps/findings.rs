@@ -6,8 +6,8 @@ mod reverts;
 
 use super::origin::without_approvals;
 use super::{PLUMB, Scene, success};
-use runs::run::reference::{Mode, Outcome};
-use runs::run::state::Status;
+use run_model::reference::{Mode, Outcome};
+use run_model::status::Status;
 use views::findings::{Finding, FindingKind};
 
 const APPLIED: &str = r#"

@@ -3,12 +3,13 @@
 use async_trait::async_trait;
 use modules::bundle::BundleFiles;
 use providers::https::HttpsClient;
-use runs::vcs::host::GitHub;
-use runs::vcs::repository::{Repositories, Repository, RepositoryError};
+use run_model::host_error::RepositoryError;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::Duration;
 use test_servers::{Page, Site};
+use vcs::host::GitHub;
+use vcs::repository::{Repositories, Repository};
 
 pub(super) struct Hosted {
     site: Site,

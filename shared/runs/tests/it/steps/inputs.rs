@@ -10,8 +10,8 @@ use http::{Request, Response};
 use modules::Reach;
 use modules::bundle::BundleFiles;
 use providers::https::{Https, HttpsClient, HttpsError};
-use runs::run::reference::{Answer, Invocation, Mode, Outcome, RunReference};
-use runs::steps::{self, ModuleNetwork};
+use run_control::fetch::module_installation::ModuleNetwork;
+use run_model::reference::{Answer, Invocation, Mode, Outcome, RunReference};
 use serde_json::json;
 use std::sync::Arc;
 use std::time::Duration;
@@ -112,7 +112,8 @@ async fn a_service_that_does_not_answer_is_asked_again_and_one_that_refuses_ends
         let (scene, aws) = given(entries, "");
         let run = fetched(&scene, "").await;
         aws.put("/", Page::status(503));
-        let error = steps::plan(&scene.environment, Invocation { run: run.clone() }).await;
+        let error =
+            run_worker::plan::plan(&scene.environment, Invocation { run: run.clone() }).await;
         assert!(error.unwrap_err().may_pass(), "{entries}");
         aws.put("/", Page { status: 400, ..Page::file(refusal) });
         let (code, text) = failure(&scene, scene.plan(&run).await).await;
@@ -169,7 +170,9 @@ async fn fetch_module(scene: &Scene, site: &Site, source: &str, reach: Reach) ->
     let files = [("plumb.toml", PLUMB), ("network/main.tf", &*main)];
     let network = ModuleNetwork { https: Arc::new(Everywhere(site.url(""))), reach };
     let invocation = Invocation { run: scene.begin("r1", Mode::Plan).await };
-    steps::fetch(&scene.environment, &Hosted::with(&files), &network, invocation).await.unwrap()
+    run_control::fetch::fetch(&scene.environment, &Hosted::with(&files), &network, invocation)
+        .await
+        .unwrap()
 }
 
 /// The credentials that a server receives while a module is fetched. The server refuses all of them.

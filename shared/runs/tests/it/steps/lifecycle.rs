@@ -3,9 +3,10 @@
 use super::{CONFIGURATION, DEPLOYMENT, FILES, PLUMB, scene, success};
 use engine::stages::verdict::Stage;
 use modules::bundle::BundleFiles;
-use runs::notify::{comment, status_line};
-use runs::run::reference::{Answer, Mode, Outcome};
-use runs::run::state::{RunState, Status};
+use run_control::notify::{comment, status_line};
+use run_model::reference::{Answer, Mode, Outcome};
+use run_model::state::RunState;
+use run_model::status::Status;
 use test_servers::{Page, Site};
 use views::run_report::{ChangeStanding, Progress};
 

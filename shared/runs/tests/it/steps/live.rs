@@ -10,9 +10,10 @@ use run_control::run_log::run_log;
 use run_model::ledger::Setback;
 
 use run_model::origin::Origin;
-use runs::run::reference::{Answer, Mode, Outcome, RunReference};
-use runs::run::state::{RunState, Status};
-use runs::steps::apply_on;
+use run_model::reference::{Answer, Mode, Outcome, RunReference};
+use run_model::state::RunState;
+use run_model::status::Status;
+use run_worker::apply::apply_on;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};

@@ -2,7 +2,7 @@
 
 use super::{DEPLOYMENT, PLUMB, Scene, scene, success};
 use modules::bundle::BundleFiles;
-use runs::run::reference::{Answer, Mode, Outcome};
+use run_model::reference::{Answer, Mode, Outcome};
 use test_servers::{Page, Site};
 
 /// The report of a fetch that has to fail on the configuration.

@@ -6,11 +6,13 @@ use super::{DEPLOYMENT, FILES, Scene, commit, scene, success};
 use engine::environment::identifiers::{Principal, RunId};
 use engine::record::key::EstateName;
 use engine::saved_plan::{PlanSigner, SavedPlan, UnverifiedPlan};
-use runs::run::approval::{self, ApprovalError, Decision};
-use runs::run::artifact;
-use runs::run::reference::{Answer, EstateReference, Mode, Outcome, PlanReference, RunReference};
-use runs::run::source::{Commit, Revision, RevisionName, RunSource};
-use runs::run::state::{Author, RunState, Status};
+use run_model::author::Author;
+use run_model::reference::{Answer, EstateReference, Mode, Outcome, PlanReference, RunReference};
+use run_model::source::{Commit, Revision, RevisionName, RunSource};
+use run_model::state::RunState;
+use run_model::status::Status;
+use run_store::approval::{ApprovalError, Decision};
+use run_store::{approval, artifact};
 use serde_json::json;
 
 pub(super) fn without_approvals() -> Scene {

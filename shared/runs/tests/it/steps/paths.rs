@@ -3,9 +3,10 @@
 use super::hosted::Hosted;
 use super::{DEPLOYMENT, FILES, PLUMB, Scene, commit, scene, success};
 use engine::environment::identifiers::RunId;
-use runs::run::reference::{Answer, Mode};
-use runs::run::source::{Commit, RunSource};
-use runs::run::state::{Author, NewRun};
+use run_model::author::Author;
+use run_model::reference::{Answer, Mode};
+use run_model::source::{Commit, RunSource};
+use run_model::state::NewRun;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use test_environment::SetClock;

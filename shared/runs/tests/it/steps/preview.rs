@@ -5,12 +5,11 @@ use super::{DEPLOYMENT, FILES, PLUMB, Scene, scene, success};
 use engine::Deadline;
 use jiff::SignedDuration;
 use records::{Key, PutMode};
-use runs::notify::comment;
-use runs::run::artifact;
-use runs::run::reference::{Answer, Invocation, Mode, Outcome, RunReference};
-use runs::run::runner::{Compute, Runner};
-use runs::run::state::Status;
-use runs::steps;
+use run_control::notify::comment;
+use run_model::reference::{Answer, Invocation, Mode, Outcome, RunReference};
+use run_model::runner::{Compute, Runner};
+use run_model::status::Status;
+use run_store::artifact;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -25,9 +24,13 @@ impl Scene {
     async fn preview_on(&self, run: &RunReference, runner: &Runner) -> Value {
         let invocation = Invocation { run: run.clone() };
         json!(
-            super::on_own_stack(steps::preview_on(&self.environment, invocation, runner))
-                .await
-                .unwrap()
+            super::on_own_stack(run_worker::preview::preview_on(
+                &self.environment,
+                invocation,
+                runner
+            ))
+            .await
+            .unwrap()
         )
     }
 
@@ -72,7 +75,7 @@ async fn a_preview_writes_only_its_result_and_is_reported_like_a_plan() {
         "{:?}",
         written.keys()
     );
-    assert_eq!(response["result"], artifact::digest(written.values().next().unwrap()));
+    assert_eq!(response["result"], run_model::artifact::digest(written.values().next().unwrap()));
 
     let answer = scene.render_response(&run, response.clone()).await;
     assert_eq!(answer, Answer::NothingToDo { run: run.clone() });

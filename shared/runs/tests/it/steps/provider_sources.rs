@@ -4,9 +4,10 @@ use super::hosted::Hosted;
 use super::{DEPLOYMENT, PLUMB, Scene, scene, success};
 use providers::https::HttpsClient;
 use providers::install::{PackageHash, Platform};
-use runs::environment::stores::DeploymentStores;
-use runs::run::reference::{Answer, Invocation, Mode, Outcome, RunReference};
-use runs::steps::{self, ModuleNetwork, StepError};
+use run_control::fetch::module_installation::ModuleNetwork;
+use run_model::reference::{Answer, Invocation, Mode, Outcome, RunReference};
+use run_step::error::StepError;
+use run_store::stores::DeploymentStores;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use std::io::{Cursor, Write};
@@ -74,7 +75,13 @@ impl Registered {
         let client = HttpsClient::new(Duration::from_secs(60)).with_roots(roots);
         let invocation = Invocation { run: self.scene.begin(run, mode).await };
         let network = ModuleNetwork::remote(client);
-        steps::fetch(&self.scene.environment, &Hosted::with(&files), &network, invocation).await
+        run_control::fetch::fetch(
+            &self.scene.environment,
+            &Hosted::with(&files),
+            &network,
+            invocation,
+        )
+        .await
     }
 
     async fn fetched(&self, run: &str, mode: Mode, lock: Option<&str>) -> RunReference {
@@ -237,7 +244,8 @@ fn a_source_names_its_providers_in_full_and_is_reached_securely() {
         ("include = ['*/*/*']\nmirror = 'http://mirror.example/'", "https://"),
         ("include = ['*/*/*']\nmirror = 'file://relative'", "absolute path"),
     ] {
-        let parsed = runs::deployment::Deployment::parse(&format!("[[provider_sources]]\n{entry}"));
+        let parsed =
+            run_model::deployment::Deployment::parse(&format!("[[provider_sources]]\n{entry}"));
         assert!(parsed.unwrap_err().to_string().contains(problem), "{entry}");
     }
 }

@@ -3,10 +3,12 @@
 use super::origin::assert_fails;
 use super::{DEPLOYMENT, FILES, PLUMB, Scene, scene, success};
 use engine::saved_plan::HmacKey;
-use runs::notify::comment;
-use runs::run::artifact::{self, ArtifactReference};
-use runs::run::reference::{Answer, Mode, Outcome, RunReference};
-use runs::run::state::{ChangeCounts, Status};
+use run_control::notify::comment;
+use run_model::artifact::ArtifactReference;
+use run_model::reference::{Answer, Mode, Outcome, RunReference};
+use run_model::state::ChangeCounts;
+use run_model::status::Status;
+use run_store::artifact;
 use views::run_report::{PlanReport, StepReport};
 
 impl Scene {

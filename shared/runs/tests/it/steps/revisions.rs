@@ -2,9 +2,9 @@
 
 use super::hosted::Hosted;
 use super::{DEPLOYMENT, FILES, scene, success};
-use runs::run::reference::{Answer, Mode, Outcome};
-use runs::run::source::RevisionName::{self, Hash, Ref};
-use runs::run::source::{Revision, RunSource};
+use run_model::reference::{Answer, Mode, Outcome};
+use run_model::source::RevisionName::{self, Hash, Ref};
+use run_model::source::{Revision, RunSource};
 use serde_json::json;
 
 fn hosted() -> Hosted {

@@ -1,7 +1,7 @@
 //! The state mirror, as the functions update it.
 
 use super::{CONFIGURATION, DEPLOYMENT, PLUMB, scene, success};
-use runs::run::reference::{Answer, Mode, Outcome};
+use run_model::reference::{Answer, Mode, Outcome};
 use std::sync::Arc;
 use test_environment::OneBucket;
 use test_servers::BucketServer;

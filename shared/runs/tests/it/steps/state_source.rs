@@ -5,7 +5,7 @@ use engine::environment::identifiers::Principal;
 use engine::estate::Estate;
 use engine::record::key::EstateName;
 use engine::state::backend_location::BackendLocation;
-use runs::run::reference::{Answer, Mode, Outcome};
+use run_model::reference::{Answer, Mode, Outcome};
 use std::sync::Arc;
 use test_environment::OneBucket;
 use test_servers::{BucketServer, HttpBackend, Page, Site};

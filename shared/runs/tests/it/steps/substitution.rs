@@ -1,7 +1,7 @@
 //! An approval names a plan's digest, and no other plan can be applied with it.
 
 use super::{DEPLOYMENT, FILES, Scene, scene, success};
-use runs::run::reference::{Answer, Mode, RunReference};
+use run_model::reference::{Answer, Mode, RunReference};
 
 async fn planned(scene: &Scene, name: &str) -> RunReference {
     let files = [FILES, &[("network/script.sh", name)]].concat();

@@ -3,11 +3,11 @@
 use super::{DEPLOYMENT, PLUMB, scene, success};
 use async_trait::async_trait;
 use engine::environment::identifiers::RunId;
-use runs::notify::{Notifier, NotifyError, Report, SweepReport};
-use runs::run::reference::{Answer, Mode, Outcome, RunReference};
-use runs::run::state::{RunState, Status};
-use runs::run::sweep::{SweepAnswer, SweepEnd, SweepInvocation, SweepReference};
-use runs::steps;
+use run_control::notify::{Notifier, NotifyError, Report, SweepReport};
+use run_model::reference::{Answer, Mode, Outcome, RunReference};
+use run_model::state::RunState;
+use run_model::status::Status;
+use run_model::sweep::{SweepAnswer, SweepEnd, SweepInvocation, SweepReference};
 use std::sync::{Arc, Mutex};
 
 /// A notifier that records only the reports of drift scans.
@@ -56,8 +56,9 @@ async fn a_sweep_is_told_once_and_ends_what_did_not_come_to_its_end() {
         ];
         let invocation = SweepInvocation { drift };
         let api = Some("https://api.example/");
-        let reported =
-            steps::report_sweep(&scene.environment, invocation, api, told).await.unwrap();
+        let reported = run_control::sweep::report_sweep(&scene.environment, invocation, api, told)
+            .await
+            .unwrap();
         assert_eq!(reported.failures.len(), 1, "who is not told is no reason to fail");
         let answer = SweepEnd::Failed;
         let expected = SweepAnswer { answer, estates: 5, drifted: 1, not_checked: 3 };

@@ -4,10 +4,11 @@ use super::{DEPLOYMENT, FILES, scene, success};
 use operations::backends::stores::StoreSurroundings;
 use providers::install::{Locks, Platform, ProviderLock};
 use records::s3::{S3Artifacts, S3Connection, S3Settings};
-use runs::environment::function::FunctionEnvironmentError;
-use runs::environment::provider_mirror::{self, PackageFolder, UnpackedChecksums, package_key};
-use runs::run::reference::{Answer, Invocation, Mode};
-use runs::steps::{self, StepError};
+use run_model::reference::{Answer, Invocation, Mode};
+use run_step::environment::function::FunctionEnvironmentError;
+use run_step::environment::provider_mirror;
+use run_step::environment::provider_mirror::{PackageFolder, UnpackedChecksums, package_key};
+use run_step::error::StepError;
 use serde_json::json;
 use std::io::Write;
 use std::sync::Arc;
@@ -35,14 +36,17 @@ async fn a_step_is_retried_if_kms_fails_but_not_if_it_denies() {
     ];
     for (status, code) in faults {
         kms.put("/", kms_error(status, code));
-        let planned = steps::plan(&scene.environment, Invocation { run: run.clone() }).await;
+        let planned =
+            run_worker::plan::plan(&scene.environment, Invocation { run: run.clone() }).await;
         assert!(planned.is_err_and(|error| error.may_pass()), "{code}");
     }
     kms.put("/", Page::json(json!({"Mac": "bWFj", "KeyId": "alias/plans"}).to_string()));
     let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
     for (status, code) in faults {
         kms.put("/", kms_error(status, code));
-        let validated = steps::validate(&scene.environment, Invocation { run: run.clone() }).await;
+        let validated =
+            run_worker::validate::validate(&scene.environment, Invocation { run: run.clone() })
+                .await;
         assert!(validated.is_err_and(|error| error.may_pass()), "{code}");
     }
     kms.put("/", kms_error(400, "AccessDeniedException"));

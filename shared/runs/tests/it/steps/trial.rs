@@ -4,13 +4,14 @@ use super::origin::assert_fails;
 use super::{DEPLOYMENT, Scene, scene, success};
 use engine::environment::identifiers::RunId;
 use engine::record::key::EstateName;
+use run_model::author::Author;
+use run_model::reference::{Answer, EstateReference, Outcome, RunReference};
+use run_model::source::RunSource;
+use run_model::state::NewRun;
 use run_model::trial::{ESTATE, Stage};
 use run_step::environment::trial::source_archive;
+use run_store::artifact;
 use run_store::trial::TrialStores;
-use runs::run::artifact;
-use runs::run::reference::{Answer, EstateReference, Outcome, RunReference};
-use runs::run::source::RunSource;
-use runs::run::state::{Author, NewRun};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 

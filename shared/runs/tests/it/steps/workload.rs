@@ -1,8 +1,8 @@
 //! The measurements that metrics report.
 
 use super::{DEPLOYMENT, PLUMB, scene, success};
-use runs::run::reference::Mode;
-use runs::steps::measured;
+use run_model::reference::Mode;
+use run_step::workload::measured;
 
 #[tokio::test]
 async fn a_plan_counts_its_instances_and_far_fewer_trips_to_the_store() {

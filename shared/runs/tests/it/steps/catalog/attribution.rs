@@ -2,7 +2,7 @@
 
 use super::{Estates, url_of, with_input};
 use engine::plan::changes::Action;
-use runs::run::reference::RunReference;
+use run_model::reference::RunReference;
 use serde_json::{Value, json};
 
 const A: &str = "terraform_data.a";

@@ -6,10 +6,10 @@ use super::{Estates, ONLY_SERVICE};
 use engine::object::StoredIdentity;
 use engine::plan::Plan;
 
+use run_control::notify::{Report, comment};
 use run_store::catalog::ObjectIdentity;
-use runs::notify::{Report, comment};
 
-use runs::run::reference::{Outcome, RunReference};
+use run_model::reference::{Outcome, RunReference};
 use serde_json::json;
 use std::sync::Arc;
 use values::schema::Attribute;

@@ -1,7 +1,7 @@
 //! Repairs by people, the checks that confirm them, and waiting runs that drift has overtaken.
 
 use super::estate::{Estate, add_drift, changed};
-use runs::run::reference::{Answer, Mode, Outcome, RunReference};
+use run_model::reference::{Answer, Mode, Outcome, RunReference};
 use serde_json::{Value, json};
 use views::findings::{ConfigurationEdit, Finding, FindingKind, classify};
 

@@ -5,8 +5,9 @@ use crate::steps::success;
 use engine::plan::actions::{ActionInvocation, InvocationTrigger};
 use engine::plan::changes::Action;
 use engine::saved_plan::SavedPlan;
-use runs::run::reference::{Answer, Mode, Outcome, RunReference};
-use runs::run::state::{Author, Status};
+use run_model::author::Author;
+use run_model::reference::{Answer, Mode, Outcome, RunReference};
+use run_model::status::Status;
 use serde_json::json;
 use views::findings::{ConfigurationEdit, Finding, FindingKind, classify};
 
@@ -217,7 +218,7 @@ async fn a_run_state_cannot_make_a_run_automatic() {
     let estate = Estate::applied(ENABLED, REAL).await;
     let revert = estate.scene.state(&estate.finds(&[changed("a")]).await.unwrap()).await;
     let push = estate.plan(&estate.begin(Mode::Deploy).await, &branch(), drifted).await;
-    let forge = |state: &mut runs::run::state::RunState| {
+    let forge = |state: &mut run_model::state::RunState| {
         (state.order, state.author) = (revert.order.clone(), revert.author.clone());
     };
     estate.scene.change(&push, forge).await;

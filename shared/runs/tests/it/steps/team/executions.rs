@@ -9,14 +9,16 @@ use engine::environment::clock::Clock;
 use jiff::{SignedDuration, Timestamp};
 use modules::Reach;
 use run_control::dispatch::{Dispatcher, Response};
+use run_control::fetch::module_installation::ModuleNetwork;
+use run_control::notify::{Delivery, Outbox};
+use run_control::order::{Coordinator, OrderAnswer};
+use run_control::render::RenderInvocation;
+use run_model::reference::{Answer, Invocation, Mode, Outcome, ReportInvocation, RunReference};
+use run_model::runner::{Compute, Runner, StepAnswer};
+use run_step::error::StepError;
 use run_worker::early_plan::{PlanInvocation, plan_early_or_finally};
-use runs::notify::{Delivery, Outbox};
-use runs::order::{Coordinator, OrderAnswer};
-use runs::run::reference::{Answer, Invocation, Mode, Outcome, ReportInvocation, RunReference};
-use runs::run::runner::{Compute, Runner, StepAnswer};
-use runs::steps::{self, ModuleNetwork, RenderInvocation, StepError};
-use runs::vcs::host::RepositoryHosts;
 use serde_json::{Value, json};
+use vcs::host::RepositoryHosts;
 
 /// The client repeats a read three times, so an outage of this many requests reaches its caller.
 const LONG_OUTAGE: usize = 4;
@@ -158,7 +160,8 @@ impl Team {
             }
             Stage::Preview => {
                 let (invocation, runner) = (Invocation { run: run.clone() }, self.runner());
-                let preview = steps::preview_on(&self.scene.environment, invocation, &runner);
+                let preview =
+                    run_worker::preview::preview_on(&self.scene.environment, invocation, &runner);
                 Stage::Render(json!(self.attempt("preview", &name, async |_| preview.await)?))
             }
             Stage::Report(outcome, code) => self.report(&run, outcome, code)?,
@@ -190,23 +193,24 @@ impl Team {
             Stage::Fetch => {
                 let network = ModuleNetwork { https: self.host.clone(), reach: Reach::Networks };
                 return self.attempt("fetch", name, async |hosts| {
-                    steps::fetch(environment, hosts, &network, invocation).await
+                    run_control::fetch::fetch(environment, hosts, &network, invocation).await
                 });
             }
             Stage::Render(response) => {
                 let invocation = RenderInvocation { run: run.clone(), response: response.clone() };
                 return self.attempt("render", name, async |hosts| {
-                    steps::render_with_reviews(environment, invocation, Some(hosts)).await
+                    run_control::render::render_with_reviews(environment, invocation, Some(hosts))
+                        .await
                 });
             }
             Stage::Plan => self.attempt("plan", name, async |_| {
-                steps::plan_on(environment, invocation, &runner).await
+                run_worker::plan::plan_on(environment, invocation, &runner).await
             }),
             Stage::Validate => self.attempt("validate", name, async |_| {
-                steps::validate_on(environment, invocation, &runner).await
+                run_worker::validate::validate_on(environment, invocation, &runner).await
             }),
             Stage::Apply => self.attempt("apply", name, async |_| {
-                steps::apply_on(environment, invocation, &runner).await
+                run_worker::apply::apply_on(environment, invocation, &runner).await
             }),
             other => panic!("{other:?} has no answer"),
         };
@@ -285,7 +289,7 @@ impl Team {
             let (outbox, sdk) =
                 (Outbox::open(environment, hosts).await?.batching(), SdkConfig::builder().build());
             let recipients = async |state| outbox.recipients(&sdk, &state).await;
-            match steps::report(environment, invocation, None, recipients).await {
+            match run_control::report::report(environment, invocation, None, recipients).await {
                 Err(StepError::Superseded { .. }) => {
                     return Ok(Stage::Report(Outcome::Superseded, None));
                 }

@@ -2,8 +2,8 @@
 
 use async_trait::async_trait;
 use operations::aws::secrets::{Secret, SecretError, Secrets};
-use runs::notify::Delivery;
-use runs::run::reference::{Outcome, RunReference};
+use run_control::notify::Delivery;
+use run_model::reference::{Outcome, RunReference};
 use serde_json::Value;
 use state_machine::executions::{ExecutionError, Executions};
 use std::collections::BTreeMap;

@@ -8,9 +8,9 @@ use super::machine::{SECRET, Stage};
 use super::oracle::Command;
 use crate::api::webhooks::{delivery, signature};
 use engine::environment::clock::{Clock, moment};
-use runs::api::ApiError;
-use runs::run::approval::ApprovalError;
-use runs::run::reference::{Outcome, RunReference};
+use run_api::ApiError;
+use run_model::reference::{Outcome, RunReference};
+use run_store::approval::ApprovalError;
 use serde_json::{Value, json};
 
 #[derive(Clone)]

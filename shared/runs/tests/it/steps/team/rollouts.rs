@@ -5,8 +5,8 @@ use super::machine::{Next, Stage};
 use super::people::Method;
 use super::{APPROVER, Faults, MERGER, PLANNER, STACK, Stages, Team, process};
 use engine::environment::identifiers::Principal;
-use runs::api::{ApiError, ApiRequest};
-use runs::run::reference::RunReference;
+use run_api::{ApiError, ApiRequest};
+use run_model::reference::RunReference;
 use serde_json::{Value, json};
 
 /// `guarded`, then `open`, which needs no approval by itself.

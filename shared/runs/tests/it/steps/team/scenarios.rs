@@ -5,12 +5,12 @@ use super::host::Verdict;
 use super::machine::Stage;
 use super::people::Method;
 use super::{APPROVER, Faults, MERGER, PLANNER, STACK, Team, process};
-use runs::notify::{HostNotifier, Notifier};
-use runs::run::reference::RunReference;
-use runs::vcs::host::GitHub;
+use run_control::notify::{HostNotifier, Notifier};
+use run_model::reference::RunReference;
 use serde_json::json;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use vcs::host::GitHub;
 
 /// Runs a script after the estate was deployed with the inputs `[2, 2]`.
 fn scenario(estate: usize, script: impl FnOnce(&mut Team)) {
@@ -194,8 +194,13 @@ fn the_review_of_an_earlier_release_s_comment_still_approves() {
         // Write a comment for a single estate with a `HostNotifier`, as the earlier release did.
         let host = Arc::new(GitHub::new(team.host.clone(), "github.com/acme/infra", None, None));
         let recipients = async |_| vec![Ok(Box::new(HostNotifier(host)) as Box<dyn Notifier>)];
-        process::run(runs::steps::report(&team.scene.environment, invocation, None, recipients))
-            .unwrap();
+        process::run(run_control::report::report(
+            &team.scene.environment,
+            invocation,
+            None,
+            recipients,
+        ))
+        .unwrap();
         assert!(team.host.lock().comments[0].body.starts_with("<!-- plumbline estate="));
         team.review(number, "bob", Verdict::Approved);
         let push = team.merge(&[number], MERGER, Method::Squash, 0);
@@ -459,7 +464,7 @@ fn a_submitted_revert_replaces_an_approved_run_that_has_waited_an_hour_for_its_b
         team.work();
         team.slow = None;
         team.work();
-        assert_eq!(team.state(&queued).status, runs::run::state::Status::Superseded);
+        assert_eq!(team.state(&queued).status, run_model::status::Status::Superseded);
         assert_eq!(team.inputs(OPEN), original[OPEN]);
     });
 }

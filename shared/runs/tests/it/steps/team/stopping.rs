@@ -5,11 +5,9 @@ use super::machine::Stage;
 use super::process::{self, Crash};
 use super::rollouts::{TWO_STAGES, scenario};
 use super::{APPROVER, PLANNER, STACK, Stages, Team};
-use runs::api::ApiError;
-use runs::run::reference::Outcome;
-use runs::run::reference::{Invocation, RunReference};
-use runs::run::state::Status;
-use runs::steps;
+use run_api::ApiError;
+use run_model::reference::{Invocation, Outcome, RunReference};
+use run_model::status::Status;
 use serde_json::json;
 
 impl Team {
@@ -28,7 +26,7 @@ impl Team {
     /// Invokes `apply`, and kills it after some writes. If it finishes first, its response is lost.
     pub(super) fn kill_apply(&self, run: &RunReference, writes: usize) {
         let (invocation, runner) = (Invocation { run: run.clone() }, self.runner());
-        let apply = steps::apply_on(&self.scene.environment, invocation, &runner);
+        let apply = run_worker::apply::apply_on(&self.scene.environment, invocation, &runner);
         process::run_until(Crash { writes, turns: 0 }, self.scene.folder.path(), apply);
         self.note(format!("apply of {} dies after {writes} writes", run.run));
     }
