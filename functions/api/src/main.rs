@@ -3,9 +3,9 @@
 use aws_lambda_events::apigw::{ApiGatewayV2httpRequest, ApiGatewayV2httpResponse};
 use aws_lambda_events::encodings::Body;
 use aws_lambda_events::http::header::{HeaderMap, HeaderValue};
+use backends::aws::secrets::SecretsManager;
 use bootstrap::{Failure, Function};
 use lambda_runtime::{Context, LambdaEvent};
-use operations::aws::secrets::SecretsManager;
 use providers::https::HttpsClient;
 use run_api::{Api, ApiError, ApiRequest, ApiResponse};
 use run_step::environment::function::FunctionEnvironmentError;

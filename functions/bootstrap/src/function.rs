@@ -3,9 +3,9 @@
 use crate::WATCHDOG;
 use async_trait::async_trait;
 use aws_config::{BehaviorVersion, SdkConfig};
+use backends::StoreEnvironment;
 use engine::environment::clock::Clock;
 use machine::{SystemRandom, WallClock};
-use operations::backends::stores::StoreSurroundings;
 use providers::SchemaCache;
 use providers::plugin::watchdog::WatchdogCommand;
 use records::kubernetes::{ClusterAccess, ManagedCluster};
@@ -110,7 +110,7 @@ fn take_scratch() -> (PathBuf, Option<File>) {
 struct CredentialSource(OnceCell<SdkConfig>);
 
 #[async_trait]
-impl StoreSurroundings for CredentialSource {
+impl StoreEnvironment for CredentialSource {
     /// The profile is ignored: a function has only its execution role.
     async fn aws(&self, _profile: Option<&str>) -> SdkConfig {
         let load = || aws_config::load_defaults(BehaviorVersion::latest());

@@ -2,7 +2,7 @@
 
 use crate::session::Session;
 use engine::saved_plan::LockedProvider;
-use operations::OperationContext;
+use handlers::OperationContext;
 use providers::Providers;
 use providers::limits::limited;
 use std::collections::BTreeMap;
@@ -22,7 +22,7 @@ impl EarlyProviders {
     pub(crate) fn start(session: &Session) -> Option<EarlyProviders> {
         let locks = session.directory.locks().ok()?;
         let providers = session.providers(&locks).ok()?;
-        let locked = operations::locked_providers(&locks);
+        let locked = handlers::locked_providers(&locks);
         let mut starting = JoinSet::new();
         for address in locked.keys() {
             let (providers, address) = (providers.clone(), address.clone());

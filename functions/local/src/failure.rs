@@ -1,10 +1,11 @@
 //! The error type of commands.
 
 use crate::flags::UsageError;
+use backends::RunError;
+use backends::error::sentence;
 use engine::stages::verdict::RejectCode;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::source::Sources;
-use operations::{RunError, sentence};
 use std::sync::Arc;
 
 /// The reason why a command failed.

@@ -3,14 +3,13 @@
 
 use crate::failure::Failure;
 use crate::session::Session;
+use backends::error::sentence;
+use backends::handover::{self, HandoverError, Written};
+use backends::pointer::Pointer;
+use backends::resolver::Resolution;
+use backends::terraform::{BackendError, BackendSettings, Held, LockHolder, StateBackend};
 use engine::estate::Estate;
 use language::diagnostics::Diagnostic;
-use operations::backends::handover::{self, HandoverError, Written};
-use operations::backends::pointer::Pointer;
-use operations::backends::state_mirror::Held;
-use operations::backends::terraform::{BackendError, BackendSettings, LockHolder, StateBackend};
-use operations::resolver::Resolution;
-use operations::sentence;
 use values::remedy::PLUMB;
 
 pub(crate) fn lock_holder(session: &Session, operation: &str) -> LockHolder {

@@ -3,12 +3,12 @@
 use crate::failure::Failure;
 use crate::project;
 use crate::session::Session;
+use handlers::source::{self, Modules, Source};
 use language::Dialect;
 use language::diagnostics::Diagnostics;
 use language::module::{LoadInputs, Module, Queries, read_module_as};
 use language::source::Sources;
 use language::variables::VariableInputs;
-use operations::source::{self, Modules, Source};
 use std::path::Path;
 use values::remedy::PLUMB;
 

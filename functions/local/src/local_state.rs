@@ -2,9 +2,8 @@
 
 use crate::whole_file::{self, Readers};
 use async_trait::async_trait;
+use backends::terraform::{BackendError, Held, StateBackend};
 use bytes::Bytes;
-use operations::backends::state_mirror::Held;
-use operations::backends::terraform::{BackendError, StateBackend};
 use rustix::fs::{FlockOperation, fcntl_lock};
 use rustix::io::Errno;
 use std::fs::{File, OpenOptions};

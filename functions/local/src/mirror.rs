@@ -4,14 +4,13 @@
 use crate::session::Session;
 use crate::whole_file::{self, Readers};
 use async_trait::async_trait;
+use backends::state_mirror::{MirrorError, MirrorObject, MirrorPlace, keep, recognize};
+use backends::terraform::Held;
 use bytes::Bytes;
 use engine::estate::Estate;
 use engine::state::existing_state::WORKSPACES_BESIDE;
 use language::diagnostics::Diagnostic;
-use operations::backends::state_mirror::{
-    Held, MirrorError, MirrorObject, MirrorPlace, keep, recognize,
-};
-use operations::project::MirrorTable;
+use project_settings::MirrorTable;
 use records::Opening;
 use std::io;
 use std::path::PathBuf;
@@ -87,7 +86,7 @@ async fn place(
     let workspace = &session.workspace;
     if let Some(object) = &table.s3 {
         let workspace = (!workspace.is_default()).then(|| workspace.as_str());
-        let surroundings = session.surroundings();
+        let surroundings = session.store_environment();
         return Ok(Box::new(MirrorObject::connect(object, workspace, &*surroundings).await?));
     }
     let path = table.path.clone().unwrap_or_default();

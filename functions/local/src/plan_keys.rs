@@ -4,14 +4,14 @@ use crate::failure::Failure;
 use crate::project::LocatedProject;
 use crate::session::Session;
 use async_trait::async_trait;
+use backends::signing::key_file;
+use backends::signing::kms_key::KmsKey;
+use backends::signing::plan_key::PlanKey;
 use engine::estate::{Estate, EstateError};
 use engine::saved_plan::{HmacKey, PlanDigest, PlanSignature, PlanVerifier, SigningError};
 use engine::stages::verdict::{RejectCode, Stage, Verdict};
 use language::diagnostics::Diagnostic;
-use operations::project::StoreTable;
-use operations::signing::key_file;
-use operations::signing::kms_key::KmsKey;
-use operations::signing::plan_key::PlanKey;
+use project_settings::StoreTable;
 use records::Opening;
 use std::path::{Path, PathBuf};
 use values::remedy::PLUMB;
@@ -132,7 +132,7 @@ async fn kms_key(session: &Session, project: &LocatedProject, name: &str) -> Pla
         StoreTable::S3(table) => table.profile.as_deref(),
         _ => None,
     };
-    PlanKey::Kms(KmsKey::of(&session.surroundings().aws(profile).await, name))
+    PlanKey::Kms(KmsKey::of(&session.store_environment().aws(profile).await, name))
 }
 
 /// The estate, if its records are in a bucket or a cluster.
@@ -147,7 +147,7 @@ async fn shared_estate(session: &Session) -> Result<Option<Estate>, Failure> {
 fn store_failure(estate: &Estate, error: &EstateError) -> Failure {
     let detail = format!(
         "{}\n\nPlans are authenticated with the record `key` of the estate {} in {}. To use a KMS key instead, set plans.hmac_key in plumb.toml.",
-        operations::sentence(&error.to_string()),
+        backends::error::sentence(&error.to_string()),
         estate.name(),
         estate.location()
     );

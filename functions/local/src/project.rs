@@ -3,12 +3,13 @@
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::session::invalid_workspace;
+use backends::terraform::BackendSettings;
+use backends::terraform::estate_backend;
 use language::encoding;
 use language::files::Disk;
-use operations::backends::terraform::BackendSettings;
-use operations::project::workspace::WorkspaceName;
-use operations::project::{
-    self, EstateDefinition, EstateSelection, Project, ProjectError, ProjectFile, SelectedEstate,
+use project_settings::workspace::WorkspaceName;
+use project_settings::{
+    EstateDefinition, EstateSelection, Project, ProjectError, ProjectFile, SelectedEstate,
 };
 use providers::limits::CallLimit;
 use std::io;
@@ -40,7 +41,7 @@ impl LocatedProject {
         environment: &ProcessEnvironment,
     ) -> Result<LocatedProject, Failure> {
         let (root, text) = read(directory, environment.home().as_deref())?;
-        let file = root.join(project::FILE);
+        let file = root.join(project_settings::FILE);
         let invalid = |error: ProjectError| invalid(&file, &error);
         let parsed = ProjectFile::parse(&text, environment.variables(), &Disk::new(&root));
         let ProjectFile { project, mut definitions, limits, .. } = parsed.map_err(invalid)?;
@@ -81,8 +82,9 @@ impl LocatedProject {
     /// If a backend file is unreadable or invalid, or there are settings and no block.
     pub(crate) fn backend(&self, kind: Option<&str>) -> Result<BackendSettings, Failure> {
         let directory = self.estate.settings.as_ref().map_or(Path::new(""), |it| &it.directory);
-        let settings = self.definition.backend(kind, &Disk::new(self.root.join(directory)));
-        settings.map_err(|error| invalid(&self.root.join(project::FILE), &error))
+        let settings =
+            estate_backend(&self.definition, kind, &Disk::new(self.root.join(directory)));
+        settings.map_err(|error| invalid(&self.root.join(project_settings::FILE), &error))
     }
 
     /// The estate's `var_files`, relative to its directory.
@@ -112,7 +114,7 @@ pub(crate) fn locate_file(
 ) -> Result<(PathBuf, ProjectFile), Failure> {
     let (root, text) = read(directory, environment.home().as_deref())?;
     let project = ProjectFile::parse(&text, environment.variables(), &Disk::new(&root));
-    let project = project.map_err(|error| invalid(&root.join(project::FILE), &error))?;
+    let project = project.map_err(|error| invalid(&root.join(project_settings::FILE), &error))?;
     Ok((root, project))
 }
 
@@ -127,14 +129,14 @@ pub(crate) fn of_file(file: &Path) -> Result<Project, Failure> {
 
 fn unreadable(file: &Path, error: &io::Error) -> Failure {
     Failure::error(
-        format!("Failed to read {}", project::FILE),
+        format!("Failed to read {}", project_settings::FILE),
         format!("The file {} could not be read: {error}.", file.display()),
     )
 }
 
 fn invalid(file: &Path, error: &ProjectError) -> Failure {
     Failure::error(
-        format!("Invalid {}", project::FILE),
+        format!("Invalid {}", project_settings::FILE),
         format!("In {}: {}", file.display(), error.to_string().trim_end()),
     )
 }
@@ -143,7 +145,7 @@ fn invalid(file: &Path, error: &ProjectError) -> Failure {
 fn unselected(file: &Path, error: &ProjectError) -> Failure {
     let found = match file.exists() {
         true => format!("Using {}", file.display()),
-        false => format!("No {} was found", project::FILE),
+        false => format!("No {} was found", project_settings::FILE),
     };
     Failure::error("Failed to select an estate", format!("{found}: {error}"))
 }
@@ -152,7 +154,7 @@ fn unselected(file: &Path, error: &ProjectError) -> Failure {
 /// empty text.
 fn read(directory: &Path, home: Option<&Path>) -> Result<(PathBuf, String), Failure> {
     for folder in directory.ancestors() {
-        let file = folder.join(project::FILE);
+        let file = folder.join(project_settings::FILE);
         match encoding::read_to_string(&file) {
             Ok(text) => return Ok((folder.to_owned(), text)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}

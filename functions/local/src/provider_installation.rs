@@ -3,11 +3,11 @@
 use crate::failure::Failure;
 use crate::reporter::OutputFormat;
 use crate::session::Session;
+use backends::RunError;
 use engine::estate::Estate;
+use handlers::provider_requirements::version_constraints;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
-use operations::RunError;
-use operations::provider_requirements::version_constraints;
 use providers::install::{
     CliConfig, InstallError, InstallEvent, InstallMode, InstallObserver, InstallRequest,
     InstallationKind, InstallationMethod, Locks, Platform, VersionConstraints,

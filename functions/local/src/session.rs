@@ -1,8 +1,6 @@
 //! The context of one command: its directory, workspace, output and clients.
 
-use crate::WATCHDOG;
 use crate::advice::Advice;
-use crate::cli_config;
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::invocation::Invocation;
@@ -10,10 +8,15 @@ use crate::parallelism::Parallelism;
 use crate::plan_keys::{self, VerificationKeys};
 use crate::project::LocatedProject;
 use crate::reporter::{OutputOptions, Reporter};
-use crate::required_providers;
 use crate::resolver::ResolverState;
-use crate::stores::ProcessSurroundings;
+use crate::stores::ProcessStoreEnvironment;
 use crate::working_directory::{STORE, WorkingDirectory};
+use crate::{WATCHDOG, cli_config, required_providers};
+use backends::remote_state::StateFiles;
+use backends::resolver::KnownEstates;
+use backends::stores::ContractTerms;
+use backends::terraform::{BackendEnvironment, BackendReader, Confinement};
+use backends::{StoreEnvironment, tfe_outputs};
 use engine::environment::clock::Clock;
 use engine::environment::hooks::Hook;
 use engine::environment::identifiers::Principal;
@@ -21,19 +24,14 @@ use engine::environment::random::Random;
 use engine::estate::Estate;
 use engine::record::key::EstateName;
 use engine::{Environment, Stop};
+use handlers::OperationContext;
+use handlers::source::Source;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::{Queries, Storage};
 use language::variables::VariableArgument;
 use machine::{SystemRandom, WallClock};
-use operations::OperationContext;
-use operations::backends::remote_state::{KnownEstates, StateFiles};
-use operations::backends::stores::StoreSurroundings;
-use operations::backends::terraform::{BackendEnvironment, BackendReader, Confinement};
-use operations::backends::tfe_outputs;
-use operations::contract::ContractTerms;
-use operations::project::Project;
-use operations::project::workspace::{WorkspaceError, WorkspaceName};
-use operations::source::Source;
+use project_settings::Project;
+use project_settings::workspace::{WorkspaceError, WorkspaceName};
 use providers::builtin::BuiltinProvider;
 use providers::cache::CacheDirectory;
 use providers::https::{HttpsClient, Netrc, Proxies};
@@ -267,8 +265,8 @@ impl Session {
     }
 
     /// The source of AWS and Kubernetes credentials for stores.
-    pub(crate) fn surroundings(&self) -> Arc<dyn StoreSurroundings> {
-        Arc::new(ProcessSurroundings(self.environment.clone()))
+    pub(crate) fn store_environment(&self) -> Arc<dyn StoreEnvironment> {
+        Arc::new(ProcessStoreEnvironment(self.environment.clone()))
     }
 
     /// The network access that the provider installer needs.
@@ -292,10 +290,10 @@ impl Session {
     }
 
     fn backends_in(&self, environment: Arc<BackendEnvironment>) -> BackendReader {
-        let https = Arc::new(self.https(BackendReader::PATIENCE));
+        let https = Arc::new(self.https(BackendReader::TIMEOUT));
         let directory = self.directory.path.clone();
-        BackendReader { directory, surroundings: self.surroundings(), https }
-            .with_environment(environment)
+        let store_environment = self.store_environment();
+        BackendReader { directory, store_environment, https, environment: Some(environment) }
     }
 
     fn environment_of_backends(&self, confinement: Option<Confinement>) -> Arc<BackendEnvironment> {
@@ -323,7 +321,7 @@ impl Session {
             project,
             root,
             store: STORE.into(),
-            surroundings: self.surroundings(),
+            store_environment: self.store_environment(),
             clock: self.clock.clone(),
             random: self.random.clone(),
         }
@@ -407,7 +405,7 @@ impl Session {
             environment,
             stop: self.stop.clone(),
             terms,
-            locked: operations::locked_providers(&locks),
+            locked: handlers::locked_providers(&locks),
         })
     }
 

@@ -6,16 +6,16 @@ use aws_config::default_provider::region::DefaultRegionChain;
 use aws_config::profile::ProfileFileCredentialsProvider;
 use aws_config::provider_config::ProviderConfig;
 use aws_config::{BehaviorVersion, SdkConfig};
-use operations::backends::stores::StoreSurroundings;
+use backends::StoreEnvironment;
 use records::kubernetes::{ClusterAccess, ManagedCluster};
 use std::path::PathBuf;
 use std::sync::Arc;
 
 /// Reads the same variables and files as the AWS CLI and kubectl.
-pub(crate) struct ProcessSurroundings(pub(crate) Arc<ProcessEnvironment>);
+pub(crate) struct ProcessStoreEnvironment(pub(crate) Arc<ProcessEnvironment>);
 
 #[async_trait]
-impl StoreSurroundings for ProcessSurroundings {
+impl StoreEnvironment for ProcessStoreEnvironment {
     async fn aws(&self, profile: Option<&str>) -> SdkConfig {
         let loader = aws_config::defaults(BehaviorVersion::latest());
         let Some(profile) = profile else { return loader.load().await };

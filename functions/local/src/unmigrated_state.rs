@@ -5,16 +5,15 @@ use crate::commands::setup::EstateSurvey;
 use crate::session::Session;
 use crate::terragrunt;
 use crate::working_directory::STORE;
+use backends::pointer::Pointer;
+use backends::resolver::{Location, estates_in};
+use backends::terraform::{BackendReader, BackendSettings, Confinement, NEXT_TO_STATE};
 use engine::record::key::EstateName;
 use engine::state::existing_state::WORKSPACES_BESIDE;
 use language::files::{ConfinedDisk, Disk};
-use operations::backends::pointer::Pointer;
-use operations::backends::remote_state::normal;
-use operations::backends::stores::NEXT_TO_STATE;
-use operations::backends::terraform::{BackendReader, BackendSettings, Confinement};
-use operations::project::workspace::WorkspaceName;
-use operations::project::{Project, StoreTable};
-use operations::resolver::{Location, estates_in};
+use project_settings::paths::normalize;
+use project_settings::workspace::WorkspaceName;
+use project_settings::{Project, StoreTable};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
@@ -33,10 +32,10 @@ pub(crate) async fn migration(
 ) -> Option<String> {
     let EstateSurvey { backend, workspace, .. } = survey;
     let relative = &project.estates.get(estate)?.directory;
-    let directory = normal(&root.join(relative));
+    let directory = normalize(&root.join(relative));
     let own_store = directory.join(STORE);
     let is_project_store = matches!(&project.store, StoreTable::Dir(table)
-        if table.path.as_ref().is_none_or(|path| normal(&root.join(path)) == own_store));
+        if table.path.as_ref().is_none_or(|path| normalize(&root.join(path)) == own_store));
     let is_local = backend.kind == BackendSettings::LOCAL;
     let file = backend.string("path").unwrap_or(STATE_FILE);
     let next_to_file = format!("{file}{NEXT_TO_STATE}");
@@ -72,7 +71,7 @@ pub(crate) async fn missing_pointer(
 ) -> Option<String> {
     let backend = &survey.backend;
     let relative = &project.estates.get(estate)?.directory;
-    let own_store = normal(&root.join(relative)).join(STORE);
+    let own_store = normalize(&root.join(relative)).join(STORE);
     let is_writable = BackendReader::supports(&backend.kind);
     if !is_writable
         || !has_records(session, (root, project), (estate, &survey.workspace), &own_store).await?

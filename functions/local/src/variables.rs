@@ -5,12 +5,12 @@ use crate::flags::Flags;
 use crate::prompt;
 use crate::session::Session;
 use engine::Variables;
+use handlers::source::Source;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Module;
 use language::variables::{
     RootValues, ValueSource, VariableArgument, VariableInputs, given_values_for,
 };
-use operations::source::Source;
 use std::io::{self, IsTerminal};
 use std::path::Path;
 use std::sync::Arc;

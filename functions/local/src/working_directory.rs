@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use values::remedy::PLUMB;
 
-pub(crate) use operations::resolver::DEFAULT_STORE as STORE;
+pub(crate) use backends::resolver::DEFAULT_STORE as STORE;
 
 /// The file in the data directory that names the selected workspace.
 const WORKSPACE: &str = "environment";

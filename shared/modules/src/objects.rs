@@ -6,9 +6,9 @@ use async_trait::async_trait;
 use aws_sdk_s3::Client;
 use aws_sdk_s3::config::{Builder, Credentials, Region};
 use aws_sdk_s3::error::{ProvideErrorMetadata, SdkError};
+use backends::StoreEnvironment;
 use bytes::Bytes;
 use http::StatusCode;
-use operations::backends::stores::StoreSurroundings;
 use std::sync::Arc;
 
 /// The region to use if an address has none.
@@ -125,7 +125,7 @@ impl ObjectLocation {
 }
 
 /// Reads from S3 with the caller's AWS credentials.
-pub struct S3ModuleObjects(pub Arc<dyn StoreSurroundings>);
+pub struct S3ModuleObjects(pub Arc<dyn StoreEnvironment>);
 
 impl S3ModuleObjects {
     async fn client(&self, location: &ObjectLocation) -> Client {

@@ -14,7 +14,7 @@ use bzip2::read::MultiBzDecoder;
 use futures::future::BoxFuture;
 use language::module::RemoteModule;
 use lzma_rust2::XzReader;
-use operations::aws::secrets::Secret;
+use project_settings::secrets::Secret;
 use providers::https::{Https, HttpsError, Netrc};
 use providers::services::Services;
 use std::fs;

@@ -12,7 +12,7 @@ use crate::variables;
 use engine::environment::identifiers::RunId;
 use engine::estate::{Adopted, Estate};
 use engine::state::existing_state::NewEstate;
-use operations::state_edits::adopt::{self, ObjectRequest};
+use handlers::state_edits::adopt::{self, ObjectRequest};
 use records::Opening;
 use values::address::{AddressError, ResourceInstance};
 use values::remedy::PLUMB;

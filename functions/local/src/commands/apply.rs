@@ -1,39 +1,34 @@
 //! `plumb apply` and `plumb destroy`, and the implementation of `plumb refresh`.
 
-use super::deadline;
 use super::operation::{self, Operation, Planned};
-use super::{verdict_exit_code, waivers};
+use super::{deadline, verdict_exit_code, waivers};
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
-use crate::mirror;
-use crate::plan_file;
-use crate::prompt;
 use crate::reporter::OutputFormat;
 use crate::resolver::Purpose;
 use crate::session::Session;
-use crate::signals;
 use crate::spill::SpillFolder;
-use crate::variables;
+use crate::{mirror, plan_file, prompt, signals, variables};
+use backends::RunError;
 use engine::environment::identifiers::RunId;
 use engine::plan::PlanMode;
 use engine::saved_plan::{SavedPlan, UnverifiedPlan};
 use engine::stages::Waiver;
 use engine::stages::verdict::{RejectCode, Verdict};
 use engine::{AbsentInstances, Deadline, Ending, UnmetConditions, Variables};
+use handlers::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply};
+use handlers::{OperationContext, source};
 use jiff::Timestamp;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::variables::ValueSource;
-use operations::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply};
-use operations::{OperationContext, RunError, source};
 use std::sync::Arc;
 use std::time::Duration;
 use values::remedy::PLUMB;
-use views::PlanView;
 use views::progress::{write_completion, write_outputs};
-use views::stream;
 use views::verdicts::PlanVerdicts;
+use views::{PlanView, stream};
 
 /// The command that is being run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -279,6 +274,11 @@ async fn execute(
     ephemeral: Variables,
     apply_settings: &ApplySettings,
 ) -> Result<ApplyOutcome, Failure> {
+    let timing = CallTiming {
+        started: apply_settings.started.unwrap_or_else(|| session.clock.now()),
+        settings: session.project()?.project.durations,
+        handover: Duration::ZERO,
+    };
     let request = ApplyRequest {
         plan,
         run: RunId::new(&*session.random),
@@ -288,13 +288,9 @@ async fn execute(
         ephemeral,
         waivers: &apply_settings.waivers,
         spill: Some(Arc::new(SpillFolder(session.directory.origin().to_owned()))),
+        timing: Some(timing),
     };
-    let timing = CallTiming {
-        started: apply_settings.started.unwrap_or_else(|| session.clock.now()),
-        settings: session.project()?.project.durations,
-        handover: Duration::ZERO,
-    };
-    let outcome = operations::apply::apply_timed(context, request, timing).await;
+    let outcome = handlers::apply::apply(context, request).await;
     session.reporter.work_ended();
     Ok(outcome?)
 }

@@ -4,9 +4,9 @@ use crate::flags::{Flags, UsageError};
 use engine::Deadline;
 use engine::durations::format;
 use engine::environment::clock::Clock;
+use handlers::apply::ApplyOutcome;
 use jiff::SignedDuration;
 use language::diagnostics::Diagnostic;
-use operations::apply::ApplyOutcome;
 use std::time::Duration;
 
 pub(super) const FLAG: &str = "deadline";

@@ -22,7 +22,7 @@ async fn dismiss(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let run = flags.value("run").map(RunId::from_stored);
     let estate = estate(session).await?;
     let (principal, terms) = (session.principal(), session.project()?.project.terms());
-    let dismissed = operations::state_edits::dismiss::dismiss(
+    let dismissed = handlers::state_edits::dismiss::dismiss(
         &estate,
         &address,
         run.as_ref(),

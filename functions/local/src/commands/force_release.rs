@@ -7,7 +7,7 @@ use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::prompt;
 use crate::session::Session;
-use operations::state_edits::force_release;
+use handlers::state_edits::force_release;
 use values::remedy::PLUMB;
 
 pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {

@@ -59,6 +59,6 @@ async fn planning(session: &Session, mode: PlanMode) -> Result<OperationGraph, F
 fn applying(path: &str) -> Result<OperationGraph, Failure> {
     let plan = super::show::saved_plan(path)?;
     let saved = plan.contents_for_showing();
-    let (source, _) = operations::source::from_bundle(&saved.bundle);
+    let (source, _) = handlers::source::from_bundle(&saved.bundle);
     Ok(OperationGraph::of_apply(&source.configuration, &saved.plan))
 }

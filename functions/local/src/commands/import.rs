@@ -14,8 +14,8 @@ use crate::variables;
 use engine::environment::hooks::{Hook, HookAction, HookObject};
 use engine::plan::ImportKey;
 use engine::state::existing_state::NewEstate;
+use handlers::state_edits::adopt::ObjectRequest;
 use language::module::Configuration;
-use operations::state_edits::adopt::ObjectRequest;
 use std::sync::Arc;
 use values::Value;
 use values::address::{ModulePath, ResourceInstance, ResourceMode};
@@ -56,7 +56,7 @@ async fn import(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     context.environment.hooks = vec![Arc::new(Importing(session.reporter.clone()))];
     let request = ObjectRequest { source, variables: values, address, id: id.clone() };
     let (imported, found) =
-        operations::state_edits::import::import(&context, request, session.principal()).await?;
+        handlers::state_edits::import::import(&context, request, session.principal()).await?;
     diagnostics.extend(found);
     session.reporter.diagnostics(&diagnostics, &sources);
     let Some(imported) = imported else { return Ok(1) };

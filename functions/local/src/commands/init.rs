@@ -12,13 +12,13 @@ use crate::resolver::{backend, note_read_only, saved_answer};
 use crate::session::Session;
 use crate::tested_modules::{TestedModules, test_files};
 use ::modules::masked;
+use backends::RunError;
+use backends::resolver::{Intent, Selection};
 use engine::state::existing_state::{ExistingStateError, NewEstate, check_existing_state};
+use handlers::source::RootFolder;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::{Configuration, Module, Queries, Settings, unmet_versions};
 use language::source::Sources;
-use operations::RunError;
-use operations::resolver::{Intent, Selection};
-use operations::source::RootFolder;
 use records::Opening;
 use std::sync::Arc;
 use values::remedy::PLUMB;
@@ -302,7 +302,7 @@ async fn first_contact(
         Err(error) => return Err(RunError::from(error).into()),
     }
     if !known && let Some((estate, contract)) = session.estate(Opening::Create).await? {
-        let (_, noticed) = operations::contract::first_contact(&estate, contract.as_ref()).await?;
+        let (_, noticed) = handlers::contract::first_contact(&estate, contract.as_ref()).await?;
         session.reporter.report(noticed);
     }
     crate::plan_keys::prepare(session).await?;

@@ -2,12 +2,12 @@
 
 use crate::failure::Failure;
 use crate::session::{Session, invalid_workspace};
+use backends::RunError;
+use backends::resolver::RootModule;
 use engine::estate::Estate;
 use engine::state::backend_location::BackendLocation;
-use operations::RunError;
-use operations::project::workspace::WorkspaceName;
-use operations::resolver::RootModule;
-use operations::state_edits::migrate_store::StoreMigration;
+use handlers::state_edits::migrate_store::StoreMigration;
+use project_settings::workspace::WorkspaceName;
 use records::Opening;
 
 /// Moves a local estate's records next to the state of its newly added `s3` backend, so that other

@@ -7,16 +7,17 @@ use crate::handover;
 use crate::invocation::Invocation;
 use crate::session::Session;
 use crate::working_directory::STORE;
+use backends::RunError;
+use backends::error::sentence;
+use backends::handover::{HandoverError, accounted_serial};
+use backends::resolver::{Resolution, Resolver};
+use backends::state_comparison::require_own_pointer;
+use backends::terraform::{BackendError, BackendSettings, StateBackend};
 use engine::estate::{Estate, EstateError, EstateHeader};
 use engine::state::backend_location::BackendLocation;
 use engine::state::existing_state::{ConfiguredBackend, WORKSPACES_BESIDE};
+use handlers::state_edits::migrate::{Migration, TakenOver};
 use language::diagnostics::Diagnostic;
-use operations::backends::handover::{HandoverError, accounted_serial};
-use operations::backends::state_source::require_own_pointer;
-use operations::backends::terraform::{BackendError, BackendReader, BackendSettings, StateBackend};
-use operations::resolver::{Resolution, Resolver};
-use operations::state_edits::migrate::{Migration, TakenOver};
-use operations::{RunError, sentence};
 use records::Opening;
 use records::contract::ContractError;
 use values::remedy::PLUMB;
@@ -107,7 +108,7 @@ async fn hand_over(
             record(session, &name, &file).await?
         }
     };
-    if !is_file || matches!(&*settings.kind, "cloud" | "remote") {
+    if !is_file || settings.is_hcp() {
         record_backend(&to, session.backends().full_location(settings)).await?;
     }
     session.list_workspace().await?;
@@ -170,7 +171,7 @@ async fn require_chosen_store(
     if !session.resolve().await?.is_private() {
         return Ok(());
     }
-    if !BackendReader::KINDS.contains(&&*settings.kind)
+    if !matches!(&*settings.kind, "http" | "kubernetes" | "s3")
         && Box::pin(session.backends().read(settings, session.workspace.as_str())).await.is_err()
     {
         return Ok(());

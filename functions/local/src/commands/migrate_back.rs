@@ -6,10 +6,10 @@ use crate::local_state::LocalState;
 use crate::resolver::saved_answer;
 use crate::session::Session;
 use crate::unmigrated_state::STATE_FILE;
+use backends::error::sentence;
+use backends::handover::{HandoverError, give_back};
+use backends::terraform::{BackendSettings, StateBackend};
 use engine::state::existing_state::WORKSPACES_BESIDE;
-use operations::backends::handover::{HandoverError, give_back};
-use operations::backends::terraform::{BackendSettings, StateBackend};
-use operations::sentence;
 use records::Opening;
 use values::remedy::PLUMB;
 use views::product::TERRAFORM_VERSION;
@@ -64,7 +64,7 @@ async fn lock(session: &Session) -> Result<Box<dyn StateBackend>, Failure> {
     let workspaces = settings.string("workspace_dir").unwrap_or(WORKSPACES_BESIDE);
     let name =
         session.workspace.state_file(settings.string("path").unwrap_or(STATE_FILE), workspaces);
-    let path = operations::backends::remote_state::normal(&session.directory.path.join(&name));
+    let path = project_settings::paths::normalize(&session.directory.path.join(&name));
     if session.directory.terragrunt.as_ref().is_some_and(|copy| path.starts_with(&copy.cache)) {
         let detail = format!(
             "{name} is in Terragrunt's cache, which may be deleted at any time. Give the unit a backend outside the cache, then run `{PLUMB} init -keep-records` and this command again."

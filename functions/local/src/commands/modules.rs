@@ -108,7 +108,7 @@ fn packages(session: &Session, may_ask: bool) -> PackageSources<'_> {
             https: Arc::new(session.https(REQUEST_TIMEOUT).with_plain_http()),
         }),
         netrc: session.netrc(),
-        objects: Arc::new(S3ModuleObjects(session.surroundings())),
+        objects: Arc::new(S3ModuleObjects(session.store_environment())),
         git: GitProgram::find(session.environment.inherited.clone(), may_ask),
         reach: Reach::Everything,
         github_token: None,

@@ -16,13 +16,13 @@ use engine::plan::deferral::Deferral;
 use engine::stages::verdict::{Outcome, RejectCode, Stage, Verdict};
 use engine::state::existing_state::NewEstate;
 use engine::{GeneratedResource, PlanOptions, Target};
+use handlers::OperationContext;
+use handlers::plan::{PlanOutcome, PlanRequest};
+use handlers::refresh::{IndexAccess, RefreshSettings, SuspectedDrift};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
 use language::variables::VariableArgument;
-use operations::OperationContext;
-use operations::plan::{PlanOutcome, PlanRequest};
-use operations::project::Refresh;
-use operations::refresh::{IndexAccess, RefreshSettings, SuspectedDrift};
+use project_settings::Refresh;
 use run_model::reference::EstateReference;
 use run_store::stores::DeploymentStores;
 use std::sync::Arc;
@@ -238,7 +238,7 @@ pub(super) async fn plan(
 
 /// The instances that CloudTrail events have marked, if a stack or `plumb serve` uses the project's store.
 async fn marked_by_events(session: &Session, located: &LocatedProject, now: i64) -> SuspectedDrift {
-    let (root, surroundings) = (local_server::folder(&located.root), session.surroundings());
+    let (root, surroundings) = (local_server::folder(&located.root), session.store_environment());
     let stores = match local_server::is_chosen(&located.root, &located.project) {
         true => DeploymentStores::of_server(&located.project, &root, &*surroundings),
         false => DeploymentStores {
@@ -271,7 +271,7 @@ async fn load_and_plan(
     let given = values.iter().map(|(name, value)| (name.clone(), value.source.clone())).collect();
     let PreparedEstate { mut context, new_estate, read_only } =
         session.prepare(purpose, operation.new_estate, operation.parallelism).await?;
-    session.reporter.report(session.terraform_state()?.workspace_warning(&source).await);
+    session.reporter.report(session.terraform_state()?.workspace_warning(&source.bundle).await);
     if let Some(early) = early {
         early.hand_to(&mut context);
     }
@@ -279,7 +279,7 @@ async fn load_and_plan(
     if let Some(path) = &operation.generate_config_out {
         let options = operation.options.clone();
         session.reporter.work_begins(None);
-        let made = operations::state_edits::generate::generate(
+        let made = handlers::state_edits::generate::generate(
             &context,
             &source,
             values.clone(),
@@ -306,19 +306,21 @@ async fn load_and_plan(
     let of_estate = located.estate.settings.as_ref().and_then(|estate| estate.refresh);
     let scope = plans.refresh_scope(operation.refresh.or(of_estate));
     let refresh = RefreshSettings { scope, access: IndexAccess::ReadWrite };
+    session.reporter.work_begins(None);
+    let suspected_drift = match scope {
+        RefreshScope::All => SuspectedDrift::default(),
+        _ => Box::pin(marked_by_events(session, &located, context.estate.now())).await,
+    };
     let request = PlanRequest {
         source,
         variables: values,
         options: operation.options.clone(),
         new_estate,
         expiry: plans.expiry.0,
+        refresh,
+        suspected_drift,
     };
-    session.reporter.work_begins(None);
-    let suspected = match scope {
-        RefreshScope::All => SuspectedDrift::default(),
-        _ => Box::pin(marked_by_events(session, &located, context.estate.now())).await,
-    };
-    let outcome = operations::plan::plan_suspecting(&context, request, refresh, &suspected).await;
+    let outcome = handlers::plan::plan(&context, request).await;
     session.reporter.work_ended();
     let mut outcome = outcome?;
     outcome.saved.read_once(&located.project.language.read_once);

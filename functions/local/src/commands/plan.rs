@@ -51,7 +51,7 @@ async fn plan(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             true => plan_keys::disposable(session),
             false => plan_keys::for_signing(session).await?,
         };
-        let encoded = outcome.saved.encode(&key).await.map_err(operations::RunError::from)?;
+        let encoded = outcome.saved.encode(&key).await.map_err(backends::RunError::from)?;
         plan_file::write(path, &encoded.bytes)?;
     }
     if matches!(session.reporter.output_format, OutputFormat::Human(_)) && applyable && !read_only {

@@ -7,9 +7,9 @@ use crate::session::Session;
 use engine::plan::PlanMode;
 use engine::saved_plan::SavedPlan;
 use engine::stages::verdict::{Outcome, Verdict};
+use handlers::policy::PolicyGate;
 use language::diagnostics::Diagnostic;
 use language::source::Sources;
-use operations::policy::PolicyGate;
 use views::PlanView;
 use views::verdicts::PlanVerdicts;
 

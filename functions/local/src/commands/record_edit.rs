@@ -6,13 +6,13 @@ use crate::git::checked_out_commit;
 use crate::prompt;
 use crate::session::Session;
 use crate::whole_file::{self, Readers};
+use backends::RunError;
+use backends::state_comparison::state_as_file;
+use backends::stores::ContractTerms;
 use engine::Target;
 use engine::estate::Estate;
+use handlers::state_edits::edit::{Edited, Editor};
 use language::diagnostics::Diagnostic;
-use operations::RunError;
-use operations::contract::ContractTerms;
-use operations::state_edits::edit::{Edited, Editor};
-use operations::state_edits::migrate;
 use records::Opening;
 use values::address::AddressError;
 use values::remedy::PLUMB;
@@ -77,7 +77,7 @@ impl Editable {
     /// If the file cannot be written.
     pub(super) async fn back_up(&self, session: &Session, flags: &Flags) -> Result<(), Failure> {
         let Some(name) = flags.value("backup").filter(|name| *name != "-") else { return Ok(()) };
-        let text = migrate::state_as_file(&self.estate, TERRAFORM_VERSION).await?;
+        let text = state_as_file(&self.estate, TERRAFORM_VERSION).await?;
         let path = session.directory.path.join(name);
         whole_file::write(&path, &text, Readers::Owner).map_err(|error| {
             let detail = format!("{name}: {error}. Nothing was changed.");

@@ -50,7 +50,7 @@ async fn all(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     if is_remote(session, flags).await? {
         return remote::list(session, flags).await;
     }
-    let runs = operations::state_edits::history::list(&estate(session).await?).await?;
+    let runs = handlers::state_edits::history::list(&estate(session).await?).await?;
     let has_deployment = remote::is_configured(session, flags);
     // The two sources have different JSON formats, which programs rely on.
     if flags.switch("json", false) {
@@ -97,7 +97,7 @@ async fn one(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         );
         return Err(UsageError::other("Exactly one argument expected", detail).into());
     };
-    let found = operations::state_edits::history::find(&estate(session).await?, name).await?;
+    let found = handlers::state_edits::history::find(&estate(session).await?, name).await?;
     let run = match found.as_slice() {
         [run] => run,
         [] if remote::is_configured(session, flags) => return remote::one(session, flags).await,

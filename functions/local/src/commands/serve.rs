@@ -8,7 +8,7 @@ use crate::serve::{HttpServer, LocalFunctions, Log, Responder, Slots, Steps, sca
 use crate::session::Session;
 use crate::working_directory::STORE;
 use crate::{WATCHDOG, local_server, project};
-use operations::project::{DirectoryTable, FILE, Project, StoreTable};
+use project_settings::{DirectoryTable, FILE, Project, StoreTable};
 use providers::SchemaCache;
 use providers::plugin::watchdog::WatchdogCommand;
 use records::{DirectoryStore, Hold, Key, Opening, RecordStore};
@@ -74,7 +74,7 @@ async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let here = format!("http://{address}");
     let api = session.environment.get(API_VARIABLE).unwrap_or(&here).to_owned();
     let log = Arc::new(Log(session.reporter.clone()));
-    let surroundings = session.surroundings();
+    let surroundings = session.store_environment();
     let environments = environments(session, &local, &api);
     let environment = Arc::new(environments("api"));
     let slots = Slots::new(move |number| environments(&number.to_string()));
@@ -211,7 +211,7 @@ pub(super) fn deployment(root: &Path, mut project: Project) -> Result<LocalDeplo
             ));
         }
     }
-    if let Some(operations::project::ArtifactsTable::Dir(table)) = &mut project.artifacts {
+    if let Some(project_settings::ArtifactsTable::Dir(table)) = &mut project.artifacts {
         table.path = Some(root.join(table.path.clone().unwrap_or_else(|| STORE.into())));
     }
     Ok(LocalDeployment { project, folder: local_server::folder(root) })
@@ -294,7 +294,7 @@ fn environments(
     let schemas = Arc::new(SchemaCache::default());
     let (environment, local) = (session.environment.clone(), local.clone());
     let (surroundings, clock, random) =
-        (session.surroundings(), session.clock.clone(), session.random.clone());
+        (session.store_environment(), session.clock.clone(), session.random.clone());
     let variables = environment.variables().chain([(API_VARIABLE, api)]);
     let variables: BTreeMap<String, String> =
         variables.map(|(k, v)| (k.to_owned(), v.to_owned())).collect();

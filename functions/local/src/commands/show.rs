@@ -4,13 +4,13 @@ use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
-use crate::pager;
-use crate::plan_file;
 use crate::session::Session;
+use crate::{pager, plan_file};
+use backends::RunError;
 use engine::saved_plan::{SavedPlanError, UnverifiedPlan};
+use handlers::{shown_plan, source};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::source::Sources;
-use operations::{RunError, shown_plan, source};
 use values::remedy::PLUMB;
 use views::page::{PageOptions, write_run_page};
 use views::product::shell_word;
@@ -122,7 +122,7 @@ async fn read_state_file(
         )
     })?;
     let providers = session.providers(&session.directory.locks()?)?;
-    Ok(operations::state::shown_state(&*providers, &state).await)
+    Ok(handlers::state::shown_state(&*providers, &state).await)
 }
 
 /// Writes a saved plan as an HTML page (`-html`) or as a summary (`-summary`).
@@ -204,5 +204,5 @@ pub(super) async fn read(session: &Session) -> Result<Option<(ShownState, Diagno
         return Ok(None);
     }
     let providers = session.providers(&session.directory.locks()?)?;
-    Ok(Some(operations::state::shown_state(&*providers, &reading.state).await))
+    Ok(Some(handlers::state::shown_state(&*providers, &reading.state).await))
 }

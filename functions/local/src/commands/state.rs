@@ -7,12 +7,12 @@ use crate::flags::Flags;
 use crate::invocation::Invocation;
 use crate::reporter::to_stderr;
 use crate::session::Session;
+use backends::RunError;
 use engine::editing::{identifier, select};
 use engine::history::Selection;
 use engine::state_file;
+use handlers::state::mark_sensitive_by_schema;
 use language::diagnostics::Diagnostic;
-use operations::RunError;
-use operations::state::mark_sensitive_by_schema;
 use std::sync::Arc;
 use values::address::ResourceInstance;
 use values::remedy::PLUMB;
@@ -67,7 +67,7 @@ async fn instance(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let address: ResourceInstance = text.parse().map_err(|error| {
         Diagnostic::error(
             "Error parsing instance address",
-            operations::sentence(&format!("{error}")),
+            backends::error::sentence(&format!("{error}")),
         )
     })?;
     let Some((state, diagnostics)) = show::read(session).await? else {

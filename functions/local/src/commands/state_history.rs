@@ -7,9 +7,9 @@ use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::reporter::to_stderr;
 use crate::session::Session;
+use backends::RunError;
 use engine::history::{PastState, Selection};
-use operations::RunError;
-use operations::project::Seconds;
+use project_settings::Seconds;
 use views::state_history;
 
 pub(super) async fn history(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {

@@ -8,7 +8,7 @@ use crate::git::checked_out_commit;
 use crate::invocation::Invocation;
 use crate::session::Session;
 use engine::estate::PushRules;
-use operations::state_edits::edit::Editor;
+use handlers::state_edits::edit::Editor;
 use records::Opening;
 use std::io::{self, Read};
 use values::remedy::PLUMB;
@@ -41,7 +41,7 @@ async fn push(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         true => PushRules::Forced,
         false => PushRules::Checked,
     };
-    let pushed = operations::state_edits::push::push(&editor, name, &file, rules).await?;
+    let pushed = handlers::state_edits::push::push(&editor, name, &file, rules).await?;
     session.reporter.report(pushed.warnings);
     Ok(0)
 }

@@ -6,10 +6,10 @@ use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::session::Session;
+use backends::RunError;
 use engine::Target;
 use engine::editing::forget;
 use engine::estate::EstateReading;
-use operations::RunError;
 use values::address::ResourceInstance;
 use values::remedy::PLUMB;
 

@@ -6,8 +6,8 @@ use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::session::Session;
+use backends::RunError;
 use engine::editing::replace_provider;
-use operations::RunError;
 use values::address::ProviderAddress;
 use values::remedy::PLUMB;
 

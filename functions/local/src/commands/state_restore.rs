@@ -9,7 +9,7 @@ use crate::invocation::Invocation;
 use crate::session::Session;
 use engine::environment::clock::moment;
 use engine::history::{ChangeKind, Subject};
-use operations::state_edits::restore::Restore;
+use handlers::state_edits::restore::Restore;
 use std::io::{self, Write};
 use values::quote::shell_quoted;
 use values::remedy::PLUMB;

@@ -6,9 +6,9 @@ use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::session::Session;
+use backends::RunError;
 use engine::editing::{EditError, taint, untaint};
 use language::diagnostics::Diagnostic;
-use operations::RunError;
 use values::address::{ResourceInstance, ResourceMode};
 use values::remedy::PLUMB;
 

@@ -3,14 +3,14 @@
 use crate::failure::Failure;
 use crate::handover;
 use crate::session::Session;
+use backends::RunError;
+use backends::handover::{HandoverError, accounted_serial, was_set_aside};
+use backends::state_comparison::require_own_pointer;
+use backends::terraform::{BackendSettings, S3State, StateBackend, StateObjects};
 use engine::estate::Estate;
 use engine::state_file;
 use language::diagnostics::Diagnostic;
-use operations::RunError;
-use operations::backends::handover::{HandoverError, accounted_serial, was_set_aside};
-use operations::backends::state_source::require_own_pointer;
-use operations::backends::terraform::{BackendSettings, S3State, StateBackend, StateObjects};
-use operations::project::workspace::WorkspaceName;
+use project_settings::workspace::WorkspaceName;
 use values::remedy::PLUMB;
 
 pub(super) const NOT_DELETED: &str = "The workspace was not deleted";
@@ -46,7 +46,7 @@ pub(super) async fn delete(
     estate: Option<&Estate>,
 ) -> Result<(), Failure> {
     let settings = session.estate_backend()?;
-    if ["azurerm", "cloud", "gcs", "kubernetes", "remote"].contains(&&*settings.kind) {
+    if settings.has_workspaces() && settings.kind != "s3" {
         return require_absent(session, &settings, workspace).await;
     }
     if StateObjects::of(&settings).is_none() {

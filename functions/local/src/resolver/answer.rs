@@ -2,10 +2,10 @@
 //! directories and saved plans keep a copy, to detect a change.
 
 use crate::failure::Failure;
+use backends::resolver::{Location, Resolution};
 use engine::saved_plan::{Bundle, SavedPlan};
 use engine::state::backend_location::BackendLocation;
 use language::diagnostics::Diagnostic;
-use operations::resolver::{Location, Resolution};
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 use values::remedy::PLUMB;

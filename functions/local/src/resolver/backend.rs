@@ -3,13 +3,13 @@
 use crate::failure::Failure;
 use crate::session::Session;
 use crate::working_directory::{BackendNote, WorkingDirectory};
+use backends::terraform::BackendSettings;
 use engine::state::existing_state::{ConfiguredBackend, WORKSPACES_BESIDE};
+use handlers::source;
 use language::diagnostics::Diagnostics;
 use language::module::{Backend as Block, Settings, Storage};
 use language::source::Sources;
 use language::syntax::{parse_body, parse_json_body};
-use operations::backends::terraform::BackendSettings;
-use operations::source;
 use std::sync::Arc;
 use values::remedy::PLUMB;
 

@@ -2,9 +2,9 @@
 
 use crate::failure::Failure;
 use crate::session::Session;
+use backends::resolver::Resolution;
 use language::diagnostics::Diagnostic;
-use operations::project::EstateDefinition;
-use operations::resolver::Resolution;
+use project_settings::EstateDefinition;
 use values::remedy::PLUMB;
 
 impl Session {

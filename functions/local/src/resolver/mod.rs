@@ -1,4 +1,4 @@
-//! Uses [`operations::resolver`] to find this working directory's estate, workspace, backend and
+//! Uses [`backends::resolver`] to find this working directory's estate, workspace, backend and
 //! store. Together these are called the *answer*.
 //!
 //! This module adds what only a working directory knows: the backend's settings from `init`, and
@@ -18,13 +18,14 @@ use crate::failure::Failure;
 use crate::fault_injection::with_kill_point;
 use crate::session::Session;
 use crate::{terragrunt, working_directory};
+use backends::RunError;
+use backends::error::OpenError;
+use backends::resolver::{Location, OpenedEstate, Resolution, Resolver, RootModule};
+use backends::state_source::TerraformState;
+use backends::terraform::BackendSettings;
 use engine::state::existing_state::DEFAULT_WORKSPACE;
 use language::source::Sources;
-use operations::RunError;
-use operations::backends::state_source::TerraformState;
-use operations::backends::terraform::BackendSettings;
-use operations::project::workspace::WorkspaceName;
-use operations::resolver::{Location, OpenError, OpenedEstate, Resolution, Resolver, RootModule};
+use project_settings::workspace::WorkspaceName;
 use records::Opening;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
@@ -49,7 +50,7 @@ impl Session {
     pub(crate) fn resolver(&self) -> &Resolver {
         self.resolving.resolver.get_or_init(|| {
             let environment = self.environment.clone();
-            Resolver::new(self.surroundings(), self.clock.clone(), self.random.clone())
+            Resolver::new(self.store_environment(), self.clock.clone(), self.random.clone())
                 .wrapping_stores(Box::new(move |store| with_kill_point(store, &environment)))
         })
     }

@@ -2,8 +2,8 @@
 
 use crate::failure::Failure;
 use crate::session::Session;
-use operations::RunError;
-use operations::resolver::Resolution;
+use backends::RunError;
+use backends::resolver::Resolution;
 use records::Opening;
 use values::remedy::PLUMB;
 

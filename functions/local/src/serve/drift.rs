@@ -2,7 +2,7 @@
 
 use super::log::Log;
 use engine::environment::clock::Clock;
-use operations::aws::secrets::Secrets;
+use project_settings::secrets::Secrets;
 use run_api::Api;
 use run_step::environment::function::FunctionEnvironment;
 use state_machine::executions::Executions;

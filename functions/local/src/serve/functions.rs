@@ -4,9 +4,9 @@ use super::log::Log;
 use super::slots::{Slot, Slots};
 use async_trait::async_trait;
 use aws_config::SdkConfig;
+use backends::StoreEnvironment;
 use engine::Deadline;
 use engine::environment::clock::Clock;
-use operations::backends::stores::StoreSurroundings;
 use providers::https::{Https, HttpsClient};
 use records::Key;
 use run_control::dispatch::{Dispatcher, Request, Response};
@@ -58,7 +58,7 @@ pub(crate) struct Steps {
     pub(crate) secrets: SecretFiles,
     /// The client for repository hosts and notification targets.
     pub(crate) https: Arc<dyn Https>,
-    pub(crate) surroundings: Arc<dyn StoreSurroundings>,
+    pub(crate) surroundings: Arc<dyn StoreEnvironment>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) log: Arc<Log>,
     /// The public URL of this server.

@@ -11,7 +11,7 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use operations::aws::secrets::Secrets;
+use project_settings::secrets::Secrets;
 use providers::https::Https;
 use run_api::{Api, ApiError, ApiRequest, ApiResponse, Endpoint};
 use run_step::environment::function::FunctionEnvironment;

@@ -5,7 +5,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use http::{Request, Response};
 use modules::{Reach, ReadyClients};
-use operations::aws::secrets::Secret;
+use project_settings::secrets::Secret;
 use providers::https::{Https, HttpsError};
 use providers::services::{Credentials, Services};
 use serde_json::json;

@@ -1,16 +1,20 @@
 //! Places where state is kept: record stores, Terraform's backends, remote state and the state mirror.
 
-mod cluster;
-#[doc(hidden)]
-pub mod handover;
-mod locked_mirror;
-#[doc(hidden)]
-pub mod pointer;
 pub mod remote_state;
-pub(crate) mod state_comparison;
-pub mod state_mirror;
 pub mod state_source;
-pub mod stores;
 pub mod terraform;
-#[doc(hidden)]
-pub mod tfe_outputs;
+
+/// A copy of the records as a Terraform state file, for tools that read state files.
+pub mod state_mirror {
+    pub use backends::state_mirror::{MirrorError, MirrorObject, MirrorPlace, keep, recognize};
+    pub use backends::terraform::Held;
+}
+
+/// Opens the stores that `plumb.toml` configures.
+pub mod stores {
+    pub use backends::StoreEnvironment as StoreSurroundings;
+    pub use backends::stores::{
+        StoreDirectories as Places, Stores, StoresError, connect, prefix_of,
+    };
+    pub use backends::terraform::NEXT_TO_STATE;
+}

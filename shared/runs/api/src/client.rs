@@ -3,11 +3,11 @@
 
 use aws_config::SdkConfig;
 use aws_sigv4::http_request::SigningSettings;
+use backends::aws::request::{AwsRequestError, AwsService};
 use bytes::Bytes;
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use http::{HeaderValue, Method, Request, StatusCode, Uri};
-use operations::aws::request::{AwsRequestError, AwsService};
-use operations::aws::secrets::Secret;
+use project_settings::secrets::Secret;
 use providers::https::{Https, HttpsError};
 use serde_json::Value;
 use std::sync::Arc;

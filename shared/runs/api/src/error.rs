@@ -4,7 +4,7 @@ use super::client::INVALID_SETTINGS;
 use super::{ApiRequest, ApiResponse, LARGEST_UPLOAD};
 use crate::login_error::LoginError;
 use crate::responses::Refusal;
-use operations::aws::secrets::SecretError;
+use project_settings::secrets::SecretError;
 use run_model::deployment::Action;
 use run_step::environment::function::FunctionEnvironmentError;
 use run_store::approval::ApprovalError;

@@ -43,7 +43,7 @@ pub use routes::{Endpoint, ROUTES, Route};
 use bytes::Bytes;
 use engine::environment::identifiers::Principal;
 use futures::future::BoxFuture;
-use operations::aws::secrets::Secrets;
+use project_settings::secrets::Secrets;
 use responses::Refusal;
 use run_model::deployment::{Action, Deployment, Settings, Stages};
 use run_model::reference::EstateReference;

@@ -5,9 +5,9 @@ use super::names::named;
 use super::routes::{Endpoint, Route};
 use super::{Api, ApiRequest, ApiResponse};
 use crate::responses::{LambdaConcurrency, Started, TrialQuotas};
+use backends::aws::request::{AwsRequestError, AwsService};
 use bytes::Bytes;
 use engine::environment::identifiers::{Principal, RunId};
-use operations::aws::request::{AwsRequestError, AwsService};
 use providers::https::HttpsClient;
 use run_model::deployment::{Deployment, Stages};
 use run_model::source::RunSource;
@@ -94,6 +94,6 @@ impl Api<'_> {
         let sdk = self.environment.surroundings.aws(None).await;
         let lambda = AwsService::new(&sdk, "lambda", None)?;
         let request = http::Request::get(lambda.url("/2016-08-19/account-settings"));
-        lambda.ask(&HttpsClient::new(LAMBDA_TIMEOUT), request, Bytes::new()).await
+        lambda.send(&HttpsClient::new(LAMBDA_TIMEOUT), request, Bytes::new()).await
     }
 }

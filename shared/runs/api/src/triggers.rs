@@ -8,7 +8,7 @@ use crate::responses::Delivered;
 use engine::environment::identifiers::RunId;
 use futures::future::ready;
 use futures::stream::{StreamExt, TryStreamExt, iter};
-use operations::aws::secrets::Secret;
+use project_settings::secrets::Secret;
 use run_control::notify::expect_estates;
 use run_control::order::{self, ReconcileRequest};
 use run_model::author::Author;

@@ -21,13 +21,12 @@ pub mod tool_installation;
 use crate::origin;
 use checkout::Checkout;
 use engine::Variables;
+use handlers::source::{self, Source};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::ModuleSource;
 use module_installation::ModuleNetwork;
 use modules::bundle::{ArchiveLayout, Bounds, BundleFiles};
-use operations::backends::remote_state::normal;
-use operations::project;
-use operations::source::{self, Source};
+use project_settings::paths::normalize;
 use run_model::codes::UNTOUCHED;
 use run_model::lifecycle::Event;
 use run_model::reference::{Answer, Invocation, Mode};
@@ -166,7 +165,7 @@ async fn make_bundle(
         let (disk, settings) = (bundle.files(), &run_settings.estate);
         let environment = &step.environment.variables;
         let inputs = variables::load_inputs(&*disk, &bundle, environment, settings);
-        let (source, mut diagnostics) = source::from_fetched_with(&inputs);
+        let (source, mut diagnostics) = source::from_fetched(&inputs);
         // Ignore errors in a configuration that a `prepare` command or Terragrunt has yet to complete. The plan step loads it again
         // afterwards and reports what is still wrong.
         if run_settings.definition.is_prepared() {
@@ -220,7 +219,7 @@ async fn make_bundle(
 /// `plumb.toml`.
 fn used(
     bundle: &OpenBundle,
-    definition: &project::EstateDefinition,
+    definition: &project_settings::EstateDefinition,
     source: &Source,
 ) -> BTreeSet<String> {
     // Take the directories from the `module` blocks, not from the modules that were loaded. A directory that does not exist yet must
@@ -232,11 +231,11 @@ fn used(
         })
     });
     called
-        .filter(|folder| !normal(folder).starts_with(".terraform"))
+        .filter(|folder| !normalize(folder).starts_with(".terraform"))
         .chain([PathBuf::new()])
         .chain(bundle.settings.var_files.iter().map(PathBuf::from))
         .chain(definition.backend_files.iter().cloned())
-        .map(|path| normal(&bundle.settings.directory.join(path)).to_string_lossy().into_owned())
-        .chain([project::FILE.to_owned()])
+        .map(|path| normalize(&bundle.settings.directory.join(path)).to_string_lossy().into_owned())
+        .chain([project_settings::FILE.to_owned()])
         .collect()
 }

@@ -2,7 +2,7 @@
 
 use crate::fetch::module_installation::ModuleNetwork;
 use aws_config::SdkConfig;
-use operations::aws::secrets::SecretsManager;
+use backends::aws::secrets::SecretsManager;
 use providers::https::HttpsClient;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;

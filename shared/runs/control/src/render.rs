@@ -12,9 +12,9 @@ pub(crate) use early_plan::{is_wanted as wants_early_plan, render_early};
 
 use crate::origin;
 use crate::review::RenderedPlan;
+use backends::RunError;
 use early_approval::FinalPlan;
 use engine::saved_plan::{PlanVerifier, SavedPlan, UnverifiedPlan};
-use operations::RunError;
 use ownership::Ownership;
 use run_model::lifecycle::{self, Event, PlanResult};
 use run_model::origin::OriginError;

@@ -3,8 +3,8 @@
 
 use crate::notify::annotations::{postscript, preface};
 use crate::run_output::{note_text, read_note, without_controls};
+use backends::stores::Stores;
 use futures::future::join_all;
-use operations::backends::stores::Stores;
 use run_model::progress::{LONGEST_FAILURE, MOST_FAILURES, ProgressLog};
 use run_model::state::RunState;
 

@@ -2,7 +2,7 @@
 
 use crate::notify::annotations::{annotate, postscript, preface};
 use crate::notify::run_report;
-use operations::backends::stores::Stores;
+use backends::stores::Stores;
 
 use run_model::artifact::ArtifactReference;
 use run_model::state::RunState;

@@ -1,7 +1,7 @@
 //! The errors of requests to repository hosts.
 
 use crate::source::RevisionName;
-use operations::aws::secrets::SecretError;
+use project_settings::secrets::SecretError;
 use values::remedy::Remedy;
 
 /// A request to a host failed.

@@ -19,7 +19,7 @@ use crate::title::Title;
 use crate::trigger::DriftTrigger;
 use engine::environment::identifiers::{Principal, RunId, WriteId};
 use engine::saved_plan::SavedPlan;
-use operations::project::Approvals;
+use project_settings::Approvals;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use values::remedy::Remedy;

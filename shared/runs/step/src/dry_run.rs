@@ -1,9 +1,9 @@
 //! The stores of a dry run, in which `plumb doctor` runs the first steps of a run without changing the deployment.
 
 use async_trait::async_trait;
+use backends::stores::Stores;
 use bytes::Bytes;
 use engine::estate::Journals;
-use operations::backends::stores::Stores;
 use records::{
     ArtifactStore, BulkRead, Entry, Key, MemoryStore, Record, RecordStore, StoreError, Version,
 };

@@ -3,14 +3,14 @@
 use crate::environment::function::FunctionEnvironmentError;
 use crate::environment::provider_mirror::MirrorError;
 use crate::environment::tools::ToolError;
+use backends::RunError;
+use backends::signing::kms_key;
+use backends::stores::StoresError;
 use engine::environment::identifiers::{Principal, RunId};
 use engine::estate::EstateError;
 use engine::saved_plan::SavedPlanError;
 use engine::transaction::TransactionError;
 use modules::bundle::BundleError;
-use operations::RunError;
-use operations::backends::stores::StoresError;
-use operations::signing::kms_key;
 use records::contract::ContractError;
 use records::{RefusalCause, StoreError};
 use run_model::codes::{CANCELLED, STOPPED, SUPERSEDED, TOO_LONG};

@@ -5,7 +5,7 @@
 
 use engine::plan::changes::Action;
 use engine::plan::{ImportKey, Plan};
-use operations::redaction::Redactor;
+use handlers::redaction::Redactor;
 use records::{ArtifactStore, Key};
 use run_store::artifact::{self, ArtifactError};
 use serde::{Deserialize, Serialize};

@@ -4,14 +4,14 @@ use crate::error::StepError;
 use crate::masks::Masks;
 use crate::output::PROGRESS_OMITTED;
 use async_trait::async_trait;
+use backends::RunError;
 use bytes::Bytes;
 use engine::environment::identifiers::RunId;
 use engine::record::key::encode;
 use engine::saved_plan::{
     PlanDigest, PlanSignature, PlanSigner, SavedPlan, SigningError, UnverifiedPlan,
 };
-use operations::RunError;
-use operations::redaction::Redactor;
+use handlers::redaction::Redactor;
 use records::ArtifactStore;
 use run_model::artifact::ArtifactReference;
 use run_model::reference::{EstateReference, Mode, RunReference};

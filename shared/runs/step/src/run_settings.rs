@@ -4,8 +4,8 @@ use crate::environment::function::{FunctionEnvironmentError, OpenBundle};
 use engine::record::key::EstateName;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Module;
-use operations::project::workspace::{WorkspaceError, WorkspaceName};
-use operations::project::{EstateDefinition, Project};
+use project_settings::workspace::{WorkspaceError, WorkspaceName};
+use project_settings::{EstateDefinition, Project};
 use run_model::deployment::{DeployedEstate, Deployment, Settings};
 use std::collections::BTreeSet;
 

@@ -3,6 +3,7 @@
 use crate::environment::estate_inputs::{EstateInputs, InputText};
 use crate::environment::function::OpenBundle;
 use crate::parse_cache::ParseCache;
+use handlers::source::Source;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::files::FileSystem;
 use language::module::{LoadInputs, Module, Variable};
@@ -10,9 +11,8 @@ use language::source::Sources;
 use language::variables::{
     Resolved, RootValues, ValueSource, VariableArgument, VariableInputs, given_values_for,
 };
-use operations::aws::secrets::Secret;
-use operations::project::{self, Project};
-use operations::source::Source;
+use project_settings::Project;
+use project_settings::secrets::Secret;
 use run_model::deployment::{DeployedEstate, Input};
 use run_model::options::RunOptions;
 use std::collections::BTreeMap;
@@ -50,11 +50,11 @@ pub fn load_inputs<'a>(
 }
 
 /// The `[language]` table of the bundle's `plumb.toml`.
-pub fn language_settings(bundle: &OpenBundle) -> project::LanguageTable {
-    static PARSED: ParseCache<project::LanguageTable> = ParseCache::new();
+pub fn language_settings(bundle: &OpenBundle) -> project_settings::LanguageTable {
+    static PARSED: ParseCache<project_settings::LanguageTable> = ParseCache::new();
     // Opening the bundle has checked this file.
-    let text =
-        language::encoding::read_to_string(&bundle.root.join(project::FILE)).unwrap_or_default();
+    let text = language::encoding::read_to_string(&bundle.root.join(project_settings::FILE))
+        .unwrap_or_default();
     let parse = |text: &str| Project::parse(text, []).map(|project| project.language);
     PARSED.get_or_parse(&text, parse).unwrap_or_default()
 }

@@ -8,7 +8,7 @@
 use crate::states::{RunStateError, RunStates};
 use engine::environment::identifiers::{PlanId, Principal, RunId};
 use futures::future::try_join_all;
-use operations::project::Approvals;
+use project_settings::Approvals;
 use records::StoreError;
 use run_model::author::Author;
 use run_model::deployment::Deployment;

@@ -6,7 +6,7 @@ use engine::environment::identifiers::RunId;
 use engine::estate::EstateReading;
 use engine::object::ObjectStatus;
 use engine::record::key::encode;
-use operations::redaction::Redactor;
+use handlers::redaction::Redactor;
 use records::{Key, StoreError};
 use run_model::reference::EstateReference;
 use schemars::JsonSchema;

@@ -4,8 +4,9 @@
 //! to one and not another, and so that the expiry of artifacts affects none of them. On S3 they are
 //! in the artifacts bucket. With a directory store they are folders in the project.
 
-use operations::backends::stores::{StoreSurroundings, StoresError, connect, prefix_of};
-use operations::project::{ArtifactsTable, Project, S3Table, StoreTable};
+use backends::StoreEnvironment;
+use backends::stores::{StoresError, connect, prefix_of};
+use project_settings::{ArtifactsTable, Project, S3Table, StoreTable};
 use records::s3::{S3Artifacts, S3Store};
 use records::{ArtifactStore, DirectoryArtifacts, DirectoryStore, Key, Opening, RecordStore};
 use std::path::Path;
@@ -25,7 +26,7 @@ pub struct DeploymentStores<'a> {
     /// Their parent folder, if the store is a directory.
     pub root: &'a Path,
     /// The cloud clients of the process.
-    pub surroundings: &'a dyn StoreSurroundings,
+    pub surroundings: &'a dyn StoreEnvironment,
 }
 
 impl<'a> DeploymentStores<'a> {
@@ -35,7 +36,7 @@ impl<'a> DeploymentStores<'a> {
     pub fn of_server(
         project: &'a Project,
         root: &'a Path,
-        clients: &'a dyn StoreSurroundings,
+        clients: &'a dyn StoreEnvironment,
     ) -> DeploymentStores<'a> {
         static IN_FOLDER: LazyLock<Project> = LazyLock::new(Project::default);
         let project = if matches!(project.store, StoreTable::S3(_)) { &IN_FOLDER } else { project };

@@ -15,7 +15,7 @@ mod rig;
 use async_trait::async_trait;
 use bytes::Bytes;
 use http::{Request, Response};
-use operations::aws::secrets::Secret;
+use project_settings::secrets::Secret;
 use providers::https::{Https, HttpsClient, HttpsError};
 use run_control::notify::{
     EstateLook, HostNotifier, Notifier, Report, SignedWebhook, SweepReport, comment, status_line,

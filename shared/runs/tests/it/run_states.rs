@@ -3,7 +3,7 @@
 use crate::deployment::DEPLOYMENT;
 use engine::environment::identifiers::{PlanId, Principal, RunId};
 use engine::record::key::EstateName;
-use operations::project::Approvals;
+use project_settings::Approvals;
 use records::MemoryStore;
 use records::testing::{Answer, ObservedStore, Write};
 use run_model::artifact::ArtifactReference;

@@ -8,14 +8,15 @@ use crate::state_source::{self, DeployedState};
 use crate::terragrunt::dependencies::add_verdicts;
 use crate::unfinished_apply::{fail_to_resume, interrupted_calls, may_be_partly_applied, resume};
 use crate::{inventory, state_mirror};
+use backends::RunError;
 use engine::environment::identifiers::Principal;
 use engine::saved_plan::{SavedPlan, UnverifiedPlan};
 use engine::stages::verdict::{RejectCode, Verdict};
 use engine::transaction::{Transaction, TransactionError, is_only_busy};
 use engine::{Deadline, Ending};
+use handlers::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply};
+use handlers::{OperationContext, source};
 use language::source::Sources;
-use operations::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply};
-use operations::{OperationContext, RunError, source};
 use run_model::codes::STOPPED;
 use run_model::deployment::DeployedEstate;
 use run_model::lifecycle::Event;
@@ -91,7 +92,7 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     checkout.complete_environment(step, &mut inputs);
     let hooks = vec![step.redactor.observer()];
     let mut context = environment
-        .workplace_for(ProviderUse::Applying, &estate.0, &step.stores, bundle, &inputs, hooks)
+        .context_for(ProviderUse::Applying, &estate.0, &step.stores, bundle, &inputs, hooks)
         .await?;
     checkout.configure(&mut context);
     let commit = step.origin().ok().and_then(|origin| Some(origin.commit.as_ref()?.sha.clone()));
@@ -178,6 +179,11 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
         }
         return answer;
     }
+    let timing = CallTiming {
+        started: runner.started,
+        settings: deployment.durations(&estate.0),
+        handover: if runner.can_hand_over() { HANDOVER } else { Duration::ZERO },
+    };
     let request = ApplyRequest {
         plan: PlanToApply::Saved { bytes: &bytes, verifier: &key },
         run: step.run.run.clone(),
@@ -187,22 +193,12 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
         ephemeral: given.values,
         waivers: &settings.waivers(),
         spill: None,
-    };
-    let timing = CallTiming {
-        started: runner.started,
-        settings: deployment.durations(&estate.0),
-        handover: if runner.can_hand_over() { HANDOVER } else { Duration::ZERO },
+        // A run without an `Origin` began before the deployment was updated. It continues in the old state machine, which has no long
+        // runner.
+        timing: step.origin.is_some().then_some(timing),
     };
     let log = LiveLog::attach(step, StepName::Apply, &mut context);
-    let has_origin = step.origin.is_some();
-    let applying = async {
-        match has_origin {
-            true => operations::apply::apply_timed(&context, request, timing).await,
-            // A run without an `Origin` began before the deployment was updated. It continues in the old state machine, which has no
-            // long runner.
-            false => operations::apply::apply(&context, request).await,
-        }
-    };
+    let applying = handlers::apply::apply(&context, request);
     let (outcome, stopped_by) = log.record(step, &inputs, Box::pin(applying)).await;
     step.redact(&inputs);
     let mut outcome = match outcome {

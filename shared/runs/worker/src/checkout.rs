@@ -4,12 +4,12 @@ use crate::preparation_record::Preparation;
 use crate::terragrunt;
 use engine::record::key::encode;
 use engine::stages::verdict::Verdict;
+use handlers::OperationContext;
+use handlers::source::{self, Source};
 use language::diagnostics::Diagnostics;
 use language::files::FileSystem;
 use language::module::LoadInputs;
 use language::variables::Resolved;
-use operations::OperationContext;
-use operations::source::{self, Source};
 use providers::limits::{CallLimits, RefreshConcurrency, limited};
 use run_model::deployment::{Settings, is_inside};
 use run_model::reference::Mode;
@@ -143,7 +143,7 @@ impl Checkout {
     }
 
     pub(crate) fn load(&self, step: &Step<'_>) -> (Source, Diagnostics) {
-        source::from_fetched_with(&self.load_inputs(step, &*self.bundle.files()))
+        source::from_fetched(&self.load_inputs(step, &*self.bundle.files()))
     }
 
     /// Resolves the root variables, and redacts the secret ones from here on.

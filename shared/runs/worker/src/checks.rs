@@ -4,8 +4,8 @@ use crate::checkout::Checkout;
 use crate::command::{self, End};
 use engine::saved_plan::SavedPlan;
 use engine::stages::verdict::{Outcome, RejectCode, Stage, Verdict};
-use operations::project::Enforcement;
-use operations::shown_plan;
+use handlers::shown_plan;
+use project_settings::Enforcement;
 use run_model::deployment::Programs;
 
 use run_step::error::StepError;

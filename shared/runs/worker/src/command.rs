@@ -1,6 +1,6 @@
 //! Runs a program within a time limit, and collects its output.
 
-use operations::redaction::Redactor;
+use handlers::redaction::Redactor;
 use providers::plugin::{PluginHost, PluginTimeouts};
 use providers::{CommandEnd, CommandRequest, Commands};
 use run_model::deployment::CommandTable;

@@ -7,10 +7,10 @@ use language::diagnostics::Diagnostics;
 use language::module::{LoadInputs, ModuleManifest, RemoteModule, read_module_as};
 use language::source::Sources;
 
+use handlers::redaction::Redactor;
 use modules::bundle::Bounds;
 use modules::{GITHUB, GitLogin, GitProgram, PackageSources, Reach, ReadyClients, S3ModuleObjects};
-use operations::aws::secrets::Secret;
-use operations::redaction::Redactor;
+use project_settings::secrets::Secret;
 use providers::https::{HttpsClient, Netrc, Proxies};
 use providers::services::{Credentials, Services};
 use run_step::environment::estate_inputs::EstateInputs;

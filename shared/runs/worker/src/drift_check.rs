@@ -2,8 +2,8 @@
 
 use crate::unconfigured_drift;
 use engine::saved_plan::SavedPlan;
-use operations::OperationContext;
-use operations::drift::UnsetAttributes;
+use handlers::OperationContext;
+use handlers::drift::UnsetAttributes;
 use run_model::deployment::Deployment;
 use run_model::lifecycle::{Event, PlanResult};
 use run_model::reference::Answer;
@@ -30,7 +30,7 @@ pub(crate) async fn conclude(
         unconfigured_drift::find(step, deployment, context, saved, unset).await?;
     let output = warnings.iter().fold(output, |output, warning| output.line(warning));
     let mut plan = Masks::of(&saved.plan, &step.redactor).applied_to(&saved.plan);
-    operations::drift::mark_copies_of_secrets(&mut plan);
+    handlers::drift::mark_copies_of_secrets(&mut plan);
     let mut masked = SavedPlan { plan, ..saved.clone() };
     let mut found = findings::classify(&masked);
     findings::add_unconfigured(&mut found, unconfigured);

@@ -6,11 +6,11 @@ use crate::checkout::Checkout;
 
 use crate::early_checks;
 use crate::state_source::DeployedState;
+use backends::terraform::{BackendError, BackendSettings};
 use engine::state::State;
 use engine::state::existing_state::NewEstate;
+use handlers::source::Source;
 use language::diagnostics::Diagnostics;
-use operations::backends::terraform::{BackendError, BackendSettings};
-use operations::source::Source;
 use run_model::deployment::{DeployedEstate, Input};
 use run_step::environment::estate_inputs::EstateInputs;
 use run_step::environment::function::OpenBundle;
@@ -90,9 +90,8 @@ async fn check_state(
 ) -> Result<Option<CheckedState>, StepError> {
     let (used_for, estate) = (ProviderUse::Planning(step.run.mode), &step.run.estate.0);
     let (environment, bundle) = (step.environment, &checkout.bundle);
-    let mut context = environment
-        .workplace_for(used_for, estate, &step.stores, bundle, inputs, Vec::new())
-        .await?;
+    let mut context =
+        environment.context_for(used_for, estate, &step.stores, bundle, inputs, Vec::new()).await?;
     let state = DeployedState::resolve(step, &mut context, checkout, source, inputs).await?;
     let backend = state.backend().clone();
     if inputs.backends(bundle).may_run_program(&backend) {
@@ -112,7 +111,7 @@ async fn check_state(
         };
         caveat = selected.caveat;
         let is_new = if selected.is_new { NewEstate::Declared } else { NewEstate::NotDeclared };
-        Ok(Some(operations::plan::read_checked(&context, source, is_new).await?.state))
+        Ok(Some(handlers::plan::read_checked(&context, source, is_new).await?.state))
     };
     let result: Result<_, StepError> = Box::pin(read).await;
     // The resolver reports an unreadable state only as text, and the caller has to know its cause.

@@ -3,7 +3,7 @@
 use engine::estate::{Estate, EstateReading};
 use engine::plan::Plan;
 use engine::plan::changes::Action;
-use operations::plan::PlanOutcome;
+use handlers::plan::PlanOutcome;
 use run_model::reference::Mode;
 use run_step::error::StepError;
 use run_step::output::StepOutput;

@@ -3,7 +3,7 @@
 use crate::trial;
 use engine::StopCause;
 use engine::durations::LongCall;
-use operations::OperationContext;
+use handlers::OperationContext;
 use run_model::reference::Answer;
 use run_model::runner::{Runner, StepAnswer, StepLocation, StepName};
 use run_model::state::RunState;

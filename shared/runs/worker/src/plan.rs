@@ -6,18 +6,18 @@ use crate::live_log::LiveLog;
 use crate::long_runner::{calls_too_long, refuse_interrupted, restartable_step};
 use crate::state_source::DeployedState;
 use crate::{checks, dependencies, drift_check, inventory, preparation, resolution, written_files};
+use backends::RunError;
 use engine::plan::clean::RefreshScope;
 use engine::record::key::encode;
 use engine::saved_plan::SavedPlan;
 use engine::stages::verdict::Outcome;
 use engine::state::existing_state::NewEstate;
 use engine::{AbsentInstances, PlanOptions};
-use operations::RunError;
-use operations::drift::UnsetAttributes;
-use operations::plan::PlanRequest;
-use operations::policy::PolicyGate;
-use operations::project::Refresh;
-use operations::refresh::{IndexAccess, RefreshSettings, SuspectedDrift};
+use handlers::drift::UnsetAttributes;
+use handlers::plan::PlanRequest;
+use handlers::policy::PolicyGate;
+use handlers::refresh::{IndexAccess, RefreshSettings, SuspectedDrift};
+use project_settings::Refresh;
 use run_model::codes::{SUPERSEDED, TOO_LONG};
 use run_model::kind::RunKind;
 use run_model::lifecycle::{Event, PlanResult};
@@ -110,7 +110,7 @@ pub(crate) async fn make_plan(
     }
     let used_for = ProviderUse::Planning(step.run.mode);
     let mut context = environment
-        .workplace_for(used_for, &estate, &step.stores, bundle, &inputs, Vec::new())
+        .context_for(used_for, &estate, &step.stores, bundle, &inputs, Vec::new())
         .await?;
     checkout.configure(&mut context);
     let state = DeployedState::resolve(step, &mut context, &checkout, &source, &inputs).await?;
@@ -120,7 +120,7 @@ pub(crate) async fn make_plan(
         Err(error) => return step.misconfigured(&error.into(), &source).await,
     };
     diagnostics.extend(selected.external.into_iter().chain(selected.caveat));
-    diagnostics.extend(state.terraform.workspace_warning(&source).await);
+    diagnostics.extend(state.terraform.workspace_warning(&source.bundle).await);
     // If an estate has no records yet, planning would create it in the store. A preview must not do that, and declaring an estate
     // new needs an approval first, so both plan against a scratch estate.
     let is_scratch = (step.draft.is_some() || options.new_estate)
@@ -138,13 +138,6 @@ pub(crate) async fn make_plan(
         false => AbsentInstances::Unknown,
     };
     let configuration = source.configuration.clone();
-    let request = PlanRequest {
-        source,
-        variables: given.values,
-        options: PlanOptions { absent, ..planning },
-        new_estate: if selected.is_new { NewEstate::Declared } else { NewEstate::NotDeclared },
-        expiry: context.terms.plan_expiry,
-    };
     // A commit may choose to skip unchanged instances, but only the deployment sets how old their last read may be.
     let chosen = match step.run.mode {
         Mode::Drift => Some(Refresh::All),
@@ -154,9 +147,18 @@ pub(crate) async fn make_plan(
         scope: environment.project()?.plans.refresh_scope(chosen),
         access: if step.draft.is_some() { IndexAccess::Read } else { IndexAccess::ReadWrite },
     };
-    let suspected = match refresh.scope {
+    let suspected_drift = match refresh.scope {
         RefreshScope::All => SuspectedDrift::default(),
         _ => events::suspected_drift(&step.states, &step.run.estate).await,
+    };
+    let request = PlanRequest {
+        source,
+        variables: given.values,
+        options: PlanOptions { absent, ..planning },
+        new_estate: if selected.is_new { NewEstate::Declared } else { NewEstate::NotDeclared },
+        expiry: context.terms.plan_expiry,
+        refresh,
+        suspected_drift,
     };
     let unset = Arc::new(UnsetAttributes::default());
     if step.run.mode == Mode::Drift {
@@ -167,7 +169,7 @@ pub(crate) async fn make_plan(
         context.environment.hooks.push(step.redactor.observer());
     }
     let log = LiveLog::attach(step, StepName::Plan, &mut context);
-    let planning = operations::plan::plan_suspecting(&context, request, refresh, &suspected);
+    let planning = handlers::plan::plan(&context, request);
     let (outcome, cancelled_by) = log.record(step, &inputs, Box::pin(planning)).await;
     step.redact(&inputs);
     if let Some(by) = cancelled_by {
@@ -234,8 +236,7 @@ pub(crate) async fn make_plan(
     let mut too_long = None;
     if let Some(runner) = runner.filter(|_| asked && !settings.read_only) {
         let (durations, time) = (deployment.durations(&estate), runner.longest_invocation());
-        let calls =
-            operations::apply::long_calls(&context, &outcome.saved, &durations, time).await?;
+        let calls = handlers::apply::long_calls(&context, &outcome.saved, &durations, time).await?;
         too_long = (!calls.is_empty()).then(|| calls_too_long(&calls, runner));
     }
     let may_be_applied = asked && !settings.read_only && too_long.is_none();

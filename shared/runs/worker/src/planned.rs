@@ -3,9 +3,9 @@
 use crate::checkout::Checkout;
 use crate::preparation_record::Preparation;
 use crate::written_files;
+use backends::RunError;
 use bytes::Bytes;
 use engine::saved_plan::UnverifiedPlan;
-use operations::RunError;
 use run_model::deployment::Settings;
 use run_model::origin::OriginError;
 

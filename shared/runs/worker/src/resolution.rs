@@ -4,17 +4,18 @@
 //! instance's record, and the run is refused as stale if the record has changed since.
 
 use crate::inventory;
+use backends::RunError;
 use engine::Variables;
 use engine::environment::identifiers::Principal;
 use engine::estate::{AdoptionError, EstateReading};
 use engine::plan::reads::LookedAt;
 use engine::saved_plan::{SavedPlan, SetMember, UnverifiedPlan};
 use engine::stages::verdict::RejectCode;
+use handlers::OperationContext;
+use handlers::source::Source;
+use handlers::state_edits::adopt::{self, ObjectRequest};
+use handlers::state_edits::dismiss;
 use language::diagnostics::Diagnostics;
-use operations::source::Source;
-use operations::state_edits::adopt::{self, ObjectRequest};
-use operations::state_edits::dismiss;
-use operations::{OperationContext, RunError};
 use run_model::options::{RunOptions, Unresolved};
 use run_model::reference::Answer;
 use run_step::error::StepError;

@@ -1,11 +1,11 @@
 //! Updates an estate's state mirror after an apply.
 
+use backends::state_mirror::{self, MirrorError, MirrorObject};
+use backends::state_source::TerraformState;
 use engine::Deadline;
+use handlers::OperationContext;
 use language::diagnostics::Diagnostic;
-use operations::OperationContext;
-use operations::backends::state_mirror::{self, MirrorError, MirrorObject};
-use operations::backends::state_source::TerraformState;
-use operations::project::MirrorObjectTable;
+use project_settings::MirrorObjectTable;
 use run_model::deployment::DeployedEstate;
 use run_step::environment::estate_inputs::EstateInputs;
 use run_step::environment::function::OpenBundle;

@@ -2,14 +2,17 @@
 
 use crate::checkout::Checkout;
 use crate::terragrunt::{self, Unit};
+use backends::RunError;
+use backends::error::StateSourceError;
+use backends::resolver::{Elsewhere, Intent, Resolution, Resolver, RootModule, Selection};
+use backends::state_source::{StateSource, TerraformState};
+use backends::terraform::BackendSettings;
+use backends::terraform::estate_backend;
 use engine::estate::{Estate, EstateError};
 use engine::state::existing_state::{DEFAULT_WORKSPACE, NewEstate};
+use handlers::OperationContext;
+use handlers::source::Source;
 use language::diagnostics::Diagnostic;
-use operations::backends::state_source::{StateSource, StateSourceError, TerraformState};
-use operations::backends::terraform::BackendSettings;
-use operations::resolver::{Elsewhere, Intent, Resolution, Resolver, RootModule, Selection};
-use operations::source::Source;
-use operations::{OperationContext, RunError};
 use run_model::deployment::DeployedEstate;
 use run_model::options::RunOptions;
 use run_step::environment::estate_inputs::EstateInputs;
@@ -192,7 +195,7 @@ fn backend(
     let of_unit = |unit: &Unit| BackendSettings::of_note(unit.backend.as_bytes()).ok().flatten();
     backend = preparation.unit.as_ref().and_then(of_unit).unwrap_or(backend);
     let kind = module.settings.storage.as_ref().map(|_| backend.kind.as_str());
-    let defined = settings.definition.backend(kind, &*bundle.files());
+    let defined = estate_backend(&settings.definition, kind, &*bundle.files());
     backend = backend.overridden_by(defined.map_err(FunctionEnvironmentError::Project)?);
     settings.estate.backend_config.iter().for_each(|(name, value)| backend.set(name, value));
     Ok(backend.with_variables(|name| inputs.variable(name)))

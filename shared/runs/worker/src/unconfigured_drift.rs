@@ -1,13 +1,14 @@
 //! Finds the outside changes of unset attributes that no estate of the deployment explains.
 
+use backends::RunError;
 use engine::estate::{Estate, EstateError};
 use engine::plan::Plan;
 use engine::record::key::EstateName;
 use engine::saved_plan::SavedPlan;
 use engine::state::State;
-use operations::drift::{Explanations, Suspect, UnsetAttributes, suspects};
-use operations::project::workspace::WorkspaceName;
-use operations::{OperationContext, RunError};
+use handlers::OperationContext;
+use handlers::drift::{Explanations, Suspect, UnsetAttributes, suspects};
+use project_settings::workspace::WorkspaceName;
 use run_model::deployment::Deployment;
 use run_model::reference::EstateReference;
 use run_step::error::StepError;

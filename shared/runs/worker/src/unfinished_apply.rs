@@ -4,10 +4,11 @@
 //! begun. Its attempts are spaced and limited here.
 
 use crate::inventory;
+use backends::RunError;
 use engine::record::body::{Phase, TransactionBody};
 use engine::transaction::Transaction;
-use operations::apply::ApplyOutcome;
-use operations::{OperationContext, RunError};
+use handlers::OperationContext;
+use handlers::apply::ApplyOutcome;
 use run_model::reference::Answer;
 use run_step::error::StepError;
 use run_step::output::StepOutput;

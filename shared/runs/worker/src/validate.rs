@@ -4,11 +4,12 @@ use crate::long_runner::{refuse_interrupted, restartable_step};
 use crate::planned::planned;
 use crate::state_source::DeployedState;
 use crate::terragrunt::dependencies::add_verdicts;
+use backends::RunError;
 use engine::saved_plan::UnverifiedPlan;
 use engine::stages::verdict::{RejectCode, Verdict};
 use engine::transaction::is_only_busy;
+use handlers::source;
 use language::source::Sources;
-use operations::{RunError, source};
 use run_model::lifecycle::Event;
 use run_model::reference::{Answer, Invocation, Mode};
 use run_model::runner::{Runner, StepAnswer, StepName};
@@ -68,7 +69,7 @@ async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
         return step.misconfigured(&found, &source).await;
     }
     let outcome =
-        operations::validate::validate(&context, &bytes, &key, given.values, &settings.waivers())
+        handlers::validate::validate(&context, &bytes, &key, given.values, &settings.waivers())
             .await;
     step.redact(&inputs);
     refuse_interrupted(&context)?;

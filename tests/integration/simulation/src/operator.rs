@@ -7,12 +7,12 @@ use crate::process::new_context;
 use crate::request::ProcessId;
 use crate::scenario::{Scene, read_source, seconds};
 use crate::scheduler::Ended;
+use backends::RunError;
 use engine::Variables;
 use engine::environment::identifiers::{PlanId, Principal};
 use engine::estate::{AdoptionError, EstateReading};
+use handlers::state_edits::adopt::ObjectRequest;
 use language::files::Memory;
-use operations::RunError;
-use operations::state_edits::adopt::ObjectRequest;
 use std::collections::BTreeSet;
 use values::address::ResourceInstance;
 
@@ -73,7 +73,7 @@ impl Scene {
             let run = Some(&stray.written_by.run);
             let adopts = !open.is_empty() && !occupied;
             let decided = match adopts {
-                true => operations::state_edits::adopt::adopt_stray(
+                true => handlers::state_edits::adopt::adopt_stray(
                     estate,
                     &stray.address,
                     run,
@@ -83,7 +83,7 @@ impl Scene {
                 .map(|_| ()),
                 false => {
                     self.delete_by_hand(&open);
-                    operations::state_edits::dismiss::dismiss(
+                    handlers::state_edits::dismiss::dismiss(
                         estate,
                         &stray.address,
                         run,
@@ -119,7 +119,7 @@ impl Scene {
                         id: id.clone(),
                     };
                     let adopted =
-                        operations::state_edits::adopt::adopt_object(&context, request, &principal)
+                        handlers::state_edits::adopt::adopt_object(&context, request, &principal)
                             .await;
                     if let Err(RunError::Adoption(AdoptionError::Claimed { .. })) = adopted {
                         words.push(format!("cannot adopt {address} yet"));
@@ -147,7 +147,7 @@ impl Scene {
                 }
                 _ => {
                     self.delete_by_hand(&open);
-                    match operations::state_edits::dismiss::dismiss(
+                    match handlers::state_edits::dismiss::dismiss(
                         estate, address, None, &principal, terms,
                     )
                     .await

@@ -10,17 +10,18 @@ use crate::provider::{NAMED, facts};
 use crate::request::{OUTSIDE, ProcessId};
 use crate::scheduler::{Ended, Scheduler};
 use crate::things::PlanNumber;
+use backends::RunError;
 use engine::environment::identifiers::{Principal, RunId};
 use engine::saved_plan::{HmacKey, SavedPlan};
 use engine::state::existing_state::NewEstate;
 use engine::transaction::{TransactionError, is_only_busy};
 use engine::{Deadline, Ending, PlanOptions, Variables};
+use handlers::apply::{ApplyRequest, CallTiming, PlanToApply};
+use handlers::plan::PlanRequest;
+use handlers::refresh::{RefreshSettings, SuspectedDrift};
+use handlers::source::{self, Modules, Source};
 use jiff::SignedDuration;
 use language::files::Memory;
-use operations::RunError;
-use operations::apply::{ApplyRequest, CallTiming, PlanToApply};
-use operations::plan::PlanRequest;
-use operations::source::{self, Modules, Source};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -186,8 +187,10 @@ impl Scene {
             options: PlanOptions::default(),
             new_estate: NewEstate::NotDeclared,
             expiry: self.expiry,
+            refresh: RefreshSettings::WITHOUT_INDEX,
+            suspected_drift: SuspectedDrift::default(),
         };
-        let outcome = operations::plan::plan(&context, request).await.map_err(|e| e.to_string())?;
+        let outcome = handlers::plan::plan(&context, request).await.map_err(|e| e.to_string())?;
         if outcome.diagnostics.has_errors() || !outcome.saved.plan.complete {
             let errors = outcome.diagnostics.iter().filter(|d| d.is_error());
             let errors: Vec<String> =
@@ -269,6 +272,11 @@ impl Scene {
         });
         self.scheduler.lock().world.invocation(process).has_deadline = deadline.is_some();
         let key = key();
+        let timing = CallTiming {
+            started: context.environment.clock.now(),
+            settings: self.process_config.durations.clone(),
+            handover: seconds(20),
+        };
         let request = ApplyRequest {
             plan: PlanToApply::Saved { bytes: &made.bytes, verifier: &key },
             run,
@@ -278,17 +286,13 @@ impl Scene {
             ephemeral: Variables::new(),
             waivers: &[],
             spill: None,
-        };
-        let timing = CallTiming {
-            started: context.environment.clock.now(),
-            settings: self.process_config.durations.clone(),
-            handover: seconds(20),
+            timing: Some(timing),
         };
         let stop = context.stop.clone();
         let person = self.interrupt(process, stop, interrupted);
         let outcome = tokio::select! {
             biased;
-            outcome = operations::apply::apply_timed(&context, request, timing) => outcome,
+            outcome = handlers::apply::apply(&context, request) => outcome,
             () = person => return (Invoked::Over, String::new()),
         };
         // A process that was suspended past its deadline had no time to end cleanly.
@@ -417,7 +421,7 @@ impl Scene {
     }
 }
 
-pub(crate) fn read_source(context: &operations::OperationContext) -> Result<Source, String> {
+pub(crate) fn read_source(context: &handlers::OperationContext) -> Result<Source, String> {
     let (source, diagnostics) = source::from_directory(&*context.environment.files, Modules::All);
     match diagnostics.has_errors() {
         true => {

@@ -8,10 +8,10 @@ use aws_config::{BehaviorVersion, Region, SdkConfig};
 use aws_credential_types::Credentials;
 use aws_credential_types::provider::SharedCredentialsProvider;
 use aws_types::sdk_config::SharedTimeSource;
+use backends::StoreEnvironment;
 use engine::environment::clock::Clock;
 use engine::environment::random::Random;
 use jiff::Timestamp;
-use operations::backends::stores::StoreSurroundings;
 use records::kubernetes::{ClusterAccess, ManagedCluster};
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
@@ -62,7 +62,7 @@ impl Random for Counter {
 pub struct OneBucket;
 
 #[async_trait]
-impl StoreSurroundings for OneBucket {
+impl StoreEnvironment for OneBucket {
     async fn aws(&self, _profile: Option<&str>) -> SdkConfig {
         let credentials = Credentials::new("AKIAIOSFODNN7EXAMPLE", "secret", None, None, "test");
         SdkConfig::builder()
@@ -82,7 +82,7 @@ impl StoreSurroundings for OneBucket {
 pub struct AwsAt(pub String);
 
 #[async_trait]
-impl StoreSurroundings for AwsAt {
+impl StoreEnvironment for AwsAt {
     async fn aws(&self, profile: Option<&str>) -> SdkConfig {
         let sdk = OneBucket.aws(profile).await.into_builder().endpoint_url(&self.0);
         let sdk = sdk.region(Region::new("eu-west-1")).retry_config(RetryConfig::disabled());
@@ -103,7 +103,7 @@ impl StoreSurroundings for AwsAt {
 pub struct Nowhere;
 
 #[async_trait]
-impl StoreSurroundings for Nowhere {
+impl StoreEnvironment for Nowhere {
     async fn aws(&self, _profile: Option<&str>) -> SdkConfig {
         panic!("no cloud is asked")
     }

@@ -1,6 +1,6 @@
 //! The results of the checks, as text and as JSON.
 
-use operations::sentence;
+use backends::error::sentence;
 use serde::Serialize;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};

@@ -103,12 +103,12 @@ async fn check_api(
         // API Gateway has no plain HTTP.
         Err(error) if address.starts_with("http://") => findings.fail(
             Area::Api,
-            operations::sentence(&error.to_string()),
+            backends::error::sentence(&error.to_string()),
             "Check that \"plumb serve\" is running at that address. Your user name must be a principal in deployment.toml, or PLUMB_TOKEN a token from .plumb/serve/tokens.",
         ),
         Err(error) => findings.fail(
             Area::Api,
-            operations::sentence(&error.to_string()),
+            backends::error::sentence(&error.to_string()),
             "Check the address, and your PLUMB_TOKEN or AWS credentials. With AWS credentials you need execute-api:Invoke.",
         ),
     }

@@ -4,8 +4,8 @@ use super::findings::{Area, Findings};
 use super::target::Target;
 use crate::failure::Failure;
 use crate::session::Session;
+use handlers::provider_requirements::version_constraints;
 use language::module::Configuration;
-use operations::provider_requirements::version_constraints;
 use providers::install::{Locks, Version, VersionConstraints};
 use run_step::environment::provider_mirror::{MirrorError, mirrored_versions};
 use run_step::environment::provider_sources::ProviderSources;
@@ -93,7 +93,7 @@ pub(super) async fn check(
             ),
             Err(error) => findings.fail(
                 AREA,
-                format!("{shown} is not available. {}", operations::sentence(first_paragraph(&error.to_string()))),
+                format!("{shown} is not available. {}", backends::error::sentence(first_paragraph(&error.to_string()))),
                 format!("Correct [[provider_sources]] in deployment.toml, or run: {upload}"),
             ),
         }

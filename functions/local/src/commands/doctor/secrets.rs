@@ -3,7 +3,8 @@
 use super::findings::{Area, Findings};
 use super::target::Target;
 use crate::session::Session;
-use operations::aws::secrets::{SecretError, read_parameter};
+use backends::aws::secrets::read_parameter;
+use project_settings::secrets::SecretError;
 use run_model::deployment::Input;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -44,7 +45,7 @@ pub(super) async fn check(session: &Session, target: &Target, findings: &mut Fin
     if parameters.is_empty() {
         return;
     }
-    let (sdk, https) = (session.surroundings().aws(None).await, session.https(TIMEOUT));
+    let (sdk, https) = (session.store_environment().aws(None).await, session.https(TIMEOUT));
     for name in parameters {
         match read_parameter(&sdk, &https, name).await {
             Ok(_) => findings.pass(

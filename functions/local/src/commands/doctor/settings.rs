@@ -3,7 +3,7 @@
 use super::findings::{Area, Findings, Outcome};
 use super::target::Target;
 use engine::record::key::EstateName;
-use operations::project::{Enforcement, PolicyTable};
+use project_settings::{Enforcement, PolicyTable};
 use run_model::deployment::{Action, PrincipalTable};
 use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt;

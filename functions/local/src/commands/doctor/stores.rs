@@ -5,8 +5,8 @@ use super::target::Target;
 use crate::session::Session;
 use crate::unmigrated_state;
 use crate::working_directory::STORE;
-use operations::backends::stores::{Places, Stores, StoresError};
-use operations::project::unnamed_estate;
+use backends::stores::{StoreDirectories, Stores, StoresError};
+use project_settings::unnamed_estate;
 use records::contract::{self, Report};
 use records::{Opening, StoreError};
 
@@ -40,9 +40,10 @@ pub(super) async fn check(session: &Session, target: &Target, findings: &mut Fin
 /// Checks the store's settings. All estates of a deployment share it, so any estate name will do.
 async fn check_contract(session: &Session, target: &Target, findings: &mut Findings) {
     let Ok(name) = unnamed_estate() else { return };
-    let places = Places { root: &target.root, beside: &target.root.join(STORE) };
-    let surroundings = session.surroundings();
-    match Stores::open(&target.project, &name, places, Opening::Existing, &*surroundings).await {
+    let directories = StoreDirectories { root: &target.root, beside: &target.root.join(STORE) };
+    let surroundings = session.store_environment();
+    match Stores::open(&target.project, &name, directories, Opening::Existing, &*surroundings).await
+    {
         Ok(Stores { contract: Some(terms), .. }) => add_report(&terms.inspect().await, findings),
         Ok(_) | Err(StoresError::Store(StoreError::RootMissing { .. })) => {
             findings.pass(Area::Store, "The store is a directory, which needs no settings.");

@@ -7,9 +7,10 @@ use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::session::Session;
 use crate::{local_server, project};
+use backends::aws::secrets::SecretsManager;
 use language::encoding;
-use operations::aws::secrets::{Secrets, SecretsManager};
-use operations::project::{Project, ProjectFile, StoreTable};
+use project_settings::secrets::Secrets;
+use project_settings::{Project, ProjectFile, StoreTable};
 use providers::install::Platform;
 use records::{ArtifactStore, Key};
 use run_model::deployment::{Deployment, Programs, Settings, StepVariables};
@@ -91,7 +92,7 @@ impl Target {
         let Resources { settings, secrets, mirror } = match opened {
             Ok(resources) => resources,
             Err(error) => {
-                findings.fail(Area::Settings, operations::sentence(&error.to_string()), fix);
+                findings.fail(Area::Settings, backends::error::sentence(&error.to_string()), fix);
                 return Ok(None);
             }
         };
@@ -165,7 +166,7 @@ async fn of_stack(
     root: &Path,
     project: &Project,
 ) -> Result<Resources, Box<dyn Error>> {
-    let surroundings = session.surroundings();
+    let surroundings = session.store_environment();
     let stores = DeploymentStores { project, root, surroundings: &*surroundings };
     let store = stores.settings().await?;
     let settings = store.get(&Key::new(run_model::deployment::OBJECT)?).await?;

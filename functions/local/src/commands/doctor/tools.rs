@@ -2,8 +2,8 @@
 
 use super::findings::{Area, Findings};
 use super::target::Target;
+use backends::error::sentence;
 use engine::record::key::EstateName;
-use operations::sentence;
 use providers::https::HttpsClient;
 use run_control::fetch::module_installation::ModuleNetwork;
 use run_control::fetch::tool_installation;

@@ -11,9 +11,10 @@ use engine::PlanOptions;
 use engine::environment::identifiers::RunId;
 use engine::plan::clean::RefreshScope;
 use engine::state::existing_state::NewEstate;
-use operations::drift::{Question, Suspect, UnsetAttributes, suspects};
-use operations::plan::{PlanOutcome, PlanRequest};
-use operations::refresh::{IndexAccess, RefreshSettings};
+use handlers::drift::{Question, Suspect, UnsetAttributes, suspects};
+use handlers::plan::{PlanOutcome, PlanRequest};
+use handlers::refresh::SuspectedDrift;
+use handlers::refresh::{IndexAccess, RefreshSettings};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -70,7 +71,7 @@ impl Checked {
 /// Prints a [`Checked`] as JSON, for the parent process.
 pub(super) async fn run(session: &Session) -> Result<u8, Failure> {
     let (mut outcome, suspects) = plan(session).await?;
-    operations::drift::mark_copies_of_secrets(&mut outcome.saved.plan);
+    handlers::drift::mark_copies_of_secrets(&mut outcome.saved.plan);
     let suspected = unconfigured(&outcome.saved, suspects.iter().map(|suspect| &suspect.change));
     let checked = Checked {
         target: String::new(),
@@ -128,10 +129,11 @@ async fn plan(session: &Session) -> Result<(PlanOutcome, Vec<Suspect>), Failure>
         options: PlanOptions::default(),
         new_estate: estate.new_estate,
         expiry: session.project()?.project.plans.expiry.0,
+        // Update the refresh index, so that later plans with `-refresh=changed` do not skip the drift found here.
+        refresh: RefreshSettings { scope: RefreshScope::All, access: IndexAccess::ReadWrite },
+        suspected_drift: SuspectedDrift::default(),
     };
-    // Update the refresh index, so that later plans with `-refresh=changed` do not skip the drift found here.
-    let refresh = RefreshSettings { scope: RefreshScope::All, access: IndexAccess::ReadWrite };
-    let outcome = operations::plan::plan_with(&estate.context, request, refresh).await?;
+    let outcome = handlers::plan::plan(&estate.context, request).await?;
     diagnostics.extend(outcome.diagnostics.clone());
     if !outcome.plan().complete && !diagnostics.has_errors() {
         diagnostics.push(interrupted("Nothing was changed."));

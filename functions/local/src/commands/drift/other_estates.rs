@@ -4,7 +4,7 @@ use super::check::Checked;
 use super::estates::{Target, output_of};
 use crate::reporter::to_stderr;
 use crate::session::Session;
-use operations::drift::Explanations;
+use handlers::drift::Explanations;
 use values::Value;
 
 /// Looks for each suspected change in the states of the other estates. Reads each state at most

@@ -23,7 +23,7 @@ impl MirrorBucket {
         let folder = format!("{}/", place.trim_end_matches('/'));
         let (bucket, prefix) = folder.split_once('/').unwrap_or_default();
         let settings = S3Settings { prefix: prefix.to_owned(), ..S3Settings::new(bucket) };
-        let connection = S3Connection::new(settings, &session.surroundings().aws(None).await);
+        let connection = S3Connection::new(settings, &session.store_environment().aws(None).await);
         let store = connection.and_then(S3Artifacts::new).map_err(failed)?;
         Ok(MirrorBucket { store, staging: tempfile::tempdir().map_err(failed)? })
     }
@@ -43,6 +43,6 @@ impl MirrorBucket {
 fn failed(error: impl Display) -> Diagnostic {
     Diagnostic::error(
         "Failed to upload to the mirror bucket",
-        operations::sentence(&error.to_string()),
+        backends::error::sentence(&error.to_string()),
     )
 }

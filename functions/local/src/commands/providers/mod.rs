@@ -15,9 +15,9 @@ use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::provider_installation::recorded;
 use crate::session::Session;
+use handlers::source::Source;
 use language::diagnostics::Diagnostic;
 use language::module::Queries;
-use operations::source::Source;
 use providers::install::Platform;
 use views::provider_tree::{provider_tree, recorded_providers};
 

@@ -32,12 +32,12 @@ use crate::local_server::{self, LocalServer};
 use crate::project;
 use crate::prompt::ask;
 use crate::session::Session;
-use crate::stores::ProcessSurroundings;
+use crate::stores::ProcessStoreEnvironment;
 use crate::whole_file::{self, Readers};
+use backends::StoreEnvironment;
 use engine::record::key::EstateName;
-use operations::aws::secrets::Secret;
-use operations::backends::stores::StoreSurroundings;
 use output::{api_name, line, parse, show, status_label};
+use project_settings::secrets::Secret;
 use providers::https::Https;
 use run::{RemoteRun, run_of};
 use run_api::client::{Authorization, RemoteApi, RemoteApiError};
@@ -288,7 +288,7 @@ pub(super) async fn api(session: &Session, flags: &Flags) -> Result<RemoteApi, F
             Authorization::Token(token)
         }
         None => {
-            let surroundings = ProcessSurroundings(session.environment.clone());
+            let surroundings = ProcessStoreEnvironment(session.environment.clone());
             let sdk = surroundings.aws(None).await;
             Authorization::Signature(Box::new(cached_credentials::caching(
                 sdk,

@@ -12,7 +12,7 @@ use crate::flags::{Flags, UsageError};
 use crate::project;
 use crate::reporter::to_stderr;
 use crate::session::Session;
-use operations::project::Project;
+use project_settings::Project;
 use run_api::client::RemoteApi;
 use run_api::responses::{EstateDependencies, EstateList, EstateView, RunView, Started};
 use run_model::status::Status;

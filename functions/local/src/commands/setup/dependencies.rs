@@ -1,11 +1,10 @@
 //! Works out which estates read the state of which others.
 
-use super::environments::missing_settings;
 use super::estates::EstateSurvey;
 use super::next_steps::enumeration;
 use crate::unmigrated_state::STATE_FILE;
-use operations::backends::remote_state::normal;
-use operations::backends::terraform::BackendSettings;
+use backends::terraform::BackendSettings;
+use project_settings::paths::normalize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -89,7 +88,7 @@ fn unmatched_note(names: &[&str], unmatched: &[String]) -> String {
 fn shared_state(names: &[&str], estates: &BTreeMap<String, EstateSurvey>) -> Option<String> {
     let estate = estates.get(*names.get(1)?)?;
     let is_known = !estate.is_unit()
-        && missing_settings(&estate.backend).is_empty()
+        && estate.backend.missing_settings().is_empty()
         && estate.backend.names().next().is_some();
     is_known.then(|| {
         format!("{} have the same state, which only one estate can replace. Correct their backends, or remove the others from plumb.toml.", enumeration(names))
@@ -98,7 +97,7 @@ fn shared_state(names: &[&str], estates: &BTreeMap<String, EstateSurvey>) -> Opt
 
 fn state_id(backend: &BackendSettings, workspace: &str, directory: &Path) -> StateId {
     // A `cloud` block is read through the `remote` backend.
-    if matches!(&*backend.kind, "cloud" | "remote")
+    if backend.is_hcp()
         && let Some(id) = backend.state_id(workspace)
     {
         return StateId::from([("hcp".to_owned(), id)]);
@@ -106,7 +105,7 @@ fn state_id(backend: &BackendSettings, workspace: &str, directory: &Path) -> Sta
     let mut id = backend.location().0;
     id.entry("prefix".to_owned()).and_modify(|it| *it = it.trim_matches('/').to_owned());
     if backend.kind == BackendSettings::LOCAL {
-        let path = normal(&directory.join(backend.string("path").unwrap_or(STATE_FILE)));
+        let path = normalize(&directory.join(backend.string("path").unwrap_or(STATE_FILE)));
         id = StateId::from([("path".to_owned(), path.to_string_lossy().into_owned())]);
     }
     // Ignore the prefix: a reader of the default workspace may leave it out.

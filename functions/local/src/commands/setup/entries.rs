@@ -5,7 +5,7 @@ use super::environments::{Environments, EstateSettings};
 use super::files::{key, list, quoted, relative};
 use super::names;
 use language::files::Disk;
-use operations::project::{PLACEHOLDER, ProjectFile};
+use project_settings::{PLACEHOLDER, ProjectFile};
 use std::collections::BTreeSet;
 use std::path::Path;
 

@@ -1,6 +1,8 @@
 //! What the configuration of an estate says about its backend, its providers and the states that it reads.
 
 use super::terragrunt::Unit;
+use backends::terraform::BackendSettings;
+use backends::terraform::estate_backend;
 use engine::state::existing_state::DEFAULT_WORKSPACE;
 use language::Dialect;
 use language::files::Disk;
@@ -8,10 +10,9 @@ use language::module::{
     EarlyScope, LoadInputs, LoadOptions, Module, ModuleNode, ResourceBlock, load_with,
 };
 use language::source::Sources;
-use operations::backends::remote_state::normal;
-use operations::backends::terraform::BackendSettings;
-use operations::project::workspace::WorkspaceName;
-use operations::project::{EstateDefinition, EstateTable};
+use project_settings::paths::normalize;
+use project_settings::workspace::WorkspaceName;
+use project_settings::{EstateDefinition, EstateTable};
 use providers::install::Locks;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -48,7 +49,7 @@ impl EstateSurvey {
         definition: &EstateDefinition,
         dialect: Option<Dialect>,
     ) -> EstateSurvey {
-        let directory = normal(&repository.join(&table.directory));
+        let directory = normalize(&repository.join(&table.directory));
         let unit = definition.terragrunt.then(|| Unit::read(repository, &directory));
         let source = unit.as_ref().and_then(|unit| unit.source.as_ref()).unwrap_or(&directory);
         let (files, sources) = (Disk::new(source), Arc::new(Sources::new()));
@@ -66,7 +67,7 @@ impl EstateSurvey {
             scope.resolve_storage().unwrap_or_else(|_| root.module.settings.storage.clone());
         let supplied = unit.as_ref().and_then(|unit| unit.backend.clone());
         let backend = supplied.unwrap_or_else(|| BackendSettings::of_storage(storage.as_ref()));
-        let defined = definition.backend(Some(&backend.kind), &Disk::new(&directory));
+        let defined = estate_backend(definition, Some(&backend.kind), &Disk::new(&directory));
         let mut remote_states = Vec::new();
         collect_remote_states(root, &scope, &mut remote_states);
         let required = configuration.provider_requirements().into_keys();

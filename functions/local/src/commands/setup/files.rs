@@ -1,8 +1,8 @@
 //! The text of a new `deployment.toml`, and how TOML values are written.
 
 use super::provider_sources::Source;
-use operations::backends::remote_state::normal;
-use operations::project::{EstateDefinition, Project};
+use project_settings::paths::normalize;
+use project_settings::{EstateDefinition, Project};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -101,7 +101,7 @@ impl DeploymentSettings<'_> {
 
 /// A directory as a normalized string, or `None` for the top of the repository.
 pub(super) fn relative(directory: &Path) -> Option<String> {
-    Some(normal(directory).to_string_lossy().into_owned()).filter(|path| !path.is_empty())
+    Some(normalize(directory).to_string_lossy().into_owned()).filter(|path| !path.is_empty())
 }
 
 /// A string or a boolean in TOML. JSON has the same escapes, but does not escape DEL.

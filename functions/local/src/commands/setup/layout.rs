@@ -9,13 +9,13 @@ use super::store::Store;
 use super::{NOT_GENERATED, names, repository_key, terragrunt};
 use crate::failure::Failure;
 use crate::git;
+use backends::terraform::{BackendError, BackendReader, BackendSettings};
 use engine::state::existing_state::DEFAULT_WORKSPACE;
 use language::encoding;
 use language::files::Disk;
 use language::module::Module;
-use operations::backends::remote_state::normal;
-use operations::backends::terraform::{BackendError, BackendReader, BackendSettings};
-use operations::project::{self, EstateDefinition, Project, ProjectFile, StoreTable};
+use project_settings::paths::normalize;
+use project_settings::{EstateDefinition, Project, ProjectFile, StoreTable};
 use providers::install::Locks;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -114,9 +114,7 @@ async fn workspaces(
     module: &Module,
 ) -> Result<Option<BTreeSet<String>>, BackendError> {
     let backend = BackendSettings::of_storage(module.settings.storage.as_ref());
-    if backend.kind == BackendSettings::LOCAL
-        || !environments::missing_settings(&backend).is_empty()
-    {
+    if backend.kind == BackendSettings::LOCAL || !backend.missing_settings().is_empty() {
         return Ok(None);
     }
     let mut names = Box::pin(backends.workspaces(&backend)).await?;
@@ -162,8 +160,8 @@ fn skipped_notes(found: &Found, listed: &[&str]) -> Vec<String> {
 }
 
 fn read(root: &Path) -> Result<ProjectFile, String> {
-    let text =
-        encoding::read_to_string(&root.join(project::FILE)).map_err(|error| error.to_string())?;
+    let text = encoding::read_to_string(&root.join(project_settings::FILE))
+        .map_err(|error| error.to_string())?;
     ProjectFile::parse(&text, [], &Disk::new(root)).map_err(|error| error.to_string())
 }
 
@@ -181,7 +179,7 @@ pub(super) fn existing(root: &Path, bucket: Option<&str>) -> Result<Layout, Fail
         let detail = format!(
             "{}\n\nCorrect the file, or replace it with -overwrite={}.",
             problem.trim_end(),
-            project::FILE
+            project_settings::FILE
         );
         Failure::error("Cannot use the existing plumb.toml", detail)
     };
@@ -200,7 +198,7 @@ pub(super) fn existing(root: &Path, bucket: Option<&str>) -> Result<Layout, Fail
     }
     let estates = survey(root, &file);
     let known: BTreeSet<PathBuf> =
-        file.project.estates.values().map(|it| normal(&it.directory)).collect();
+        file.project.estates.values().map(|it| normalize(&it.directory)).collect();
     let listed = listed_files(root)?;
     let found = root_modules::find(root, &listed.iter().map(String::as_str).collect::<Vec<_>>());
     let new = found.roots.keys().chain(found.units.keys()).filter(|path| !known.contains(*path));

@@ -27,7 +27,7 @@ use crate::working_directory::{self, STORE};
 use crate::{git, local_server, unmigrated_state};
 use files::DeploymentSettings;
 use next_steps::NextSteps;
-use operations::project::{self, StoreTable};
+use project_settings::StoreTable;
 use run_model::deployment::Deployment;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -42,16 +42,16 @@ async fn set_up(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let root = repository_root(session)?;
     let is_kept =
         |path: &Path, name| path.symlink_metadata().is_ok() && !overwritten.contains(&name);
-    let project_file = root.join(project::FILE);
+    let project_file = root.join(project_settings::FILE);
     if flags.switch("serve", false) && flags.value("bucket").is_some() {
         let detail = "-bucket sets up a stack. To keep the records of plumb serve in a bucket, set [store.s3] in plumb.toml.";
         return Err(UsageError::other("Incompatible options", detail).into());
     }
-    if flags.switch("workspaces", false) && is_kept(&project_file, project::FILE) {
+    if flags.switch("workspaces", false) && is_kept(&project_file, project_settings::FILE) {
         let detail = "-workspaces changes which estates a new plumb.toml has. To replace the existing one, add -overwrite=plumb.toml.";
         return Err(UsageError::other("Incompatible options", detail).into());
     }
-    let mut layout = match is_kept(&project_file, project::FILE) {
+    let mut layout = match is_kept(&project_file, project_settings::FILE) {
         true => layout::existing(&root, flags.value("bucket"))?,
         false => {
             let backends = flags.switch("workspaces", false).then(|| session.backends());
@@ -125,7 +125,10 @@ const NOT_GENERATED: &str = "Failed to generate the settings";
 
 fn overwritten(flags: &Flags) -> Result<Vec<&str>, UsageError> {
     let named: Vec<&str> = flags.all(&["overwrite"]).map(|(_, name)| name).collect();
-    match named.iter().find(|name| ![project::FILE, run_model::deployment::OBJECT].contains(name)) {
+    match named
+        .iter()
+        .find(|name| ![project_settings::FILE, run_model::deployment::OBJECT].contains(name))
+    {
         None => Ok(named),
         Some(other) => Err(UsageError::other(
             "Invalid value for -overwrite",
@@ -201,8 +204,14 @@ fn save(session: &Session, root: &Path, path: &Path, text: Option<&str>) -> Resu
 }
 
 fn is_committed(root: &Path) -> bool {
-    let status =
-        ["status", "--porcelain", "--ignored", "--untracked-files=all", "--", project::FILE];
+    let status = [
+        "status",
+        "--porcelain",
+        "--ignored",
+        "--untracked-files=all",
+        "--",
+        project_settings::FILE,
+    ];
     git::run(root, &status).is_ok_and(|changes| changes.is_empty())
 }
 
@@ -211,9 +220,9 @@ fn commit(session: &Session, root: &Path) -> Result<(), Failure> {
         return Ok(());
     }
     // With a path, git leaves whatever else is staged out of the commit.
-    let commit = ["commit", "--message=Set up Plumbline", "--", project::FILE];
-    let committed =
-        git::run(root, &["add", "--", project::FILE]).and_then(|_| git::run(root, &commit));
+    let commit = ["commit", "--message=Set up Plumbline", "--", project_settings::FILE];
+    let committed = git::run(root, &["add", "--", project_settings::FILE])
+        .and_then(|_| git::run(root, &commit));
     committed.map_err(|error| Failure::of("Failed to commit plumb.toml", &error))?;
     session.reporter.print("Committed plumb.toml.\n");
     Ok(())

@@ -1,8 +1,8 @@
 //! Names the estates after their directories.
 
 use super::environments::Environments;
-use operations::backends::remote_state::normal;
-use operations::project::{Project, unnamed_estate};
+use project_settings::paths::normalize;
+use project_settings::{Project, unnamed_estate};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -52,7 +52,7 @@ pub(super) fn choose(
     directories.keys().for_each(|path| *short_names.entry(short(path)).or_default() += 1);
     let mut former_names = BTreeMap::<PathBuf, Vec<&String>>::new();
     for (name, table) in &former.estates {
-        former_names.entry(normal(&table.directory)).or_default().push(name);
+        former_names.entry(normalize(&table.directory)).or_default().push(name);
     }
     let kept = |path: &PathBuf, found: &Environments| match former_names.get(path)?[..] {
         [only] if found.plain.is_some() => Some(only.clone()),

@@ -3,7 +3,7 @@
 use super::files::{TOKEN_SECRET, WEBHOOK_SECRET};
 use super::layout::Layout;
 use crate::unmigrated_state::command_line;
-use operations::backends::terraform::BackendSettings;
+use backends::terraform::BackendSettings;
 use std::borrow::Borrow;
 use std::collections::BTreeMap;
 use views::product::shell_word;

@@ -1,13 +1,13 @@
 //! Finds the root modules and Terragrunt units of a repository.
 
 use super::terragrunt::{self, Unit};
+use backends::terraform::BackendSettings;
 use language::Dialect;
 use language::files::Disk;
 use language::module::{Module, ModuleSource, read_module_as};
 use language::source::Sources;
-use operations::backends::remote_state::normal;
-use operations::backends::terraform::BackendSettings;
-use operations::project::is_loaded_automatically;
+use project_settings::is_loaded_automatically;
+use project_settings::paths::normalize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
@@ -68,7 +68,7 @@ pub(super) fn find(root: &Path, files: &[&str]) -> Found {
     let directories = configured.iter().map(|path| path.to_path_buf()).chain(units.keys().cloned());
     let mut found = Found { directories: directories.collect(), ..Found::default() };
     for (path, module) in modules {
-        let directory = normal(&root.join(path));
+        let directory = normalize(&root.join(path));
         let has_backend = module.settings.storage.is_some();
         if units.contains_key(path)
             || sources.contains(&directory)
@@ -159,7 +159,7 @@ fn read(directory: &Path) -> Module {
 
 fn local_calls(root: &Path, directory: &Path, module: &Module) -> Vec<PathBuf> {
     let calls = module.module_calls.values().filter_map(|call| match &call.source {
-        Some(ModuleSource::Local(path)) => Some(normal(&root.join(directory).join(&**path))),
+        Some(ModuleSource::Local(path)) => Some(normalize(&root.join(directory).join(&**path))),
         _ => None,
     });
     calls.collect()

@@ -3,7 +3,7 @@
 use super::estates::EstateSurvey;
 use crate::local_server::RECORDS_PREFIX;
 use crate::working_directory::STORE;
-use operations::backends::terraform::BackendSettings;
+use backends::terraform::BackendSettings;
 use serde_json::Value as Json;
 
 /// Where the records go.

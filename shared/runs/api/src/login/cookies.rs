@@ -5,7 +5,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use cookie::time::Duration;
 use cookie::{Cookie, CookieJar, Key, SameSite};
-use operations::aws::secrets::Secret;
+use project_settings::secrets::Secret;
 use run_model::deployment::LoginTable;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

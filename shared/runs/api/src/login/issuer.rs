@@ -18,7 +18,7 @@ use oauth2::{
     RequestTokenError, Scope, StandardRevocableToken, StandardTokenResponse, TokenResponse,
     TokenUrl,
 };
-use operations::aws::secrets::Secret;
+use project_settings::secrets::Secret;
 use providers::https::{Https, HttpsError};
 use run_model::deployment::{LoginTable, is_protected};
 use serde::de::DeserializeOwned;

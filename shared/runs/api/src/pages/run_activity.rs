@@ -2,7 +2,7 @@
 
 use crate::retrying::is_retryable;
 use crate::{Api, ApiRequest};
-use operations::backends::stores::Stores;
+use backends::stores::Stores;
 use run_control::run_log::{current_failures, last_progress};
 use run_model::deployment::Action;
 use run_model::reference::Mode;

@@ -6,11 +6,11 @@
 
 use super::submodules::{self, CommitTree, Origin};
 use super::{definition_files, download, selection};
+use handlers::source::Source;
 use language::diagnostics::Diagnostic;
 use language::files::FileKind;
 use modules::bundle::{Bounds, BundleError, BundleFiles};
-use operations::project::{self, EstateDefinition};
-use operations::source::Source;
+use project_settings::EstateDefinition;
 use run_model::source::Commit;
 use run_step::environment::function::find_estate;
 use run_step::error::StepError;
@@ -79,9 +79,14 @@ async fn project_text(
     origins: &[Origin],
 ) -> Result<String, StepError> {
     let mut project = BundleFiles::default();
-    project.extend(files.get(project::FILE).map(|file| (project::FILE.to_owned(), file.clone())));
+    project.extend(
+        files
+            .get(project_settings::FILE)
+            .map(|file| (project_settings::FILE.to_owned(), file.clone())),
+    );
     let project = filled(step, project, origins).await?;
-    let content = project.get(project::FILE).map(|file| file.content.clone()).unwrap_or_default();
+    let content =
+        project.get(project_settings::FILE).map(|file| file.content.clone()).unwrap_or_default();
     Ok(language::encoding::decode(&content).map(|text| String::from(&*text)).unwrap_or_default())
 }
 

@@ -3,7 +3,7 @@
 //! estates' definitions.
 
 use modules::bundle::{BundleFiles, is_configuration};
-use operations::backends::remote_state::normal;
+use project_settings::paths::normalize;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -50,13 +50,13 @@ pub(super) fn is_always_kept(path: &str) -> bool {
 pub(super) fn paths<'f>(files: &'f BundleFiles, project: &str) -> BTreeSet<&'f str> {
     let estates = estates(project);
     let directories: BTreeSet<&String> = estates.values().flat_map(|it| &it.directory).collect();
-    let mut patterns: BTreeSet<_> = directories.iter().map(|it| normal(Path::new(it))).collect();
+    let mut patterns: BTreeSet<_> = directories.iter().map(|it| normalize(Path::new(it))).collect();
     for estate in estates.values() {
         // An estate's table without `directory` only overrides settings that another table defines. Its files may then be relative to
         // any of the directories, so try them all.
         let bases = estate.directory.as_ref().map_or_else(|| directories.clone(), |it| [it].into());
         for file in estate.var_files.iter().chain(&estate.backend_files) {
-            patterns.extend(bases.iter().map(|base| normal(&Path::new(base).join(file))));
+            patterns.extend(bases.iter().map(|base| normalize(&Path::new(base).join(file))));
         }
     }
     let named = patterns.iter().flat_map(|pattern| matching(files, &pattern.to_string_lossy()));

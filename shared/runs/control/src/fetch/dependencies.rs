@@ -1,8 +1,8 @@
 //! Records the dependencies between estates that the fetch step finds, so that [`crate::order`] can run the estates in order.
 
 use crate::order::{self, Graph};
-use operations::project::EstateDefinition;
-use operations::source::Source;
+use handlers::source::Source;
+use project_settings::EstateDefinition;
 use run_model::reference::Mode;
 use run_model::used_outputs::UsedOutputs;
 use run_step::environment::function::OpenBundle;

@@ -5,10 +5,10 @@
 //! module, or if a path in the configuration's text can reach it.
 
 use super::named_paths::{self, NamedPath};
+use handlers::source::Source;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use modules::bundle::{Gap, GapKind, is_configuration};
-use operations::backends::remote_state::normal;
-use operations::source::Source;
+use project_settings::paths::normalize;
 use run_model::deployment::DeployedEstate;
 use run_step::environment::function::OpenBundle;
 use std::collections::{BTreeMap, BTreeSet};
@@ -44,11 +44,11 @@ pub(super) fn check(
     let mut uses = Uses { modules: used.iter().map(PathBuf::from).collect(), ..Uses::default() };
     uses.parents = uses.modules.iter().flat_map(|path| path.ancestors()).map(Into::into).collect();
     for path in &settings.paths {
-        uses.add_path(normal(Path::new(path)));
+        uses.add_path(normalize(Path::new(path)));
     }
-    let root = normal(&bundle.settings.directory);
+    let root = normalize(&bundle.settings.directory);
     for (name, content) in &source.bundle.files {
-        let file = normal(&root.join(&**name));
+        let file = normalize(&root.join(&**name));
         let (text, module) = (String::from_utf8_lossy(content), file.parent().unwrap_or(&root));
         for named in named_paths::in_text(&text, module, &root) {
             match named {

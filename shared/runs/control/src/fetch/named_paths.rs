@@ -1,6 +1,6 @@
 //! Finds the repository paths that the quoted strings of a configuration file may name. It cannot find paths that are only computed.
 
-use operations::backends::remote_state::normal;
+use project_settings::paths::normalize;
 use std::path::{Path, PathBuf};
 
 /// A quoted string without a slash is treated as a possible path only if its line contains one of these words.
@@ -50,7 +50,7 @@ fn in_string(text: &str, line: &str, base: &Path) -> Option<NamedPath> {
         Some(at) => text.split_at(text[..at].rfind('/').map_or(0, |slash| slash + 1)),
         None => (text, ""),
     };
-    let path = normal(&base.join(fixed));
+    let path = normalize(&base.join(fixed));
     if pattern.is_empty() {
         return Some(NamedPath::Exact(path));
     }

@@ -1,11 +1,11 @@
 //! Puts a run's providers into the deployment's mirror, and selects their versions if the estate has no lock file.
 
 use super::module_installation::{ModuleNetwork, registry_credentials};
+use handlers::provider_requirements::{check_locks, version_constraints};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
 use modules::bundle::{BundleFile, BundleFiles};
-use operations::backends::remote_state::normal;
-use operations::provider_requirements::{check_locks, version_constraints};
+use project_settings::paths::normalize;
 use providers::install::{Locks, Network, Platform, ProviderLock, VersionConstraints};
 use providers::services::Services;
 use records::{ArtifactStore, Key, PutMode, StoreError};
@@ -75,7 +75,7 @@ pub(super) async fn install(
         let lock = mirroring.select(&provider, constraints).await;
         locks.0.insert(provider, lock.map_err(FunctionEnvironmentError::from)?);
     }
-    let path = normal(&bundle.settings.directory.join(Locks::FILE));
+    let path = normalize(&bundle.settings.directory.join(Locks::FILE));
     let file = BundleFile { content: locks.to_string().into(), executable: false };
     files.extend([(path.to_string_lossy().into_owned(), file)]);
     let stored = artifact::put_by_digest(&*step.stores.artifacts, "bundles", files.to_archive()?);

@@ -3,7 +3,7 @@
 
 use super::named_paths::{self, NamedPath};
 use modules::bundle::{Bounds, BundleFile, BundleFiles};
-use operations::backends::remote_state::normal;
+use project_settings::paths::normalize;
 use run_step::environment::function::OpenBundle;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -52,7 +52,7 @@ pub(super) fn of_estate<'f>(
     estate: &OpenBundle,
     paths: &[String],
 ) -> BTreeSet<&'f str> {
-    let listed = paths.iter().map(|path| normal(Path::new(path)));
+    let listed = paths.iter().map(|path| normalize(Path::new(path)));
     let listed = listed.filter(|path| !path.as_os_str().is_empty());
     let required = listed.flat_map(|path| Part::Whole(path).files(files)).chain(definitions.iter());
     let (mut kept, mut bytes) = (BTreeSet::new(), 0_u64);
@@ -84,10 +84,10 @@ pub(super) fn of_estate<'f>(
 /// The files and directories that the estate's configuration refers to, such as local modules. References in the
 /// configuration files among them are followed too.
 fn named(definitions: &BundleFiles, estate: &OpenBundle) -> BTreeSet<Part> {
-    let root = normal(&estate.settings.directory);
+    let root = normalize(&estate.settings.directory);
     let mut waiting = vec![Part::OwnFiles(root.clone())];
     let var_files = estate.settings.var_files.iter();
-    waiting.extend(var_files.map(|file| Part::Whole(normal(&root.join(file)))));
+    waiting.extend(var_files.map(|file| Part::Whole(normalize(&root.join(file)))));
     if estate.directory.join("terragrunt.hcl").is_file() {
         // Terragrunt searches the parent directories for files.
         waiting.extend(root.ancestors().map(|above| Part::OwnFiles(above.to_owned())));

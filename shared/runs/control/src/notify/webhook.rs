@@ -8,7 +8,7 @@ use bytes::Bytes;
 use hmac::{Hmac, Mac};
 use http::Request;
 use http::header::CONTENT_TYPE;
-use operations::aws::secrets::Secret;
+use project_settings::secrets::Secret;
 use providers::https::Https;
 use serde::Serialize;
 use sha2::Sha256;

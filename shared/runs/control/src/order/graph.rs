@@ -1,6 +1,6 @@
 //! The dependencies between a deployment's estates, in one document. Only runs of an estate's branch change it.
 
-use operations::project::EstateTable;
+use project_settings::EstateTable;
 use records::Key;
 use run_model::deployment::Deployment;
 use run_model::reference::EstateReference;

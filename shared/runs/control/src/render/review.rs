@@ -3,7 +3,7 @@
 use crate::notify::review_rules;
 use crate::review::{self, Contributions, RenderedPlan, ReviewOutcome};
 use engine::saved_plan::SavedPlan;
-use operations::project::Approvals;
+use project_settings::Approvals;
 use run_model::ledger::Ledger;
 use run_model::reference::PlanReference;
 use run_step::error::StepError;

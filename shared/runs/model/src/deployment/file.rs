@@ -9,8 +9,8 @@ use super::{
     PrincipalTable, ProviderSource, RepositoryTable,
 };
 use engine::durations::DurationSettings;
-use operations::project::Approvals;
-use operations::project::duration::durations_by_type;
+use project_settings::Approvals;
+use project_settings::duration::durations_by_type;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 

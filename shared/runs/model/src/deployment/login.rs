@@ -1,6 +1,6 @@
 //! The `[login]` table: browser login with an OpenID Connect issuer.
 
-use operations::project::duration::Seconds;
+use project_settings::duration::Seconds;
 use serde::Deserialize;
 use url::Url;
 

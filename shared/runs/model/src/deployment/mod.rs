@@ -43,10 +43,10 @@ use engine::durations::DurationSettings;
 use engine::environment::identifiers::Principal;
 use engine::record::key::EstateName;
 use engine::stages::Waiver;
-use operations::project::duration::durations_by_type;
-use operations::project::workspace::{WorkspaceError, WorkspaceName};
-use operations::project::{Approvals, MirrorTable, PolicyTable};
 use principals::EVERY_ESTATE;
+use project_settings::duration::durations_by_type;
+use project_settings::workspace::{WorkspaceError, WorkspaceName};
+use project_settings::{Approvals, MirrorTable, PolicyTable};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -5,7 +5,7 @@
 
 use super::DeploymentError;
 use super::principals::EVERY_ESTATE;
-use operations::project::{PLACEHOLDER, check_environment};
+use project_settings::{PLACEHOLDER, check_environment};
 use std::collections::BTreeMap;
 use toml::{Table, Value};
 use values::wildcard::matches;

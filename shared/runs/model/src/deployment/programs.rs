@@ -3,7 +3,7 @@
 use super::trial::is_trial;
 use super::{Deployment, DeploymentError, Input};
 use engine::record::key::EstateName;
-use operations::project::{Enforcement, Seconds};
+use project_settings::{Enforcement, Seconds};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;

@@ -3,7 +3,7 @@
 use super::{AccessTable, Action, DeployedEstate, Deployment, ModulesTable, PrincipalTable};
 use engine::environment::identifiers::Principal;
 use engine::record::key::EstateName;
-use operations::project::Approvals;
+use project_settings::Approvals;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 use std::time::Duration;

@@ -41,7 +41,7 @@ const STAGE_VARIABLE: &str = "stage";
 
 /// The estate's files, by path.
 pub const FILES: [(&str, &str); 2] =
-    [(operations::project::FILE, PROJECT), (CONFIGURATION_FILE, CONFIGURATION)];
+    [(project_settings::FILE, PROJECT), (CONFIGURATION_FILE, CONFIGURATION)];
 
 /// Whether a plan has only the built-in configuration. No person reads a trial's plan before it is approved, and a provider that has
 /// outlived its invocation of `plan` could sign one with a provisioner.

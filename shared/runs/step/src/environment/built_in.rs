@@ -1,7 +1,7 @@
 //! Programs that a step provides itself. Each is a script that starts this executable again, with [`ARGUMENT`].
 
 use super::function::FunctionEnvironment;
-use operations::aws::eks_command::GetToken;
+use backends::aws::eks_command::GetToken;
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

@@ -4,7 +4,7 @@
 //! depends on it would then be planned with unknown values, which hides its drift.
 
 use async_trait::async_trait;
-use operations::backends::remote_state::normal;
+use project_settings::paths::normalize;
 use providers::{
     ApplyResourceRequest, Provider, ProviderError, ProviderSchema, Providers, ReadResourceRequest,
     ReadResourceResponse, Response,
@@ -72,8 +72,8 @@ impl RestoringProvider {
     /// The path of the file that is read, if steps discard it.
     fn discarded_path(&self, request: &ReadResourceRequest) -> Option<PathBuf> {
         let name = request.current.unmark_deep().attribute("filename")?;
-        let path = normal(&self.folders.module.join(name.as_str()?));
-        let is_discarded = path.starts_with(normal(&self.folders.discarded));
+        let path = normalize(&self.folders.module.join(name.as_str()?));
+        let is_discarded = path.starts_with(normalize(&self.folders.discarded));
         (is_discarded && FILE_TYPES.contains(&&*request.ty)).then_some(path)
     }
 
@@ -114,7 +114,7 @@ impl Provider for RestoringProvider {
         let Some(path) = self.discarded_path(&request) else {
             return self.provider.read_resource(request).await;
         };
-        if self.folders.own.iter().any(|folder| path.starts_with(normal(folder))) {
+        if self.folders.own.iter().any(|folder| path.starts_with(normalize(folder))) {
             self.write(&request).await?;
         }
         let ReadResourceRequest { current: state, private, identity, .. } = request;

@@ -4,18 +4,19 @@
 use super::function::{FunctionEnvironment, FunctionEnvironmentError, OpenBundle};
 use super::tools::SearchPath;
 use crate::identity::{FIXED_SESSION, Identities};
+use backends::StoreEnvironment;
+use backends::aws::assumed_role::AssumedRole;
+use backends::aws::credential_endpoint::CredentialEndpoint;
+use backends::aws::request::TIMEOUT;
+use backends::aws::secrets::{SecretsManager, read_parameter};
+use backends::resolver::EstatesRead;
+use backends::terraform::{BackendEnvironment, BackendReader, Confinement};
 use engine::environment::clock::Clock;
 use engine::environment::identifiers::RunId;
 use engine::environment::random::Random;
 use engine::record::key::EstateName;
-use operations::aws::assumed_role::AssumedRole;
-use operations::aws::credential_endpoint::CredentialEndpoint;
-use operations::aws::request::PATIENCE;
-use operations::aws::secrets::{Secret, SecretError, Secrets, SecretsManager, read_parameter};
-use operations::backends::remote_state::EstatesRead;
-use operations::backends::stores::StoreSurroundings;
-use operations::backends::terraform::{BackendEnvironment, BackendReader, Confinement};
-use operations::project::workspace::WorkspaceName;
+use project_settings::secrets::{Secret, SecretError, Secrets};
+use project_settings::workspace::WorkspaceName;
 use providers::https::{HttpsClient, Proxies};
 use providers::services::{Credentials, Services};
 use run_model::deployment::{ACCESS_KEY, AccessTable, DeployedEstate, Input};
@@ -99,7 +100,7 @@ pub struct EstateInputs {
     environment: BTreeMap<String, InputText>,
     /// The cloud clients that read state files for the estate. They use its role, if it has one.
     #[doc(hidden)]
-    pub surroundings: Arc<dyn StoreSurroundings>,
+    pub surroundings: Arc<dyn StoreEnvironment>,
     #[doc(hidden)]
     pub workspace: WorkspaceName,
     role: Option<Arc<AssumedRole>>,
@@ -216,7 +217,7 @@ impl EstateInputs {
         let texts = variables.iter().filter_map(|(name, text)| name.to_str().zip(text.to_str()));
         let texts: BTreeMap<&str, &str> = texts.filter(|(_, text)| !text.is_empty()).collect();
         let proxies = Proxies::of_environment(|name| texts.get(name).map(|it| (*it).to_owned()));
-        let https = Arc::new(HttpsClient::new(BackendReader::PATIENCE).with_proxies(proxies));
+        let https = Arc::new(HttpsClient::new(BackendReader::TIMEOUT).with_proxies(proxies));
         let hosts = Ok(Services::new(https.clone(), Credentials::of_environment(texts)));
         let confinement = Some(Confinement {
             files: bundle.files(),
@@ -224,8 +225,12 @@ impl EstateInputs {
         });
         let environment =
             BackendEnvironment { variables, clock: self.clock.clone(), hosts, confinement };
-        let (directory, surroundings) = (bundle.directory.clone(), self.surroundings.clone());
-        BackendReader { directory, surroundings, https }.with_environment(Arc::new(environment))
+        BackendReader {
+            directory: bundle.directory.clone(),
+            store_environment: self.surroundings.clone(),
+            https,
+            environment: Some(Arc::new(environment)),
+        }
     }
 
     /// Gives providers a credential endpoint instead of the keys of one session, which would expire during a long step. Does nothing
@@ -286,7 +291,7 @@ pub struct InputReader<'a> {
 
 impl<'a> InputReader<'a> {
     pub fn new(function: &'a FunctionEnvironment) -> InputReader<'a> {
-        InputReader { function, https: HttpsClient::new(PATIENCE), secrets: BTreeMap::new() }
+        InputReader { function, https: HttpsClient::new(TIMEOUT), secrets: BTreeMap::new() }
     }
 
     pub async fn all(

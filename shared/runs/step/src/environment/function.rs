@@ -6,6 +6,12 @@ use super::local::{Handover, LocalDeployment};
 use super::provider_mirror::{MirrorError, UnpackedChecksums};
 use super::step_folder::StepFolder;
 use crate::parse_cache::ParseCache;
+use backends::StoreEnvironment;
+use backends::aws::assumed_role::RoleError;
+use backends::signing::key_file::{self, KeyFileError};
+use backends::signing::kms_key::KmsKey;
+use backends::signing::plan_key::PlanKey;
+use backends::stores::{StoreDirectories, Stores, StoresError};
 use engine::environment::clock::Clock;
 use engine::environment::random::Random;
 use engine::estate::EstateError;
@@ -13,17 +19,11 @@ use engine::record::key::EstateName;
 use language::encoding::{self, EncodingError};
 use language::files::{ConfinedDisk, Disk, FileSystem};
 use modules::bundle::{ArchiveLayout, Bounds, BundleError, BundleFiles};
-use operations::aws::assumed_role::RoleError;
-use operations::aws::secrets::SecretError;
-use operations::backends::stores::{Places, StoreSurroundings, Stores, StoresError};
-use operations::project::workspace::WorkspaceError;
-use operations::project::{
-    self, ArtifactsTable, EstateDefinition, EstateTable, Project, ProjectError, ProjectFile,
-    StoreTable,
+use project_settings::secrets::SecretError;
+use project_settings::workspace::WorkspaceError;
+use project_settings::{
+    ArtifactsTable, EstateDefinition, EstateTable, Project, ProjectError, ProjectFile, StoreTable,
 };
-use operations::signing::key_file::{self, KeyFileError};
-use operations::signing::kms_key::KmsKey;
-use operations::signing::plan_key::PlanKey;
 use providers::SchemaCache;
 use providers::install::Locks;
 use providers::plugin::watchdog::WatchdogCommand;
@@ -65,7 +65,7 @@ pub struct FunctionEnvironment {
     /// The checksums of those packages that earlier invocations have verified.
     pub package_checksums: UnpackedChecksums,
     /// Clients of clouds and clusters.
-    pub surroundings: Arc<dyn StoreSurroundings>,
+    pub surroundings: Arc<dyn StoreEnvironment>,
     pub clock: Arc<dyn Clock>,
     /// Randomness.
     pub random: Arc<dyn Random>,
@@ -92,7 +92,7 @@ pub enum FunctionEnvironmentError {
         "{file} in the source archive does not define estate {estate:?}; add [estates.{estate}] \
          to the repository's {file} and commit it. If it is an environment whose files were renamed or \
          deleted, restore them: its records are kept under this name",
-        file = project::FILE
+        file = project_settings::FILE
     )]
     NoEstate { estate: String },
     /// The source archive's `plumb.toml` is neither UTF-8 nor UTF-16.
@@ -320,10 +320,10 @@ impl FunctionEnvironment {
         project: &Project,
         estate: &EstateName,
     ) -> Result<Stores, FunctionEnvironmentError> {
-        let places = Places { root: &self.scratch, beside: &self.scratch };
+        let directories = StoreDirectories { root: &self.scratch, beside: &self.scratch };
         let surroundings = &*self.surroundings;
         let mut stores =
-            Stores::open(project, estate, places, Opening::Create, surroundings).await?;
+            Stores::open(project, estate, directories, Opening::Create, surroundings).await?;
         if is_trial(estate) {
             stores.artifacts = Arc::new(TrialArtifacts(stores.artifacts));
         }
@@ -392,7 +392,8 @@ pub fn find_estate(
 
 fn read_project(root: &Path, estate: &EstateName) -> Result<ProjectFile, FunctionEnvironmentError> {
     static PARSED: ParseCache<ProjectFile> = ParseCache::new();
-    let content = std::fs::read(root.join(project::FILE)).map_err(|_| no_estate(estate))?;
+    let content =
+        std::fs::read(root.join(project_settings::FILE)).map_err(|_| no_estate(estate))?;
     let text = encoding::decode(&content).map_err(FunctionEnvironmentError::ProjectEncoding)?;
     if let Some(parsed) = PARSED.get(&text) {
         return Ok(parsed);

@@ -7,16 +7,17 @@ use super::function::{
 };
 use super::provider_cache::ProviderUse;
 use super::provider_mirror::{self, PackageFolder};
+use backends::remote_state::StateFiles;
+use backends::resolver::KnownEstates;
+use backends::stores::Stores;
+use backends::tfe_outputs;
 use engine::Environment;
 use engine::environment::hooks::Hook;
 use engine::estate::{Estate, EstateError};
 use engine::record::key::EstateName;
+use handlers::{OperationContext, locked_providers};
 use language::files::{Disk, FileSystem};
-use operations::backends::remote_state::{KnownEstates, StateFiles};
-use operations::backends::stores::Stores;
-use operations::backends::tfe_outputs;
-use operations::project::{Project, StoreTable};
-use operations::{OperationContext, locked_providers};
+use project_settings::{Project, StoreTable};
 use providers::InstalledProviders;
 use providers::builtin::BuiltinProvider;
 use providers::limits::{CallLimits, RefreshConcurrency, limited};
@@ -53,7 +54,7 @@ impl FunctionEnvironment {
         hooks: Vec<Arc<dyn Hook>>,
     ) -> Result<OperationContext, FunctionEnvironmentError> {
         let used_for = ProviderUse::Planning(Mode::Deploy);
-        self.workplace_for(used_for, estate, stores, bundle, inputs, hooks).await
+        self.context_for(used_for, estate, stores, bundle, inputs, hooks).await
     }
 
     /// The folder of unpacked providers. All steps of `plumb serve` share one, because nothing is evicted there.
@@ -68,7 +69,7 @@ impl FunctionEnvironment {
 
     /// Like [`FunctionEnvironment::workplace`], with the provider packages and the cache access that this use allows.
     #[doc(hidden)]
-    pub async fn workplace_for(
+    pub async fn context_for(
         &self,
         used_for: ProviderUse,
         estate: &EstateName,
@@ -173,7 +174,7 @@ impl FunctionEnvironment {
             project: Project { estates: bundle.estates.clone(), ..self.project()? },
             root: bundle.root.clone(),
             store: STORE.into(),
-            surroundings: self.surroundings.clone(),
+            store_environment: self.surroundings.clone(),
             clock: self.clock.clone(),
             random: self.random.clone(),
         };

@@ -3,7 +3,7 @@
 use super::function::{FunctionEnvironment, FunctionEnvironmentError};
 use bytes::Bytes;
 use modules::bundle::{Bounds, BundleFiles};
-use operations::project::StoreTable;
+use project_settings::StoreTable;
 use run_model::trial::{FILES, Grant};
 use run_store::artifact::ArtifactError;
 

@@ -15,7 +15,7 @@ use engine::object::mark_for_display;
 use engine::object::upstream_secrets::UpstreamSecrets;
 use engine::plan::Plan;
 use futures::stream::{StreamExt, TryStreamExt, iter};
-use operations::redaction::{Redactor, SecretDetector};
+use handlers::redaction::{Redactor, SecretDetector};
 use run_model::reference::EstateReference;
 use std::collections::BTreeMap;
 use std::num::NonZeroU8;

@@ -15,7 +15,7 @@ use views::findings::{changed_paths, overlaps};
 /// The reasons why a plan is more than a revert, each as a sentence. They name instances and top-level attributes, and no values.
 pub fn objections(saved: &SavedPlan) -> Vec<String> {
     let (plan, changes) = (&saved.plan, &saved.plan.changes);
-    let (source, diagnostics) = operations::source::from_bundle(&saved.bundle);
+    let (source, diagnostics) = handlers::source::from_bundle(&saved.bundle);
     if diagnostics.has_errors() || !plan.complete || plan.mode != PlanMode::Normal {
         return vec!["The plan cannot be compared with its configuration.".to_owned()];
     }

@@ -9,7 +9,7 @@ use crate::states::{RunStateError, RunStates};
 use engine::object::StoredObject;
 use engine::object::concealment::marked_path;
 use engine::state::State;
-use operations::redaction::Redactor;
+use handlers::redaction::Redactor;
 use run_model::reference::EstateReference;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

@@ -4,7 +4,7 @@
 use super::directory::Directory;
 use super::identifier::{Arn, Digest, Identifier, Scope};
 use crate::states::{RunStateError, RunStates};
-use operations::drift::Question;
+use handlers::drift::Question;
 use run_model::reference::EstateReference;
 
 /// The estates whose index contains one of the drifted objects in `questions`, or an identifier that appears in the drift. This

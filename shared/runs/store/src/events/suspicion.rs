@@ -5,8 +5,8 @@ use super::marks::Marks;
 use crate::document;
 use crate::states::{RunStateError, RunStates};
 use crate::stores::DeploymentStores;
-use operations::backends::stores::StoresError;
-use operations::refresh::SuspectedDrift;
+use backends::stores::StoresError;
+use handlers::refresh::SuspectedDrift;
 use records::{RecordStore, RefusalCause, StoreError};
 use run_model::reference::EstateReference;
 

@@ -12,7 +12,7 @@ use engine::environment::identifiers::Principal;
 use http::{Request, Response};
 use jsonwebtoken::jwk::Jwk;
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
-use operations::aws::secrets::{Secret, SecretError, Secrets};
+use project_settings::secrets::{Secret, SecretError, Secrets};
 use providers::https::{Https, HttpsError};
 use run_api::{Api, ApiRequest, ApiResponse};
 use run_model::deployment::Deployment;

@@ -19,7 +19,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use engine::environment::identifiers::{PlanId, Principal, RunId};
 use engine::record::key::EstateName;
-use operations::aws::secrets::{Secret, SecretError, Secrets};
+use project_settings::secrets::{Secret, SecretError, Secrets};
 use providers::SchemaCache;
 use providers::plugin::watchdog::WatchdogCommand;
 use records::{Key, PutMode};

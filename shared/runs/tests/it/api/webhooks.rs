@@ -3,7 +3,7 @@
 use super::{ADA, DIGEST, GRACE, SECRET, Scene, body, scene};
 use bytes::Bytes;
 use hmac::{Hmac, Mac};
-use operations::aws::secrets::Secret;
+use project_settings::secrets::Secret;
 use run_api::{ApiRequest, ApiResponse};
 use run_model::author::Author;
 use run_model::reference::Mode;

@@ -12,7 +12,7 @@ use crate::steps::{Scene, scene};
 use async_trait::async_trait;
 use engine::environment::clock::{Clock, moment};
 use engine::environment::identifiers::RunId;
-use operations::redaction::Redactor;
+use handlers::redaction::Redactor;
 use records::{CountingStore, Key, PutMode, RecordStore};
 use run_api::intake::{Receipt, receive_in};
 use run_control::order::{Coordinator, OrderAction, OrderInvocation};

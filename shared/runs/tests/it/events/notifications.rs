@@ -5,7 +5,7 @@ use async_trait::async_trait;
 use aws_config::SdkConfig;
 use bytes::Bytes;
 use http::{Request, Response};
-use operations::aws::secrets::{Secret, SecretError, Secrets};
+use project_settings::secrets::{Secret, SecretError, Secrets};
 use providers::https::{Https, HttpsError};
 use run_control::notify::{Outbox, Report};
 use run_model::reference::Outcome;

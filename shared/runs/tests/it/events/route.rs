@@ -3,7 +3,7 @@
 use super::{World, group};
 use async_trait::async_trait;
 use engine::environment::identifiers::Principal;
-use operations::aws::secrets::{Secret, SecretError, Secrets};
+use project_settings::secrets::{Secret, SecretError, Secrets};
 use run_api::{Api, ApiRequest};
 use run_model::reference::Mode;
 use serde_json::{Value, json};

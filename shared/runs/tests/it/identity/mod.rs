@@ -10,12 +10,13 @@ use engine::saved_plan::{DEFAULT_EXPIRY, HmacKey, SavedPlan, UnverifiedPlan};
 use engine::state::existing_state::NewEstate;
 use engine::transaction::Terms;
 use engine::{Ending, Environment, PlanOptions, Stop, Variables};
+use handlers::OperationContext;
+use handlers::apply::{ApplyRequest, PlanToApply};
+use handlers::plan::PlanRequest;
+use handlers::refresh::{RefreshSettings, SuspectedDrift};
+use handlers::source::{self, Modules};
 use language::diagnostics::Diagnostics;
 use language::files::Memory;
-use operations::OperationContext;
-use operations::apply::{ApplyRequest, PlanToApply};
-use operations::plan::PlanRequest;
-use operations::source::{self, Modules};
 use records::MemoryStore;
 use run_model::deployment::Deployment;
 use run_step::identity::{Identities, needs_fixed_session};
@@ -130,8 +131,10 @@ impl Case {
             options: PlanOptions::default(),
             new_estate: NewEstate::NotDeclared,
             expiry: DEFAULT_EXPIRY,
+            refresh: RefreshSettings::WITHOUT_INDEX,
+            suspected_drift: SuspectedDrift::default(),
         };
-        let outcome = operations::plan::plan(&context, request).await.unwrap();
+        let outcome = handlers::plan::plan(&context, request).await.unwrap();
         assert!(!outcome.diagnostics.has_errors(), "{:?}", outcome.diagnostics);
         let diagnostics = identities.check(&outcome.saved, &configuration);
         (outcome.saved, diagnostics)
@@ -144,7 +147,7 @@ impl Case {
         let bytes = saved.encode(&key).await.unwrap().bytes;
         let (context, _) = self.step(self.roles[1], "second");
         let validated =
-            operations::validate::validate(&context, &bytes, &key, Variables::new(), &[]).await;
+            handlers::validate::validate(&context, &bytes, &key, Variables::new(), &[]).await;
         let validated = validated.unwrap();
         assert!(validated.passes, "{:?}", validated.verdicts);
         let request = ApplyRequest {
@@ -156,13 +159,14 @@ impl Case {
             ephemeral: Variables::new(),
             waivers: &[],
             spill: None,
+            timing: None,
         };
         let file = UnverifiedPlan::parse(&bytes).unwrap();
         let has_estate_roles = self.settings.contains("apply.role");
         let is_fixed = has_estate_roles && needs_fixed_session(file.contents_for_showing());
         let session = if is_fixed { FIXED_SESSION } else { RUN_SESSION };
         let (context, _) = self.step(self.roles[2], session);
-        let outcome = operations::apply::apply(&context, request).await.unwrap();
+        let outcome = handlers::apply::apply(&context, request).await.unwrap();
         assert_eq!(outcome.applied?.ending, Ending::Done);
         Some(session)
     }

@@ -6,7 +6,7 @@ use aws_lc_rs::encoding::AsDer;
 use aws_lc_rs::rsa::{KeyPair, KeySize};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use operations::aws::secrets::{Secret, SecretError, Secrets};
+use project_settings::secrets::{Secret, SecretError, Secrets};
 use run_model::deployment::Deployment;
 use serde_json::json;
 use std::sync::Arc;

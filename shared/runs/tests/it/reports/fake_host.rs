@@ -5,7 +5,7 @@ use bytes::Bytes;
 use engine::environment::clock::Clock;
 use http::{Request, Response};
 use jiff::Timestamp;
-use operations::aws::secrets::{Secret, SecretError, Secrets};
+use project_settings::secrets::{Secret, SecretError, Secrets};
 use providers::https::{Https, HttpsError};
 use run_step::environment::function::FunctionEnvironment;
 use serde_json::{Value, json};

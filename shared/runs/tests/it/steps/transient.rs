@@ -1,7 +1,7 @@
 //! Faults of AWS that a retry can fix must not end a run.
 
 use super::{DEPLOYMENT, FILES, scene, success};
-use operations::backends::stores::StoreSurroundings;
+use backends::StoreEnvironment;
 use providers::install::{Locks, Platform, ProviderLock};
 use records::s3::{S3Artifacts, S3Connection, S3Settings};
 use run_model::reference::{Answer, Invocation, Mode};

@@ -4,7 +4,7 @@ use super::rate_limit::is_rate_limited;
 use bytes::Bytes;
 use http::header::{CONTENT_TYPE, USER_AGENT};
 use http::{HeaderName, HeaderValue, Method, Request, Response, StatusCode};
-use operations::aws::secrets::Secret;
+use project_settings::secrets::Secret;
 use providers::https::Https;
 use run_model::host_error::HostError;
 use run_model::host_error::HostErrorKind::{self, Absent, Forbidden, Permanent, Transient};

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use http::Method;
 use http::header::AUTHORIZATION;
 use modules::bundle::{GitHubBlob, TreeEntry};
-use operations::aws::secrets::Secret;
+use project_settings::secrets::Secret;
 use providers::https::Https;
 use run_model::host_error::{HostError, HostErrorKind};
 use run_model::source::Commit;

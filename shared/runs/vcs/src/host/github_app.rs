@@ -1,6 +1,6 @@
 //! Authentication as a GitHub App.
 
-use operations::aws::secrets::Secret;
+use project_settings::secrets::Secret;
 use serde_json::json;
 
 /// Seconds by which GitHub's clock may be behind ours.
@@ -11,5 +11,5 @@ const LIFETIME: i64 = 5 * 60;
 /// Signs a JWT for the app. `None` if the key is not an RSA key in PEM format.
 pub(super) fn web_token(app: u64, private_key: &Secret, now: i64) -> Option<Secret> {
     let claims = json!({"iss": app, "iat": now - SKEW, "exp": now + LIFETIME});
-    operations::web_token::sign(&claims, private_key.expose(), None)
+    backends::web_token::sign(&claims, private_key.expose(), None)
 }

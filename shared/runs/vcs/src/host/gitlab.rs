@@ -11,7 +11,7 @@ use bytes::Bytes;
 use http::header::LINK;
 use http::{HeaderMap, HeaderName, Method, StatusCode};
 use modules::bundle::TreeEntry;
-use operations::aws::secrets::Secret;
+use project_settings::secrets::Secret;
 use providers::https::Https;
 use run_model::host_error::{HostError, HostErrorKind};
 use run_model::source::Commit;

@@ -23,7 +23,7 @@ pub use reviews::{MergedPullRequest, PostedComment, Review, ReviewVerdict};
 use crate::repository::{CommitState, Repositories, Repository};
 use async_trait::async_trait;
 use engine::environment::clock::Clock;
-use operations::aws::secrets::Secrets;
+use project_settings::secrets::Secrets;
 use providers::https::Https;
 use run_model::deployment::{Deployment, HostKind, RepositoryTable};
 use run_model::host_error::{HostError, RepositoryError};

@@ -7,7 +7,7 @@ use super::{
 };
 use crate::commits::CommitMessage;
 use hmac::{Hmac, Mac};
-use operations::aws::secrets::Secret;
+use project_settings::secrets::Secret;
 use run_model::reference::Mode;
 use run_model::source::Commit;
 use run_model::title::Title;

@@ -6,7 +6,7 @@ use super::{
     is_nothing, repository_name, title,
 };
 use hmac::{Hmac, Mac};
-use operations::aws::secrets::Secret;
+use project_settings::secrets::Secret;
 use run_model::reference::Mode;
 use run_model::source::Commit;
 use run_model::title::Title;

@@ -3,14 +3,13 @@
 use super::dependencies::{Dependency, Read};
 use super::{CACHE, arguments};
 
+use backends::remote_state::StateFiles;
+use backends::terraform::{BackendSettings, read_backend_file};
 use language::Dialect;
 use language::files::Disk;
 use language::module::read_module_as;
 use language::source::Sources;
 use language::version::COMPATIBLE_TERRAFORM_VERSION;
-use operations::backends::remote_state::StateFiles;
-use operations::backends::terraform::BackendSettings;
-use operations::project::read_backend_file;
 use run_step::environment::built_in::{Call, Reply};
 use run_step::environment::estate_inputs::EstateInputs;
 use run_step::environment::function::OpenBundle;

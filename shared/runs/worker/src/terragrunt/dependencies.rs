@@ -1,9 +1,9 @@
 //! Reads the outputs of a unit's dependencies, and checks later that they have not changed.
 
+use backends::remote_state::StateFiles;
+use backends::terraform::BackendSettings;
 use engine::stages::verdict::{Outcome, RejectCode, Stage, Verdict};
-use operations::backends::remote_state::StateFiles;
-use operations::backends::terraform::BackendSettings;
-use operations::redaction::Redactor;
+use handlers::redaction::Redactor;
 use providers::{RemoteStateError, RemoteStateReader, RemoteStateRequest};
 use run_model::artifact::digest;
 use serde::{Deserialize, Serialize};

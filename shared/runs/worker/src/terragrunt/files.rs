@@ -4,7 +4,7 @@
 use language::source::Sources;
 use language::syntax::ast::Block;
 use language::syntax::parse_body;
-use operations::backends::remote_state::normal;
+use project_settings::paths::normalize;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -45,7 +45,7 @@ impl UnitFiles {
         let found: Vec<Found> = serde_json::from_slice(found).unwrap_or_default();
         let own = found.into_iter().find(|it| it.path == Path::new("."));
         let own = own.ok_or("`terragrunt find` does not list it. Check that it has a terragrunt.hcl, and that no filter excludes it")?;
-        let resolve = |path: PathBuf| normal(&unit.join(path));
+        let resolve = |path: PathBuf| normalize(&unit.join(path));
         let rendered = OWN_FILES.map(PathBuf::from).into_iter().chain(own.include.into_values());
         let rendered: BTreeSet<PathBuf> = rendered.map(resolve).collect();
         let all: BTreeSet<PathBuf> =

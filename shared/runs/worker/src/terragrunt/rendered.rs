@@ -2,7 +2,7 @@
 
 use super::arguments::PlanArguments;
 use super::dependencies::Read;
-use operations::backends::remote_state::normal;
+use project_settings::paths::normalize;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -130,7 +130,7 @@ impl Rendered {
         let empty = read.iter().filter(|(_, read)| read.outputs.is_empty());
         let mut mocked: BTreeSet<PathBuf> = empty.map(|(unit, _)| unit.clone()).collect();
         for block in self.dependency.iter().flat_map(BTreeMap::values) {
-            let mut path = normal(&unit.join(block.config_path.clone().unwrap_or_default()));
+            let mut path = normalize(&unit.join(block.config_path.clone().unwrap_or_default()));
             if path.is_file() {
                 path.pop();
             }

@@ -5,9 +5,9 @@ use crate::commands::doctor::target::Target;
 use crate::session::Session;
 use crate::working_directory::STORE;
 use crate::{WATCHDOG, local_server};
+use backends::stores::{StoreDirectories, Stores, StoresError};
 use engine::record::key::EstateName;
-use operations::backends::stores::{Places, Stores, StoresError};
-use operations::project::{DirectoryTable, Project, StoreTable};
+use project_settings::{DirectoryTable, Project, StoreTable};
 use providers::plugin::watchdog::WatchdogCommand;
 use records::{Key, Opening, PutMode, RecordStore, StoreError};
 use run_model::deployment::OBJECT;
@@ -42,7 +42,7 @@ impl<'a> Sandbox<'a> {
         let table = StoreTable::Dir(DirectoryTable { path: Some(store.clone()) });
         let project = Project { store: table, ..Project::default() };
         if target.bucket.is_some() {
-            let surroundings = &*session.surroundings();
+            let surroundings = &*session.store_environment();
             let copy =
                 DeploymentStores { project: &project, root, surroundings }.settings().await?;
             copy.put(&Key::new(OBJECT)?, target.settings.clone().into(), PutMode::Create).await?;
@@ -81,7 +81,7 @@ impl<'a> Sandbox<'a> {
             scratch: scratch.path().to_owned(),
             package_room: u64::MAX,
             package_checksums: UnpackedChecksums::default(),
-            surroundings: session.surroundings(),
+            surroundings: session.store_environment(),
             clock: session.clock.clone(),
             random: session.random.clone(),
             schemas: Arc::default(),
@@ -99,9 +99,9 @@ impl<'a> Sandbox<'a> {
         let Target { root, project, .. } = self.target;
         // Artifacts may be in a directory that does not exist, although the records do.
         let project = Project { store: project.store.clone(), ..Project::default() };
-        let places = Places { root, beside: &root.join(STORE) };
-        let surroundings = self.session.surroundings();
-        match Stores::open(&project, estate, places, Opening::Existing, &*surroundings).await {
+        let directories = StoreDirectories { root, beside: &root.join(STORE) };
+        let surroundings = self.session.store_environment();
+        match Stores::open(&project, estate, directories, Opening::Existing, &*surroundings).await {
             Err(StoresError::Store(StoreError::RootMissing { .. })) => Ok(None),
             opened => Ok(Some(opened?.records)),
         }

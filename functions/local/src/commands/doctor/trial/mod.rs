@@ -10,10 +10,10 @@ use super::findings::{Area, Findings};
 use super::target::Target;
 use crate::session::Session;
 use crate::signals;
+use backends::stores::{StoreDirectories, Stores};
 use engine::record::key::EstateName;
 use hyper::StatusCode;
-use operations::aws::secrets::Secret;
-use operations::backends::stores::{Places, Stores};
+use project_settings::secrets::Secret;
 use records::{ArtifactStore, Opening};
 use run_api::client::{RemoteApi, RemoteApiError};
 use run_api::responses::TrialQuotas;
@@ -74,10 +74,12 @@ impl<'a> Trial<'a> {
         api: RemoteApi,
         Target { project, root, .. }: &Target,
     ) -> Result<Trial<'a>, Box<dyn Error>> {
-        let surroundings = &*session.surroundings();
+        let surroundings = &*session.store_environment();
         let deployment = DeploymentStores { project, root, surroundings };
-        let (estate, places) = (EstateName::new(ESTATE)?, Places { root, beside: root });
-        let own = Stores::open(project, &estate, places, Opening::Existing, surroundings).await?;
+        let (estate, directories) =
+            (EstateName::new(ESTATE)?, StoreDirectories { root, beside: root });
+        let own =
+            Stores::open(project, &estate, directories, Opening::Existing, surroundings).await?;
         let stores = TrialStores {
             runs: deployment.runs().await?,
             records: own.records,

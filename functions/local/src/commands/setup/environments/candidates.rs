@@ -1,12 +1,12 @@
 //! Finds the variable files and backend files that may belong to a root module, and the environment that each is for.
 
 use super::super::root_modules::Found;
+use backends::terraform::{BackendSettings, read_backend_file};
 use language::files::Disk;
 use language::module::Module;
 use language::source::Sources;
 use language::syntax::{parse_body, parse_json_body};
-use operations::backends::terraform::BackendSettings;
-use operations::project::{check_environment, is_loaded_automatically, read_backend_file};
+use project_settings::{check_environment, is_loaded_automatically};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
@@ -228,8 +228,7 @@ impl SettingsFile {
                 || !is_variable_file(name)
                 || self.stem().is_empty() && mentions_backend(name));
         if is_backend {
-            let completes =
-                super::missing_settings(&block).iter().any(|it| location.0.contains_key(*it));
+            let completes = block.missing_settings().iter().any(|it| location.0.contains_key(*it));
             return (module.settings.storage.is_some() && (is_inside || completes))
                 .then_some(Kind::Backend);
         }

@@ -7,14 +7,14 @@ pub(super) use candidates::{SettingsFile, read_all};
 use super::next_steps::enumeration;
 use super::root_modules::Found;
 use crate::unmigrated_state::STATE_FILE;
+use backends::terraform::BackendSettings;
 use candidates::{Candidate, Kind, Role, is_part_of};
 use engine::state::existing_state::{DEFAULT_WORKSPACE, WORKSPACES_BESIDE};
 use language::files::Disk;
 use language::module::Module;
 use language::source::Sources;
 use language::variables::{VariableInputs, given_values_for};
-use operations::backends::terraform::BackendSettings;
-use operations::project::check_environment;
+use project_settings::check_environment;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -49,18 +49,6 @@ pub(super) struct Root<'a> {
     pub(super) listed_workspaces: Option<BTreeSet<String>>,
 }
 
-/// The settings without which a backend names no state.
-pub(super) fn missing_settings(backend: &BackendSettings) -> Vec<&'static str> {
-    let required: &[&str] = match &*backend.kind {
-        "s3" => &["bucket", "key"],
-        "gcs" => &["bucket"],
-        "azurerm" => &["storage_account_name", "container_name", "key"],
-        "kubernetes" => &["secret_suffix"],
-        _ => &[],
-    };
-    required.iter().copied().filter(|name| backend.string(name).is_none()).collect()
-}
-
 /// A module gets several estates only if something shows how their states differ: backend files, workspaces, or a backend that is
 /// incomplete and therefore cannot lead to the wrong state.
 pub(super) fn find(root: &Root<'_>, files: &[SettingsFile], found: &Found) -> Environments {
@@ -74,7 +62,7 @@ pub(super) fn find(root: &Root<'_>, files: &[SettingsFile], found: &Found) -> En
     let in_workspace =
         |name: &str| EstateSettings { workspace: Some(name.to_owned()), ..settings(Some(name)) };
     let has_backend_file = !settings(None).backend_files.is_empty();
-    let missing = if has_backend_file { Vec::new() } else { missing_settings(&block) };
+    let missing = if has_backend_file { Vec::new() } else { block.missing_settings() };
     let mut in_path = root.directory.iter().rev().filter_map(|part| part.to_str());
     let own = in_path.find(|part| of_backends.contains(part) || of_variables.contains(part));
     let others: Vec<&str> = workspaces
@@ -220,7 +208,7 @@ impl Root<'_> {
             // A file that overrides a complete block may be for another state than the usual one.
             let block = BackendSettings::of_storage(self.module.settings.storage.as_ref());
             if backend_files.is_empty()
-                && (!missing_settings(&block).is_empty() || block.names().next().is_none())
+                && (!block.missing_settings().is_empty() || block.names().next().is_none())
             {
                 backend_files.push(only.path.clone());
             }

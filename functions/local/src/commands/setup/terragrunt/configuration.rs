@@ -7,7 +7,7 @@ use language::syntax::ast::{
     Block, Body, Expression, ExpressionKind, FunctionCall, TemplatePart, TraversalStep,
 };
 use language::syntax::parse_body;
-use operations::backends::remote_state::normal;
+use project_settings::paths::normalize;
 use std::cell::Cell;
 use std::path::{Path, PathBuf};
 
@@ -61,7 +61,7 @@ impl<'a> Configuration<'a> {
 
     /// Like [`Configuration::text`], as a path from the unit's directory.
     pub(super) fn path_of(&self, expression: &Expression) -> Option<PathBuf> {
-        Some(normal(&self.unit.join(self.text(expression)?)))
+        Some(normalize(&self.unit.join(self.text(expression)?)))
     }
 
     fn evaluate(&self, expression: &Expression) -> Option<String> {

@@ -3,10 +3,10 @@
 mod configuration;
 
 use crate::working_directory::has_configuration;
+use backends::terraform::BackendSettings;
 use configuration::{Configuration, FILE};
 use language::syntax::ast::{Block, Expression, ExpressionKind, TemplatePart};
-use operations::backends::remote_state::normal;
-use operations::backends::terraform::BackendSettings;
+use project_settings::paths::normalize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
@@ -41,13 +41,13 @@ pub(super) fn is_configuration(name: &str) -> bool {
 /// that has nothing to apply, is not a unit.
 pub(super) fn find(repository: &Path, directories: BTreeSet<&Path>) -> BTreeMap<PathBuf, Unit> {
     let read = |path: &&Path| {
-        (path.to_path_buf(), Unit::read(repository, &normal(&repository.join(path))))
+        (path.to_path_buf(), Unit::read(repository, &normalize(&repository.join(path))))
     };
     let mut units: BTreeMap<_, _> = directories.iter().map(read).collect();
     let included: BTreeSet<PathBuf> =
         units.values().flat_map(|unit| unit.includes.clone()).collect();
     units.retain(|path, unit| {
-        let directory = normal(&repository.join(path));
+        let directory = normalize(&repository.join(path));
         !included.contains(&directory.join(FILE))
             && (unit.has_source || has_configuration(&directory))
     });

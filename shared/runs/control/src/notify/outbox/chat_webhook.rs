@@ -3,7 +3,7 @@
 use super::DeliveryError;
 use http::header::CONTENT_TYPE;
 use http::{Request, StatusCode};
-use operations::aws::secrets::Secrets;
+use project_settings::secrets::Secrets;
 use providers::https::Https;
 
 /// The size limit of a response, in bytes.

@@ -25,8 +25,8 @@ pub use secret_files::SecretFiles;
 
 use engine::record::key::encode;
 use mirror_folder::MirrorFolder;
-use operations::aws::secrets::Secret;
-use operations::project::Project;
+use project_settings::Project;
+use project_settings::secrets::Secret;
 use records::ArtifactStore;
 use run_model::deployment::OBJECT;
 use std::path::{Path, PathBuf};

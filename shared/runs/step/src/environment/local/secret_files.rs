@@ -2,7 +2,7 @@
 
 use super::owner_file;
 use async_trait::async_trait;
-use operations::aws::secrets::{Secret, SecretError, Secrets};
+use project_settings::secrets::{Secret, SecretError, Secrets};
 use records::Key;
 use std::path::PathBuf;
 

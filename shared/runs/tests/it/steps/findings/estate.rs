@@ -5,7 +5,7 @@ use async_trait::async_trait;
 use engine::environment::identifiers::{Principal, RunId};
 use engine::plan::changes::{Action, ResourceInstanceChange};
 use engine::saved_plan::SavedPlan;
-use operations::aws::secrets::{Secret, SecretError, Secrets};
+use project_settings::secrets::{Secret, SecretError, Secrets};
 use run_api::{Api, ApiRequest, ApiResponse};
 use run_control::notify::Report;
 use run_control::order::{Coordinator, OrderAction, OrderInvocation};

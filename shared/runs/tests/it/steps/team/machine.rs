@@ -1,7 +1,7 @@
 //! The state machine's executions, as a list from which the simulation chooses the next step.
 
 use async_trait::async_trait;
-use operations::aws::secrets::{Secret, SecretError, Secrets};
+use project_settings::secrets::{Secret, SecretError, Secrets};
 use run_control::notify::Delivery;
 use run_model::reference::{Outcome, RunReference};
 use serde_json::Value;

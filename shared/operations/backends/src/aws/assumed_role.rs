@@ -1,0 +1,194 @@
+//! A role that is assumed for one step of a run.
+
+use crate::StoreEnvironment;
+use crate::aws::request;
+use async_trait::async_trait;
+use aws_config::SdkConfig;
+use aws_config::identity::IdentityCache;
+use aws_credential_types::Credentials;
+use aws_credential_types::provider::SharedCredentialsProvider;
+use aws_sdk_sts::Client;
+use aws_sdk_sts::error::{DisplayErrorContext, ProvideErrorMetadata};
+use aws_sdk_sts::operation::assume_role::AssumeRoleOutput;
+use aws_sdk_sts::types::Tag;
+use engine::environment::clock::Clock;
+use engine::environment::identifiers::RunId;
+use project_settings::secrets::Secret;
+use records::kubernetes::{ClusterAccess, ManagedCluster};
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// The length of a session in seconds: slightly longer than a Lambda invocation, because each
+/// invocation assumes the role again.
+const SESSION: i32 = 20 * 60;
+/// A session with fewer seconds left is renewed when it is next used. The AWS CLI asks for new credentials 15 minutes before they expire.
+const RENEW_WITHIN: i64 = 16 * 60;
+
+/// A role cannot be assumed.
+#[derive(Debug, thiserror::Error)]
+#[error("cannot assume the role {role} (there is no fallback to another role): {problem}")]
+pub struct RoleError {
+    /// The role's ARN.
+    pub role: String,
+    /// The cause and its remedy.
+    pub problem: String,
+    /// Whether a retry may succeed.
+    pub may_pass: bool,
+}
+
+/// Temporary credentials of a role.
+#[derive(Clone)]
+pub struct Session {
+    /// The temporary keys.
+    pub credentials: Credentials,
+    /// The expiry time, in seconds since the epoch.
+    pub(crate) expires: i64,
+}
+
+/// A [`StoreEnvironment`] that uses a role's credentials instead of the process's own.
+pub struct AssumedRole {
+    request: SessionRequest,
+    first: Session,
+    /// Later sessions, oldest first. All are kept so that their secrets can be redacted.
+    renewed: Mutex<Vec<Session>>,
+}
+
+struct SessionRequest {
+    own: Arc<dyn StoreEnvironment>,
+    clock: Arc<dyn Clock>,
+    role: String,
+    name: String,
+    tags: Vec<Tag>,
+}
+
+impl AssumedRole {
+    /// Starts a session named after the run, so that CloudTrail attributes each call to its run.
+    pub async fn assume(
+        own: Arc<dyn StoreEnvironment>,
+        clock: Arc<dyn Clock>,
+        role: &str,
+        run: &RunId,
+    ) -> Result<AssumedRole, RoleError> {
+        AssumedRole::assume_named(own, clock, role, AssumedRole::session_name(run), &[]).await
+    }
+
+    #[doc(hidden)]
+    pub fn session_name(run: &RunId) -> String {
+        format!("plumbline-{run}")
+    }
+
+    /// Begins a session with this name. It has the tags only if the role allows `sts:TagSession`.
+    #[doc(hidden)]
+    pub async fn assume_named(
+        own: Arc<dyn StoreEnvironment>,
+        clock: Arc<dyn Clock>,
+        role: &str,
+        name: String,
+        tags: &[(&str, &str)],
+    ) -> Result<AssumedRole, RoleError> {
+        let tag = |(key, value): &(&str, &str)| Tag::builder().key(*key).value(*value).build().ok();
+        let tags = tags.iter().filter_map(tag).collect();
+        let mut request = SessionRequest { own, clock, role: role.to_owned(), name, tags };
+        let first = match request.send().await {
+            Err(error) if !error.may_pass && !request.tags.is_empty() => {
+                request.tags.clear();
+                request.send().await?
+            }
+            result => result?,
+        };
+        Ok(AssumedRole { request, first, renewed: Mutex::default() })
+    }
+
+    /// The newest session, without renewing it.
+    pub fn latest_session(&self) -> Session {
+        let renewed = self.renewed.lock().unwrap_or_else(PoisonError::into_inner);
+        renewed.last().unwrap_or(&self.first).clone()
+    }
+
+    /// Returns a valid session, and renews it if it is about to expire. If STS fails, the old session is used while it lasts.
+    pub(crate) async fn session(&self) -> Result<Session, RoleError> {
+        let latest = self.latest_session();
+        let left = || latest.expires - self.request.clock.seconds();
+        if left() >= RENEW_WITHIN {
+            return Ok(latest);
+        }
+        match self.request.send().await {
+            Ok(session) => {
+                self.renewed.lock().unwrap_or_else(PoisonError::into_inner).push(session.clone());
+                Ok(session)
+            }
+            Err(_) if left() > 0 => Ok(latest),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// The keys and tokens of all sessions so far.
+    pub fn secrets(&self) -> Vec<Secret> {
+        let renewed = self.renewed.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = std::iter::once(&self.first).chain(&*renewed).map(|session| &session.credentials);
+        let texts = all.flat_map(|keys| {
+            [Some(keys.access_key_id()), Some(keys.secret_access_key()), keys.session_token()]
+        });
+        texts.flatten().map(Secret::new).collect()
+    }
+}
+
+impl SessionRequest {
+    async fn send(&self) -> Result<Session, RoleError> {
+        let failed = |problem, may_pass| RoleError { role: self.role.clone(), problem, may_pass };
+        let expires = self.clock.seconds() + i64::from(SESSION);
+        let request = Client::new(&self.own.aws(None).await)
+            .assume_role()
+            .role_arn(&self.role)
+            .role_session_name(&self.name)
+            .set_tags(Some(self.tags.clone()).filter(|tags| !tags.is_empty()))
+            .duration_seconds(SESSION);
+        let answer = request.send().await.map_err(|error| {
+            let status = error.raw_response().map(|answer| answer.status().as_u16());
+            match (status, error.code().unwrap_or_default()) {
+                (None, _) => failed(format!("no response: {}", DisplayErrorContext(&error)), true),
+                (Some(_), "AccessDenied") => {
+                    let remedy = "add it to the stack parameter PlanRoleArns or ApplyRoleArns (SharedRoleArns if it both plans and applies), and make it trust the roles in the stack output PlanPrincipals or ApplyPrincipal";
+                    failed(remedy.to_owned(), false)
+                }
+                (Some(status), code) => failed(format!("STS returned {status} {code}"), request::is_retryable(status, code)),
+            }
+        })?;
+        let credentials = credentials_of(answer)
+            .ok_or_else(|| failed("STS returned no credentials".to_owned(), false))?;
+        Ok(Session { credentials, expires })
+    }
+}
+
+#[async_trait]
+impl StoreEnvironment for AssumedRole {
+    async fn aws(&self, _profile: Option<&str>) -> SdkConfig {
+        // If renewal fails, use the expired session. The request then reports the failure.
+        let session = self.session().await.unwrap_or_else(|_| self.latest_session());
+        with_credentials(self.request.own.aws(None).await, session.credentials)
+    }
+
+    fn cluster(&self, context: Option<&str>) -> ClusterAccess {
+        self.request.own.cluster(context)
+    }
+
+    fn variable(&self, name: &str) -> Option<String> {
+        self.request.own.variable(name)
+    }
+
+    fn provider_token(&self, cluster: &ManagedCluster) -> Option<String> {
+        self.request.own.provider_token(cluster)
+    }
+}
+
+fn credentials_of(answer: AssumeRoleOutput) -> Option<Credentials> {
+    let given = answer.credentials?;
+    let (key, secret, token) = (given.access_key_id, given.secret_access_key, given.session_token);
+    Some(Credentials::new(key, secret, Some(token), None, "AssumeRole"))
+}
+
+/// The same AWS configuration with different credentials.
+pub(crate) fn with_credentials(sdk: SdkConfig, credentials: Credentials) -> SdkConfig {
+    let sdk = sdk.into_builder().credentials_provider(SharedCredentialsProvider::new(credentials));
+    // The process-wide cache would accumulate the credentials of every invocation.
+    sdk.identity_cache(IdentityCache::no_cache()).build()
+}

@@ -1,0 +1,157 @@
+//! Signed requests to AWS services. For a service that gets only a few kinds of request, an SDK
+//! would add too much to every build and package.
+
+use aws_config::SdkConfig;
+use aws_credential_types::provider::ProvideCredentials;
+use aws_credential_types::provider::error::CredentialsError;
+use aws_sigv4::http_request::{SignableBody, SignableRequest, SigningSettings, sign};
+use aws_sigv4::sign::v4::SigningParams;
+use bytes::Bytes;
+use http::Request;
+use providers::https::{Https, HttpsError};
+use serde_json::Value;
+use std::error::Error;
+use std::time::Duration;
+
+/// The timeout for a response.
+pub const TIMEOUT: Duration = Duration::from_secs(20);
+/// The maximum size of a response, in bytes.
+const ANSWER: u64 = 1 << 20;
+
+/// A request to an AWS service failed.
+#[derive(Debug, thiserror::Error)]
+pub enum AwsRequestError {
+    /// A setting such as the region is missing.
+    #[error("the AWS configuration has no {0}")]
+    Missing(&'static str),
+    /// The request could not be built or signed.
+    #[error("cannot build the request: {0}")]
+    Invalid(String),
+    /// The service could not be reached.
+    #[error(transparent)]
+    Https(#[from] HttpsError),
+    /// The service returned an error.
+    #[error("the service returned {status} {code}")]
+    Refused {
+        status: u16,
+        /// The error code of the service.
+        code: String,
+    },
+}
+
+impl AwsRequestError {
+    /// Wraps an error from building a request.
+    pub fn invalid(error: impl std::fmt::Display) -> AwsRequestError {
+        AwsRequestError::Invalid(error.to_string())
+    }
+
+    /// Whether a retry may succeed.
+    pub fn is_retryable(&self) -> bool {
+        match self {
+            AwsRequestError::Missing(_) | AwsRequestError::Invalid(_) => false,
+            AwsRequestError::Https(error) => error.may_pass(),
+            AwsRequestError::Refused { status, code } => is_retryable(*status, code),
+        }
+    }
+}
+
+/// Whether a retry may succeed after a failure with this status and code. A failure with status 200
+/// means that the response was truncated.
+pub fn is_retryable(status: u16, code: &str) -> bool {
+    matches!(status, 200 | 429 | 500..) || code.starts_with("Throttling")
+}
+
+/// A service in a region.
+pub struct AwsService<'a> {
+    sdk: &'a SdkConfig,
+    name: &'static str,
+    region: &'a str,
+}
+
+impl<'a> AwsService<'a> {
+    /// Uses `region`, or the region of the AWS configuration if it is `None`.
+    pub fn new(
+        sdk: &'a SdkConfig,
+        name: &'static str,
+        region: Option<&'a str>,
+    ) -> Result<AwsService<'a>, AwsRequestError> {
+        let region = region.or_else(|| sdk.region().map(AsRef::as_ref));
+        Ok(AwsService { sdk, name, region: region.ok_or(AwsRequestError::Missing("region"))? })
+    }
+
+    /// The URL for a path, at the configured endpoint override or else at the regional AWS
+    /// endpoint.
+    pub fn url(&self, path: &str) -> String {
+        let AwsService { sdk, name, region } = self;
+        match sdk.endpoint_url() {
+            Some(endpoint) => format!("{}{path}", endpoint.trim_end_matches('/')),
+            None if region.starts_with("cn-") => {
+                format!("https://{name}.{region}.amazonaws.com.cn{path}")
+            }
+            None => format!("https://{name}.{region}.amazonaws.com{path}"),
+        }
+    }
+
+    /// Signs a request, including its current headers.
+    pub async fn sign(
+        &self,
+        request: &mut Request<Bytes>,
+        settings: SigningSettings,
+    ) -> Result<(), AwsRequestError> {
+        use AwsRequestError::Missing;
+        let provider = self.sdk.credentials_provider().ok_or(Missing("credentials"))?;
+        let credentials = provider.provide_credentials().await;
+        let identity = credentials.map_err(|error| match error {
+            CredentialsError::CredentialsNotLoaded(_) => Missing("usable credentials"),
+            error => {
+                let causes = std::iter::successors(error.source(), |&error| error.source());
+                let causes: Vec<String> = causes.map(ToString::to_string).collect();
+                AwsRequestError::invalid(format!(
+                    "the AWS credentials could not be loaded ({})",
+                    causes.join(": ")
+                ))
+            }
+        })?;
+        let identity = identity.into();
+        let params = SigningParams::builder()
+            .identity(&identity)
+            .region(self.region)
+            .name(self.name)
+            .time(self.sdk.time_source().ok_or(Missing("time"))?.now())
+            .settings(settings)
+            .build()
+            .map_err(AwsRequestError::invalid)?
+            .into();
+        let headers = request.headers().iter();
+        let headers =
+            headers.filter_map(|(name, value)| Some((name.as_str(), value.to_str().ok()?)));
+        let (url, body) = (request.uri().to_string(), SignableBody::Bytes(request.body()));
+        let signed = SignableRequest::new(request.method().as_str(), url, headers, body)
+            .and_then(|signable| sign(signable, &params))
+            .map_err(AwsRequestError::invalid)?;
+        signed.into_parts().0.apply_to_request_http1x(request);
+        Ok(())
+    }
+
+    /// Signs and sends a request, and parses the response as JSON.
+    pub async fn send(
+        &self,
+        https: &dyn Https,
+        request: http::request::Builder,
+        body: Bytes,
+    ) -> Result<Value, AwsRequestError> {
+        let mut request = request.body(body).map_err(AwsRequestError::invalid)?;
+        self.sign(&mut request, SigningSettings::default()).await?;
+        let answer = https.send(request, ANSWER).await?;
+        let content: Value = serde_json::from_slice(answer.body()).unwrap_or_default();
+        if answer.status().is_success() {
+            return Ok(content);
+        }
+        // The format is NAMESPACE#CODE:URL. The namespace and the URL are optional.
+        let header = answer.headers().get("x-amzn-errortype").and_then(|value| value.to_str().ok());
+        let error_type = content["__type"].as_str().or(header).unwrap_or_default();
+        let code = error_type.split(':').next().and_then(|name| name.rsplit('#').next());
+        let (status, code) = (answer.status().as_u16(), code.unwrap_or_default().to_owned());
+        Err(AwsRequestError::Refused { status, code })
+    }
+}

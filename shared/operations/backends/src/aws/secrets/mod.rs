@@ -1,0 +1,33 @@
+//! Reads secrets from Secrets Manager and Parameter Store.
+
+mod manager;
+mod parameters;
+
+pub use manager::SecretsManager;
+pub use parameters::read_parameter;
+
+use project_settings::secrets::SecretError;
+
+/// The region in an ARN. `None` for a plain name.
+fn region_of(name: &str) -> Option<&str> {
+    name.strip_prefix("arn:")?.split(':').nth(2).filter(|region| !region.is_empty())
+}
+
+/// Converts an AWS error status and code into an error with a remedy.
+fn refusal(name: &str, status: u16, code: &str) -> SecretError {
+    let problem = match code {
+        "ResourceNotFoundException" | "ParameterNotFound" => {
+            "it does not exist in this account and region; create it, or correct deployment.toml".to_owned()
+        }
+        "AccessDeniedException" | "AccessDenied" => {
+            "the function's role is not allowed to read it; add its ARN to the matching stack parameter: WebhookSecretArns, TokenSecretArns, EstateSecretArns or ApplySecretArns"
+                .to_owned()
+        }
+        code => format!("the service returned {status} {code}"),
+    };
+    SecretError {
+        name: name.to_owned(),
+        problem,
+        may_pass: crate::aws::request::is_retryable(status, code),
+    }
+}

@@ -1,0 +1,68 @@
+//! The reasons for refusing to edit records.
+
+use engine::stages::verdict::Verdict;
+use engine::transaction::is_only_busy;
+use values::remedy::PLUMB;
+
+/// The maximum number of attempts if the records keep changing between deciding on an edit and
+/// claiming them.
+pub const EDIT_ATTEMPTS: u32 = 3;
+
+/// An edit was refused, and no record was changed.
+#[derive(Clone, Debug, PartialEq, thiserror::Error)]
+pub enum EditRefusal {
+    /// Another run has claimed the records.
+    #[error(
+        "{}. Nothing was changed. Run the same command again after that run ends. If it has crashed, wait for its lease to expire, or release it now with `{PLUMB} force-release PLAN`",
+        list(.0)
+    )]
+    Busy(Vec<Verdict>),
+    /// A check rejected the edit, for example because the records may be incomplete.
+    #[error("{}. Nothing was changed", list(.0))]
+    Rejected(Vec<Verdict>),
+    /// Other runs changed the records during every attempt.
+    #[error(
+        "other runs changed these records during each of {EDIT_ATTEMPTS} attempts to claim them: {}. Nothing was changed; run the same command again",
+        list(.0)
+    )]
+    Contended(Vec<Verdict>),
+}
+
+fn list(verdicts: &[Verdict]) -> String {
+    let rejects = verdicts.iter().filter(|verdict| verdict.is_reject());
+    let lines = rejects.map(|verdict| {
+        let address = verdict.address.as_deref().map(|address| format!("{address}: "));
+        let remedy = verdict.remedy.as_deref().filter(|_| !is_only_busy(verdicts));
+        let remedy = remedy.map(|remedy| format!(" ({remedy})"));
+        format!("{}{}{}", address.unwrap_or_default(), verdict.message, remedy.unwrap_or_default())
+    });
+    match lines.collect::<Vec<_>>() {
+        none if none.is_empty() => "the set of affected records changed".to_owned(),
+        lines => lines.join("; "),
+    }
+}
+
+/// The given ID does not identify exactly one active transaction.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum NoSuchTransaction {
+    /// No active plan or run has an ID with this prefix.
+    #[error(
+        "no active plan or run has an ID that starts with {name:?}. Nothing was changed. {}",
+        match others.is_empty() {
+            true => "No run is active, so there is nothing to release".to_owned(),
+            false => format!("Active: {}", others.join(", ")),
+        }
+    )]
+    None {
+        name: String,
+        /// The IDs of the active plans.
+        others: Vec<String>,
+    },
+    /// Several transactions match.
+    #[error("{name:?} matches several IDs: {}. Nothing was changed; give a longer prefix", found.join(", "))]
+    Several {
+        name: String,
+        /// The IDs of the matching plans.
+        found: Vec<String>,
+    },
+}

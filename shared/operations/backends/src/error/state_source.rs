@@ -1,0 +1,133 @@
+//! The reasons why a command would use the wrong state.
+
+use crate::pointer::Pointer;
+use engine::state::backend_location::BackendLocation;
+use values::remedy::{PLUMB, Remedy};
+use views::product::shell_word;
+
+/// A command would use the wrong state.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum StateSourceError {
+    /// The command changes something, and Terraform still owns the state.
+    #[error(
+        "this estate has no records, and Terraform's state in {place} is read-only for Plumbline. Nothing was changed.\n\nTo apply with \
+         Plumbline from now on, stop applying with Terraform and run `{PLUMB} migrate`"
+    )]
+    NotMigrated { place: String },
+    /// There are no records, and it is not known what Terraform's state holds.
+    #[error(
+        "this estate has no records, and its Terraform state could not be read: {problem}.\n\nIf the backend needs more settings, pass them \
+         with `{PLUMB} init -backend-config=...`. If no infrastructure exists yet, run `{init}`. If the state is \
+         damaged, restore it from a backup. Otherwise run:\n\n  terraform state pull > pulled.tfstate\n  {PLUMB} migrate -state=pulled.tfstate\n\n\
+         Nothing was changed",
+        init = Remedy::InitAsNew
+    )]
+    Unreadable { problem: String },
+    /// The estate's records are next to Terraform's state, not in the configured store.
+    #[error(
+        "this estate has no records in its store, but there are records in {place}, next to Terraform's state. Copy them with `{PLUMB} \
+         migrate-store -from={place}`"
+    )]
+    NextToState { place: String },
+    /// `.plumb/` has records that may be the estate's.
+    #[error(
+        "this estate has no records in {store}, but {former} has records. Planning without them could create \
+         every resource a second time. Copy them with `{PLUMB} migrate-store -from={from}`. If this estate has no infrastructure yet, \
+         use `-new-estate`",
+        from = shell_word(former)
+    )]
+    #[doc(hidden)]
+    InDefaultStore {
+        /// The estate's store.
+        store: String,
+        /// The path of `.plumb/`, from the root module.
+        former: String,
+    },
+    /// A run's backend differs from the one that the records were migrated from.
+    #[error(
+        "the records stand for the state in {recorded}, but this run uses {configured}. Planning one state against another's records \
+         could replace or destroy all of their resources.\n\nCheck the backend block, and backend_config in deployment.toml. If the \
+         state has only moved, run `{PLUMB} init -keep-records` on the deployment's records, with the new backend"
+    )]
+    #[doc(hidden)]
+    OtherBackend {
+        /// The backend that the records were migrated from.
+        recorded: BackendLocation,
+        /// The run's backend.
+        configured: BackendLocation,
+    },
+    /// The records cannot be copied to this backend, because its state is not the one that they were migrated from.
+    #[error(
+        "{place} holds another state than the one that these records replaced. Nothing was copied. To work on that state, run `{PLUMB} \
+         init -reconfigure` with all of its -backend-config options"
+    )]
+    #[doc(hidden)]
+    Unrelated { place: String },
+    /// The same Terraform state was already migrated to another estate.
+    #[error(
+        "this backend's state already has records, as the estate {estate}. A second estate would create its objects again. Nothing \
+         was changed.\n\nIf the unit was moved, set that estate's `directory` in plumb.toml to this unit, and remove the new entry. \
+         If it was copied, give it a backend key of its own"
+    )]
+    #[doc(hidden)]
+    SharedBackend {
+        /// The other estate.
+        estate: String,
+    },
+    /// Terraform has applied since the state was migrated.
+    #[error(
+        "the state in {place} has changes (serial {serial}) that the records lack, so a plan could create objects twice or undo those \
+         changes.\n\nIf only Terraform has applied since the migration, run `terraform state pull > FILE` and `{PLUMB} state push -force \
+         FILE`. If both tools have applied, run `{PLUMB} init -keep-records` to continue with the records, then import what they lack"
+    )]
+    Diverged {
+        place: String,
+        /// The state's current serial.
+        serial: u64,
+    },
+    /// Terraform's state is marked as migrated to records that are not in the estate's store.
+    #[error(
+        "the state in {place} was handed over to the records in {:?} (estate {}), and may lack what was applied since. This estate's \
+         store does not have those records. Nothing was changed.\n\n{}",
+        pointer.store, pointer.estate, pointer.advice()
+    )]
+    #[doc(hidden)]
+    HandedOver {
+        place: String,
+        /// The marker in the state that names the records.
+        pointer: Pointer,
+    },
+    /// The estate has records, but Terraform's state is marked as migrated to different records.
+    #[error(
+        "the state in {place} was handed over to the records in {:?} (estate {}), but this estate has other records. Applying both \
+         could create objects twice. Nothing was changed.\n\nSave this copy with `{PLUMB} state pull > FILE`. Then switch to the other \
+         records, and import what only this copy has",
+        pointer.store, pointer.estate
+    )]
+    #[doc(hidden)]
+    Forked {
+        place: String,
+        /// The marker in the state that names the other records.
+        pointer: Pointer,
+    },
+}
+
+impl StateSourceError {
+    pub(super) fn summary(&self) -> &'static str {
+        match self {
+            StateSourceError::NotMigrated { .. } => "The state has not been migrated",
+            StateSourceError::Unreadable { .. }
+            | StateSourceError::NextToState { .. }
+            | StateSourceError::InDefaultStore { .. } => "State may exist elsewhere",
+            StateSourceError::OtherBackend { .. } => "Backend configuration changed",
+            StateSourceError::Unrelated { .. } => "The records are for another state",
+            StateSourceError::SharedBackend { .. } => "The records belong to another estate",
+            StateSourceError::HandedOver { .. } => "The records are in another store",
+            StateSourceError::Forked { .. } => "The state has two sets of records",
+            StateSourceError::Diverged { .. } => {
+                "Terraform has changed the state since the migration"
+            }
+        }
+    }
+}

@@ -1,0 +1,30 @@
+//! The places that hold an estate's state: record [`stores`], [`terraform`]'s backends and the [`state_mirror`]. The [`resolver`] decides
+//! which of them a command uses. [`aws`] and [`signing`] have the other clients of AWS.
+//!
+//! This crate is internal: its interface may change in any release. `operations` re-exports the stable items.
+
+#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
+
+pub mod aws;
+mod cluster;
+mod environment;
+pub mod error;
+pub mod handover;
+mod locked_mirror;
+pub mod pointer;
+mod released;
+pub mod remote_state;
+pub mod resolver;
+pub mod signing;
+mod state_check;
+pub mod state_comparison;
+pub mod state_content;
+pub mod state_mirror;
+pub mod state_source;
+pub mod stores;
+pub mod terraform;
+pub mod tfe_outputs;
+pub mod web_token;
+
+pub use environment::StoreEnvironment;
+pub use error::RunError;

@@ -1,0 +1,151 @@
+//! Mirrors that are Terraform's own state, and are therefore written under its backend's locks.
+
+use crate::RunError;
+use crate::handover::create_pointer;
+use crate::state_mirror::{MirrorError, MirrorPlace};
+use crate::terraform::{BackendError, Held, S3State, StateBackend};
+use async_trait::async_trait;
+use bytes::Bytes;
+use engine::estate::Estate;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+use values::remedy::PLUMB;
+
+/// Other runs hold the lock only for one write, so a short wait is enough for them. Terraform is not waited for.
+const LOCK_RETRIES: u32 = 8;
+const RETRY_AFTER: Duration = Duration::from_millis(250);
+
+/// Tracks a backend's lock, so that it can be released after an update was cancelled.
+#[derive(Default)]
+struct Lock {
+    may_be_held: AtomicBool,
+}
+
+impl Lock {
+    async fn take(&self, state: &dyn StateBackend) -> Result<(), BackendError> {
+        let mut retries = 0..LOCK_RETRIES;
+        loop {
+            self.may_be_held.store(true, Ordering::Relaxed);
+            let outcome = state.lock().await;
+            self.may_be_held.store(outcome.is_ok(), Ordering::Relaxed);
+            if !matches!(outcome, Err(BackendError::Locked { .. })) || retries.next().is_none() {
+                return outcome;
+            }
+            tokio::time::sleep(RETRY_AFTER).await;
+        }
+    }
+
+    async fn release(&self, state: &dyn StateBackend) -> Result<(), MirrorError> {
+        if self.may_be_held.load(Ordering::Relaxed) {
+            state.unlock().await?;
+            self.may_be_held.store(false, Ordering::Relaxed);
+        }
+        Ok(())
+    }
+}
+
+/// The state in any backend, written with that backend's credentials.
+pub(crate) struct BackendMirror {
+    state: Box<dyn StateBackend>,
+    lock: Lock,
+}
+
+impl BackendMirror {
+    pub(crate) fn new(state: Box<dyn StateBackend>) -> BackendMirror {
+        BackendMirror { state, lock: Lock::default() }
+    }
+
+    fn unwritable(&self, problem: String) -> MirrorError {
+        MirrorError::Unreachable { place: self.name(), verb: "written", problem }
+    }
+}
+
+fn is_absent(held: Option<&Held>) -> bool {
+    held.is_none_or(|held| held.content.is_empty())
+}
+
+#[async_trait]
+impl MirrorPlace for BackendMirror {
+    fn name(&self) -> String {
+        self.state.place()
+    }
+
+    /// Starts the mirror of a new estate as a state that only names the estate's records, so that it cannot be migrated to other records.
+    async fn prepare(&self, estate: &Estate) -> Result<(), MirrorError> {
+        let header = estate.read_header().await.map_err(RunError::from)?;
+        if header.is_none_or(|it| it.has_written_pointer())
+            || !is_absent(self.read().await?.as_ref())
+        {
+            return Ok(());
+        }
+        self.lock.take(&*self.state).await?;
+        let created = create_pointer(&*self.state, estate, &estate.location(), true).await;
+        self.release().await?;
+        created.map_err(|error| self.unwritable(error.to_string()))
+    }
+
+    async fn read(&self) -> Result<Option<Held>, MirrorError> {
+        Ok(self.state.read().await?)
+    }
+
+    async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, MirrorError> {
+        if is_absent(over.as_ref()) {
+            return Err(self.unwritable(format!(
+                "the state that points to the records is not there, so the backend's settings may be wrong. If the state was deleted, run `{PLUMB} state pull | terraform state push -` and `{PLUMB} migrate`"
+            )));
+        }
+        self.lock.take(&*self.state).await?;
+        let written = self.state.write(content, over).await;
+        self.release().await?;
+        Ok(written?)
+    }
+
+    async fn release(&self) -> Result<(), MirrorError> {
+        self.lock.release(&*self.state).await
+    }
+}
+
+/// An object in S3 that is also the state of the `s3` backend.
+pub(crate) struct LockedMirror {
+    /// Writes the object, with the mirror's own credentials.
+    mirror: Box<dyn MirrorPlace>,
+    state: S3State,
+    lock: Lock,
+}
+
+impl LockedMirror {
+    pub(crate) fn new(mirror: Box<dyn MirrorPlace>, state: S3State) -> LockedMirror {
+        LockedMirror { mirror, state, lock: Lock::default() }
+    }
+
+    async fn write_locked(&self, content: Bytes, over: Option<Held>) -> Result<bool, MirrorError> {
+        self.state.remove_digest().await?;
+        let written = self.mirror.write(content.clone(), over).await?;
+        if written {
+            self.state.restore_digest(&content).await;
+        }
+        Ok(written)
+    }
+}
+
+#[async_trait]
+impl MirrorPlace for LockedMirror {
+    fn name(&self) -> String {
+        self.mirror.name()
+    }
+
+    async fn read(&self) -> Result<Option<Held>, MirrorError> {
+        self.mirror.read().await
+    }
+
+    async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, MirrorError> {
+        self.lock.take(&self.state).await?;
+        let written = self.write_locked(content, over).await;
+        self.release().await?;
+        written
+    }
+
+    async fn release(&self) -> Result<(), MirrorError> {
+        self.lock.release(&self.state).await
+    }
+}

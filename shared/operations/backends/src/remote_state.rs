@@ -1,0 +1,320 @@
+//! Outputs of other states and estates, as `data "terraform_remote_state"` reads them.
+
+use crate::RunError;
+use crate::pointer::Pointer;
+use crate::resolver::Resolver;
+use crate::resolver::readers::{DEFAULT_FILE, Upstreams, Wanted};
+use crate::resolver::{EstatesRead, KnownEstates};
+use crate::state_check::check;
+use crate::terraform::{BackendError, BackendReader, BackendSettings, BackendState};
+use async_trait::async_trait;
+use engine::estate::Estate;
+use engine::state::existing_state::DEFAULT_WORKSPACE;
+use language::files::FileSystem;
+use providers::{ProviderDiagnostic, RemoteStateError, RemoteStateReader, RemoteStateRequest};
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+use values::{Marks, Value};
+
+type Outputs = BTreeMap<Arc<str>, Value>;
+/// Outputs, and a warning if they may be out of date.
+type CheckedOutputs = (Outputs, Option<ProviderDiagnostic>);
+
+/// The source of the current outputs of a state in a backend.
+enum Found {
+    Records(CheckedOutputs),
+    State(Result<BackendState, BackendError>),
+}
+
+/// Whether a Terraform state was migrated to an estate's records, and the outputs of those records if so.
+pub(crate) enum Successor {
+    /// The records' outputs, and a warning if they may be out of date.
+    Records(Outputs, Option<ProviderDiagnostic>),
+    /// The state is current: it was not migrated, or Plumbline keeps it up to date as a copy of the records.
+    None,
+    /// No known estate has replaced the state, but it could not be read to see whether it is marked as migrated.
+    Unknown(BackendError),
+}
+
+/// Reads the outputs of a Terraform state, or of the estate that the state was migrated to. That estate is either one in `plumb.toml`
+/// with the same backend, or the one whose records are next to the state. With the `local` backend, it can also be the estate in the
+/// file's directory, if the file has the default name or the estate's lineage.
+pub struct StateFiles {
+    files: Arc<dyn FileSystem>,
+    estates: Option<Upstreams>,
+    backends: Option<BackendReader>,
+    read: EstatesRead,
+}
+
+impl StateFiles {
+    /// Reads only local state files, through `files`.
+    pub fn new(files: Arc<dyn FileSystem>) -> StateFiles {
+        StateFiles { files, estates: None, backends: None, read: EstatesRead::default() }
+    }
+
+    /// Adds each estate that it reads to `read`.
+    #[must_use]
+    pub fn recording_in(self, read: EstatesRead) -> StateFiles {
+        StateFiles { read, ..self }
+    }
+
+    /// Also reads the records of these estates.
+    #[must_use]
+    pub fn with_estates(self, estates: KnownEstates) -> StateFiles {
+        StateFiles { estates: Some(Upstreams::new(estates)), ..self }
+    }
+
+    /// Also reads states from remote Terraform backends.
+    #[must_use]
+    pub fn with_backends(self, backends: BackendReader) -> StateFiles {
+        StateFiles { backends: Some(backends), ..self }
+    }
+
+    /// A variable of the environment in which Terraform would run.
+    pub(crate) fn variable(&self, name: &str) -> Option<String> {
+        self.backends.as_ref()?.variable(name)
+    }
+
+    /// Finds the records that have replaced the state of a backend's default workspace. Unlike a `terraform_remote_state` read, it does
+    /// not return the outputs of a state that is still current.
+    pub(crate) async fn successor(
+        &self,
+        settings: &BackendSettings,
+    ) -> Result<Successor, RemoteStateError> {
+        Ok(match self.find(settings, DEFAULT_WORKSPACE).await? {
+            Found::Records((outputs, warning)) => Successor::Records(outputs, warning),
+            Found::State(Ok(_)) => Successor::None,
+            Found::State(Err(error)) => Successor::Unknown(error),
+        })
+    }
+
+    /// Finds the source of a state's current outputs. Fails if the state was migrated to records that cannot be read, unless it is kept
+    /// up to date as a copy of them.
+    async fn find(
+        &self,
+        settings: &BackendSettings,
+        workspace: &str,
+    ) -> Result<Found, RemoteStateError> {
+        let failed = |error: &dyn Display| RemoteStateError::Read {
+            backend: settings.kind.clone(),
+            detail: error.to_string(),
+        };
+        let Some(reader) = &self.backends else {
+            return Err(RemoteStateError::UnknownBackend { backend: settings.kind.clone() });
+        };
+        let reader = reader.for_remote_state(settings);
+        let settings = settings.clone().with_variables(|name| reader.variable(name));
+        let state = match &self.estates {
+            None => reader.read(&settings, workspace).await,
+            Some(estates) => {
+                let (clock, random) = (estates.known.clock.clone(), estates.known.random.clone());
+                let resolver = Resolver::new(reader.store_environment.clone(), clock, random);
+                let (bucket, state) = match &*settings.kind {
+                    "s3" => match resolver.bucket(&settings).await {
+                        Ok(bucket) => (Some(&resolver), bucket.read(workspace).await),
+                        Err(error) => (None, Err(error)),
+                    },
+                    _ => (None, reader.read(&settings, workspace).await),
+                };
+                let file = state.as_ref().ok().and_then(|state| state.file.as_deref());
+                let wanted = Wanted { backend: &settings, workspace, file, read: &self.read };
+                let found = estates.of_backend(bucket, &wanted).await;
+                if let Some(estate) = found.map_err(|error| failed(&error))? {
+                    let outputs = current_outputs(&estate, state).await;
+                    return outputs.map(Found::Records).map_err(|error| failed(&error));
+                }
+                state
+            }
+        };
+        if let Ok(BackendState { place, file: Some(file) }) = &state
+            && let Some(Pointer { store, estate, mirrored: false, .. }) = Pointer::find(file)
+        {
+            return Err(failed(&format!(
+                "the state in {place} was handed over to the records in {store:?} (estate {estate}), so its outputs may be out of date. Allow this identity to read those records and declare their estate in plumb.toml, or set a state mirror for that estate"
+            )));
+        }
+        Ok(Found::State(state))
+    }
+
+    /// The outputs for a backend other than `local`.
+    async fn in_backend(
+        &self,
+        request: &RemoteStateRequest,
+    ) -> Result<CheckedOutputs, RemoteStateError> {
+        let backend = request.backend.to_string();
+        let failed = |error: &dyn Display| RemoteStateError::Read {
+            backend: backend.clone(),
+            detail: error.to_string(),
+        };
+        let unreadable = |error: BackendError| match error {
+            BackendError::Setting { .. } => RemoteStateError::Configuration {
+                backend: backend.clone(),
+                detail: error.to_string(),
+            },
+            error => failed(&error),
+        };
+        let settings = BackendSettings::of_value(&backend, &request.config);
+        let settings = settings.map_err(|error| failed(&error))?;
+        let state = match self.find(&settings, &request.workspace).await? {
+            Found::Records(outputs) => return Ok(outputs),
+            Found::State(state) => state.map_err(unreadable)?,
+        };
+        let Some(file) = state.file else {
+            return Err(RemoteStateError::Absent { backend: backend.clone() });
+        };
+        let outputs = StateFile::parse(&state.place, &file)?.outputs(&state.place);
+        Ok((outputs.map_err(|detail| failed(&detail))?, None))
+    }
+
+    /// The outputs for the `local` backend.
+    async fn on_disk(
+        &self,
+        request: &RemoteStateRequest,
+    ) -> Result<CheckedOutputs, RemoteStateError> {
+        let failed = |error: &dyn Display| read_failed(error.to_string());
+        let (default, path) = paths(request)?;
+        let text = match self.files.read(Path::new(&path)) {
+            Ok(text) => Some(text),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+            Err(error) => return Err(read_failed(format!("{path}: {error}"))),
+        };
+        let file = text.as_ref().map(|text| StateFile::parse(&path, text)).transpose()?;
+        if let Some(estates) = &self.estates {
+            let mut backend = BackendSettings::empty(BACKEND);
+            backend.set("path", &default);
+            let (workspace, read) = (&*request.workspace, &self.read);
+            let wanted = Wanted { backend: &backend, workspace, file: text.as_deref(), read };
+            if let Some(estate) = estates.of_file(&wanted).await.map_err(|error| failed(&error))? {
+                let state = BackendState { place: path, file: text.map(Into::into) };
+                return current_outputs(&estate, Ok(state)).await.map_err(|error| failed(&error));
+            }
+        }
+        let file = file.ok_or_else(|| RemoteStateError::Absent { backend: BACKEND.into() })?;
+        Ok((file.outputs(&path).map_err(read_failed)?, None))
+    }
+}
+
+/// The estate's outputs. Fails if the estate is sealed, if `state` has changes that the records
+/// lack, or if it points to other records.
+async fn current_outputs(
+    estate: &Estate,
+    state: Result<BackendState, BackendError>,
+) -> Result<CheckedOutputs, RunError> {
+    let caveat = match estate.read_header().await? {
+        Some(header) => check(estate, &header, state).await?,
+        None => None,
+    };
+    let warning = caveat
+        .and_then(|it| Some(ProviderDiagnostic::warning(it.summary(), it.for_reader(estate)?)));
+    let outputs = estate.outputs().await?.into_iter().map(|(name, output)| (name, output.value));
+    Ok((outputs.collect(), warning))
+}
+
+const BACKEND: &str = "local";
+
+#[derive(serde::Deserialize)]
+struct StateFile {
+    version: u64,
+    #[serde(default)]
+    outputs: BTreeMap<Arc<str>, OutputForm>,
+}
+
+#[derive(serde::Deserialize)]
+struct OutputForm {
+    value: Box<serde_json::value::RawValue>,
+    #[serde(rename = "type")]
+    ty: Box<serde_json::value::RawValue>,
+    #[serde(default)]
+    sensitive: bool,
+}
+
+#[async_trait]
+impl RemoteStateReader for StateFiles {
+    async fn outputs(
+        &self,
+        request: RemoteStateRequest,
+    ) -> Result<BTreeMap<Arc<str>, Value>, RemoteStateError> {
+        Ok(self.checked_outputs(request).await?.0)
+    }
+
+    async fn checked_outputs(
+        &self,
+        request: RemoteStateRequest,
+    ) -> Result<CheckedOutputs, RemoteStateError> {
+        match &*request.backend {
+            BACKEND => self.on_disk(&request).await,
+            _ => self.in_backend(&request).await,
+        }
+    }
+}
+
+impl StateFile {
+    /// Accepts only format version 4. Other versions keep their outputs elsewhere, and would appear
+    /// to have none.
+    fn parse(place: &str, text: &[u8]) -> Result<StateFile, RemoteStateError> {
+        let text = language::encoding::decode(text).map_err(|error| RemoteStateError::Syntax {
+            place: place.into(),
+            detail: error.to_string(),
+        })?;
+        let detail = match serde_json::from_str::<StateFile>(&text) {
+            Ok(file) if file.version == 4 => return Ok(file),
+            Ok(file) => format!("it has format version {}", file.version),
+            Err(error) if error.is_data() => error.to_string(),
+            Err(error) => {
+                return Err(RemoteStateError::Syntax {
+                    place: place.into(),
+                    detail: error.to_string(),
+                });
+            }
+        };
+        Err(RemoteStateError::Format { place: place.into(), detail })
+    }
+
+    /// Decodes the outputs, and marks the sensitive ones.
+    fn outputs(self, place: &str) -> Result<BTreeMap<Arc<str>, Value>, String> {
+        let mut outputs = BTreeMap::new();
+        for (name, output) in self.outputs {
+            let ty = values::json::type_from_json(output.ty.get().as_bytes());
+            let value =
+                ty.and_then(|ty| values::json::from_json(output.value.get().as_bytes(), &ty));
+            let value = value.map_err(|e| format!("the output {name} in {place}: {e}"))?;
+            let marks = if output.sensitive { Marks::SENSITIVE } else { Marks::NONE };
+            outputs.insert(name, value.with_marks(marks));
+        }
+        Ok(outputs)
+    }
+}
+
+fn read_failed(detail: String) -> RemoteStateError {
+    RemoteStateError::Read { backend: BACKEND.into(), detail }
+}
+
+/// The state file paths of the default workspace and of the requested workspace.
+fn paths(request: &RemoteStateRequest) -> Result<(String, String), RemoteStateError> {
+    let wrong =
+        |detail: String| RemoteStateError::Configuration { backend: BACKEND.into(), detail };
+    let mut path = DEFAULT_FILE.to_owned();
+    let mut folder = "terraform.tfstate.d".to_owned();
+    if let Some(config) = request.config.as_map() {
+        for (name, value) in config {
+            let text = value.as_str().map(str::to_owned);
+            match (&**name, text) {
+                (_, None) if value.is_null() => {}
+                ("path", Some(text)) => path = text,
+                ("workspace_dir", Some(text)) => folder = text,
+                ("path" | "workspace_dir", None) => {
+                    return Err(wrong(format!("{name:?} must be a string")));
+                }
+                _ => return Err(wrong(format!("unexpected attribute {name:?}"))),
+            }
+        }
+    }
+    let own = match &*request.workspace {
+        DEFAULT_WORKSPACE => path.clone(),
+        workspace => format!("{folder}/{workspace}/{DEFAULT_FILE}"),
+    };
+    Ok((path, own))
+}

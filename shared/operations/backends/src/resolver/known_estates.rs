@@ -1,0 +1,43 @@
+//! The estates whose outputs a configuration can read.
+
+use crate::StoreEnvironment;
+use engine::environment::clock::Clock;
+use engine::environment::random::Random;
+use engine::record::key::EstateName;
+use project_settings::Project;
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// A project's estates, and everything needed to open their records.
+pub struct KnownEstates {
+    /// The base of relative paths in `terraform_remote_state` settings.
+    pub working_directory: PathBuf,
+    /// The contents of `plumb.toml`.
+    pub project: Project,
+    /// The directory that paths in `plumb.toml` are relative to.
+    pub root: PathBuf,
+    /// The path of an estate's default store, relative to the estate's directory.
+    pub store: PathBuf,
+    /// Credentials and environment variables for opening stores.
+    pub store_environment: Arc<dyn StoreEnvironment>,
+    /// The clock for the estates that are opened.
+    pub clock: Arc<dyn Clock>,
+    /// The source of randomness for the estates that are opened.
+    pub random: Arc<dyn Random>,
+}
+
+/// Collects the project's estates whose outputs were requested, including estates that have no state yet. Clones share one set.
+#[derive(Clone, Debug, Default)]
+pub struct EstatesRead(Arc<Mutex<BTreeSet<EstateName>>>);
+
+impl EstatesRead {
+    /// The estates read so far. A workspace has its own name, as in the record store.
+    pub fn names(&self) -> BTreeSet<EstateName> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    pub(crate) fn add(&self, name: &EstateName) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(name.clone());
+    }
+}

@@ -1,0 +1,207 @@
+//! The location of one estate's records, and how to open it.
+
+use super::Resolver;
+use crate::error::OpenError;
+use crate::stores::{ContractTerms, StoreDirectories, Stores, StoresError};
+use crate::terraform::{BackendSettings, NEXT_TO_STATE, StateObjects};
+use engine::estate::Estate;
+use engine::record::key::EstateName;
+use engine::state::backend_location::BackendLocation;
+use project_settings::paths::normalize;
+use project_settings::workspace::WorkspaceName;
+use project_settings::{Project, StoreTable, unnamed_estate};
+use records::{Opening, StoreError};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// An estate, and the contract of its store.
+pub type OpenedEstate = (Estate, Option<ContractTerms>);
+
+/// A store, and an estate's name in it.
+#[derive(Clone)]
+pub struct Location {
+    store: Store,
+    name: EstateName,
+    /// The backend whose state the records must have been migrated from. A store next to a state needs none, because its location
+    /// identifies the backend.
+    stands_for: Option<BackendLocation>,
+}
+
+#[derive(Clone)]
+enum Store {
+    /// The project's store, which is `default` unless the project sets another.
+    Project { project: Arc<Project>, root: PathBuf, default: PathBuf },
+    /// A directory next to the state file of a `local` backend. It holds all workspaces.
+    NextToFile(PathBuf),
+    /// A prefix next to one workspace's state in the bucket of an `s3` backend.
+    NextToObject {
+        backend: BackendSettings,
+        workspace: WorkspaceName,
+        url: String,
+        allow_insecure: Vec<String>,
+    },
+}
+
+impl Location {
+    /// An estate in a project's store, whose paths are relative to `root`. `default` is the directory if it sets none.
+    pub fn in_project(
+        project: Arc<Project>,
+        root: PathBuf,
+        default: PathBuf,
+        name: EstateName,
+    ) -> Location {
+        Location { store: Store::Project { project, root, default }, name, stands_for: None }
+    }
+
+    /// An estate in a directory store.
+    pub fn in_directory(path: PathBuf, name: EstateName) -> Location {
+        Location::in_project(Arc::default(), path.clone(), path, name)
+    }
+
+    /// A store next to a local state file. The estate's name there does not depend on `plumb.toml`,
+    /// which readers of its outputs may lack.
+    pub(super) fn next_to_file(
+        store: PathBuf,
+        workspace: &WorkspaceName,
+    ) -> Result<Location, OpenError> {
+        let name = workspace.estate(&unnamed_estate()?, &Project::default())?;
+        Ok(Location { store: Store::NextToFile(store), name, stands_for: None })
+    }
+
+    /// The store next to a state in S3. `None` unless the backend is `s3` and has a bucket and a
+    /// key.
+    ///
+    /// # Errors
+    /// As [`unnamed_estate`].
+    pub fn next_to_object(
+        backend: &BackendSettings,
+        workspace: &WorkspaceName,
+        allow_insecure: &[String],
+    ) -> Result<Option<Location>, OpenError> {
+        let Some(objects) = StateObjects::of(backend) else { return Ok(None) };
+        let store = Store::NextToObject {
+            backend: backend.clone(),
+            workspace: workspace.clone(),
+            url: objects.url(workspace.as_str()) + NEXT_TO_STATE,
+            allow_insecure: allow_insecure.to_vec(),
+        };
+        Ok(Some(Location { store, name: unnamed_estate()?, stands_for: None }))
+    }
+
+    /// Binds the location to a backend: records of another backend are refused, and new records
+    /// store this one.
+    #[must_use]
+    pub fn standing_for(self, backend: BackendLocation) -> Location {
+        Location { stands_for: Some(backend), ..self }
+    }
+
+    /// The estate's name in the store.
+    pub fn name(&self) -> &EstateName {
+        &self.name
+    }
+
+    /// Whether the backend's settings choose this store.
+    pub fn is_next_to_state(&self) -> bool {
+        !matches!(self.store, Store::Project { .. })
+    }
+
+    /// Whether it is in the bucket of an `s3` backend.
+    pub fn is_next_to_object(&self) -> bool {
+        matches!(self.store, Store::NextToObject { .. })
+    }
+
+    /// The store's directory, if it is one.
+    pub fn directory(&self) -> Option<PathBuf> {
+        match &self.store {
+            Store::Project { project, root, default } => match &project.store {
+                StoreTable::Dir(table) => {
+                    Some(table.path.as_ref().map_or_else(|| default.clone(), |it| root.join(it)))
+                }
+                StoreTable::S3(_) | StoreTable::Kubernetes(_) => None,
+            },
+            Store::NextToFile(path) => Some(path.clone()),
+            Store::NextToObject { .. } => None,
+        }
+    }
+
+    /// Identifies the store. A directory is relative to `base` if it is inside it. Working directories save this text, so its
+    /// form must not change.
+    pub fn describe(&self, base: &Path) -> String {
+        let directory = || {
+            let path = normalize(&self.directory().unwrap_or_default());
+            path.strip_prefix(base).unwrap_or(&path).display().to_string()
+        };
+        match &self.store {
+            Store::NextToObject { url, .. } => url.clone(),
+            Store::NextToFile(_) => directory(),
+            Store::Project { project, .. } => match &project.store {
+                StoreTable::Dir(_) => directory(),
+                StoreTable::S3(table) => {
+                    let url = format!("s3://{}/{}", table.bucket, table.prefix);
+                    let server = table.endpoint.as_ref().map(|server| format!(" on {server}"));
+                    url.trim_end_matches('/').to_owned() + &server.unwrap_or_default()
+                }
+                StoreTable::Kubernetes(table) => {
+                    let context = table.context.as_ref().map(|context| format!(" in {context}"));
+                    format!("the namespace {}{}", table.namespace, context.unwrap_or_default())
+                }
+            },
+        }
+    }
+
+    /// Whether both are the same estate in the same store, however its path is written.
+    pub fn is_same_as(&self, other: &Location) -> bool {
+        let real = |location: &Location| location.directory()?.canonicalize().ok();
+        let top = Path::new("");
+        self.name == other.name
+            && (self.describe(top) == other.describe(top)
+                || real(self).is_some_and(|path| Some(path) == real(other)))
+    }
+}
+
+impl Resolver {
+    /// Opens the estate at a location. Returns `None` for a directory that does not exist, unless
+    /// `opening` allows creating it.
+    ///
+    /// # Errors
+    /// If the store cannot be opened.
+    pub async fn open(
+        &self,
+        location: &Location,
+        opening: Opening,
+    ) -> Result<Option<OpenedEstate>, OpenError> {
+        let (name, environment) = (&location.name, &*self.store_environment);
+        let stores = match &location.store {
+            Store::Project { project, root, default } => {
+                let directories = StoreDirectories { root, beside: default };
+                Box::pin(Stores::open(project, name, directories, opening, environment)).await
+            }
+            Store::NextToFile(path) => {
+                let directories = StoreDirectories { root: path, beside: path };
+                Box::pin(Stores::open(&Project::default(), name, directories, opening, environment))
+                    .await
+            }
+            Store::NextToObject { backend, workspace, allow_insecure, .. } => {
+                let bucket = self.bucket(backend).await.map_err(OpenError::Bucket)?;
+                Stores::next_to_state(&bucket, workspace.as_str(), allow_insecure)
+            }
+        };
+        let Stores { records, artifacts, journals, contract } = match stores {
+            Err(StoresError::Store(StoreError::RootMissing { .. })) => return Ok(None),
+            stores => stores?,
+        };
+        let records = match &self.wrapper {
+            Some(wrap) => wrap(records),
+            None => records,
+        };
+        let estate =
+            Estate::open(records, "", name.clone(), self.clock.clone(), self.random.clone());
+        let estate = estate.map_err(StoresError::from)?;
+        let estate = estate.with_artifacts(artifacts).with_journals(journals);
+        let estate = match &location.stands_for {
+            Some(backend) => estate.for_backend(backend.clone()),
+            None => estate,
+        };
+        Ok(Some((estate, contract)))
+    }
+}

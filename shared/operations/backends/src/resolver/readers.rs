@@ -1,0 +1,195 @@
+//! Finds the estate that a Terraform state was migrated to, for a reader that knows only the state's backend.
+
+use super::migrated_estates::{Failure, MigratedEstates};
+use super::selection::is_denial;
+use super::{Location, Resolver};
+use crate::resolver::{EstatesRead, KnownEstates};
+use crate::state_comparison::has_lineage_of;
+use crate::terraform::{BackendSettings, NEXT_TO_STATE};
+use engine::estate::Estate;
+use language::files::Disk;
+use project_settings::paths::normalize;
+use project_settings::workspace::WorkspaceName;
+use project_settings::{EstateSelection, Project, ProjectError, ProjectFile};
+use records::Opening;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use tokio::sync::OnceCell;
+
+/// The default state file of a `local` backend.
+pub(crate) const DEFAULT_FILE: &str = "terraform.tfstate";
+
+/// The estates that a configuration can read.
+pub(crate) struct Upstreams {
+    pub(crate) known: KnownEstates,
+    migrated: OnceCell<MigratedEstates>,
+}
+
+/// The state that a `terraform_remote_state` block requests.
+pub(crate) struct Wanted<'a> {
+    pub(crate) backend: &'a BackendSettings,
+    pub(crate) workspace: &'a str,
+    /// The state, if it exists and could be read.
+    pub(crate) file: Option<&'a [u8]>,
+    /// Collects the project's estates that the requested state turns out to have been migrated to.
+    pub(crate) read: &'a EstatesRead,
+}
+
+impl Upstreams {
+    pub(crate) fn new(known: KnownEstates) -> Upstreams {
+        Upstreams { known, migrated: OnceCell::new() }
+    }
+
+    /// For a backend other than `local`, tries in order: the project's estate that recorded this
+    /// backend, the records next to the state, and the project's estate that the state points to.
+    /// `bucket` is a resolver that is connected to the backend's bucket, if there is one.
+    pub(crate) async fn of_backend(
+        &self,
+        bucket: Option<&Resolver>,
+        wanted: &Wanted<'_>,
+    ) -> Result<Option<Estate>, Failure> {
+        if let Some(estate) = self.by_backend(wanted).await? {
+            return Ok(Some(estate));
+        }
+        let workspace = WorkspaceName::new(wanted.workspace).ok();
+        if let Some((resolver, workspace)) = bucket.zip(workspace)
+            && let Some(next) = Location::next_to_object(wanted.backend, &workspace, &[])?
+        {
+            match resolver.find(&next).await {
+                Ok(Some((estate, origin))) if origin.has_history => return Ok(Some(estate)),
+                Err(error) if !is_denial(&error) => return Err(error.into()),
+                _ => {}
+            }
+        }
+        let Some(file) = wanted.file else { return Ok(None) };
+        let found = self.migrated().await?.by_file(file)?;
+        Ok(found.inspect(|estate| wanted.read.add(estate.name())).cloned())
+    }
+
+    /// For the `local` backend: the records next to the file, the estate in the file's folder, or the project's estate that
+    /// recorded this path.
+    pub(crate) async fn of_file(&self, wanted: &Wanted<'_>) -> Result<Option<Estate>, Failure> {
+        let known = &self.known;
+        let resolver = Resolver::new(
+            known.store_environment.clone(),
+            known.clock.clone(),
+            known.random.clone(),
+        );
+        let path = wanted.backend.string("path").unwrap_or(DEFAULT_FILE);
+        let store = known.working_directory.join(format!("{path}{NEXT_TO_STATE}"));
+        let next = match store.is_dir() {
+            true => {
+                let workspace = WorkspaceName::new(wanted.workspace)?;
+                resolver.find(&Location::next_to_file(store, &workspace)?).await?
+            }
+            false => None,
+        };
+        let moved = match next.filter(|(_, origin)| origin.has_history) {
+            Some((estate, origin)) if !origin.moved => return Ok(Some(estate)),
+            next => next.map(|(estate, _)| estate),
+        };
+        if let Some(estate) = self.in_folder(&resolver, Path::new(path), wanted).await? {
+            return Ok(Some(estate));
+        }
+        // Records that have moved to an unknown store fail with an error that names it.
+        Ok(self.by_backend(wanted).await?.or(moved))
+    }
+
+    async fn by_backend(&self, wanted: &Wanted<'_>) -> Result<Option<Estate>, Failure> {
+        let directory = &self.known.working_directory;
+        let found =
+            self.migrated().await?.by_backend(wanted.backend, wanted.workspace, directory)?;
+        Ok(found.inspect(|estate| wanted.read.add(estate.name())).cloned())
+    }
+
+    /// The estate in the folder of `path`, if the file has the default name or the estate's lineage.
+    async fn in_folder(
+        &self,
+        resolver: &Resolver,
+        path: &Path,
+        wanted: &Wanted<'_>,
+    ) -> Result<Option<Estate>, Failure> {
+        let known = &self.known;
+        let Some(folder) = path.parent() else { return Ok(None) };
+        let directory = normalize(&known.working_directory.join(folder));
+        let is_own = directory.starts_with(&known.root);
+        let (project, root) = match is_own {
+            true => (known.project.clone(), known.root.clone()),
+            false => project_of(&directory)?,
+        };
+        let relative = directory.strip_prefix(&root).unwrap_or(Path::new(""));
+        let name = match project.select(EstateSelection { directory: relative, name: None }) {
+            Ok(estate) => WorkspaceName::new(wanted.workspace)?.estate(&estate.name, &project)?,
+            Err(ProjectError::NoEstate { .. }) => return Ok(None),
+            // Several estates share the directory, one for each environment. Each has its own workspace or state file, which identifies
+            // it.
+            Err(error @ ProjectError::Ambiguous { .. }) if is_own => {
+                return match self.environment_in(&directory, wanted).await? {
+                    None if wanted.file.is_none() => Err(error.into()),
+                    found => Ok(found),
+                };
+            }
+            Err(_) if wanted.file.is_some() => return Ok(None),
+            Err(error) => return Err(error.into()),
+        };
+        let is_default = path.file_name().is_some_and(|name| name == DEFAULT_FILE);
+        if is_own && is_default {
+            wanted.read.add(&name);
+        }
+        let location =
+            Location::in_project(Arc::new(project), root, directory.join(&known.store), name);
+        let Some((estate, _)) = resolver.open(&location, Opening::Existing).await? else {
+            return Ok(None);
+        };
+        let Some(header) = estate.read_header().await? else { return Ok(None) };
+        if !is_default && !wanted.file.is_some_and(|file| has_lineage_of(&header, file)) {
+            return Ok(None);
+        }
+        if is_own {
+            wanted.read.add(estate.name());
+        }
+        // An estate that was only initialized has no state yet.
+        let is_new = header.serial == 0 && estate.outputs().await?.is_empty();
+        Ok((!is_new).then_some(estate))
+    }
+
+    /// Finds the estate that the requested Terraform state was migrated to, if several estates share `directory`. Matches by backend,
+    /// then by workspace.
+    async fn environment_in(
+        &self,
+        directory: &Path,
+        wanted: &Wanted<'_>,
+    ) -> Result<Option<Estate>, Failure> {
+        if let Some(estate) = self.by_backend(wanted).await? {
+            return Ok(Some(estate));
+        }
+        let found = self.migrated().await?.by_workspace(directory, wanted.workspace)?;
+        Ok(found.inspect(|estate| wanted.read.add(estate.name())).cloned())
+    }
+
+    /// The project's estates that have records. They are read on the first call and then cached.
+    async fn migrated(&self) -> Result<&MigratedEstates, Failure> {
+        self.migrated.get_or_try_init(|| MigratedEstates::read(&self.known)).await
+    }
+}
+
+/// The nearest `plumb.toml` in the repository of another project's directory, and its folder.
+fn project_of(directory: &Path) -> Result<(Project, PathBuf), Failure> {
+    for folder in directory.ancestors() {
+        let file = folder.join(project_settings::FILE);
+        let invalid = |error: &dyn std::fmt::Display| format!("{}: {error}", file.display());
+        match language::encoding::read_to_string(&file) {
+            Ok(text) => {
+                let parsed = ProjectFile::parse(&text, [], &Disk::new(folder));
+                return Ok((parsed.map_err(|error| invalid(&error))?.project, folder.to_owned()));
+            }
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => return Err(invalid(&error).into()),
+        }
+        if folder.join(".git").exists() {
+            break;
+        }
+    }
+    Ok((Project::default(), directory.to_owned()))
+}

@@ -1,0 +1,124 @@
+//! The settings that decide where a root module's records are.
+
+use super::location::Location;
+use crate::error::OpenError;
+use crate::terraform::{BackendSettings, NEXT_TO_STATE};
+use engine::record::key::EstateName;
+use project_settings::Project;
+use project_settings::paths::normalize;
+use project_settings::workspace::WorkspaceName;
+use std::path::{Component, PathBuf};
+use std::sync::Arc;
+
+/// The directory next to a root module that holds its records if nothing else does.
+pub const DEFAULT_STORE: &str = ".plumb";
+
+/// One workspace of a root module.
+#[derive(Clone)]
+pub struct RootModule {
+    /// `plumb.toml`, or a deployment's settings.
+    pub project: Arc<Project>,
+    /// The folder that the project's paths are relative to.
+    pub root: PathBuf,
+    /// Whether the project's store was chosen, rather than left to the backend.
+    pub names_store: bool,
+    /// The estate's name, without the workspace.
+    pub estate: EstateName,
+    /// The selected workspace.
+    pub workspace: WorkspaceName,
+    /// The complete settings of the backend.
+    pub backend: BackendSettings,
+    /// The working directory.
+    pub directory: PathBuf,
+    /// The directory in the repository: the unit under Terragrunt, and otherwise the working directory.
+    pub checkout: PathBuf,
+    /// Terragrunt's cache, which must not hold records.
+    pub cache: Option<PathBuf>,
+}
+
+impl RootModule {
+    /// Another workspace of the same estate.
+    #[must_use]
+    pub fn in_workspace(&self, workspace: WorkspaceName) -> RootModule {
+        RootModule { workspace, ..self.clone() }
+    }
+
+    /// The estate's name, including the workspace.
+    ///
+    /// # Errors
+    /// If that name is invalid, or belongs to another estate.
+    pub fn name(&self) -> Result<EstateName, OpenError> {
+        Ok(self.workspace.estate(&self.estate, &self.project)?)
+    }
+
+    /// The path of [`DEFAULT_STORE`].
+    pub fn default_store(&self) -> PathBuf {
+        self.checkout.join(DEFAULT_STORE)
+    }
+
+    /// Where new records go.
+    ///
+    /// # Errors
+    /// As [`RootModule::name`].
+    pub fn configured(&self) -> Result<Location, OpenError> {
+        match self.next_to_state()?.filter(|_| !self.names_store) {
+            Some(location) => Ok(location),
+            None => self.in_project(),
+        }
+    }
+
+    /// The estate in the project's store.
+    ///
+    /// # Errors
+    /// As [`RootModule::name`].
+    pub fn in_project(&self) -> Result<Location, OpenError> {
+        let (project, root) = (self.project.clone(), self.root.clone());
+        let location = Location::in_project(project, root, self.default_store(), self.name()?);
+        Ok(location.standing_for(self.backend.location()))
+    }
+
+    /// The location for the estate's records next to Terraform's state: the state's path or key plus
+    /// `.plumb`. `None` if the backend offers no such location.
+    ///
+    /// # Errors
+    /// As [`RootModule::name`].
+    pub fn next_to_state(&self) -> Result<Option<Location>, OpenError> {
+        if self.backend.kind == BackendSettings::LOCAL
+            && let Some(path) = self.backend.string("path")
+        {
+            return Location::next_to_file(self.next_to_file(path), &self.workspace).map(Some);
+        }
+        let waived = &self.project.backend_store.allow_insecure;
+        Location::next_to_object(&self.backend, &self.workspace, waived)
+    }
+
+    /// The store at `s3://BUCKET/KEY.plumb`, reached with the settings of this module's `s3` backend if it has one. `None` if `url`
+    /// has another form.
+    ///
+    /// # Errors
+    /// As [`Location::next_to_object`].
+    pub fn next_to_object_at(&self, url: &str) -> Result<Option<Location>, OpenError> {
+        let path = url.strip_prefix("s3://").unwrap_or_default().trim_end_matches('/');
+        let state = path.strip_suffix(NEXT_TO_STATE).and_then(|state| state.split_once('/'));
+        let Some((bucket, key)) = state else { return Ok(None) };
+        let configured = Some(self.backend.clone()).filter(|backend| backend.kind == "s3");
+        let mut backend = configured.unwrap_or_else(|| BackendSettings::empty("s3"));
+        backend.set("bucket", bucket);
+        backend.set("key", key);
+        let waived = &self.project.backend_store.allow_insecure;
+        Location::next_to_object(&backend, &WorkspaceName::default(), waived)
+    }
+
+    /// The store next to a local state file. If that is inside Terragrunt's cache, the store goes
+    /// in the unit's directory instead.
+    fn next_to_file(&self, path: &str) -> PathBuf {
+        let store = PathBuf::from(format!("{path}{NEXT_TO_STATE}"));
+        let resolved = normalize(&self.directory.join(&store));
+        if self.cache.as_ref().is_none_or(|cache| !resolved.starts_with(cache)) {
+            return resolved;
+        }
+        let store = store.strip_prefix(&self.directory).unwrap_or(&store);
+        let names = store.components().filter(|it| matches!(it, Component::Normal(_)));
+        self.checkout.join(names.collect::<PathBuf>())
+    }
+}

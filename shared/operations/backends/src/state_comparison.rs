@@ -1,0 +1,117 @@
+//! Compares a Terraform state file with an estate's records, to find changes that only the file has.
+
+use crate::RunError;
+use crate::error::StateSourceError;
+use crate::pointer::Pointer;
+use crate::state_content::{StateVersion, fingerprint, lines, parse};
+use crate::terraform::BackendSettings;
+use engine::estate::{Estate, EstateError, EstateHeader, KnownState};
+use engine::state_file;
+use std::sync::Arc;
+
+/// How a state file relates to the records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Comparison {
+    /// The records contain everything in the file, which was migrated, pushed, or written from them.
+    Accounted,
+    /// Another tool has changed the file since it was migrated, pushed, or written from the records.
+    Changed { serial: u64 },
+    /// The file has another lineage and no [`Pointer`] that names the records, or it is not a state file.
+    Unrelated,
+}
+
+fn digest_of(fingerprint: &str) -> &str {
+    fingerprint.split_once(':').map_or(fingerprint, |(_, digest)| digest)
+}
+
+/// Whether the file is a state with the lineage of the records.
+pub(crate) fn has_lineage_of(header: &EstateHeader, file: &[u8]) -> bool {
+    parse::<StateVersion>(file).is_some_and(|version| *version.lineage == *header.lineage.0)
+}
+
+/// Compares the file with the records. If the content is the same, the file's fingerprint is stored
+/// in the estate, so that the file is still recognized after the records change.
+pub(crate) async fn compare(
+    estate: &Estate,
+    header: &EstateHeader,
+    file: &[u8],
+) -> Result<Comparison, RunError> {
+    let Some(StateVersion { serial, lineage }) = parse(file) else {
+        return Ok(Comparison::Unrelated);
+    };
+    // `terraform init -migrate-state` gives a state a new lineage and serial, but keeps the marker that names the records.
+    let is_copy = *lineage != *header.lineage.0;
+    if is_copy && Pointer::find(file).is_none_or(|it| header.handover() != Some(&*it.id)) {
+        return Ok(Comparison::Unrelated);
+    }
+    if !is_copy && header.migrated_serial().is_some_and(|migrated| serial <= migrated) {
+        return Ok(Comparison::Accounted);
+    }
+    let Some(fingerprint) = fingerprint(file) else { return Ok(Comparison::Changed { serial }) };
+    let is_known = |header: &EstateHeader| {
+        let kinds = [KnownState::Superseded, KnownState::Mirrored];
+        let mut known = kinds.into_iter().flat_map(|kind| header.known_states(kind));
+        known.any(|it| it == fingerprint || is_copy && digest_of(it) == digest_of(&fingerprint))
+    };
+    // Another run may have written the mirror since `header` was read.
+    if is_known(header) || estate.read_header().await?.as_ref().is_some_and(is_known) {
+        return Ok(Comparison::Accounted);
+    }
+    // Both sides go through the same writer, which may order or spell a value differently from Terraform.
+    let theirs = state_file::read(file).ok().and_then(|state| state_file::write(&state, "").ok());
+    let ours = state_as_file(estate, "").await?;
+    if theirs.is_none_or(|theirs| lines(&theirs) != lines(&ours)) {
+        return Ok(Comparison::Changed { serial });
+    }
+    match estate.note_states(header.clone(), KnownState::Superseded, &[fingerprint]).await {
+        // Read-only credentials cannot store the fingerprint. The file is then compared again next time.
+        Err(EstateError::Store(error)) if error.is_denial() => {}
+        noted => noted?,
+    }
+    Ok(Comparison::Accounted)
+}
+
+/// The estate's records as a Terraform state file, labelled as written by `terraform_version`.
+///
+/// # Errors
+/// If the store fails, or a record cannot be read or expressed in a state file.
+pub async fn state_as_file(estate: &Estate, terraform_version: &str) -> Result<Vec<u8>, RunError> {
+    let reading = estate.read().await?;
+    let mut state = Arc::unwrap_or_clone(reading.state);
+    if let Some(header) = &reading.header {
+        header.fit_to_terraform(&mut state);
+    }
+    state_file::write(&state, terraform_version).map_err(RunError::StateUnwritable)
+}
+
+/// Fails if the state file is marked as migrated to records other than those with this header.
+#[doc(hidden)]
+pub fn require_own_pointer(
+    header: Option<&EstateHeader>,
+    place: &str,
+    file: &[u8],
+) -> Result<(), StateSourceError> {
+    let Some(pointer) = Pointer::find(file) else { return Ok(()) };
+    let place = place.to_owned();
+    match header.filter(|header| header.has_history()) {
+        Some(header) if header.handover() == Some(&*pointer.id) => Ok(()),
+        Some(_) => Err(StateSourceError::Forked { place, pointer }),
+        None => Err(StateSourceError::HandedOver { place, pointer }),
+    }
+}
+
+/// Whether the backend omits a setting that the estate recorded. For HCP Terraform, estates record more settings than the block has.
+pub(crate) async fn lacks_settings(
+    estate: &Estate,
+    header: &EstateHeader,
+) -> Result<bool, EstateError> {
+    if !estate.lacks_backend_settings(header) {
+        return Ok(false);
+    }
+    let recorded = estate.origin().await?.and_then(|it| it.backend).unwrap_or_default();
+    Ok(!BackendSettings::of_location(&recorded).is_hcp())
+}
+
+pub(crate) fn is_superseded(header: &EstateHeader, file: &[u8]) -> bool {
+    fingerprint(file).is_some_and(|it| header.known_states(KnownState::Superseded).contains(&&*it))
+}

@@ -1,0 +1,78 @@
+//! Reads the version and the content of a Terraform state file, without decoding its objects.
+
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value as Json, json};
+use sha2::{Digest, Sha256};
+use std::collections::BTreeMap;
+
+/// The fields that identify a version of a state.
+#[derive(Deserialize)]
+pub(crate) struct StateVersion {
+    #[serde(default)]
+    pub(crate) serial: u64,
+    pub(crate) lineage: String,
+}
+
+#[derive(Deserialize)]
+struct Content {
+    #[serde(default)]
+    serial: u64,
+    #[serde(default)]
+    outputs: BTreeMap<String, Json>,
+    #[serde(default)]
+    resources: Vec<Resource>,
+}
+
+#[derive(Deserialize)]
+struct Resource {
+    module: Option<String>,
+    mode: String,
+    #[serde(rename = "type")]
+    ty: String,
+    name: String,
+    #[serde(default)]
+    instances: Vec<Json>,
+}
+
+impl Content {
+    /// One line for each managed object and output, in an order and form that do not depend on the program that wrote the file.
+    fn lines(&self) -> Vec<String> {
+        let managed = self.resources.iter().filter(|resource| resource.mode == "managed");
+        let objects = managed.flat_map(|resource| {
+            resource.instances.iter().map(move |object| {
+                let fields = ["index_key", "deposed", "status", "attributes"].map(|f| &object[f]);
+                json!([resource.module, resource.ty, resource.name, fields])
+            })
+        });
+        let outputs = self.outputs.iter().map(|(name, output)| json!([name, output["value"]]));
+        let line = |mut entry: Json| {
+            entry.sort_all_objects();
+            entry.to_string()
+        };
+        let mut lines: Vec<String> = objects.chain(outputs).map(line).collect();
+        lines.sort_unstable();
+        lines
+    }
+}
+
+/// Reads some fields of a state file, in any encoding that a migration accepts.
+pub fn parse<T: DeserializeOwned>(file: &[u8]) -> Option<T> {
+    serde_json::from_str(&language::encoding::decode(file).ok()?).ok()
+}
+
+pub(crate) fn lines(file: &[u8]) -> Option<Vec<String>> {
+    parse::<Content>(file).map(|content| content.lines())
+}
+
+/// Whether the file is a state with a managed object or an output.
+pub(crate) fn has_content(file: &[u8]) -> bool {
+    lines(file).is_some_and(|lines| !lines.is_empty())
+}
+
+/// The serial and a digest of the content. Estates store it, so its form must not change.
+pub fn fingerprint(file: &[u8]) -> Option<String> {
+    let content: Content = parse(file)?;
+    let digest = Sha256::digest(content.lines().join("\n"));
+    Some(format!("{}:{}", content.serial, hex::encode(&digest[..16])))
+}

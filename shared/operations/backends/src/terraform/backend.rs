@@ -1,0 +1,53 @@
+//! The interface of a type of backend.
+
+use super::{BackendError, BackendReader, BackendSettings, BackendState, LockHolder, StateBackend};
+use async_trait::async_trait;
+use std::collections::BTreeSet;
+
+/// A type of Terraform backend. It holds no data: each call gets the settings, and connects with them.
+#[async_trait]
+pub(super) trait Backend: Sync {
+    /// The settings without which the backend names no state.
+    fn required_settings(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    /// See [`BackendSettings::state_id`].
+    fn state_id(&self, _settings: &BackendSettings, _workspace: &str) -> Option<String> {
+        None
+    }
+
+    /// See [`BackendSettings::may_be_partial`].
+    fn may_be_partial(&self, _settings: &BackendSettings) -> bool {
+        false
+    }
+
+    /// Whether it keeps a state for each workspace.
+    fn has_workspaces(&self) -> bool {
+        true
+    }
+
+    /// Reads a workspace's state. It must fail unless it can tell a state that is absent from one that it may not read.
+    async fn read(
+        &self,
+        reader: &BackendReader,
+        settings: &BackendSettings,
+        workspace: &str,
+    ) -> Result<BackendState, BackendError>;
+
+    /// The workspaces that have a state. Empty if settings are missing.
+    async fn workspaces(
+        &self,
+        reader: &BackendReader,
+        settings: &BackendSettings,
+    ) -> Result<BTreeSet<String>, BackendError>;
+
+    /// Opens a workspace's state for writing. Takes no lock.
+    async fn open(
+        &self,
+        reader: &BackendReader,
+        settings: &BackendSettings,
+        workspace: &str,
+        holder: LockHolder,
+    ) -> Result<Box<dyn StateBackend>, BackendError>;
+}

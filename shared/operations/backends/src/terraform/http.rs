@@ -1,0 +1,226 @@
+//! The `http` backend: one URL that returns the state.
+
+use super::BackendReader;
+use super::backend::Backend;
+use super::state::{LockHolder, StateBackend, locked};
+use super::{BackendError, BackendSettings, BackendState};
+use crate::terraform::Held;
+use async_trait::async_trait;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
+use engine::state::existing_state::DEFAULT_WORKSPACE;
+use http::header::{AUTHORIZATION, CONTENT_TYPE};
+use http::{Request, Response, StatusCode};
+use md5::{Digest, Md5};
+use providers::https::{Https, basic, shown};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use url::Url;
+
+const USED: [&str; 4] = ["address", "username", "password", "headers"];
+/// Settings for writing, locking and retries, which reading does not use.
+const IGNORED: [&str; 8] = [
+    "update_method",
+    "lock_address",
+    "lock_method",
+    "unlock_address",
+    "unlock_method",
+    "retry_max",
+    "retry_wait_min",
+    "retry_wait_max",
+];
+/// The maximum size of a state, in bytes.
+const MOST: u64 = 1 << 30;
+
+pub(super) struct Http;
+
+#[async_trait]
+impl Backend for Http {
+    fn has_workspaces(&self) -> bool {
+        false
+    }
+
+    async fn read(
+        &self,
+        reader: &BackendReader,
+        settings: &BackendSettings,
+        workspace: &str,
+    ) -> Result<BackendState, BackendError> {
+        let settings = settings.clone().with_variables(|it| reader.variable(it));
+        read(&settings, workspace, &*reader.https).await
+    }
+
+    async fn workspaces(
+        &self,
+        _: &BackendReader,
+        _: &BackendSettings,
+    ) -> Result<BTreeSet<String>, BackendError> {
+        Ok(BTreeSet::new())
+    }
+
+    async fn open(
+        &self,
+        reader: &BackendReader,
+        settings: &BackendSettings,
+        workspace: &str,
+        holder: LockHolder,
+    ) -> Result<Box<dyn StateBackend>, BackendError> {
+        let settings = settings.clone().with_variables(|it| reader.variable(it));
+        let address = state_address(&settings, workspace)?;
+        Ok(Box::new(HttpState { settings, address, https: reader.https.clone(), holder }))
+    }
+}
+
+async fn read(
+    settings: &BackendSettings,
+    workspace: &str,
+    https: &dyn Https,
+) -> Result<BackendState, BackendError> {
+    let address = state_address(settings, workspace)?;
+    // The URL without credentials, because it is shown and recorded.
+    let place = shown(&address);
+    let response = send(settings, "GET", address, Bytes::new(), https).await?;
+    let file = match response.status() {
+        StatusCode::OK if !response.body().is_empty() => Some(response.into_body()),
+        StatusCode::OK | StatusCode::NO_CONTENT | StatusCode::NOT_FOUND => None,
+        status => {
+            let problem = format!("the server returned {status}");
+            return Err(BackendError::Refused { place, problem });
+        }
+    };
+    Ok(BackendState { place, file })
+}
+
+fn state_address(settings: &BackendSettings, workspace: &str) -> Result<Url, BackendError> {
+    settings.check(&USED, &IGNORED)?;
+    let address =
+        url(settings, "address")?.ok_or_else(|| settings.wrong("address", "is not set"))?;
+    match workspace {
+        DEFAULT_WORKSPACE => Ok(address),
+        _ => Err(settings.wrong(
+            "address",
+            "identifies a single state: this backend does not support workspaces",
+        )),
+    }
+}
+
+fn url(settings: &BackendSettings, name: &str) -> Result<Option<Url>, BackendError> {
+    let parsed = settings.text(name)?.map(Url::parse).transpose();
+    parsed.map_err(|_| settings.wrong(name, "is not a valid URL"))
+}
+
+async fn send(
+    settings: &BackendSettings,
+    method: &str,
+    mut address: Url,
+    body: Bytes,
+    https: &dyn Https,
+) -> Result<Response<Bytes>, BackendError> {
+    let of_address = basic(&address);
+    // This fails only for URLs that cannot have credentials.
+    let _ = (address.set_username(""), address.set_password(None));
+    let mut request = Request::builder().method(method).uri(address.as_str());
+    if let Some(name) = settings.text("username")? {
+        let password = settings.text("password")?.unwrap_or_default();
+        let token = STANDARD.encode(format!("{name}:{password}"));
+        request = request.header(AUTHORIZATION, format!("Basic {token}"));
+    } else if let Some(authorization) = of_address {
+        request = request.header(AUTHORIZATION, authorization);
+    }
+    for (name, value) in settings.texts("headers")? {
+        request = request.header(name, value);
+    }
+    if !body.is_empty() {
+        request = request
+            .header(CONTENT_TYPE, "application/json")
+            .header("content-md5", STANDARD.encode(Md5::digest(&body)));
+    }
+    let request = request.body(body).map_err(|error| BackendError::Refused {
+        place: shown(&address),
+        problem: error.to_string(),
+    })?;
+    Ok(https.send(request, MOST).await?)
+}
+
+/// The state at an address, with its lock.
+struct HttpState {
+    settings: BackendSettings,
+    address: Url,
+    https: Arc<dyn Https>,
+    holder: LockHolder,
+}
+
+impl HttpState {
+    /// Sends the lock info to the URL configured for `action` ("lock" or "unlock"). Returns `None`
+    /// if there is no such URL.
+    async fn send_lock(&self, action: &str) -> Result<Option<Response<Bytes>>, BackendError> {
+        let settings = &self.settings;
+        let Some(address) = url(settings, &format!("{action}_address"))? else { return Ok(None) };
+        let usual = action.to_uppercase();
+        let method = settings.text(&format!("{action}_method"))?.unwrap_or(&usual);
+        let body = self.holder.to_json("").into();
+        send(settings, method, address, body, &*self.https).await.map(Some)
+    }
+
+    fn unwritable(&self, request: &str, status: StatusCode) -> BackendError {
+        let problem = format!("the server returned {status} for the {request}");
+        BackendError::Unwritable { place: self.place(), problem }
+    }
+}
+
+#[async_trait]
+impl StateBackend for HttpState {
+    fn place(&self) -> String {
+        shown(&self.address)
+    }
+
+    async fn lock(&self) -> Result<(), BackendError> {
+        let Some(response) = self.send_lock("lock").await? else { return Ok(()) };
+        match response.status() {
+            StatusCode::OK => Ok(()),
+            StatusCode::CONFLICT | StatusCode::LOCKED => Err(locked(self.place(), response.body())),
+            status if status.is_server_error() => {
+                let problem = format!("the server returned {status}, and may have stored it");
+                Err(self.holder.not_released(self.place(), problem))
+            }
+            status => Err(self.unwritable("lock", status)),
+        }
+    }
+
+    async fn unlock(&self) -> Result<(), BackendError> {
+        if self.settings.string("lock_address").is_none() {
+            return Ok(());
+        }
+        let problem = match self.send_lock("unlock").await {
+            Ok(Some(response)) if !response.status().is_success() => {
+                format!("the server returned {}", response.status())
+            }
+            Ok(_) => return Ok(()),
+            Err(error) => error.to_string(),
+        };
+        Err(self.holder.not_released(self.place(), problem))
+    }
+
+    async fn read(&self) -> Result<Option<Held>, BackendError> {
+        let state = read(&self.settings, DEFAULT_WORKSPACE, &*self.https).await?;
+        Ok(state.file.map(|content| Held { content, version: None }))
+    }
+
+    async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, BackendError> {
+        // The protocol has no conditional write. Reading again just before the write makes it less likely to
+        // overwrite another writer's state if there is no lock.
+        if self.read().await?.map(|it| it.content) != over.map(|it| it.content) {
+            return Ok(false);
+        }
+        let mut address = self.address.clone();
+        if self.settings.string("lock_address").is_some() {
+            address.query_pairs_mut().append_pair("ID", &self.holder.id);
+        }
+        let method = self.settings.text("update_method")?.unwrap_or("POST");
+        match send(&self.settings, method, address, content, &*self.https).await?.status() {
+            StatusCode::OK | StatusCode::CREATED | StatusCode::NO_CONTENT => Ok(true),
+            status => Err(self.unwritable("update", status)),
+        }
+    }
+}

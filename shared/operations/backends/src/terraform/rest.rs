@@ -1,0 +1,135 @@
+//! Requests to the HTTP APIs of backends and of their identity providers. An error is a message without secrets.
+
+use super::environment::Access;
+use bytes::Bytes;
+use http::header::{AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE, USER_AGENT};
+use http::request::Builder;
+use http::{HeaderValue, Method, Request, Response, StatusCode};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use project_settings::secrets::Secret;
+use serde_json::Value as Json;
+use std::time::Duration;
+use url::form_urlencoded::Serializer;
+
+/// The maximum size of a response, in bytes.
+const LIMIT: u64 = 1 << 30;
+/// The pauses before a request is repeated.
+const PAUSES: [Duration; 2] = [Duration::from_millis(250), Duration::from_secs(1)];
+/// The maximum length of a server's message in an error, in characters.
+const MESSAGE: usize = 300;
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
+/// Escapes one segment of a path, or one value of a query.
+pub(super) fn escape(text: &str) -> String {
+    utf8_percent_encode(text, RESERVED).to_string()
+}
+
+pub(super) fn query(pairs: &[(&str, &str)]) -> String {
+    let pairs = pairs.iter().map(|(name, value)| format!("{}={}", escape(name), escape(value)));
+    pairs.collect::<Vec<_>>().join("&")
+}
+
+pub(super) fn bearer(request: Builder, token: &Secret) -> Builder {
+    request.header(AUTHORIZATION, format!("Bearer {}", token.expose()))
+}
+
+pub(super) fn build(request: Builder, body: Bytes) -> Result<Request<Bytes>, String> {
+    let request = request.header(USER_AGENT, concat!("Plumbline/", env!("CARGO_PKG_VERSION")));
+    let mut request = request.body(body).map_err(|error| format!("invalid request: {error}"))?;
+    // Google and Azure require the length of an empty body too.
+    if matches!(*request.method(), Method::PUT | Method::POST) {
+        let length = HeaderValue::from(request.body().len());
+        request.headers_mut().insert(CONTENT_LENGTH, length);
+    }
+    Ok(request)
+}
+
+pub(super) fn json(response: &Response<Bytes>) -> Json {
+    let body = response.body();
+    serde_json::from_slice(body.strip_prefix(b"\xef\xbb\xbf").unwrap_or(body)).unwrap_or_default()
+}
+
+pub(super) fn header<'r>(response: &'r Response<Bytes>, name: &str) -> Option<&'r str> {
+    response.headers().get(name)?.to_str().ok()
+}
+
+/// Describes an error response of Google, Azure, HCP Terraform or an OAuth server.
+pub(super) fn refusal(response: &Response<Bytes>) -> String {
+    let body = json(response);
+    let fields = [
+        &body["error"]["message"],
+        &body["errors"][0]["detail"],
+        &body["errors"][0]["title"],
+        &body["error_description"],
+        &body["error"],
+    ];
+    let message = fields.into_iter().find_map(Json::as_str);
+    match message.or(header(response, "x-ms-error-code")) {
+        Some(message) => format!("the server returned {} ({})", response.status(), line(message)),
+        None => format!("the server returned {}", response.status()),
+    }
+}
+
+/// The start of another program's message, safe to print.
+pub(super) fn line(message: &str) -> String {
+    let first = message.trim().lines().next().unwrap_or_default();
+    first.chars().filter(|it| !it.is_control()).take(MESSAGE).collect()
+}
+
+/// Turns an error status into an error.
+pub(super) fn success(response: Response<Bytes>) -> Result<Response<Bytes>, String> {
+    match response.status().is_success() {
+        true => Ok(response),
+        false => Err(refusal(&response)),
+    }
+}
+
+/// An extension of a request that writes, but does no harm if it arrives twice.
+#[derive(Clone)]
+pub(super) struct Idempotent;
+
+impl Access {
+    /// Sends a request. It is repeated if the server throttles it, or after a transient failure if it only reads or is
+    /// [`Idempotent`].
+    pub(super) async fn send(&self, request: Request<Bytes>) -> Result<Response<Bytes>, String> {
+        let may_repeat =
+            request.method().is_safe() || request.extensions().get::<Idempotent>().is_some();
+        let mut pauses = PAUSES.into_iter();
+        loop {
+            let outcome = self.https.send(request.clone(), LIMIT).await;
+            let is_retryable = match &outcome {
+                Ok(response) if response.status() == StatusCode::TOO_MANY_REQUESTS => true,
+                Ok(response) => may_repeat && response.status().is_server_error(),
+                Err(error) => may_repeat && error.may_pass(),
+            };
+            match pauses.next().filter(|_| is_retryable) {
+                Some(pause) => tokio::time::sleep(pause).await,
+                None => return outcome.map_err(|error| error.to_string()),
+            }
+        }
+    }
+
+    /// The JSON of a successful response.
+    pub(super) async fn fetch(&self, request: Builder, body: Bytes) -> Result<Json, String> {
+        Ok(json(&success(self.send(build(request, body)?).await?)?))
+    }
+
+    /// Requests an access token from an OAuth token endpoint.
+    pub(super) async fn grant(&self, url: &str, form: &[(&str, &str)]) -> Result<Secret, String> {
+        let body = Serializer::new(String::new()).extend_pairs(form).finish();
+        let request = Request::post(url).header(CONTENT_TYPE, "application/x-www-form-urlencoded");
+        let granted = self.fetch(request, body.into()).await;
+        token(
+            &granted.map_err(|problem| format!("the token request failed: {problem}"))?,
+            "access_token",
+        )
+    }
+}
+
+/// The token in a field of a response.
+pub(super) fn token(response: &Json, field: &str) -> Result<Secret, String> {
+    let token = response[field].as_str().filter(|token| !token.is_empty());
+    token
+        .map(Secret::new)
+        .ok_or_else(|| format!("the response to the token request has no {field}"))
+}

@@ -1,0 +1,107 @@
+//! The `dynamodb_table` of an `s3` backend, which holds each state's lock and digest.
+
+use crate::aws::request::{AwsRequestError, AwsService};
+use crate::terraform::{BackendError, BackendReader, BackendSettings};
+use aws_config::SdkConfig;
+use http::Request;
+use md5::{Digest, Md5};
+use providers::https::Https;
+use serde_json::{Value as Json, json};
+use std::sync::Arc;
+
+const ENDPOINT_VARIABLES: [&str; 2] = ["AWS_ENDPOINT_URL_DYNAMODB", "AWS_DYNAMODB_ENDPOINT"];
+
+/// The lock and digest items of one state.
+pub(super) struct LockTable {
+    name: String,
+    /// The state's location as `BUCKET/KEY`, which identifies its items.
+    path: String,
+    region: Option<String>,
+    endpoint: Option<String>,
+    sdk: SdkConfig,
+    https: Arc<dyn Https>,
+}
+
+impl LockTable {
+    /// The table of an `s3` backend, or `None` if it has none.
+    pub(super) fn of(
+        settings: &BackendSettings,
+        path: String,
+        sdk: &SdkConfig,
+        reader: &BackendReader,
+    ) -> Result<Option<LockTable>, BackendError> {
+        let Some(name) = settings.text("dynamodb_table")? else { return Ok(None) };
+        let endpoint = settings.endpoint("dynamodb", "dynamodb_endpoint")?.map(str::to_owned);
+        let variable =
+            || ENDPOINT_VARIABLES.iter().find_map(|it| reader.store_environment.variable(it));
+        Ok(Some(LockTable {
+            name: name.to_owned(),
+            path,
+            region: settings.text("region")?.map(str::to_owned),
+            endpoint: endpoint.or_else(variable),
+            sdk: sdk.clone(),
+            https: reader.https.clone(),
+        }))
+    }
+
+    /// Takes the lock. Fails if it is already held.
+    pub(super) async fn lock(&self, info: &str) -> Result<(), String> {
+        let item = json!({ "LockID": { "S": self.path }, "Info": { "S": info } });
+        let put = json!({ "Item": item, "ConditionExpression": "attribute_not_exists(LockID)" });
+        self.send("PutItem", put).await.map(drop)
+    }
+
+    /// The description of the lock's holder, if there is a lock.
+    pub(super) async fn holder(&self) -> Result<Option<String>, String> {
+        let get = json!({ "Key": { "LockID": { "S": self.path } }, "ConsistentRead": true });
+        let found = self.send("GetItem", get).await?;
+        Ok(found.get("Item").map(|it| it["Info"]["S"].as_str().unwrap_or_default().to_owned()))
+    }
+
+    /// Releases the lock. Fails unless its holder matches `info`.
+    pub(super) async fn unlock(&self, info: &str) -> Result<(), String> {
+        let delete = json!({
+            "Key": { "LockID": { "S": self.path } },
+            "ConditionExpression": "Info = :info",
+            "ExpressionAttributeValues": { ":info": { "S": info } },
+        });
+        self.send("DeleteItem", delete).await.map(drop)
+    }
+
+    /// Terraform refuses a state that does not match its digest, but accepts any state without one.
+    pub(super) async fn remove_digest(&self) -> Result<(), String> {
+        let delete = json!({ "Key": { "LockID": { "S": format!("{}-md5", self.path) } } });
+        self.send("DeleteItem", delete).await.map(drop)
+    }
+
+    /// Whether the table has a digest that does not match `state`.
+    pub(super) async fn contradicts(&self, state: &[u8]) -> Result<bool, String> {
+        let key = json!({ "LockID": { "S": format!("{}-md5", self.path) } });
+        let found = self.send("GetItem", json!({ "Key": key, "ConsistentRead": true })).await?;
+        let digest = found["Item"]["Digest"]["S"].as_str().unwrap_or_default();
+        Ok(!digest.is_empty() && !digest.eq_ignore_ascii_case(&hex::encode(Md5::digest(state))))
+    }
+
+    pub(super) async fn set_digest(&self, state: &[u8]) -> Result<(), String> {
+        let (id, digest) = (format!("{}-md5", self.path), hex::encode(Md5::digest(state)));
+        let put = json!({ "Item": { "LockID": { "S": id }, "Digest": { "S": digest } } });
+        self.send("PutItem", put).await.map(drop)
+    }
+
+    async fn send(&self, action: &str, mut input: Json) -> Result<Json, String> {
+        let failed =
+            |error: AwsRequestError| format!("dynamodb:{action} on {} failed: {error}", self.name);
+        let service =
+            AwsService::new(&self.sdk, "dynamodb", self.region.as_deref()).map_err(failed)?;
+        let url = match &self.endpoint {
+            Some(endpoint) if endpoint.contains("://") => endpoint.clone(),
+            Some(host) => format!("https://{host}"),
+            None => service.url("/"),
+        };
+        let request = Request::post(url)
+            .header("content-type", "application/x-amz-json-1.0")
+            .header("x-amz-target", format!("DynamoDB_20120810.{action}"));
+        input["TableName"] = self.name.as_str().into();
+        service.send(&*self.https, request, input.to_string().into()).await.map_err(failed)
+    }
+}

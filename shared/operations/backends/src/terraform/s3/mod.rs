@@ -1,0 +1,251 @@
+//! The `s3` backend: one object for each workspace.
+
+mod credentials;
+mod lock_table;
+mod store_table;
+mod writing;
+
+pub use writing::S3State;
+
+use super::BackendReader;
+use super::LockHolder;
+use super::StateBackend;
+use super::backend::Backend;
+use super::{BackendError, BackendSettings, BackendState};
+use crate::StoreEnvironment;
+use crate::terraform::{Held, NEXT_TO_STATE};
+use async_trait::async_trait;
+use aws_config::SdkConfig;
+use engine::state::existing_state::DEFAULT_WORKSPACE;
+use records::s3::{S3Connection, S3Settings, S3Store};
+use records::{RecordStore, StoreError};
+use std::collections::BTreeSet;
+use std::error::Error;
+
+const USED: [&str; 10] = [
+    "bucket",
+    "key",
+    "region",
+    "endpoint",
+    "endpoints",
+    "use_path_style",
+    "force_path_style",
+    "workspace_key_prefix",
+    "allowed_account_ids",
+    "forbidden_account_ids",
+];
+/// Settings that only writing and locking use, and checks that are not made here.
+const IGNORED: [&str; 14] = [
+    "acl",
+    "encrypt",
+    "kms_key_id",
+    "dynamodb_table",
+    "dynamodb_endpoint",
+    "use_lockfile",
+    "max_retries",
+    "retry_mode",
+    "skip_credentials_validation",
+    "skip_metadata_api_check",
+    "skip_region_validation",
+    "skip_requesting_account_id",
+    "skip_s3_checksum",
+    "ec2_metadata_service_endpoint_mode",
+];
+
+pub(super) struct S3;
+
+#[async_trait]
+impl Backend for S3 {
+    fn required_settings(&self) -> &'static [&'static str] {
+        &["bucket", "key"]
+    }
+
+    fn state_id(&self, settings: &BackendSettings, workspace: &str) -> Option<String> {
+        Some(StateObjects::of(settings)?.url(workspace))
+    }
+
+    fn may_be_partial(&self, settings: &BackendSettings) -> bool {
+        self.state_id(settings, DEFAULT_WORKSPACE).is_none()
+    }
+
+    async fn read(
+        &self,
+        reader: &BackendReader,
+        settings: &BackendSettings,
+        workspace: &str,
+    ) -> Result<BackendState, BackendError> {
+        S3Backend::connect(settings, &*reader.store_environment).await?.read(workspace).await
+    }
+
+    async fn workspaces(
+        &self,
+        reader: &BackendReader,
+        settings: &BackendSettings,
+    ) -> Result<BTreeSet<String>, BackendError> {
+        if self.state_id(settings, DEFAULT_WORKSPACE).is_none() {
+            return Ok(BTreeSet::new());
+        }
+        Ok(S3Backend::connect(settings, &*reader.store_environment).await?.workspaces().await?)
+    }
+
+    async fn open(
+        &self,
+        reader: &BackendReader,
+        settings: &BackendSettings,
+        workspace: &str,
+        holder: LockHolder,
+    ) -> Result<Box<dyn StateBackend>, BackendError> {
+        Ok(Box::new(reader.open_s3(settings, workspace, holder).await?))
+    }
+}
+
+impl BackendReader {
+    /// Like [`BackendReader::open`], for an `s3` backend.
+    pub async fn open_s3(
+        &self,
+        settings: &BackendSettings,
+        workspace: &str,
+        holder: LockHolder,
+    ) -> Result<S3State, BackendError> {
+        let bucket = S3Backend::connect(settings, &*self.store_environment).await?;
+        S3State::new(bucket, settings, workspace, self, holder)
+    }
+}
+
+/// The objects in which an `s3` backend keeps its states.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StateObjects {
+    pub(crate) bucket: String,
+    pub(crate) key: String,
+    pub(crate) workspace_prefix: String,
+}
+
+impl StateObjects {
+    /// The default of `workspace_key_prefix`.
+    pub(crate) const WORKSPACE_PREFIX: &str = "env:";
+
+    /// `None` if the backend is not `s3`, or lacks its bucket or key.
+    pub fn of(settings: &BackendSettings) -> Option<StateObjects> {
+        // Unlike other settings, this one has a meaning when it is empty.
+        let prefix = settings.settings.get("workspace_key_prefix").and_then(|json| json.as_str());
+        (settings.kind == "s3").then_some(StateObjects {
+            bucket: settings.string("bucket")?.to_owned(),
+            key: settings.string("key")?.to_owned(),
+            workspace_prefix: prefix.unwrap_or(StateObjects::WORKSPACE_PREFIX).to_owned(),
+        })
+    }
+
+    fn key(&self, workspace: &str) -> String {
+        match (workspace, &*self.workspace_prefix) {
+            (DEFAULT_WORKSPACE, _) => self.key.clone(),
+            (workspace, "") => format!("{workspace}/{}", self.key),
+            (workspace, prefix) => format!("{prefix}/{workspace}/{}", self.key),
+        }
+    }
+
+    /// The `s3://` URL of a workspace's state.
+    pub fn url(&self, workspace: &str) -> String {
+        format!("s3://{}/{}", self.bucket, self.key(workspace))
+    }
+}
+
+/// A connection to the bucket of an `s3` backend, with the backend's credentials.
+#[derive(Clone, Debug)]
+pub struct S3Backend {
+    connection: S3Connection,
+    objects: StateObjects,
+    sdk: SdkConfig,
+}
+
+impl S3Backend {
+    /// Assumes the backend's role and checks the account, if the settings ask for that.
+    ///
+    /// # Errors
+    /// If a setting cannot be used, the role cannot be assumed, or the account is not allowed.
+    pub async fn connect(
+        settings: &BackendSettings,
+        environment: &dyn StoreEnvironment,
+    ) -> Result<S3Backend, BackendError> {
+        let settings = &credentials::with_nested_role(settings);
+        settings.check(&[&USED[..], &credentials::USED].concat(), &IGNORED)?;
+        let bucket = settings.required("bucket")?;
+        let objects =
+            StateObjects::of(settings).ok_or_else(|| settings.wrong("key", "is not set"))?;
+        let s3 = S3Settings {
+            region: settings.text("region")?.map(str::to_owned),
+            endpoint: settings.endpoint("s3", "endpoint")?.map(str::to_owned),
+            path_style: settings.switch("use_path_style")?
+                || settings.switch("force_path_style")?,
+            ..S3Settings::new(bucket)
+        };
+        let sdk = credentials::of(settings, environment).await?;
+        credentials::check_account(settings, &sdk).await?;
+        Ok(S3Backend { connection: S3Connection::new(s3, &sdk)?, objects, sdk })
+    }
+
+    pub(crate) async fn read(&self, workspace: &str) -> Result<BackendState, BackendError> {
+        let place = self.objects.url(workspace);
+        match self.get(&self.objects.key(workspace)).await {
+            Ok(held) => Ok(BackendState { place, file: held.map(|held| held.content) }),
+            Err(problem) => Err(BackendError::Refused { place, problem }),
+        }
+    }
+
+    /// An object of the bucket, or why it could not be read.
+    async fn get(&self, key: &str) -> Result<Option<Held>, String> {
+        let request = self.connection.s3().get_object().bucket(&self.objects.bucket);
+        match request.key(key).send().await {
+            Ok(object) => {
+                let version = object.e_tag().map(str::to_owned);
+                let body = object.body.collect().await.map_err(|error| causes(&error))?;
+                Ok(Some(Held { content: body.into_bytes(), version }))
+            }
+            Err(error) if error.as_service_error().is_some_and(|e| e.is_no_such_key()) => Ok(None),
+            Err(error) => {
+                let service_error = error.as_service_error().map(|error| error.meta().to_string());
+                Err(service_error.unwrap_or_else(|| causes(&error)))
+            }
+        }
+    }
+
+    /// The connection for the records or the artifacts of the store that is next to a workspace's state.
+    pub(crate) fn store_part(
+        &self,
+        workspace: &str,
+        part: &str,
+    ) -> Result<S3Connection, StoreError> {
+        let key = self.objects.key(workspace);
+        // S3 allows these segments in the key of a state, but a store does not.
+        let segments = key.split('/').map(|segment| match segment {
+            "" => "%2F",
+            "." => "%2E",
+            ".." => "%2E%2E",
+            segment => segment,
+        });
+        let key = segments.collect::<Vec<_>>().join("/");
+        self.connection.at_prefix(format!("{key}{NEXT_TO_STATE}/{part}/"))
+    }
+
+    /// The workspaces other than the default one that have a Terraform state.
+    ///
+    /// # Errors
+    /// If the bucket cannot be listed.
+    pub async fn workspaces(&self) -> Result<BTreeSet<String>, StoreError> {
+        let folder = self.connection.at_prefix(&*self.objects.workspace_prefix)?;
+        let entries = S3Store::new(folder)?.list("").await?;
+        let paths = entries.iter().filter_map(|entry| entry.key.as_str().split_once('/'));
+        let states = paths.filter(|(_, key)| *key == self.objects.key);
+        Ok(states.map(|(workspace, _)| workspace.to_owned()).collect())
+    }
+}
+
+/// Formats an error with its chain of sources.
+fn causes(error: &dyn Error) -> String {
+    let mut text = error.to_string();
+    let mut cause = error.source();
+    while let Some(error) = cause {
+        text.push_str(&format!(": {error}"));
+        cause = error.source();
+    }
+    text
+}

@@ -1,0 +1,27 @@
+//! Turns the settings of an `s3` backend into those of a store in the same bucket.
+
+use super::credentials;
+use crate::terraform::BackendSettings;
+
+impl BackendSettings {
+    /// The entries of a `[store.s3]` table that reach this backend's bucket, as names and TOML-compatible values. `None` if the
+    /// bucket is not known, or the backend has credentials that such a table cannot express.
+    #[doc(hidden)]
+    pub fn store_table(&self) -> Option<Vec<(&'static str, serde_json::Value)>> {
+        let settings = credentials::with_nested_role(self);
+        let has = |name: &str| settings.settings.get(name).is_some_and(|it| !it.is_null());
+        if self.kind != "s3" || has("assume_role") || has("access_key") {
+            return None;
+        }
+        let texts = [
+            ("bucket", Some(self.string("bucket")?)),
+            ("region", self.string("region")),
+            ("profile", self.string("profile")),
+            ("endpoint", self.endpoint("s3", "endpoint").ok()?),
+        ];
+        let texts = texts.into_iter().filter_map(|(name, text)| Some((name, text?.into())));
+        let path_style =
+            self.switch("use_path_style").ok()? || self.switch("force_path_style").ok()?;
+        Some(texts.chain(path_style.then(|| ("path_style", true.into()))).collect())
+    }
+}

@@ -1,0 +1,195 @@
+//! Locks and writes a state in an `s3` backend.
+
+use super::causes;
+use super::lock_table::LockTable;
+use crate::terraform::state::{LockHolder, StateBackend, locked};
+use crate::terraform::{BackendError, BackendReader, BackendSettings, Held, S3Backend};
+use async_trait::async_trait;
+use bytes::Bytes;
+
+/// One workspace's state, with its lock file and its items in the lock table.
+pub struct S3State {
+    bucket: S3Backend,
+    key: String,
+    lock_file: Option<String>,
+    table: Option<LockTable>,
+    holder: LockHolder,
+    /// The lock info, in the JSON form that is stored.
+    info: String,
+    encryption: Option<&'static str>,
+    kms_key: Option<String>,
+    acl: Option<String>,
+}
+
+impl S3State {
+    pub(super) fn new(
+        bucket: S3Backend,
+        settings: &BackendSettings,
+        workspace: &str,
+        reader: &BackendReader,
+        holder: LockHolder,
+    ) -> Result<S3State, BackendError> {
+        let key = bucket.objects.key(workspace);
+        let path = format!("{}/{key}", bucket.objects.bucket);
+        let encrypt = settings.switch("encrypt")?;
+        let kms_key = settings.text("kms_key_id")?.filter(|_| encrypt).map(str::to_owned);
+        Ok(S3State {
+            lock_file: settings.switch("use_lockfile")?.then(|| format!("{key}.tflock")),
+            info: holder.to_json(&path),
+            table: LockTable::of(settings, path, &bucket.sdk, reader)?,
+            encryption: encrypt.then_some(if kms_key.is_some() { "aws:kms" } else { "AES256" }),
+            acl: settings.text("acl")?.map(str::to_owned),
+            kms_key,
+            holder,
+            bucket,
+            key,
+        })
+    }
+
+    /// Deletes the state and its digest.
+    pub async fn delete(&self) -> Result<(), BackendError> {
+        self.remove_digest().await?;
+        self.delete_object(&self.key).await.map_err(|problem| self.unwritable(problem))
+    }
+
+    /// Removes the state's digest from the lock table. Call it before the state changes, so that a process
+    /// that dies cannot leave a digest that does not match.
+    pub(crate) async fn remove_digest(&self) -> Result<(), BackendError> {
+        let Some(table) = &self.table else { return Ok(()) };
+        table.remove_digest().await.map_err(|problem| self.unwritable(problem))
+    }
+
+    /// Writes the state's digest to the lock table. A failure is ignored, because the state is readable
+    /// without a digest and Terraform's next write restores it.
+    pub(crate) async fn restore_digest(&self, state: &[u8]) {
+        if let Some(table) = &self.table {
+            let _ = table.set_digest(state).await;
+        }
+    }
+
+    fn unwritable(&self, problem: String) -> BackendError {
+        BackendError::Unwritable { place: self.place(), problem }
+    }
+
+    /// Overwrites the object if its ETag is `over`, or creates it if `over` is `None`. Returns
+    /// false if that condition fails.
+    async fn put(&self, key: &str, content: Bytes, over: Option<String>) -> Result<bool, String> {
+        let request = self.bucket.connection.s3().put_object().bucket(&self.bucket.objects.bucket);
+        let request = match over {
+            Some(tag) => request.if_match(tag),
+            None => request.if_none_match("*"),
+        };
+        let request = request
+            .key(key)
+            .content_type("application/json")
+            .set_server_side_encryption(self.encryption.map(Into::into))
+            .set_ssekms_key_id(self.kms_key.clone())
+            .set_acl(self.acl.as_deref().map(Into::into));
+        let Err(error) = request.body(content.into()).send().await else { return Ok(true) };
+        match error.raw_response().map(|response| response.status().as_u16()) {
+            Some(409 | 412) => Ok(false),
+            _ => {
+                let code = error.as_service_error().and_then(|error| error.meta().code());
+                let cause = code.map_or_else(|| causes(&error), str::to_owned);
+                Err(format!("s3:PutObject on {key} failed: {cause}"))
+            }
+        }
+    }
+
+    async fn delete_object(&self, key: &str) -> Result<(), String> {
+        let request = self.bucket.connection.s3().delete_object();
+        let deleted = request.bucket(&self.bucket.objects.bucket).key(key).send().await;
+        deleted.map(drop).map_err(|error| {
+            let code = error.as_service_error().and_then(|error| error.meta().code());
+            let cause = code.map_or_else(|| causes(&error), str::to_owned);
+            format!("s3:DeleteObject on {key} failed: {cause}")
+        })
+    }
+
+    /// Decides the outcome of a failed attempt to lock from the lock that exists now. The attempt
+    /// may have succeeded although its response was lost.
+    fn judge(&self, info: Option<&[u8]>, problem: String) -> Result<(), BackendError> {
+        match info {
+            Some(info) if self.holder.wrote(info) => Ok(()),
+            Some(info) => Err(locked(self.place(), info)),
+            None => Err(self.unwritable(problem)),
+        }
+    }
+
+    async fn take_lock_file(&self) -> Result<(), BackendError> {
+        let Some(key) = &self.lock_file else { return Ok(()) };
+        let attempt = self.put(key, self.info.clone().into(), None).await;
+        if attempt == Ok(true) {
+            return Ok(());
+        }
+        let info = self.bucket.get(key).await.ok().flatten().map(|held| held.content);
+        match attempt {
+            Err(problem) => self.judge(info.as_deref(), problem),
+            Ok(_) => self.judge(Some(&info.unwrap_or_default()[..]), String::new()),
+        }
+    }
+
+    async fn take_table_lock(&self) -> Result<(), BackendError> {
+        let Some(table) = &self.table else { return Ok(()) };
+        let Err(problem) = table.lock(&self.info).await else { return Ok(()) };
+        let info = table.holder().await.ok().flatten();
+        self.judge(info.as_deref().map(str::as_bytes), problem)
+    }
+
+    async fn release_lock_file(&self) -> Result<(), String> {
+        let Some(key) = &self.lock_file else { return Ok(()) };
+        match self.bucket.get(key).await? {
+            Some(held) if self.holder.wrote(&held.content) => self.delete_object(key).await,
+            _ => Ok(()),
+        }
+    }
+}
+
+#[async_trait]
+impl StateBackend for S3State {
+    fn place(&self) -> String {
+        format!("s3://{}/{}", self.bucket.objects.bucket, self.key)
+    }
+
+    async fn lock(&self) -> Result<(), BackendError> {
+        self.take_lock_file().await?;
+        let Err(error) = self.take_table_lock().await else { return Ok(()) };
+        let released = self.release_lock_file().await;
+        released.map_err(|problem| self.holder.not_released(self.place(), problem))?;
+        Err(error)
+    }
+
+    async fn unlock(&self) -> Result<(), BackendError> {
+        let table = match &self.table {
+            Some(table) => table.unlock(&self.info).await,
+            None => Ok(()),
+        };
+        let released = self.release_lock_file().await.and(table);
+        released.map_err(|problem| self.holder.not_released(self.place(), problem))
+    }
+
+    async fn read(&self) -> Result<Option<Held>, BackendError> {
+        let held = self.bucket.get(&self.key).await;
+        held.map_err(|problem| BackendError::Refused { place: self.place(), problem })
+    }
+
+    async fn verify(&self, content: &[u8]) -> Result<(), BackendError> {
+        let Some(table) = &self.table else { return Ok(()) };
+        let problem = match table.contradicts(content).await {
+            Ok(false) => return Ok(()),
+            Ok(true) => "it does not match the digest in dynamodb_table, so it may be an older version. Run `terraform plan`, which explains how to repair the state or its digest".to_owned(),
+            Err(problem) => problem,
+        };
+        Err(BackendError::Refused { place: self.place(), problem })
+    }
+
+    async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, BackendError> {
+        self.remove_digest().await?;
+        let written = self.put(&self.key, content.clone(), over.and_then(|it| it.version)).await;
+        let written = written.map_err(|problem| self.unwritable(problem))?;
+        if written {
+            self.restore_digest(&content).await;
+        }
+        Ok(written)
+    }
+}

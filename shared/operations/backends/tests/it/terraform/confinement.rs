@@ -1,0 +1,120 @@
+//! In a run, the settings of a commit reach neither the deployment's files nor its credentials.
+
+use super::{STATE, Scene, holder, settings};
+use backends::remote_state::StateFiles;
+use backends::terraform::BackendSettings;
+use providers::{RemoteStateReader, RemoteStateRequest};
+use serde_json::{Value as Json, json};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use values::Value;
+
+const ENDPOINT: &str = "https://other.test/storage/v1/";
+const APPLICATION: [(&str, &str); 4] = [
+    ("ARM_TENANT_ID", "t"),
+    ("ARM_CLIENT_ID", "c"),
+    ("ARM_USE_AZUREAD", "true"),
+    ("ARM_USE_OIDC", "true"),
+];
+
+fn run() -> Scene {
+    let scene = Scene { deployed: Some(BTreeMap::new()), ..Scene::new() };
+    scene.respond("GET ", 200, STATE);
+    scene.respond("POST ", 200, r#"{"access_token":"granted"}"#);
+    scene
+}
+
+fn gcs(more: Json) -> BackendSettings {
+    settings("gcs", json!({ "bucket": "b" }), more)
+}
+
+fn azure(more: Json) -> BackendSettings {
+    settings(
+        "azurerm",
+        json!({ "storage_account_name": "a", "container_name": "c", "key": "k" }),
+        more,
+    )
+}
+
+async fn assert_nothing_sent(
+    scene: &Scene,
+    backend: &BackendSettings,
+    variables: &[(&str, &str)],
+    says: &str,
+) {
+    scene.assert_refused(backend, variables, says).await;
+    assert!(scene.internet.requests.lock().unwrap().is_empty());
+}
+
+#[tokio::test]
+async fn a_commit_names_only_its_own_files() {
+    let (scene, machine) = (run(), Scene::new());
+    let outside = machine.write("key", format!("{}=", "A".repeat(43)));
+    let backend = azure(json!({ "oidc_token_file_path": outside }));
+    assert_nothing_sent(&scene, &backend, &APPLICATION, "outside the repository").await;
+    let named = [&APPLICATION[..], &[("ARM_OIDC_TOKEN_FILE_PATH", &*outside)]].concat();
+    assert_eq!(scene.read(&backend, &named).await, Ok(true));
+
+    let key = |path: &str| gcs(json!({ "access_token": "t", "encryption_key": path }));
+    assert_nothing_sent(&scene, &key(&outside), &[], "32 bytes").await;
+    scene.write("key", format!("{}=", "A".repeat(43)));
+    assert_eq!(scene.read(&key("key"), &[]).await, Ok(true));
+
+    let federated = json!({ "type": "external_account", "audience": "a", "subject_token_type": "t",
+        "credential_source": { "file": outside } });
+    let nested = json!({ "type": "impersonated_service_account", "source_credentials": federated });
+    for credentials in [federated.to_string(), scene.write("nested.json", nested)] {
+        let backend = gcs(json!({ "credentials": credentials }));
+        assert_nothing_sent(&scene, &backend, &[], "cannot come from a commit").await;
+    }
+    let given = federated.to_string();
+    assert_eq!(scene.read(&gcs(json!({})), &[("GOOGLE_CREDENTIALS", &given)]).await, Ok(true));
+}
+
+#[tokio::test]
+async fn a_host_that_a_commit_names_gets_only_that_commits_credentials() {
+    let mut scene = run();
+    let custom = gcs(json!({ "storage_custom_endpoint": ENDPOINT }));
+    let token = ("GOOGLE_OAUTH_ACCESS_TOKEN", "canary");
+    let own = gcs(json!({ "storage_custom_endpoint": ENDPOINT, "access_token": "own" }));
+    for (backend, variable) in [
+        (&custom, token),
+        (&custom, ("GOOGLE_APPLICATION_CREDENTIALS", "file")),
+        (&own, ("GOOGLE_ENCRYPTION_KEY", "canary")),
+        (&azure(json!({ "metadata_host": "other.test" })), ("ARM_CLIENT_SECRET", "canary")),
+        (&azure(json!({ "oidc_request_url": ENDPOINT })), ("ARM_OIDC_REQUEST_TOKEN", "canary")),
+    ] {
+        let variables = [&APPLICATION[..], &[variable]].concat();
+        assert_nothing_sent(&scene, backend, &variables, "comes from the commit").await;
+    }
+    assert_eq!(scene.read(&own, &[token]).await, Ok(true));
+    let opened = scene.reader(&[]).open(&own, "default", holder()).await;
+    assert!(opened.is_err_and(|error| error.to_string().contains("would receive the state")));
+
+    let deployed = [("storage_custom_endpoint", ENDPOINT), ("token", "canary")];
+    scene.deployed = Some(deployed.map(|(name, value)| (name.to_owned(), value.to_owned())).into());
+    assert_eq!(scene.read(&custom, &[token]).await, Ok(true));
+    let remote =
+        json!({ "hostname": "other.test", "organization": "o", "workspaces": { "name": "n" } });
+    let remote = settings("remote", remote, json!({ "token": "canary" }));
+    assert_nothing_sent(&scene, &remote, &[], "comes from the commit").await;
+}
+
+#[tokio::test]
+async fn a_remote_state_gets_the_http_password_only_on_the_deployments_server() {
+    let scene = run();
+    let reader = scene.reader(&[
+        ("TF_HTTP_ADDRESS", "https://states.test/own"),
+        ("TF_HTTP_USERNAME", "ada"),
+        ("TF_HTTP_PASSWORD", "canary"),
+    ]);
+    let states = StateFiles::new(Arc::new(language::files::Memory::new())).with_backends(reader);
+    for (address, is_sent) in [("https://states.test/net", true), ("https://other.test/net", false)]
+    {
+        let config = Value::object([("address", Value::string(address))]);
+        let request =
+            RemoteStateRequest { backend: "http".into(), workspace: "default".into(), config };
+        states.outputs(request).await.unwrap();
+        assert_eq!(scene.header(address, "authorization").starts_with("Basic "), is_sent);
+    }
+}

@@ -1,0 +1,68 @@
+//! The checks that an apply makes before its first change.
+
+use crate::context::OperationContext;
+use crate::validate::replan;
+use backends::RunError;
+use engine::estate::EstateReading;
+use engine::saved_plan::SavedPlan;
+use engine::stages::verdict::Verdict;
+use engine::stages::{
+    Replanning, Waiver, World, check_lineage, check_resources, check_serial, check_upstream,
+};
+use engine::transaction::{Transaction, members};
+use engine::{ProviderSettler, Variables};
+use language::diagnostics::Diagnostics;
+
+/// The checks of a plan that run once its transaction has begun.
+pub(super) struct Check<'a> {
+    pub(super) context: &'a OperationContext,
+    pub(super) saved: &'a SavedPlan,
+    pub(super) ephemeral: &'a Variables,
+    pub(super) reread: bool,
+    pub(super) waivers: &'a [Waiver],
+    pub(super) settler: ProviderSettler,
+}
+
+/// The result of the checks.
+pub(super) struct Checked {
+    /// The records; `None` if the write set could not be claimed.
+    pub(super) reading: Option<EstateReading>,
+    pub(super) replanning: Option<Replanning>,
+    pub(super) verdicts: Vec<Verdict>,
+    pub(super) diagnostics: Diagnostics,
+}
+
+impl Check<'_> {
+    /// Claims the write set, then checks everything that the plan depends on.
+    pub(super) async fn run(self, transaction: &mut Transaction) -> Result<Checked, RunError> {
+        let (context, saved, waivers) = (self.context, self.saved, self.waivers);
+        let mut diagnostics = Diagnostics::new();
+        let verdicts = transaction.claim(members(saved), Some(&self.settler)).await?;
+        if !verdicts.is_empty() {
+            return Ok(Checked { reading: None, replanning: None, verdicts, diagnostics });
+        }
+        let (reading, records) = transaction.verify(saved, Some(&self.settler)).await?;
+        // If the record checks reject the plan, providers are not called.
+        let reread = self.reread && !records.iter().any(Verdict::is_reject);
+        let world = match reread {
+            true => Some(
+                replan(&context.unobserved().within_apply(), saved, self.ephemeral, waivers).await,
+            ),
+            false => None,
+        };
+        let read = world.as_ref().map_or(World::NotRead, |(world, _)| World::Replanned(world));
+        let mut verdicts = check_lineage(saved, context.estate.name(), &reading);
+        verdicts.extend(check_serial(saved, &reading));
+        verdicts.extend(records);
+        verdicts.extend(check_resources(saved, read, waivers));
+        verdicts.extend(check_upstream(saved, read, waivers));
+        let (replanning, errors) = world.unzip();
+        if verdicts.iter().any(Verdict::is_reject) {
+            diagnostics.extend(errors.unwrap_or_default());
+        } else if let Some(replanning) = &replanning {
+            transaction.store_volatile_inputs(replanning.volatile_provider_inputs()).await?;
+            transaction.store_changed_files(replanning.changed_files()).await?;
+        }
+        Ok(Checked { reading: Some(reading), replanning, verdicts, diagnostics })
+    }
+}

@@ -1,0 +1,27 @@
+//! Reads the attributes of unmarked values as text.
+
+use std::collections::BTreeSet;
+use values::Value;
+
+/// The value of the first of these attributes that is set, as text.
+pub(super) fn member(object: &Value, names: &[&str]) -> Option<String> {
+    names.iter().find_map(|name| text(&object.attribute(name)?))
+}
+
+pub(super) fn text(value: &Value) -> Option<String> {
+    match value.as_str() {
+        Some(text) => (!text.is_empty()).then(|| text.to_owned()),
+        None if value.is_null() => None,
+        None => values::json::encode(value).ok(),
+    }
+}
+
+/// All non-empty strings in a value, at any depth.
+pub(super) fn strings(value: &Value) -> BTreeSet<String> {
+    let (mut found, mut open) = (BTreeSet::new(), vec![value.clone()]);
+    while let Some(value) = open.pop() {
+        found.extend(value.as_str().filter(|it| !it.is_empty()).map(str::to_owned));
+        value.for_each_child(|_, child| open.push(child.clone()));
+    }
+    found
+}

@@ -1,0 +1,26 @@
+//! The operations that both the CLI and the Lambda functions perform on one estate.
+//!
+//! [`plan`], [`validate`] and [`apply`] are the main ones. Each takes an [`OperationContext`] and a request.
+//!
+//! This crate is internal: its interface may change in any release. `operations` re-exports the stable items.
+
+#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
+
+pub mod apply;
+mod context;
+pub mod contract;
+pub mod drift;
+pub mod plan;
+pub mod policy;
+pub mod provider_requirements;
+pub mod redaction;
+pub mod refresh;
+pub mod shown_plan;
+pub mod source;
+pub mod state;
+pub mod state_edits;
+#[cfg(test)]
+mod tests;
+pub mod validate;
+
+pub use context::{OperationContext, locked_providers};

@@ -1,0 +1,322 @@
+//! Plans a configuration against an estate's records, and builds the saved plan.
+
+use crate::context::OperationContext;
+use crate::contract::{first_contact, reminders};
+use crate::refresh::{RefreshSettings, SuspectedDrift};
+use crate::source::{RootFolder, Source};
+use backends::RunError;
+use engine::environment::clock::moment;
+use engine::environment::identifiers::PlanId;
+use engine::estate::EstateReading;
+use engine::plan::Plan;
+use engine::plan::changes::{Action, ResourceInstanceChange};
+use engine::record::body::{Claim, ClaimState, Phase, ProvisionersStanding};
+use engine::saved_plan::{self, ENGINE_VERSION, SavedPlan};
+use engine::stages::check_snapshot;
+use engine::stages::verdict::Verdict;
+use engine::state::existing_state::{NewEstate, check_existing_state};
+use engine::transaction::{CutOffInvocation, Others, TransactionStatus};
+use engine::{PlanOptions, StopLevel, Variables, ignored_paths};
+use futures::future::join_all;
+use language::diagnostics::{Diagnostic, Diagnostics};
+use language::module::Configuration;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use values::Path;
+use values::address::ResourceInstance;
+use values::remedy::{PLUMB, Remedy};
+
+/// The input of [`plan`].
+#[derive(Clone, Debug)]
+pub struct PlanRequest {
+    /// The configuration and its files.
+    pub source: Source,
+    /// Values of root variables.
+    pub variables: Variables,
+    /// The plan mode, targets and other options.
+    pub options: PlanOptions,
+    /// Whether the user has declared that no infrastructure exists yet.
+    pub new_estate: NewEstate,
+    /// How long the plan stays valid, in seconds.
+    pub expiry: i64,
+    /// Whether unchanged instances are skipped, and whether the plan records what it reads so that later plans can skip it.
+    pub refresh: RefreshSettings,
+    /// The instances that are read even if they seem unchanged.
+    pub suspected_drift: SuspectedDrift,
+}
+
+/// A plan with its diagnostics and verdicts.
+#[derive(Clone, Debug)]
+pub struct PlanOutcome {
+    /// The plan and everything that it depends on, ready to be applied or encoded. Incomplete if
+    /// there are errors.
+    pub saved: SavedPlan,
+    /// Errors and warnings from the configuration and the providers.
+    pub diagnostics: Diagnostics,
+    /// The results of checking the records that the plan was made from (the snapshot stage).
+    pub verdicts: Vec<Verdict>,
+}
+
+impl PlanOutcome {
+    /// The planned changes, without the rest of the saved plan.
+    pub fn plan(&self) -> &Plan {
+        &self.saved.plan
+    }
+}
+
+/// Makes a plan.
+///
+/// # Errors
+/// If the records cannot be read, or state may exist elsewhere.
+pub async fn plan(
+    context: &OperationContext,
+    request: PlanRequest,
+) -> Result<PlanOutcome, RunError> {
+    let outcome = Box::pin(make_plan(context, request)).await;
+    context.environment.providers.close_unused().await;
+    outcome
+}
+
+/// Starts the providers of all resources concurrently. The graph walk would start them one at a
+/// time.
+async fn start_providers(context: &OperationContext, configuration: &Configuration) {
+    let used = configuration.modules().flat_map(|node| {
+        let blocks = node.module.resources.values();
+        blocks.map(|block| node.module.provider_for_local_name(&block.provider_config().local_name))
+    });
+    let used: BTreeSet<_> = used.collect();
+    let providers = &context.environment.providers;
+    tokio::select! {
+        biased;
+        _ = join_all(used.iter().map(|address| providers.start_early(address))) => {}
+        () = context.stop.reached(StopLevel::Graceful) => {}
+    }
+}
+
+async fn make_plan(
+    context: &OperationContext,
+    request: PlanRequest,
+) -> Result<PlanOutcome, RunError> {
+    let PlanRequest { source, variables, options, new_estate, expiry, refresh, suspected_drift } =
+        request;
+    let ((), reading) = futures::join!(
+        start_providers(context, &source.configuration),
+        first_reading(context, &source, new_estate),
+    );
+    let (reading, noticed) = reading?;
+    let configuration = &source.configuration;
+    let recorded_options = saved_plan::RecordedOptions {
+        targets: options.targets.iter().map(ToString::to_string).collect(),
+        replace: options.replace.iter().map(ToString::to_string).collect(),
+        excludes: options.excludes.iter().map(ToString::to_string).collect(),
+        skip_refresh: !options.refresh,
+        archive_digest: None,
+        written_files_digest: None,
+    };
+    let engine = context.context().recording_inputs();
+    let (mut plan, mut diagnostics, skipped) = refresh
+        .plan((context, &engine), configuration, variables, &reading, options, &suspected_drift)
+        .await;
+    diagnostics.extend(noticed);
+    crate::drift::unaccepted::show(&mut plan, &recorded_options, &reading);
+    let verdicts = check_snapshot(&context.estate, &reading).await;
+    let module = &configuration.root.module;
+    let ephemeral_variables = module
+        .variables
+        .values()
+        .filter(|variable| variable.ephemeral && plan.variables.contains_key(&variable.name))
+        .map(|variable| variable.name.clone())
+        .collect();
+    for name in &ephemeral_variables {
+        plan.variables.remove(name);
+    }
+    diagnostics.extend(reading.strays.iter().map(|stray| {
+        Diagnostic::warning(
+            "A conflicting result is unresolved",
+            format!(
+                "The result of run {} for {} could not be recorded, because another run had changed the record. It is saved in {}. An object may exist that this plan does not show. Plans that change {} cannot be applied until you resolve this with `{PLUMB} adopt` or `{PLUMB} dismiss`.",
+                stray.written_by.run, stray.address, stray.key, stray.address
+            ),
+        )
+    }));
+    diagnostics.extend(doubts(&reading));
+    diagnostics.extend(cut_off(context, &reading).await?);
+    diagnostics.extend(cut_off_actions(context, &reading, configuration).await?);
+    let write_set = saved_plan::write_set(&plan, &reading);
+    let read_set = saved_plan::read_set(configuration, &plan, &reading, &write_set);
+    let key_sets = std::mem::take(&mut plan.reads.key_sets);
+    let created = context.now();
+    let mut saved = SavedPlan {
+        id: PlanId::new(&*context.environment.random),
+        created,
+        expires: created + expiry,
+        engine: ENGINE_VERSION.into(),
+        estate: context.estate.name().clone(),
+        lineage: reading.header.as_ref().map(|header| header.lineage.clone()),
+        serial: reading.header.as_ref().map_or(0, |header| header.serial),
+        bundle: source.bundle,
+        providers: context.locked.clone(),
+        write_set,
+        read_set,
+        key_sets,
+        self_referring_modules: std::mem::take(&mut plan.reads.self_referring_modules),
+        ignored: ignored(&plan, configuration),
+        ephemeral_variables,
+        options: recorded_options,
+        snapshot: verdicts.iter().cloned().chain(skipped).collect(),
+        plan,
+    };
+    if let Some(inputs) = engine.take_inputs() {
+        inputs.store(&mut saved.bundle);
+    }
+    Ok(PlanOutcome { saved, diagnostics, verdicts })
+}
+
+/// Warns of creates in doubt, even if the plan does not touch them. Otherwise a destroy would
+/// appear to leave nothing behind.
+fn doubts(reading: &EstateReading) -> impl Iterator<Item = Diagnostic> {
+    let doubted = reading.records.iter().filter(|(_, facts)| facts.doubt.is_some());
+    doubted.map(|(address, facts)| {
+        let found: String = facts.candidates().iter().map(|c| format!("\n\n{}", c.advice(address))).collect();
+        let detail = format!(
+            "The creation of {address} was interrupted or failed, so an object may exist that this plan does not show. If it exists, run `{adopt}`. If it does not, or after you delete it or import it at another address, run `{dismiss}`.{found}",
+            adopt = Remedy::Adopt(&address, Some("ID")), dismiss = Remedy::Dismiss(&address)
+        );
+        Diagnostic::warning("A create is in doubt", detail)
+    })
+}
+
+/// Warns of calls that a dead transaction had in flight, because this plan may not show their
+/// results.
+async fn cut_off(
+    context: &OperationContext,
+    reading: &EstateReading,
+) -> Result<Vec<Diagnostic>, RunError> {
+    let in_flight =
+        |claim: &Claim| matches!(claim.state, ClaimState::Applying | ClaimState::Unfinished);
+    let claims = reading.records.iter().filter_map(|(address, facts)| {
+        let claim = facts.claim.as_ref().filter(|claim| in_flight(claim))?;
+        Some((address, claim))
+    });
+    let claims: Vec<_> = claims.collect();
+    if claims.is_empty() {
+        return Ok(Vec::new());
+    }
+    let others = Others::of(&context.estate, reading, &context.terms).await?;
+    let dead = claims.into_iter().filter_map(|(address, claim)| {
+        let TransactionStatus::Dead(body) = others.fate_of(claim) else { return None };
+        let remedy = match body.phase != Phase::Fenced && body.can_go_on(context.now()) {
+            true => format!(
+                "Apply its plan {} again to resume. Otherwise the outcome is checked by the next apply that changes this instance, or by any apply after {}.",
+                body.plan, moment(body.expires)
+            ),
+            false => "The next apply of this estate checks the outcome, even if it has no changes.".to_owned(),
+        };
+        let (run, principal) = (&body.run, &body.principal);
+        Some(match claim.provisioners {
+            Some(ProvisionersStanding::Begun) => Diagnostic::warning(
+                "Provisioners were interrupted",
+                format!(
+                    "Run {run} by {principal} stopped while the provisioners of {address} were running, so the instance is marked as tainted."
+                ),
+            ),
+            _ => Diagnostic::warning(
+                "A change was interrupted",
+                format!(
+                    "Run {run} by {principal} stopped while changing {address}, and the outcome is not known yet. An object may exist that this plan does not show. {remedy}"
+                ),
+            ),
+        })
+    });
+    Ok(dead.collect())
+}
+
+/// Warns of actions that a dead transaction had started. Actions leave no trace in instance
+/// records.
+async fn cut_off_actions(
+    context: &OperationContext,
+    reading: &EstateReading,
+    configuration: &Configuration,
+) -> Result<Vec<Diagnostic>, RunError> {
+    // Skip the requests if the configuration has no actions.
+    let has_actions = configuration.modules().any(|node| !node.module.actions.is_empty());
+    let Some(header) = reading.header.as_ref().filter(|_| has_actions) else {
+        return Ok(Vec::new());
+    };
+    let found = context.estate.cut_off_invocations(header, &context.terms).await?;
+    Ok(found.iter().map(in_doubt).collect())
+}
+
+/// The warning that a dead run had started an action, whose outcome is unknown.
+pub(crate) fn in_doubt(action: &CutOffInvocation) -> Diagnostic {
+    let CutOffInvocation { shown, run, principal, goes_on } = action;
+    let remedy = match goes_on {
+        Some(plan) => format!(" Applying its plan {plan} again resumes without this action."),
+        None => String::new(),
+    };
+    Diagnostic::warning(
+        "An action is in doubt",
+        format!(
+            "Run {run} by {principal} stopped while invoking {shown}. The action may have completed fully, partly or not at all.{remedy} Check its effect before you invoke it again."
+        ),
+    )
+}
+
+/// The `ignore_changes` paths of the instances that change, move or are imported.
+fn ignored(plan: &Plan, configuration: &Configuration) -> BTreeMap<ResourceInstance, Vec<Path>> {
+    let of = |change: &ResourceInstanceChange| {
+        let block = configuration.resource(&change.address.config())?;
+        let (provider, resource) = (&change.provider.provider, &change.address.resource);
+        let schema = plan.schemas.get(provider, resource.mode, &resource.ty)?;
+        let ignore = &block.lifecycle.ignore_changes;
+        let paths = ignored_paths(ignore, &schema.block, &change.before);
+        (!paths.is_empty()).then(|| (change.address.clone(), paths))
+    };
+    let current = plan.changes.resources.iter().filter(|change| change.deposed.is_none());
+    let is_written = |change: &&ResourceInstanceChange| {
+        change.action != Action::NoOp
+            || change.previous_address.is_some()
+            || plan.imports.contains_key(&change.address)
+    };
+    current.filter(is_written).filter_map(of).collect()
+}
+
+/// Reads the records that planning starts from. An estate that does not exist yet is created, which
+/// gives it a lineage.
+pub(crate) async fn first_reading(
+    context: &OperationContext,
+    source: &Source,
+    new_estate: NewEstate,
+) -> Result<(EstateReading, Vec<Diagnostic>), RunError> {
+    let mut noticed = reminders(context.contract.as_ref());
+    let mut reading = read_checked(context, source, new_estate).await?;
+    if reading.header.is_none() {
+        let (header, found) = first_contact(&context.estate, context.contract.as_ref()).await?;
+        noticed = found;
+        if let Some(header) = &header {
+            let mut state = (*reading.state).clone();
+            (state.lineage, state.serial) = (Some(header.lineage.clone()), header.serial);
+            reading.state = Arc::new(state);
+        }
+        reading.header = header;
+    }
+    Ok((reading, noticed))
+}
+
+/// Reads the records as a plan does, without creating the estate.
+///
+/// # Errors
+/// If they cannot be read, a record has vanished, or state may exist elsewhere.
+#[doc(hidden)]
+pub async fn read_checked(
+    context: &OperationContext,
+    source: &Source,
+    new_estate: NewEstate,
+) -> Result<EstateReading, RunError> {
+    let reading = context.estate.read().await?;
+    context.estate.refuse_vanished(&reading).await?;
+    let files = RootFolder(&*context.environment.files);
+    let (recorded, workspace) = (reading.header.is_some(), &context.environment.workspace);
+    check_existing_state(recorded, &source.backend, &files, workspace, new_estate)?;
+    Ok(reading)
+}

@@ -1,0 +1,360 @@
+//! Redacts secrets in free text. Views mask values by their marks, but a provider or provisioner may repeat a value in a
+//! message, which has to be searched.
+
+mod escapes;
+mod stream;
+
+#[doc(hidden)]
+pub use stream::Unfinished;
+
+use engine::Variables;
+use engine::environment::hooks::{Hook, HookAction, HookObject};
+use engine::object::upstream_secrets::UpstreamSecrets;
+use engine::plan::changes::{Action, ResourceInstanceChange};
+use engine::plan::{ImportKey, Plan};
+use language::diagnostics::Diagnostics;
+use language::module::Module;
+use project_settings::secrets::Secret;
+use serde_json::Value as Json;
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use values::Value;
+use values::address::ResourceInstance;
+use views::run_report::StepReport;
+
+const HIDDEN: &str = "(sensitive value)";
+/// Shorter secrets are not redacted, because they would match inside unrelated words.
+const SHORTEST: usize = 6;
+/// The summary of the errors that quote a program's output, in the pieces in which it arrived.
+const PROVISIONER_ERROR: &str = "local-exec provisioner error";
+
+/// Collects the secrets that a step has seen, and removes them from text.
+#[derive(Clone, Debug, Default)]
+pub struct Redactor {
+    words: BTreeSet<String>,
+    observed: Arc<Observed>,
+}
+
+/// Finds out whether a text contains a secret. Unlike [`Redactor::conceal`], it does not try each secret in turn.
+#[doc(hidden)]
+pub struct SecretDetector {
+    /// The secrets, sorted. None is a prefix of another, so a text can start only with the last secret that is not greater than it.
+    words: Vec<String>,
+}
+
+impl SecretDetector {
+    /// Whether the text contains a secret.
+    pub fn finds_in(&self, text: &str) -> bool {
+        let starts_with_secret = |rest: &str| {
+            let after = self.words.partition_point(|word| word.as_str() <= rest);
+            self.words[..after].last().is_some_and(|word| rest.starts_with(word.as_str()))
+        };
+        !self.words.is_empty() && text.char_indices().any(|(at, _)| starts_with_secret(&text[at..]))
+    }
+}
+
+/// The secrets that become known while an apply runs.
+#[derive(Debug, Default)]
+struct Observed(Mutex<ObservedWords>);
+
+#[derive(Debug, Default)]
+struct ObservedWords {
+    /// Secrets from objects that providers returned.
+    results: BTreeSet<String>,
+    /// Secrets from arguments and function results, which the configuration computed from other secrets.
+    arguments: BTreeSet<String>,
+}
+
+impl Observed {
+    fn words(&self) -> MutexGuard<'_, ObservedWords> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The secrets that occur in a text. If a secret argument contains a secret that a provider returned, only the inner secret counts,
+    /// because the text around it is often what an error is about.
+    fn found_in(&self, text: &str) -> Vec<String> {
+        let words = self.words();
+        let occurs = |word: &&String| text.contains(word.as_str());
+        let results: Vec<&String> = words.results.iter().filter(occurs).collect();
+        let is_opaque = |word: &&String| !results.iter().any(|it| word.contains(it.as_str()));
+        let arguments = words.arguments.iter().filter(occurs).filter(is_opaque);
+        arguments.chain(results.iter().copied()).cloned().collect()
+    }
+}
+
+impl Hook for Observed {
+    fn arguments_known(&self, arguments: &Value) -> HookAction {
+        let words = secret_words(arguments.clone(), false);
+        self.words().arguments.extend(words);
+        HookAction::Continue
+    }
+
+    fn object_known(&self, object: &Value) -> HookAction {
+        let words = secret_words(object.clone(), false);
+        self.words().results.extend(words);
+        HookAction::Continue
+    }
+
+    fn pre_refresh(&self, _: &HookObject<'_>, before: &Value) -> HookAction {
+        self.object_known(before)
+    }
+
+    fn post_read(&self, _: &ResourceInstance, result: Result<&Value, &str>) -> HookAction {
+        result.map_or(HookAction::Continue, |value| self.object_known(value))
+    }
+
+    fn pre_apply(&self, _: &HookObject<'_>, _: Action, _: &Value, after: &Value) -> HookAction {
+        self.arguments_known(after)
+    }
+
+    fn post_apply(
+        &self,
+        _: &HookObject<'_>,
+        _: Action,
+        after: &Value,
+        _: Option<&str>,
+    ) -> HookAction {
+        self.object_known(after)
+    }
+}
+
+/// The texts of a value's marked parts, or of all of it if `sensitive` is set.
+fn secret_words(value: Value, sensitive: bool) -> Vec<String> {
+    let (mut words, mut open) = (Vec::new(), vec![(value, sensitive)]);
+    while let Some((value, above)) = open.pop() {
+        if !above && value.deep_marks().is_empty() {
+            continue;
+        }
+        let sensitive = above || !value.marks().is_empty();
+        let number = value.as_number().map(ToString::to_string);
+        if let Some(text) = value.as_str().or(number.as_deref()) {
+            // Match each line too, because diagnostics may split a multi-line value such as a key
+            // or certificate.
+            let lines = text.lines().map(str::trim).chain([text]);
+            for word in lines.filter(|word| word.chars().count() >= SHORTEST) {
+                // Error messages may quote a value as JSON, so match its escaped forms too. Go also escapes `&`, `<` and `>`, and Python
+                // escapes all non-ASCII characters.
+                let by_go = values::json::encode(&Value::string(word)).unwrap_or_default();
+                let json = Json::from(word).to_string();
+                for quoted in [in_ascii(&json), json, by_go] {
+                    let escaped = quoted.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
+                    words.extend(escaped.map(str::to_owned));
+                }
+                words.push(word.to_owned());
+            }
+        }
+        value.for_each_child(|_, child| open.push((child.clone(), sensitive)));
+    }
+    words
+}
+
+impl Redactor {
+    /// A hook through which this redactor and its clones learn the secrets that an apply produces.
+    #[doc(hidden)]
+    pub fn observer(&self) -> Arc<dyn Hook> {
+        self.observed.clone()
+    }
+
+    /// A copy that does not share the secrets which this redactor learns through [`Redactor::observer`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn fork(&self) -> Redactor {
+        Redactor { words: self.words.clone(), observed: Arc::default() }
+    }
+
+    /// Learns the values of variables that are sensitive or ephemeral, their defaults included.
+    pub fn of_variables(&mut self, module: &Module, given: &Variables) {
+        for variable in module.variables.values() {
+            if variable.sensitive || variable.ephemeral {
+                let given = given.get(&variable.name).map(|given| &given.value);
+                for value in variable.default.iter().chain(given) {
+                    self.learn(value.clone(), true);
+                }
+            }
+        }
+    }
+
+    /// Learns the values that sensitive variables had when a plan was made: a secret may have been rotated since.
+    pub fn of_planned_variables(&mut self, module: &Module, plan: &Plan) {
+        let sensitive = module.variables.values().filter(|variable| variable.sensitive);
+        for value in sensitive.filter_map(|variable| plan.variables.get(&variable.name)) {
+            self.learn(value.clone(), true);
+        }
+    }
+
+    /// Learns a secret that the deployment has read.
+    pub fn of_secret(&mut self, secret: &Secret) {
+        self.learn(Value::string(secret.expose()), true);
+        // If the secret is a JSON credentials file, a provider may repeat a single field.
+        if let Ok(fields) = values::json::decode(secret.expose().as_bytes()) {
+            self.learn(fields, true);
+        }
+    }
+
+    /// Learns the values in a plan that are marked sensitive, or that a schema declares sensitive.
+    pub fn of_plan(&mut self, plan: &Plan) {
+        for value in plan.variables.values() {
+            self.learn(value.clone(), false);
+        }
+        for change in plan.changes.resources.iter().chain(&plan.drift) {
+            self.of_change(plan, change);
+        }
+        for secret in UpstreamSecrets::of(plan).texts() {
+            self.learn(Value::string(secret), true);
+        }
+        for key in plan.imports.values() {
+            match key {
+                ImportKey::Id(_) => {}
+                ImportKey::SensitiveId(id) => self.learn(Value::shared_string(id.clone()), true),
+                ImportKey::Identity(identity) => self.learn(identity.clone(), false),
+            }
+        }
+        for invocation in &plan.changes.actions.all {
+            self.learn(invocation.config.clone(), false);
+        }
+        for output in plan.changes.outputs.values() {
+            for value in [&output.before, &output.after] {
+                self.learn(value.clone(), output.sensitive);
+            }
+        }
+    }
+
+    fn of_change(&mut self, plan: &Plan, change: &ResourceInstanceChange) {
+        let (resource, provider) = (&change.address.resource, &change.provider.provider);
+        let schema = plan.schemas.get(provider, resource.mode, &resource.ty);
+        for value in [&change.before, &change.after] {
+            let marked = schema.map(|schema| schema.block.mark_sensitive(value));
+            self.learn(marked.unwrap_or_else(|| value.clone()), false);
+        }
+    }
+
+    /// Learns the marked parts of a value.
+    #[doc(hidden)]
+    pub fn add_marked(&mut self, value: &Value) {
+        self.learn(value.clone(), false);
+    }
+
+    /// A detector of the secrets that are known now.
+    #[doc(hidden)]
+    pub fn detector(&self) -> SecretDetector {
+        let observed = self.observed.words();
+        let all: BTreeSet<&String> =
+            self.words.iter().chain(&observed.results).chain(&observed.arguments).collect();
+        let mut words: Vec<String> = all.into_iter().cloned().collect();
+        words.dedup_by(|longer, kept| longer.starts_with(kept.as_str()));
+        SecretDetector { words }
+    }
+
+    fn learn(&mut self, value: Value, sensitive: bool) {
+        self.words.extend(secret_words(value, sensitive));
+    }
+
+    /// Replaces every known secret in a text.
+    pub fn conceal(&self, text: &str) -> String {
+        let mut found = self.observed.found_in(text);
+        found.extend(self.words.iter().filter(|word| text.contains(word.as_str())).cloned());
+        // Replace longer secrets first, because they may contain shorter ones.
+        found.sort_by_key(|word| std::cmp::Reverse(word.len()));
+        found.iter().fold(text.to_owned(), |text, word| text.replace(word.as_str(), HIDDEN))
+    }
+
+    /// Like [`Redactor::conceal`], for a program's whole output. Also removes what could rewrite a reader's terminal.
+    #[doc(hidden)]
+    pub fn conceal_log(&self, text: &str) -> String {
+        let (mut plain, _) = escapes::without_escapes(&self.conceal(text));
+        plain.retain(|character| !character.is_control() || matches!(character, '\n' | '\t'));
+        self.conceal(&plain)
+    }
+
+    /// Serializes a step's report as JSON, with secrets redacted.
+    pub fn conceal_report(&self, part: &StepReport) -> Vec<u8> {
+        // Plain data always has a JSON form.
+        let mut json = serde_json::to_value(part).unwrap_or_default();
+        let mut open = vec![&mut json];
+        while let Some(value) = open.pop() {
+            match value {
+                Json::String(text) => *text = self.conceal(text),
+                Json::Array(items) => open.extend(items),
+                Json::Object(fields) => open.extend(fields.values_mut()),
+                Json::Null | Json::Bool(_) | Json::Number(_) => {}
+            }
+        }
+        json.to_string().into_bytes()
+    }
+
+    /// Redacts secrets in diagnostics. Call it before their text is wrapped into lines.
+    pub fn conceal_diagnostics(&self, diagnostics: &Diagnostics) -> Diagnostics {
+        let mut concealed = diagnostics.clone();
+        for diagnostic in concealed.iter_mut() {
+            diagnostic.summary = self.conceal(&diagnostic.summary);
+            diagnostic.detail = self.conceal(&diagnostic.detail);
+            if diagnostic.summary == PROVISIONER_ERROR {
+                let mut unfinished = Unfinished::default();
+                let lines = diagnostic.detail.split('\n');
+                let lines: Vec<_> =
+                    lines.map(|line| self.conceal_output(&mut unfinished, line)).collect();
+                diagnostic.detail = lines.join("\n");
+            }
+        }
+        concealed
+    }
+}
+
+fn in_ascii(json: &str) -> String {
+    let escape = |unit: u16| match u8::try_from(unit) {
+        Ok(byte) if byte.is_ascii() => char::from(byte).to_string(),
+        _ => format!("\\u{unit:04x}"),
+    };
+    if json.is_ascii() { json.to_owned() } else { json.encode_utf16().map(escape).collect() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Redactor;
+    use values::Value;
+
+    fn knowing(value: Value) -> Redactor {
+        let mut redactor = Redactor::default();
+        redactor.learn(value, false);
+        redactor
+    }
+
+    #[test]
+    fn what_is_sensitive_is_hidden_wherever_it_is_repeated() {
+        let secret = Value::string("hunter2-hunter2").sensitive();
+        let object = Value::object([("open", Value::string("visible")), ("password", secret)]);
+        let redacted =
+            knowing(object).conceal("visible: no user hunter2-hunter2 (hunter2-hunter2)");
+        assert_eq!(redacted, "visible: no user (sensitive value) ((sensitive value))");
+    }
+
+    #[test]
+    fn all_of_a_sensitive_whole_is() {
+        let whole = Value::object([("inner", Value::string("abcdefgh"))]).sensitive();
+        assert_eq!(knowing(whole).conceal("abcdefgh"), "(sensitive value)");
+    }
+
+    #[test]
+    fn lines_of_a_key_are_hidden_one_by_one_and_short_words_are_not() {
+        let key = Value::string("-----BEGIN-----\nMIIEpAIBAAKC\n").sensitive();
+        let redacted = knowing(key).conceal("│ MIIEpAIBAAKC\n│ end");
+        assert_eq!(redacted, "│ (sensitive value)\n│ end");
+        assert_eq!(knowing(Value::string("a").sensitive()).conceal("a plan"), "a plan");
+    }
+
+    #[test]
+    fn what_is_quoted_is_hidden_too() {
+        let secret = r#"one"two\three"#;
+        assert_eq!(
+            knowing(Value::string(secret).sensitive()).conceal(&format!("{secret:?}")),
+            "\"(sensitive value)\""
+        );
+    }
+
+    #[test]
+    fn the_longer_of_two_goes_first() {
+        let both = ["secret", "secret-and-more"].map(|text| Value::string(text).sensitive());
+        let redacted = knowing(Value::tuple(both.to_vec())).conceal("secret-and-more, secret");
+        assert_eq!(redacted, "(sensitive value), (sensitive value)");
+    }
+}

@@ -1,0 +1,143 @@
+//! Plans with `-refresh=changed`, and maintains the index that such plans need: the instances in which an earlier plan found no change.
+
+use crate::context::OperationContext;
+use engine::environment::clock::moment;
+use engine::estate::EstateReading;
+use engine::plan::clean::{CleanIndex, RefreshScope, Skipped};
+use engine::plan::{Plan, PlanMode};
+use engine::record::body::ClaimState;
+use engine::stages::verdict::{Outcome, Stage, Verdict};
+use engine::{Context, PlanOptions, Variables};
+use language::diagnostics::{Diagnostic, Diagnostics};
+use language::module::Configuration;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// For this many seconds after a change, a read may still return the old object.
+const CONSISTENCY_DELAY: i64 = 60;
+
+/// When something outside Plumbline may last have changed objects, in seconds since the epoch.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SuspectedDrift {
+    /// A time that applies to every instance.
+    pub all: Option<i64>,
+    /// The times of single instances, by address.
+    pub instances: BTreeMap<String, i64>,
+}
+
+impl SuspectedDrift {
+    fn outdates(&self, address: &str, read: i64) -> bool {
+        let changed = self.all.max(self.instances.get(address).copied());
+        changed.is_some_and(|changed| read < changed.saturating_add(CONSISTENCY_DELAY))
+    }
+}
+
+/// How a plan uses the estate's index of instances in which an earlier plan found no change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RefreshSettings {
+    /// Which instances are read.
+    pub scope: RefreshScope,
+    /// Whether the plan may write the index.
+    pub access: IndexAccess,
+}
+
+/// Whether a plan may write the index of unchanged instances. A plan that writes it decides what later plans skip.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum IndexAccess {
+    /// The plan only reads the index. This is for plans of untrusted code.
+    Read,
+    /// The plan creates the index if it needs one, and updates one that exists.
+    ReadWrite,
+}
+
+impl RefreshSettings {
+    /// Settings for a full refresh, which neither reads nor writes the index of unchanged instances.
+    pub const WITHOUT_INDEX: RefreshSettings =
+        RefreshSettings { scope: RefreshScope::All, access: IndexAccess::Read };
+
+    /// Makes the plan. The verdict records what was skipped, for readers who see only the saved
+    /// plan.
+    pub(crate) async fn plan(
+        self,
+        (context, engine): (&OperationContext, &Context),
+        configuration: &Arc<Configuration>,
+        variables: Variables,
+        reading: &EstateReading,
+        options: PlanOptions,
+        suspected: &SuspectedDrift,
+    ) -> (Plan, Diagnostics, Option<Verdict>) {
+        let state = reading.state.clone();
+        let Some(mut index) = self.index(context, reading, &options).await else {
+            let (plan, diagnostics) = engine.plan(configuration, variables, state, options).await;
+            return (plan, diagnostics, None);
+        };
+        index.forget_if(|address, read| suspected.outdates(address, read));
+        let records = Arc::new(reading.clone());
+        let planned = engine
+            .plan_observing_records(configuration, variables, records, options, self.scope, index)
+            .await;
+        let mut diagnostics = planned.diagnostics;
+        if self.access == IndexAccess::ReadWrite
+            && let Err(error) =
+                context.estate.update_clean_index(planned.observed, &reading.state).await
+        {
+            let detail = format!(
+                "This plan is not affected, but later plans with -refresh=changed will not know what it has read, \
+                 including any drift: {error}."
+            );
+            diagnostics
+                .push(Diagnostic::warning("The index of clean instances was not updated", detail));
+        }
+        let skipped = planned.skipped.map(|skipped| describe(skipped, context.now()));
+        diagnostics.extend(skipped.iter().map(|skipped| {
+            let detail = format!("{skipped}. Drift since then is not shown. To read everything, plan with -refresh=true.");
+            Diagnostic::warning("Unchanged instances were not refreshed", detail)
+        }));
+        let verdict = skipped.map(|text| Verdict::new(Stage::Snapshot, Outcome::NotChecked, text));
+        (planned.plan, diagnostics, verdict)
+    }
+
+    /// The index to plan with, or `None` if the plan neither uses nor updates one.
+    async fn index(
+        self,
+        context: &OperationContext,
+        reading: &EstateReading,
+        options: &PlanOptions,
+    ) -> Option<CleanIndex> {
+        let reads_objects = options.refresh
+            && options.mode != PlanMode::Destroy
+            && !reading.state.instances.is_empty();
+        if !reads_objects || self == RefreshSettings::WITHOUT_INDEX {
+            return None;
+        }
+        // An index that cannot be read only makes the plan read more.
+        let stored = context.estate.clean_index().await.ok().flatten();
+        let mut index =
+            stored.or_else(|| (self.scope != RefreshScope::All).then(CleanIndex::default))?;
+        for (address, record) in &reading.records {
+            // Another run's provider call may have changed the object, or may still do so, so this plan must not skip reading it.
+            let is_in_flight = record.claim.as_ref().is_some_and(|claim| {
+                matches!(claim.state, ClaimState::Applying | ClaimState::Unfinished)
+            });
+            if is_in_flight || record.doubt.is_some() {
+                index.forget(address);
+            }
+        }
+        reading.strays.iter().for_each(|stray| index.forget(&stray.address));
+        Some(index)
+    }
+}
+
+fn describe(skipped: Skipped, now: i64) -> String {
+    let read = skipped.oldest_read.as_second();
+    let age = match (now - read).max(0) / 60 {
+        0 => "less than a minute".to_owned(),
+        minutes @ ..60 => format!("{minutes} min"),
+        minutes => format!("{} h {} min", minutes / 60, minutes % 60),
+    };
+    let instances = match skipped.instances {
+        1 => "1 unchanged instance was".to_owned(),
+        count => format!("{count} unchanged instances were"),
+    };
+    format!("{instances} skipped; the oldest read was {age} before the plan, at {}", moment(read))
+}

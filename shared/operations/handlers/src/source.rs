@@ -1,0 +1,199 @@
+//! Loads a configuration from a directory, or from the files bundled in a saved plan.
+
+use bytes::Bytes;
+use engine::saved_plan::Bundle;
+use engine::state::existing_state::{ConfiguredBackend, ExistingFiles, WORKSPACES_BESIDE};
+use language::Dialect;
+use language::diagnostics::Diagnostics;
+use language::files::{DirectoryEntry, FileKind, FileSystem, Memory};
+use language::module::{
+    ComputedSources, Configuration, InstalledModules, LoadInputs, LoadOptions, ModuleManifest,
+    ModuleNode, ModuleSource, Queries, Settings, Storage, load_with,
+};
+use language::source::Sources;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// Name of the dependency lock file.
+pub const LOCK_FILE: &str = providers::install::Locks::FILE;
+/// An empty file in the bundle of an OpenTofu configuration. A saved plan is read in the dialect that it was made in.
+const OPENTOFU_MARKER: &str = ".terraform/opentofu";
+
+/// A configuration with the files that it was read from.
+#[derive(Clone, Debug)]
+pub struct Source {
+    /// All modules.
+    pub configuration: Arc<Configuration>,
+    /// Every configuration file, and the lock file if there is one.
+    pub bundle: Bundle,
+    /// The backend that the root module configures.
+    pub backend: ConfiguredBackend,
+}
+
+/// Which modules may be used.
+#[derive(Clone, Copy, Debug)]
+pub enum Modules<'a> {
+    /// Any module at a local path.
+    All,
+    /// Only the modules in this manifest of installed modules.
+    Installed(&'a ModuleManifest),
+}
+
+/// Loads the configuration whose root module is the current directory of `files`. After errors, the
+/// result holds whatever could be parsed.
+pub fn from_directory(files: &dyn FileSystem, modules: Modules<'_>) -> (Source, Diagnostics) {
+    read(&LoadInputs::new(files), modules, Queries::Ignored)
+}
+
+/// Like [`from_directory`], with values for the variables that module sources depend on. Variable files stay out of the bundle.
+pub fn read(
+    inputs: &LoadInputs<'_>,
+    modules: Modules<'_>,
+    queries: Queries,
+) -> (Source, Diagnostics) {
+    let files = inputs.files;
+    let noting = Noting { files, read: Mutex::default() };
+    let installed = match modules {
+        Modules::All => InstalledModules::Local,
+        Modules::Installed(manifest) => InstalledModules::Listed(manifest),
+    };
+    let (configuration, diagnostics) = load_with(
+        &noting,
+        Path::new("."),
+        Arc::new(Sources::new()),
+        LoadOptions { installed, queries },
+        inputs,
+    );
+    let mut read = noting.read.into_inner().unwrap_or_else(PoisonError::into_inner);
+    let folders: BTreeSet<PathBuf> =
+        read.keys().filter_map(|file| Some(Path::new(&**file).parent()?.into())).collect();
+    for node in configuration
+        .modules()
+        .filter(|node| !node.path.is_root() && !folders.contains(&node.module.directory))
+    {
+        // A bundle holds only files, so a module directory without any needs a placeholder.
+        read.insert(bundled_name(&node.module.directory.join(".keep")), Bytes::new());
+    }
+    if let Ok(lock) = files.read(Path::new(LOCK_FILE)) {
+        read.insert(LOCK_FILE.into(), lock.into());
+    }
+    if let Modules::Installed(manifest) = modules
+        && configuration.modules().any(|node| !is_local_module(node))
+    {
+        read.insert(ModuleManifest::PATH.into(), manifest.to_json().into());
+    }
+    if configuration.dialect() == Dialect::OpenTofu {
+        read.insert(OPENTOFU_MARKER.into(), Bytes::new());
+    }
+    let computed = ComputedSources::of(&configuration);
+    if !computed.is_empty()
+        && let Ok(json) = serde_json::to_vec(&computed)
+    {
+        read.insert(ComputedSources::PATH.into(), json.into());
+    }
+    let backend = configured_backend(&configuration.root.module.settings);
+    let source =
+        Source { configuration: Arc::new(configuration), bundle: Bundle { files: read }, backend };
+    (source, diagnostics)
+}
+
+/// Whether a module is the root module or has a local path as its source.
+fn is_local_module(node: &ModuleNode) -> bool {
+    matches!(node.source, None | Some(ModuleSource::Local(_)))
+}
+
+/// Loads a configuration that was fetched together with its remote modules. If it has any, a module manifest lists them.
+pub fn from_fetched(inputs: &LoadInputs<'_>) -> (Source, Diagnostics) {
+    let manifest = inputs.files.read(Path::new(ModuleManifest::PATH)).ok();
+    let manifest = manifest.and_then(|text| ModuleManifest::parse(&text).ok());
+    read(inputs, manifest.as_ref().map_or(Modules::All, Modules::Installed), Queries::Ignored)
+}
+
+/// Loads the configuration in a saved plan. The bundle does not include the files that functions
+/// such as `file` read.
+pub fn from_bundle(bundle: &Bundle) -> (Source, Diagnostics) {
+    let files: Memory =
+        bundle.files.iter().map(|(path, content)| (&**path, content.to_vec())).collect();
+    let saved = bundle.files.get(ComputedSources::PATH);
+    let mut inputs = LoadInputs::new(&files);
+    inputs.saved_sources =
+        Some(saved.and_then(|json| serde_json::from_slice(json).ok()).unwrap_or_default());
+    // The plan either passed the check or was made with the setting that skips it.
+    inputs.ignore_required_version = true;
+    inputs.dialect = Some(match bundle.files.contains_key(OPENTOFU_MARKER) {
+        true => Dialect::OpenTofu,
+        false => Dialect::Terraform,
+    });
+    let (source, diagnostics) = from_fetched(&inputs);
+    (Source { bundle: bundle.clone(), ..source }, diagnostics)
+}
+
+/// The files that diagnostics from validating or applying a plan refer to. Those read the plan's bundle, which may number its
+/// files differently than the directory that was planned.
+pub fn sources_of(diagnostics: &Diagnostics, bundle: &Bundle) -> Arc<Sources> {
+    match diagnostics.is_empty() {
+        true => Arc::default(),
+        false => from_bundle(bundle).0.configuration.sources.clone(),
+    }
+}
+
+/// The backend that a root module configures.
+pub fn configured_backend(settings: &Settings) -> ConfiguredBackend {
+    match &settings.storage {
+        None => ConfiguredBackend::None,
+        Some(Storage::Cloud(_)) => ConfiguredBackend::Cloud,
+        Some(Storage::Backend(backend)) if &*backend.kind == "local" => {
+            let text = |name, otherwise: &str| {
+                let written = backend.config.attribute(name).and_then(|a| a.expression.as_text());
+                written.map_or_else(|| otherwise.to_owned(), ToString::to_string)
+            };
+            ConfiguredBackend::Local {
+                path: text("path", "terraform.tfstate"),
+                workspace_dir: text("workspace_dir", WORKSPACES_BESIDE),
+            }
+        }
+        Some(Storage::Backend(backend)) => {
+            ConfiguredBackend::Remote { ty: backend.kind.to_string() }
+        }
+    }
+}
+
+/// A root module's directory, for checking whether state files exist in it.
+pub struct RootFolder<'a>(pub &'a dyn FileSystem);
+
+impl ExistingFiles for RootFolder<'_> {
+    fn exists(&self, path: &str) -> io::Result<bool> {
+        match self.0.kind(Path::new(path)) {
+            Ok(_) => Ok(true),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
+            Err(error) => Err(error),
+        }
+    }
+}
+
+fn bundled_name(path: &Path) -> Arc<str> {
+    path.strip_prefix(".").unwrap_or(path).to_string_lossy().replace('\\', "/").into()
+}
+
+/// Records every file that is read. Those files make up the bundle.
+struct Noting<'a> {
+    files: &'a dyn FileSystem,
+    read: Mutex<BTreeMap<Arc<str>, Bytes>>,
+}
+
+impl FileSystem for Noting<'_> {
+    fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
+        let content = self.files.read(path)?;
+        let mut read = self.read.lock().unwrap_or_else(PoisonError::into_inner);
+        read.insert(bundled_name(path), content.clone().into());
+        Ok(content)
+    }
+    fn read_directory(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>> {
+        self.files.read_directory(path)
+    }
+    fn kind(&self, path: &Path) -> io::Result<FileKind> {
+        self.files.kind(path)
+    }
+}

@@ -1,0 +1,89 @@
+//! `plumb adopt`: records a provider's result that a run could not write to its record, or an object whose create is in doubt.
+
+use crate::context::OperationContext;
+use crate::source::Source;
+use backends::RunError;
+use engine::Variables;
+use engine::environment::identifiers::{Principal, RunId};
+use engine::estate::{Adopted, Estate};
+use language::diagnostics::{Diagnostic, Diagnostics};
+use values::address::ResourceInstance;
+use values::remedy::PLUMB;
+
+/// Records a stray: a result that a run had to store next to the instance's record. `run` selects
+/// one if there are several.
+///
+/// # Errors
+/// If there is no stray, or a transaction is using the instance.
+pub async fn adopt_stray(
+    estate: &Estate,
+    address: &ResourceInstance,
+    run: Option<&RunId>,
+    principal: &Principal,
+) -> Result<Adopted, RunError> {
+    Ok(estate.adopt_stray(address, run, principal).await?)
+}
+
+/// Records a result that was saved to a file because it could not be written to the store.
+///
+/// # Errors
+/// If the file is not such a result, or a transaction is using the instance.
+pub async fn adopt_file(
+    estate: &Estate,
+    address: &ResourceInstance,
+    file: &str,
+    content: &[u8],
+    principal: &Principal,
+) -> Result<Adopted, RunError> {
+    Ok(estate.adopt_file(address, file, content, principal).await?)
+}
+
+/// A request to record an existing object, identified by its provider's import ID.
+#[derive(Clone, Debug)]
+pub struct ObjectRequest {
+    /// The configuration, which is needed to configure the provider.
+    pub source: Source,
+    /// Values of root variables.
+    pub variables: Variables,
+    /// The instance to record the object for.
+    pub address: ResourceInstance,
+    /// The object's import ID.
+    pub id: String,
+}
+
+/// Imports an object through its provider, and records it for an instance whose create is in doubt.
+/// Returns `None` if the provider did not find it, or the configuration has errors.
+///
+/// # Errors
+/// If nothing is in doubt, the instance has an object, or a transaction is using it.
+pub async fn adopt_object(
+    context: &OperationContext,
+    request: ObjectRequest,
+    principal: &Principal,
+) -> Result<(Option<Adopted>, Diagnostics), RunError> {
+    let ObjectRequest { source, variables, address, id } = request;
+    // Check this before calling a provider.
+    context.estate.check_doubtful(&address).await?;
+    let reading = context.estate.read().await?;
+    let doubt = reading.records.get(&address).and_then(|facts| facts.doubt.as_ref());
+    let is_unprovisioned = doubt.is_some_and(|doubt| doubt.unprovisioned);
+    let engine = context.context();
+    let (object, mut diagnostics) =
+        engine.import_created(&source.configuration, variables, reading.state, &address, &id).await;
+    let adopted = match object {
+        Some(object) => Some(context.estate.adopt_object(&address, &id, &object, principal).await?),
+        None => None,
+    };
+    if adopted.is_some() && is_unprovisioned {
+        diagnostics.push(unprovisioned(&address));
+    }
+    Ok((adopted, diagnostics))
+}
+
+fn unprovisioned(address: &ResourceInstance) -> Diagnostic {
+    let detail = format!(
+        "The create of {address} was interrupted before its provisioners started, and they do not run for an adopted object. Do their work yourself, or run `{PLUMB} taint {}` to have the next apply replace the object.",
+        values::quote::shell_quoted(address)
+    );
+    Diagnostic::warning("Provisioners were not run", detail)
+}

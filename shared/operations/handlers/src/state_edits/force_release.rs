@@ -1,0 +1,79 @@
+//! `plumb force-release`: ends a transaction that the user knows to be abandoned.
+
+use crate::state_edits::edit::Editor;
+use backends::RunError;
+use backends::error::NoSuchTransaction;
+use engine::environment::identifiers::{PlanId, Principal, RunId};
+use engine::transaction::CutOffInvocation;
+use values::address::ResourceInstance;
+
+/// A transaction that is under way.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UnderWay {
+    /// The plan that is being applied.
+    pub plan: PlanId,
+    /// The run that is applying it.
+    pub run: RunId,
+    /// Who started it.
+    pub principal: Principal,
+}
+
+/// The active transaction whose plan ID or run ID starts with `name`.
+///
+/// # Errors
+/// If there is none, or more than one.
+pub async fn find(editor: &Editor<'_>, name: &str) -> Result<UnderWay, RunError> {
+    let header = editor.estate.read_header().await?;
+    let mut all = Vec::new();
+    for plan in header.map(|header| header.under_way).unwrap_or_default() {
+        if let Some(body) = editor.estate.transaction(&plan).await? {
+            all.push(UnderWay { plan, run: body.run, principal: body.principal });
+        }
+    }
+    let plans = |found: &[UnderWay]| found.iter().map(|one| one.plan.to_string()).collect();
+    let others = plans(&all);
+    // An empty name probably comes from an unset shell variable, so it matches nothing.
+    all.retain(|one| {
+        !name.is_empty()
+            && (one.plan.as_str().starts_with(name) || one.run.as_str().starts_with(name))
+    });
+    let several = plans(&all);
+    match (all.pop(), all.is_empty()) {
+        (Some(only), true) => Ok(only),
+        (None, _) => Err(NoSuchTransaction::None { name: name.to_owned(), others }.into()),
+        (Some(_), false) => {
+            Err(NoSuchTransaction::Several { name: name.to_owned(), found: several }.into())
+        }
+    }
+}
+
+/// The operations that a released transaction has left in doubt.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Released {
+    /// The instances whose creates are in doubt.
+    pub creates: Vec<ResourceInstance>,
+    /// The actions that the released transaction had started.
+    pub actions: Vec<CutOffInvocation>,
+}
+
+/// Ends a transaction, even if its lease has not expired.
+///
+/// # Errors
+/// If it has already ended, its process is still running on the local host, or the store fails.
+pub async fn force_release(editor: &Editor<'_>, plan: &PlanId) -> Result<Released, RunError> {
+    let mut transaction = editor.begin().await?;
+    transaction.waive([format!("the lease of the plan {plan}")]);
+    match transaction.force_release(plan).await {
+        Ok(creates) => {
+            let actions = transaction.cut_off_invocations().found();
+            let reading = editor.estate.read().await?;
+            transaction.execute(reading, None).await?.commit().await?;
+            Ok(Released { creates, actions })
+        }
+        Err(error) => {
+            // Report the original error even if the cleanup fails too.
+            let _ = transaction.reject().await;
+            Err(error.into())
+        }
+    }
+}

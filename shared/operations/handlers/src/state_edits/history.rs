@@ -1,0 +1,30 @@
+//! Lists an estate's runs from its transactions and apply logs.
+
+use backends::RunError;
+use engine::estate::{Estate, RunHistory};
+
+/// All known runs, in the order in which they began.
+///
+/// # Errors
+/// If the records cannot be read.
+pub async fn list(estate: &Estate) -> Result<Vec<RunHistory>, RunError> {
+    Ok(estate.history().await?)
+}
+
+/// The runs whose ID or plan ID starts with `name`. If a run's ID equals `name`, only that run is
+/// returned.
+///
+/// # Errors
+/// If the records cannot be read.
+pub async fn find(estate: &Estate, name: &str) -> Result<Vec<RunHistory>, RunError> {
+    let named = |run: &RunHistory| {
+        let plan = run.transaction.as_ref().map(|transaction| &transaction.plan);
+        let plan = plan.or_else(|| run.attempts.first().map(|attempt| &attempt.plan));
+        run.run.as_str().starts_with(name) || plan.is_some_and(|p| p.as_str().starts_with(name))
+    };
+    let mut found: Vec<RunHistory> = estate.history().await?.into_iter().filter(named).collect();
+    if let Some(exact) = found.iter().position(|run| run.run.as_str() == name) {
+        found = vec![found.swap_remove(exact)];
+    }
+    Ok(found)
+}

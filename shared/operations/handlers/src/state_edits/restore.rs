@@ -1,0 +1,81 @@
+//! Restores an estate's records to their state after an earlier run.
+
+use crate::state_edits::edit::{Edited, Editor};
+use backends::RunError;
+use engine::editing::{EditError, restore};
+use engine::environment::identifiers::RunId;
+use engine::estate::{DamagedRecord, Estate, EstateReading};
+use engine::history::{PastState, RecordChange, Selection, Subject};
+use engine::state::InstanceState;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use values::address::ResourceInstance;
+
+/// A restore that can be shown and then carried out.
+pub struct Restore {
+    /// The state to go back to.
+    pub past: PastState,
+    /// The changes, if damaged records count as absent.
+    pub changes: Vec<RecordChange>,
+    /// The damaged records that are discarded.
+    pub damaged: Vec<DamagedRecord>,
+    selection: Selection,
+    vanished: BTreeMap<ResourceInstance, Arc<InstanceState>>,
+}
+
+impl Restore {
+    /// Compares the selected records with the state that the history has under `name`. Nothing is written.
+    ///
+    /// # Errors
+    /// If the history cannot rebuild these records exactly, or the store fails.
+    pub async fn prepare(
+        estate: &Estate,
+        name: &str,
+        selection: Selection,
+    ) -> Result<Restore, RunError> {
+        let log = estate.history_log().await?;
+        let past = log.state_at(name)?;
+        past.require(&selection)?;
+        let (reading, mut damaged) = estate.read_undamaged().await?;
+        let vanished = log.last_known(estate.vanished(&reading).await?);
+        let (changes, _) = restore(&reading, &past.state, &selection, &vanished);
+        if !selection.is_everything() {
+            let key = |change: &RecordChange| match &change.subject {
+                Subject::Instance(address) => estate.keys().instance(address).ok(),
+                Subject::Output(name) => estate.keys().output(name).ok(),
+                Subject::Checks => None,
+            };
+            let restored: BTreeSet<_> = changes.iter().filter_map(key).collect();
+            damaged.retain(|record| restored.contains(&record.key));
+        }
+        Ok(Restore { past, changes, damaged, selection, vanished })
+    }
+
+    /// Whether the records already match the earlier state.
+    pub fn is_empty(&self) -> bool {
+        self.changes.is_empty() && self.damaged.is_empty()
+    }
+
+    /// Makes exactly the changes that were prepared, in one transaction, and returns its run.
+    ///
+    /// # Errors
+    /// If other runs have changed or claimed the records, or the store fails.
+    pub async fn carry_out(&self, editor: &Editor<'_>) -> Result<Edited<Option<RunId>>, RunError> {
+        // A damaged record cannot be claimed. Once deleted it counts as vanished, so plans stay refused until it is restored.
+        for record in &self.damaged {
+            editor.estate.delete_damaged(record).await?;
+        }
+        let estate = editor.estate.clone().skipping_damaged();
+        let editor = Editor { estate: &estate, principal: editor.principal.clone(), ..*editor };
+        let decide = |reading: &EstateReading| {
+            let (changes, edits) =
+                restore(reading, &self.past.state, &self.selection, &self.vanished);
+            match changes == self.changes {
+                true => Ok(((), edits)),
+                false => Err(EditError::RestoreOutdated),
+            }
+        };
+        let (edited, run) = editor.edit_in_run(decide).await?;
+        Ok(Edited { told: run, warnings: edited.warnings, errors: edited.errors })
+    }
+}

@@ -1,0 +1,241 @@
+//! An apply that pauses has the same result as one that runs through.
+
+mod cloud;
+mod limits;
+mod property;
+mod reads;
+mod updates;
+mod validation_reads;
+
+use crate::OperationContext;
+use crate::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply, apply};
+use crate::source::{self, Modules};
+use crate::tests::usual_requests::{to_apply, to_plan};
+use cloud::{Cloud, World};
+use engine::environment::clock::Clock;
+use engine::environment::random::Random;
+use engine::estate::{Estate, TransactionConfig};
+use engine::record::key::EstateName;
+use engine::saved_plan::HmacKey;
+use engine::{Deadline, Environment, Stop};
+use language::files::Memory;
+use records::{MemoryStore, RecordStore};
+use std::collections::BTreeMap;
+use std::sync::{Arc, MutexGuard};
+use std::time::Duration;
+use test_environment::{Counter, SetClock};
+
+/// The length of an invocation, and a call duration that exceeds its first third. New work starts
+/// only in that third.
+const INVOCATION: i64 = 900;
+const PAST_THE_FIRST_THIRD: i64 = 310;
+
+struct Scene {
+    context: OperationContext,
+    store: Arc<MemoryStore>,
+    cloud: Cloud,
+    key: HmacKey,
+    /// The estimate of every call, in seconds.
+    estimate: u64,
+    handover: Duration,
+}
+
+impl Scene {
+    fn new(parallelism: usize) -> Scene {
+        let (store, clock) = (Arc::new(MemoryStore::new()), Arc::new(SetClock::at(1_000_000)));
+        let random: Arc<dyn Random> = Arc::new(Counter::default());
+        let name = EstateName::new("default").unwrap();
+        let cloud = Cloud { world: Arc::default(), clock: clock.clone() };
+        let context = OperationContext {
+            estate: Estate::open(store.clone(), "", name, clock.clone(), random.clone()).unwrap(),
+            contract: None,
+            environment: Environment {
+                files: Arc::new(Memory::default()),
+                working_directory: "/".into(),
+                home_directory: None,
+                clock,
+                random,
+                providers: Arc::new(cloud.clone()),
+                hooks: Vec::new(),
+                parallelism,
+                workspace: "default".into(),
+            },
+            stop: Stop::new(),
+            terms: TransactionConfig::default(),
+            locked: BTreeMap::new(),
+        };
+        let key = HmacKey::new([7; 32]);
+        Scene { context, store, cloud, key, estimate: 1, handover: Duration::ZERO }
+    }
+
+    fn world(&self) -> MutexGuard<'_, World> {
+        self.cloud.world.lock().unwrap()
+    }
+
+    async fn plan(&mut self, configuration: &str) -> Vec<u8> {
+        let files = Arc::new([("main.tf", configuration)].into_iter().collect::<Memory>());
+        let (source, diagnostics) = source::from_directory(&*files, Modules::All);
+        assert!(diagnostics.is_empty(), "{diagnostics:?}\n{configuration}");
+        self.context.environment.files = files;
+        let planned = crate::plan::plan(&self.context, to_plan(source)).await.unwrap();
+        assert!(!planned.diagnostics.has_errors(), "{:?}\n{configuration}", planned.diagnostics);
+        planned.saved.encode(&self.key).await.unwrap().bytes.to_vec()
+    }
+
+    /// Runs one invocation with an empty disk. Its first provider call takes `first_call` seconds.
+    async fn invoke(&self, plan: &[u8], first_call: i64) -> ApplyOutcome {
+        self.world().disk.clear();
+        self.world().next_call = first_call;
+        let started = self.cloud.clock.now();
+        let end = started + jiff::SignedDuration::from_secs(INVOCATION);
+        let plan = PlanToApply::Saved { bytes: plan, verifier: &self.key };
+        let estimate = Duration::from_secs(self.estimate);
+        let settings = ["cloud_thing", "local_file"].map(|ty| (ty.to_owned(), estimate));
+        let settings = settings.into_iter().collect();
+        let timing = Some(CallTiming { started, settings, handover: self.handover });
+        let request =
+            ApplyRequest { deadline: Some(Deadline::at(end)), timing, ..to_apply(plan, "run") };
+        Box::pin(apply(&self.context, request)).await.unwrap()
+    }
+
+    async fn apply(&mut self, configuration: &str) {
+        let plan = self.plan(configuration).await;
+        let outcome = self.invoke(&plan, 1).await;
+        assert!(!outcome.is_to_be_continued() && errors(&outcome).is_empty(), "{outcome:?}");
+    }
+}
+
+fn errors(outcome: &ApplyOutcome) -> String {
+    let errors = outcome.diagnostics.iter().filter(|it| it.is_error());
+    let rejects = outcome.verdicts.iter().filter(|it| it.is_reject()).map(|it| it.message.clone());
+    errors.map(|it| format!("{}: {}", it.summary, it.detail)).chain(rejects).collect()
+}
+
+/// A configuration of `count` resources, each of which depends on the previous one.
+fn chain(count: usize, arguments: &str) -> String {
+    let thing = |n: usize| {
+        let after = n.checked_sub(1).map(|it| format!("parent = cloud_thing.t{it}.id"));
+        let after = after.unwrap_or_default();
+        format!("resource \"cloud_thing\" \"t{n}\" {{\nname = \"t{n}\"\n{after}\n{arguments}\n}}\n")
+    };
+    (0..count).map(thing).collect()
+}
+
+fn sharing_a_password(count: usize) -> String {
+    "ephemeral \"cloud_password\" \"p\" { name = \"p\" }\n".to_owned()
+        + &chain(count, "password = ephemeral.cloud_password.p.id")
+}
+
+#[tokio::test]
+async fn nothing_is_written_for_a_plan_that_does_not_fit() {
+    let long_runner = Duration::from_secs(60);
+    for (configuration, estimate, handover, named) in [
+        (chain(1, ""), 1000, Duration::ZERO, "cloud_thing.t0 may take 16m40s"),
+        (sharing_a_password(4), 300, Duration::ZERO, "ephemeral.cloud_password.p"),
+        (chain(4, ""), 300, long_runner, "as a whole may take 20m;"),
+    ] {
+        let mut scene = Scene { estimate, handover, ..Scene::new(10) };
+        let plan = scene.plan(&configuration).await;
+        let before = scene.store.list("").await.unwrap();
+        let outcome = scene.invoke(&plan, 1).await;
+        assert!(outcome.long_calls[0].to_string().contains(named), "{}", outcome.long_calls[0]);
+        assert_eq!((scene.store.list("").await.unwrap(), 0), (before, scene.world().calls));
+    }
+}
+
+#[tokio::test]
+async fn without_a_long_runner_many_short_calls_pause() {
+    let mut scene = Scene { estimate: 300, ..Scene::new(10) };
+    let plan = scene.plan(&chain(4, "")).await;
+    let paused = scene.invoke(&plan, PAST_THE_FIRST_THIRD).await;
+    assert!(paused.is_to_be_continued() && paused.long_calls.is_empty());
+    assert_eq!(errors(&scene.invoke(&plan, 1).await), "");
+    assert_eq!(scene.world().things.len(), 4);
+}
+
+#[tokio::test]
+async fn a_hand_over_waits_for_the_group_that_has_started() {
+    let mut scene = Scene::new(10);
+    let last =
+        "resource \"cloud_thing\" \"last\" {\nname = \"last\"\nparent = cloud_thing.t2.id\n}";
+    let plan = scene.plan(&(sharing_a_password(3) + last)).await;
+    let stop = scene.context.stop.clone();
+    scene.world().meanwhile = Some(Box::new(move || stop.hand_over()));
+    assert!(scene.invoke(&plan, 1).await.is_to_be_continued());
+    assert_eq!(scene.world().things.len(), 3);
+}
+
+#[tokio::test]
+async fn users_of_an_ephemeral_value_that_were_separated_fail_and_are_named() {
+    let mut scene = Scene::new(10);
+    let plan = scene.plan(&sharing_a_password(2)).await;
+    assert!(scene.invoke(&plan, INVOCATION - 30).await.is_to_be_continued());
+    scene.context.stop = Stop::new();
+    let errors = errors(&scene.invoke(&plan, 1).await);
+    let (received, refused) = errors.split_once("were not made").unwrap();
+    assert!(received.contains("cloud_thing.t0") && refused.contains("cloud_thing.t1"), "{errors}");
+    assert_eq!(scene.world().things.len(), 1);
+}
+
+#[tokio::test]
+async fn a_file_that_is_gone_after_an_overrun_stops_what_may_read_it() {
+    let mut scene = Scene::new(10);
+    let file = "resource \"local_file\" \"f\" { name = \"f\" }\n";
+    let plan = scene.plan(&(chain(1, "depends_on = [local_file.f]") + file)).await;
+    assert!(scene.invoke(&plan, INVOCATION - 30).await.is_to_be_continued());
+    scene.context.stop = Stop::new();
+    let errors = errors(&scene.invoke(&plan, 1).await);
+    assert!(errors.contains("the file of local_file.f"), "{errors}");
+    assert!(scene.world().things.is_empty());
+}
+
+#[tokio::test]
+async fn a_run_that_has_committed_reports_the_same_result_again() {
+    for (arguments, succeeds) in [("", true), ("file = \"missing\"", false)] {
+        let mut scene = Scene::new(10);
+        let plan = scene.plan(&chain(2, arguments)).await;
+        let first = scene.invoke(&plan, 1).await;
+        let calls = scene.world().calls;
+        // The plan has expired by now.
+        scene.cloud.clock.advance(engine::saved_plan::DEFAULT_EXPIRY);
+        let again = scene.invoke(&plan, 1).await;
+        assert_eq!(errors(&again).is_empty(), succeeds, "{}", errors(&again));
+        assert_eq!(errors(&again).contains("cloud_thing.t0"), !succeeds);
+        assert_eq!(again.applied.unwrap().summary, first.applied.unwrap().summary);
+        assert_eq!(again.progress.members.len(), 2);
+        assert_eq!(scene.world().calls, calls);
+    }
+}
+
+#[tokio::test]
+async fn a_provider_counts_as_a_user_only_of_a_value_that_a_resource_gets_too() {
+    let login = "ephemeral \"cloud_password\" \"p\" { name = \"p\" }\nprovider \"cloud\" {\nalias = \"b\"\ntoken = ephemeral.cloud_password.p.id\n}\n";
+    let server = "resource \"cloud_thing\" \"server\" {\nname = \"server\"\npassword = ephemeral.cloud_password.p.id\n}\n";
+    for (server, pauses) in [("", true), (server, false)] {
+        let mut scene = Scene::new(1);
+        let plan = scene.plan(&(chain(2, "provider = cloud.b") + login + server)).await;
+        assert_eq!(scene.invoke(&plan, PAST_THE_FIRST_THIRD).await.is_to_be_continued(), pauses);
+    }
+}
+
+#[tokio::test]
+async fn a_failure_before_a_call_does_not_hold_back_a_file_for_ever() {
+    let mut scene = Scene { estimate: 300, ..Scene::new(10) };
+    let failing = "lifecycle {\nprecondition {\ncondition = uuid() == path.module\nerror_message = \"No.\"\n}\n}";
+    let file = "resource \"local_file\" \"f\" { name = \"f\" }\noutput \"f\" { value = local_file.f.id }\n";
+    let plan = scene.plan(&(chain(4, failing) + file)).await;
+    assert!(scene.invoke(&plan, 1).await.is_to_be_continued());
+    assert!(!scene.invoke(&plan, 1).await.is_to_be_continued());
+    assert_eq!(scene.world().disk.len(), 1);
+}
+
+#[tokio::test]
+async fn a_generated_value_in_for_each_survives_a_pause() {
+    let mut scene = Scene::new(1);
+    let things = "resource \"cloud_thing\" \"t\" {\nfor_each = zipmap([\"a\", \"b\"], [for s in [timestamp()] : [s, s]][0])\nname = each.key\nstamp = each.value\n}";
+    let plan = scene.plan(things).await;
+    assert!(scene.invoke(&plan, PAST_THE_FIRST_THIRD).await.is_to_be_continued());
+    assert_eq!(errors(&scene.invoke(&plan, 1).await), "");
+    let things = &scene.world().things;
+    assert_eq!(things["a/"]["stamp"], things["b/"]["stamp"]);
+}

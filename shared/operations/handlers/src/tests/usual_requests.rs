@@ -1,0 +1,36 @@
+//! Default plan and apply requests, for tests that need no special options.
+
+use crate::apply::{ApplyRequest, PlanToApply};
+use crate::plan::PlanRequest;
+use crate::refresh::{RefreshSettings, SuspectedDrift};
+use crate::source::Source;
+use engine::environment::identifiers::{Principal, RunId};
+use engine::saved_plan::DEFAULT_EXPIRY;
+use engine::state::existing_state::NewEstate;
+use engine::{PlanOptions, Variables};
+
+pub(crate) fn to_plan(source: Source) -> PlanRequest {
+    PlanRequest {
+        source,
+        variables: Variables::new(),
+        options: PlanOptions::default(),
+        new_estate: NewEstate::NotDeclared,
+        expiry: DEFAULT_EXPIRY,
+        refresh: RefreshSettings::WITHOUT_INDEX,
+        suspected_drift: SuspectedDrift::default(),
+    }
+}
+
+pub(crate) fn to_apply<'a>(plan: PlanToApply<'a>, run: &str) -> ApplyRequest<'a> {
+    ApplyRequest {
+        plan,
+        run: RunId::from_stored(run),
+        principal: Principal::from_stored("somebody"),
+        approved_by: None,
+        deadline: None,
+        ephemeral: Variables::new(),
+        waivers: &[],
+        spill: None,
+        timing: None,
+    }
+}

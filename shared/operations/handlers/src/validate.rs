@@ -1,0 +1,137 @@
+//! Runs the checks of a saved plan and returns their verdicts. Nothing is changed.
+
+use crate::context::OperationContext;
+use crate::source;
+use backends::RunError;
+use engine::environment::identifiers::PlanId;
+use engine::plan::Plan;
+use engine::saved_plan::{ENGINE_VERSION, PlanVerifier, SavedPlan, UnverifiedPlan};
+use engine::stages::verdict::Verdict;
+use engine::stages::{AuthenticityFacts, Facts, Replanning, Waiver, World, validate_saved_plan};
+use engine::state::State;
+use engine::transaction::{Others, Transaction, TransactionError};
+use engine::{Context, Variables};
+use language::diagnostics::Diagnostics;
+use std::borrow::Cow;
+use values::address::{ResourceInstance, ResourceMode};
+
+/// The result of [`validate`].
+#[derive(Clone, Debug)]
+pub struct ValidateOutcome {
+    /// The ID in the plan file, which may not be authentic.
+    pub plan: PlanId,
+    /// At least one verdict for each stage.
+    pub verdicts: Vec<Verdict>,
+    /// The errors from planning the changes again.
+    pub diagnostics: Diagnostics,
+    /// Whether the plan could be applied.
+    pub passes: bool,
+}
+
+/// Runs every stage on a saved plan. `ephemeral` supplies the ephemeral variables, which a plan
+/// does not store. Its other values are ignored.
+///
+/// # Errors
+/// If the plan, the records or the key cannot be read.
+pub async fn validate(
+    context: &OperationContext,
+    bytes: &[u8],
+    verifier: &dyn PlanVerifier,
+    ephemeral: Variables,
+    waivers: &[Waiver],
+) -> Result<ValidateOutcome, RunError> {
+    let plan = UnverifiedPlan::parse(bytes)?;
+    let id = plan.contents_for_showing().id.clone();
+    // If the records cannot be read, the other stages still report their verdicts.
+    let read = async {
+        let estate = &context.estate;
+        let transaction = Transaction::find(estate, &id).await?;
+        let saved = plan.contents_for_showing();
+        let records = Others::with_reading(estate, saved, &context.terms).await?;
+        Ok::<_, TransactionError>((transaction, records))
+    };
+    let (transaction, records) = match read.await {
+        Ok((transaction, records)) => (transaction, Ok(records)),
+        Err(error) => (None, Err(error.to_string())),
+    };
+    let genuine = verifier.verify(plan.digest(), plan.signature()).await?;
+    // Never start providers with the configuration of a plan that is not authentic.
+    let world = match genuine {
+        true => {
+            let saved = plan.contents_for_showing();
+            let (mut replanning, mut errors) =
+                replan(&context.unobserved(), saved, &ephemeral, waivers).await;
+            let recorded = records.as_ref().ok().map(|(reading, _)| &*reading.state);
+            conceal_overtaken(&mut replanning, &mut errors, saved, recorded);
+            Some((replanning, errors))
+        }
+        false => None,
+    };
+    let facts = Facts {
+        authenticity: AuthenticityFacts {
+            now: context.now(),
+            engine: ENGINE_VERSION,
+            bundle_digest: None,
+            providers: Some(&context.locked),
+            transaction: transaction.as_ref(),
+            run: None,
+        },
+        estate: context.estate.name(),
+        records: records
+            .as_ref()
+            .map(|(reading, others)| (reading, others))
+            .map_err(String::as_str),
+        world: world.as_ref().map_or(World::NotRead, |(world, _)| World::Replanned(world)),
+        waivers,
+    };
+    let validation = validate_saved_plan(plan, verifier, facts).await?;
+    let passes = validation.passes();
+    let diagnostics = world.map(|(_, diagnostics)| diagnostics).unwrap_or_default();
+    Ok(ValidateOutcome { plan: id, verdicts: validation.verdicts, diagnostics, passes })
+}
+
+/// Masks the objects whose records may have changed since planning: another run may have put a
+/// secret in an attribute that this plan does not mark as sensitive.
+fn conceal_overtaken(
+    replanning: &mut Replanning,
+    errors: &mut Diagnostics,
+    saved: &SavedPlan,
+    recorded: Option<&State>,
+) {
+    let is_overtaken = |address: &ResourceInstance| {
+        let address = saved.plan.moves.get(address).unwrap_or(address);
+        let revision = |state: &State| Some(state.instances.get(address)?.revision.clone());
+        address.resource.mode == ResourceMode::Managed
+            && recorded.map(revision) != Some(revision(&saved.plan.previous))
+    };
+    replanning.conceal(is_overtaken);
+    if saved.read_again().iter().any(is_overtaken) {
+        // The plan is refused anyway because its records have changed, and an error may quote a secret from one of them.
+        *errors = Diagnostics::new();
+    }
+}
+
+/// A plan with the values of its ephemeral variables, which providers may be configured with.
+pub(crate) fn with_ephemeral(saved: &SavedPlan, given: Variables) -> Cow<'_, Plan> {
+    let mut plan = Cow::Borrowed(&saved.plan);
+    for (name, given) in given {
+        if saved.ephemeral_variables.contains(&name) {
+            plan.to_mut().variables.insert(name, given.value);
+        }
+    }
+    plan
+}
+
+/// Reads a plan's write set and read set again, and plans its changes again. The diagnostics are the errors behind a refusal.
+pub(crate) async fn replan(
+    engine: &Context,
+    saved: &SavedPlan,
+    ephemeral: &Variables,
+    waivers: &[Waiver],
+) -> (Replanning, Diagnostics) {
+    let (source, diagnostics) = source::from_bundle(&saved.bundle);
+    if diagnostics.has_errors() {
+        return (Replanning::failed(), diagnostics);
+    }
+    engine.replan(&source.configuration, saved, ephemeral, waivers).await
+}

@@ -1,0 +1,58 @@
+//! The `[[limits]]` tables.
+
+use providers::limits::CallLimit;
+use serde::Deserialize;
+use std::num::{NonZeroU32, NonZeroUsize};
+
+/// A table that has been checked.
+#[derive(Deserialize)]
+#[serde(try_from = "Written")]
+pub(crate) struct LimitTable(pub(crate) CallLimit);
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Written {
+    provider: Option<String>,
+    types: Option<Vec<String>>,
+    concurrency: Option<NonZeroUsize>,
+    calls_per_second: Option<NonZeroU32>,
+}
+
+impl TryFrom<Written> for LimitTable {
+    type Error = String;
+
+    fn try_from(written: Written) -> Result<LimitTable, String> {
+        let Written { provider, types, concurrency, calls_per_second } = written;
+        if concurrency.is_none() && calls_per_second.is_none() {
+            return Err("this limit has no value; set concurrency, calls_per_second or both".into());
+        }
+        if let Some(provider) = provider.as_ref().filter(|it| !is_provider(it)) {
+            return Err(format!(
+                "provider = {provider:?} is not a provider; write its type or its source, such as \"github\" or \"integrations/github\". A limit is shared by all configurations of a provider"
+            ));
+        }
+        if types.as_ref().is_some_and(Vec::is_empty) {
+            return Err("types is empty; list a pattern, or remove it to limit all types".into());
+        }
+        let types = types.unwrap_or_default();
+        if let Some(pattern) = types.iter().find(|it| !is_word(&it.replace('*', "_"))) {
+            return Err(format!(
+                "{pattern:?} in types is not a pattern of resource types; write one such as \"aws_route53_*\", without a resource's name"
+            ));
+        }
+        Ok(LimitTable(CallLimit { provider, types, concurrency, calls_per_second }))
+    }
+}
+
+fn is_provider(text: &str) -> bool {
+    match text.split('/').collect::<Vec<_>>()[..] {
+        [ty] => is_word(ty),
+        [namespace, ty] => is_word(namespace) && is_word(ty),
+        [host, namespace, ty] => !host.is_empty() && is_word(namespace) && is_word(ty),
+        _ => false,
+    }
+}
+
+fn is_word(text: &str) -> bool {
+    !text.is_empty() && text.chars().all(|it| it.is_alphanumeric() || "-_".contains(it))
+}

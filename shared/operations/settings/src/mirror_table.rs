@@ -1,0 +1,96 @@
+//! The `mirror` setting of an estate.
+
+use serde::de::value::MapAccessDeserializer;
+use serde::de::{Error, MapAccess, Visitor};
+use serde::{Deserialize, Deserializer};
+use std::fmt;
+use std::path::PathBuf;
+
+const FORMS: &str =
+    r#""backend", or a table with exactly one of path = FILE and s3 = { bucket, key }"#;
+
+/// The location of an estate's state mirror. At most one field is set. With neither, which is written `mirror = "backend"`, the
+/// mirror is the state in the estate's own backend.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct MirrorTable {
+    /// A file, relative to the estate's directory.
+    pub path: Option<PathBuf>,
+    /// An S3 object, laid out as in Terraform's `s3` backend.
+    pub s3: Option<MirrorObjectTable>,
+}
+
+/// The location of a state mirror in S3.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct MirrorObjectTable {
+    pub bucket: String,
+    /// The object's key. Other workspaces than the default one use `env:/WORKSPACE/KEY`.
+    pub key: String,
+    /// The bucket's region. Defaults to that of the AWS configuration.
+    pub region: Option<String>,
+    /// The profile of the AWS configuration to use.
+    pub profile: Option<String>,
+    /// The AWS account that must own the bucket.
+    pub bucket_owner: Option<String>,
+    /// The URL of an S3-compatible server to use instead of AWS.
+    pub endpoint: Option<String>,
+    /// Whether requests name the bucket in the path instead of the host name.
+    #[serde(default)]
+    pub path_style: bool,
+}
+
+impl MirrorTable {
+    /// Validates the table.
+    ///
+    /// # Errors
+    /// If both `path` and `s3` are set.
+    pub fn check(&self) -> Result<(), String> {
+        match (&self.path, &self.s3) {
+            (Some(_), Some(_)) => Err(format!("mirror must be {FORMS}")),
+            _ => Ok(()),
+        }
+    }
+
+    /// Whether the mirror is the state in the estate's own backend.
+    pub fn is_backend(&self) -> bool {
+        self.path.is_none() && self.s3.is_none()
+    }
+}
+
+impl<'de> Deserialize<'de> for MirrorTable {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<MirrorTable, D::Error> {
+        deserializer.deserialize_any(MirrorVisitor)
+    }
+}
+
+struct MirrorVisitor;
+
+impl<'de> Visitor<'de> for MirrorVisitor {
+    type Value = MirrorTable;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(FORMS)
+    }
+
+    fn visit_str<E: Error>(self, text: &str) -> Result<MirrorTable, E> {
+        match text {
+            "backend" => Ok(MirrorTable::default()),
+            _ => Err(E::custom(format!("mirror must be {FORMS}"))),
+        }
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<MirrorTable, A::Error> {
+        #[derive(Deserialize)]
+        #[serde(deny_unknown_fields)]
+        struct Fields {
+            path: Option<PathBuf>,
+            s3: Option<MirrorObjectTable>,
+        }
+        match Fields::deserialize(MapAccessDeserializer::new(map))? {
+            Fields { path: None, s3: None } => {
+                Err(Error::custom(format!("mirror must be {FORMS}")))
+            }
+            Fields { path, s3 } => Ok(MirrorTable { path, s3 }),
+        }
+    }
+}

@@ -1,0 +1,410 @@
+//! The settings of `plumb.toml`.
+
+use crate::duration::{durations_by_type, zero_or_more};
+use crate::{MirrorTable, PolicyTable, ProjectError, ProjectFile, Seconds};
+use engine::durations::DurationSettings;
+use engine::estate::TransactionConfig;
+use engine::plan::clean::RefreshScope;
+use serde::Deserialize;
+use std::collections::BTreeMap;
+use std::num::{NonZeroU32, NonZeroUsize};
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// A whole `plumb.toml`. If the file is empty or missing, the store defaults to a directory next to
+/// each configuration.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Project {
+    /// The store for records.
+    pub store: StoreTable,
+    /// The store for plans, source archives and snapshots, if they are not kept with the records.
+    pub artifacts: Option<ArtifactsTable>,
+    /// The store in the bucket of an `s3` backend, which is used if `store` is not set.
+    pub backend_store: BackendStoreTable,
+    /// The settings of saved plans.
+    pub plans: Plans,
+    /// The rules for approving a plan before it is applied.
+    pub approvals: Approvals,
+    /// The timeouts and limits of transactions.
+    pub transactions: Transactions,
+    /// How long a provider call may take, by resource type or action type.
+    #[serde(deserialize_with = "durations_by_type")]
+    pub durations: DurationSettings,
+    /// How configuration files are read.
+    pub language: LanguageTable,
+    /// The estates, by name.
+    pub estates: BTreeMap<String, EstateTable>,
+}
+
+/// The store for records: exactly one of the tables `store.dir`, `store.s3` and `store.kubernetes`.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum StoreTable {
+    Dir(DirectoryTable),
+    S3(S3Table),
+    /// Secrets in a namespace.
+    Kubernetes(KubernetesTable),
+}
+
+impl Default for StoreTable {
+    fn default() -> StoreTable {
+        StoreTable::Dir(DirectoryTable::default())
+    }
+}
+
+/// Settings of the store next to a Terraform state in S3. The backend supplies all others.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct BackendStoreTable {
+    /// The names of the store requirements that are waived.
+    pub allow_insecure: Vec<String>,
+}
+
+/// A store in a directory.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct DirectoryTable {
+    /// The directory, relative to `plumb.toml`. By default, each estate has its own `.plumb`
+    /// directory next to its configuration.
+    pub path: Option<PathBuf>,
+}
+
+/// A store in a bucket of S3 or of an S3-compatible server.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct S3Table {
+    pub bucket: String,
+    /// The prefix of all keys.
+    #[serde(default)]
+    pub prefix: String,
+    /// The bucket's region. Defaults to that of the AWS configuration.
+    pub region: Option<String>,
+    /// The profile of the AWS configuration to use.
+    pub profile: Option<String>,
+    /// The AWS account that must own the bucket. S3 refuses the requests if another account owns
+    /// it.
+    pub bucket_owner: Option<String>,
+    /// The URL of an S3-compatible server to use instead of AWS.
+    pub endpoint: Option<String>,
+    /// Whether requests name the bucket in the path instead of the host name, as most other servers
+    /// require.
+    #[serde(default)]
+    pub path_style: bool,
+    /// The maximum number of concurrent requests. Defaults to 8 for each core.
+    pub parallelism: Option<NonZeroUsize>,
+    /// Tags to set on every object.
+    #[serde(default)]
+    pub tags: BTreeMap<String, String>,
+    /// The names of the store requirements that are waived.
+    #[serde(default)]
+    pub allow_insecure: Vec<String>,
+}
+
+/// A store in Secrets of a Kubernetes namespace.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct KubernetesTable {
+    /// The namespace, which has to exist.
+    pub namespace: String,
+    /// The kubeconfig file, relative to `plumb.toml`. Defaults to `KUBECONFIG`, `~/.kube/config`,
+    /// or the Pod's service account.
+    pub kubeconfig: Option<PathBuf>,
+    /// The kubeconfig context to use.
+    pub context: Option<String>,
+    /// Identifies a managed cluster, so that its cloud API can be queried for how Secrets are
+    /// stored: `eks:REGION/CLUSTER`, `gke:PROJECT/LOCATION/CLUSTER` or
+    /// `aks:SUBSCRIPTION/RESOURCE_GROUP/CLUSTER`.
+    pub managed_cluster: Option<String>,
+    /// The names of the store requirements that are waived.
+    #[serde(default)]
+    pub allow_insecure: Vec<String>,
+}
+
+/// The store for plans, source archives and snapshots: exactly one of the tables `artifacts.dir`
+/// and `artifacts.s3`.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum ArtifactsTable {
+    Dir(DirectoryTable),
+    S3(S3Table),
+}
+
+/// How configuration files are read and evaluated.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
+pub struct LanguageTable {
+    /// Whether `required_version` constraints go unchecked.
+    pub ignore_required_version: bool,
+    /// Whether configurations follow Terraform or OpenTofu. By default each is detected from its files.
+    pub dialect: Option<language::Dialect>,
+    /// Types of data source whose read has effects, in addition to the built-in ones. A saved plan reads them once.
+    pub read_once: Vec<String>,
+}
+
+/// The settings of saved plans.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Plans {
+    /// How long a saved plan stays valid.
+    pub expiry: Seconds,
+    /// The ARN or alias of the AWS KMS HMAC key that authenticates plans. By default, a key file
+    /// next to the configuration is used, so a plan can be applied only where it was made.
+    pub hmac_key: Option<String>,
+    /// Which instances a plan reads, unless the estate or a flag says otherwise.
+    pub refresh: Refresh,
+    /// The maximum time since an instance was last read for a plan to skip it.
+    pub refresh_max_age: Seconds,
+}
+
+impl Default for Plans {
+    fn default() -> Plans {
+        Plans {
+            expiry: Seconds(engine::saved_plan::DEFAULT_EXPIRY),
+            hmac_key: None,
+            refresh: Refresh::All,
+            refresh_max_age: Seconds(24 * 60 * 60),
+        }
+    }
+}
+
+impl Plans {
+    /// What a plan reads, given the choice of an estate or a flag.
+    pub fn refresh_scope(&self, chosen: Option<Refresh>) -> RefreshScope {
+        let max_age = Duration::from_secs(self.refresh_max_age.0.unsigned_abs());
+        match chosen.unwrap_or(self.refresh) {
+            Refresh::All => RefreshScope::All,
+            Refresh::Changed => RefreshScope::Changed { max_age },
+        }
+    }
+}
+
+/// Which instances a plan reads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum Refresh {
+    /// All of them.
+    All,
+    /// Only the instances that have changed since a plan last found no difference in them, and
+    /// those that the changes read.
+    Changed,
+}
+
+/// The rules for approving a plan before a deployment applies it.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Approvals {
+    /// Whether a plan needs an approval.
+    pub required: bool,
+    /// Whether the author of a change may approve it.
+    pub author_may_approve: bool,
+    /// Whether an approving review of a pull request approves the changes that its comment showed.
+    pub by_review: bool,
+}
+
+impl Default for Approvals {
+    fn default() -> Approvals {
+        Approvals { required: true, author_may_approve: false, by_review: false }
+    }
+}
+
+/// The timeouts and limits of transactions. Every process that works on an estate must use the same
+/// values.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Transactions {
+    /// The length of a local process's lease. The process renews it after a third of that time.
+    pub lease: Seconds,
+    /// For how many seconds a request may still take effect after its sender has died.
+    #[serde(deserialize_with = "zero_or_more")]
+    pub margin: i64,
+    /// The maximum difference between two clocks, in seconds.
+    #[serde(deserialize_with = "zero_or_more")]
+    pub skew: i64,
+    /// How many seconds to wait for another transaction that is still claiming records.
+    #[serde(deserialize_with = "zero_or_more")]
+    pub wait_for_busy: i64,
+    /// After this many consecutive invocations without progress, the remaining calls count as too
+    /// long for such an invocation.
+    pub attempts_without_progress: NonZeroU32,
+}
+
+impl Default for Transactions {
+    fn default() -> Transactions {
+        let terms = TransactionConfig::default();
+        Transactions {
+            lease: Seconds(terms.lease),
+            margin: terms.margin,
+            skew: terms.skew,
+            wait_for_busy: terms.wait_for_busy,
+            attempts_without_progress: NonZeroU32::new(terms.attempts_without_progress)
+                .unwrap_or(NonZeroU32::MIN),
+        }
+    }
+}
+
+impl Transactions {
+    fn check(&self) -> Result<(), ProjectError> {
+        // The lease is renewed after a third of its length, and the skew is subtracted from it
+        // before each call.
+        match self.lease.0 > 2 * self.skew {
+            true => Ok(()),
+            false => Err(ProjectError::Lease { lease: self.lease.0, skew: self.skew }),
+        }
+    }
+}
+
+/// An `[estates.NAME]` table.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct EstateTable {
+    /// The root module's directory, relative to `plumb.toml`.
+    pub directory: PathBuf,
+    /// Variable files, relative to the estate's directory.
+    #[serde(default)]
+    pub var_files: Vec<PathBuf>,
+    /// The schedule of drift checks, as an EventBridge `rate(...)` or `cron(...)` expression.
+    pub schedule: Option<String>,
+    /// Estates whose outputs it reads.
+    #[serde(default)]
+    pub depends_on: Vec<String>,
+    /// Approval rules that replace the project's for this estate.
+    pub approvals: Option<Approvals>,
+    /// The policy that checks its plans before approval is requested.
+    pub policy: Option<PolicyTable>,
+    /// Where to keep a copy of its records as a Terraform state file.
+    pub mirror: Option<MirrorTable>,
+    /// Which instances its plans read, in place of `plans.refresh`.
+    pub refresh: Option<Refresh>,
+}
+
+impl Project {
+    /// Whether a `plumb.toml`, or a variable that overrides it, has a `store` table. An empty `[store.dir]` counts.
+    pub fn names_store<'v>(
+        text: &str,
+        variables: impl IntoIterator<Item = (&'v str, &'v str)>,
+    ) -> bool {
+        let overrides = |name: &str| {
+            let key =
+                name.strip_prefix(crate::OVERRIDE_PREFIX).and_then(|it| it.split("__").next());
+            key.is_some_and(|key| key.eq_ignore_ascii_case("store"))
+        };
+        toml::from_str::<toml::Table>(text).is_ok_and(|table| table.contains_key("store"))
+            || variables.into_iter().any(|(name, _)| overrides(name))
+    }
+
+    /// Parses a `plumb.toml`, and applies the overrides among the environment `variables`. Estates whose
+    /// environments are found by their files are left out; [`ProjectFile::parse`] includes them.
+    ///
+    /// # Errors
+    /// If a setting is invalid. An error in the file includes its position, if that is known.
+    pub fn parse<'v>(
+        text: &str,
+        variables: impl IntoIterator<Item = (&'v str, &'v str)>,
+    ) -> Result<Project, ProjectError> {
+        Ok(ProjectFile::parse_with(text, variables, None)?.project)
+    }
+
+    /// The transaction settings of this project's estates.
+    pub fn terms(&self) -> TransactionConfig {
+        let Transactions { lease, margin, skew, wait_for_busy, attempts_without_progress } =
+            self.transactions;
+        TransactionConfig {
+            plan_expiry: self.plans.expiry.0,
+            lease: lease.0,
+            margin,
+            skew,
+            wait_for_busy,
+            attempts_without_progress: attempts_without_progress.get(),
+            ..TransactionConfig::default()
+        }
+    }
+
+    pub(crate) fn check(&self) -> Result<(), ProjectError> {
+        self.transactions.check()?;
+        for (name, estate) in &self.estates {
+            estate
+                .check()
+                .and_then(|()| named(name))
+                .map_err(|problem| ProjectError::Estate { estate: name.clone(), problem })?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn check_dependencies(&self) -> Result<(), ProjectError> {
+        for (name, estate) in &self.estates {
+            for other in &estate.depends_on {
+                if !self.estates.contains_key(other) {
+                    return Err(ProjectError::Estate {
+                        estate: name.clone(),
+                        problem: format!(
+                            "depends_on refers to {other:?}, which is not a defined estate"
+                        ),
+                    });
+                }
+            }
+        }
+        self.circle().map_or(Ok(()), |circle| Err(ProjectError::Circle { circle }))
+    }
+
+    /// A cycle in `depends_on`, if there is one.
+    fn circle(&self) -> Option<Vec<String>> {
+        let mut settled = std::collections::BTreeSet::new();
+        for start in self.estates.keys() {
+            // Each step of the search is an estate and the number of its dependencies visited so
+            // far.
+            let mut path: Vec<(&String, usize)> = vec![(start, 0)];
+            while let Some((name, next)) = path.last_mut() {
+                let depends_on = self.estates.get(*name).map_or(&[][..], |e| &e.depends_on);
+                let Some(dependency) = depends_on.get(*next) else {
+                    settled.insert((*name).clone());
+                    path.pop();
+                    continue;
+                };
+                *next += 1;
+                if let Some(index) = path.iter().position(|(name, _)| *name == dependency) {
+                    let circle = path[index..].iter().map(|(name, _)| (*name).clone());
+                    return Some(circle.chain([dependency.clone()]).collect());
+                }
+                if !settled.contains(dependency) {
+                    path.push((dependency, 0));
+                }
+            }
+        }
+        None
+    }
+}
+
+fn named(name: &str) -> Result<(), String> {
+    engine::record::key::EstateName::new(name).map(|_| ()).map_err(|error| error.to_string())
+}
+
+impl EstateTable {
+    fn check(&self) -> Result<(), String> {
+        let outside = |path: &PathBuf| {
+            path.is_absolute()
+                || path.components().any(|part| matches!(part, std::path::Component::ParentDir))
+        };
+        if outside(&self.directory) {
+            return Err(format!(
+                "directory = {:?} is outside the directory of plumb.toml; use a relative path inside it",
+                self.directory
+            ));
+        }
+        match self.schedule.as_deref() {
+            Some(schedule)
+                if !(schedule.starts_with("rate(") || schedule.starts_with("cron("))
+                    || !schedule.ends_with(')') =>
+            {
+                Err(format!(
+                    "schedule = {schedule:?} is not a valid schedule; use a form such as rate(1 day) or cron(0 6 * * ? *)"
+                ))
+            }
+            _ => Ok(()),
+        }?;
+        self.mirror.as_ref().map_or(Ok(()), MirrorTable::check)?;
+        self.policy.as_ref().map_or(Ok(()), PolicyTable::check)
+    }
+}

@@ -1,9 +1,0 @@
-//! AWS access other than record stores: signed requests, assumed roles, EKS tokens and secrets.
-
-pub mod assumed_role;
-pub mod credential_endpoint;
-pub(crate) mod eks;
-#[doc(hidden)]
-pub mod eks_command;
-pub mod request;
-pub mod secrets;
