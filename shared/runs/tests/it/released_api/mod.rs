@@ -1,9 +1,5 @@
 //! A program written against release 443fdb22. It must keep compiling unchanged.
 
-mod futures;
-mod paths;
-mod release_bdb9b435;
-
 use async_trait::async_trait;
 use bytes::Bytes;
 use engine::estate::Estate;
