@@ -19,7 +19,6 @@ mod retries;
 mod run_states;
 mod steps;
 mod stopped_runs;
-mod structure;
 mod template;
 mod trial;
 
