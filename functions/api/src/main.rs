@@ -39,8 +39,11 @@ async fn handle(function: Arc<Function>, event: LambdaEvent<Value>) -> Result<Va
     let open = || Api::open(&function.environment, &executions, &secrets);
     match Trigger::of(payload) {
         Trigger::CloudTrail(events) => {
+            let environment = &function.environment;
+            let states = environment.run_states().await;
+            let states = states.map_err(|error| unavailable(&error.into()))?;
             let receipt =
-                run_api::intake::receive(&function.environment, &executions, &events).await;
+                run_api::intake::receive(environment, &states, &executions, &events).await;
             let receipt = receipt.map_err(|error| unavailable(&error))?;
             tracing::info!(?receipt, "CloudTrail events handled");
             Ok(Value::Null)
@@ -57,7 +60,7 @@ async fn start_scans(api: Result<Api<'_>, ApiError>, payload: &Value) -> Result<
         let reconciled = api.reconcile(time).await;
         let runs = match payload["schedules"] == "estates" {
             true => api.start_due_scans(time).await,
-            false => api.look_for_drift(time, None).await,
+            false => api.start_drift_scan(time, None).await,
         };
         reconciled.and(runs)
     };
@@ -105,7 +108,7 @@ async fn respond(
         if api.has_session(&request) {
             request.address = function.environment.variables.get(API_VARIABLE).cloned();
         }
-        api.answer(&request).await
+        api.handle(&request).await
     };
     let response = answer.await.unwrap_or_else(|error| refused(&error, &request));
     tracing::info!(

@@ -1,9 +1,11 @@
 //! The hosted service, under the Rust paths of earlier releases.
 //!
-//! This crate has no code of its own. It re-exports the stable items of the internal crates `run_model`, `run_store`, `vcs`,
-//! `run_step`, `run_worker`, `run_control` and `run_api`.
+//! This crate re-exports the stable items of the internal crates `run_model`, `run_store`, `vcs`,
+//! `run_step`, `run_worker`, `run_control` and `run_api`. If a working item differs from the released one, it keeps a frozen copy or a
+//! wrapper.
 
 mod compat;
+mod released;
 
 #[doc(hidden)]
 pub use compat::*;
@@ -11,9 +13,10 @@ pub use compat::*;
 /// The HTTP API for webhooks, runs and approvals. It turns requests into executions, and never
 /// waits for a run.
 pub mod api {
+    pub use crate::released::api::Api;
+    pub use crate::released::route::Route;
     pub use run_api::{
-        Api, ApiError, ApiRequest, ApiResponse, Authentication, LARGEST_UPLOAD, LoginError, ROUTES,
-        Route,
+        ApiError, ApiRequest, ApiResponse, Authentication, LARGEST_UPLOAD, LoginError, ROUTES,
     };
 }
 
@@ -25,11 +28,12 @@ pub mod client {
 
 /// The settings of a deployment: which repositories may plan which estates, and who may do what.
 pub mod deployment {
+    pub use crate::released::deployment::Deployment;
+    pub use crate::released::deployment_tables::{AccessTable, DeployedEstate, RepositoryTable};
     pub use run_model::deployment::{
-        AccessTable, Action, ChatEvent, ChatService, ChatTable, DeployedEstate, Deployment,
-        DeploymentError, DriftSchedule, DriftTable, GitHubAppTable, GitLoginTable, HostKind,
-        Identity, Input, LoginTable, ModulesTable, MuteRule, Notifications, OBJECT, PrincipalTable,
-        ProviderSource, RepositoryTable, WebhookTable,
+        Action, ChatEvent, ChatService, ChatTable, DeploymentError, DriftSchedule, DriftTable,
+        GitHubAppTable, GitLoginTable, HostKind, Identity, Input, LoginTable, ModulesTable,
+        MuteRule, Notifications, OBJECT, PrincipalTable, ProviderSource, WebhookTable,
     };
 
     /// Names of principals, as they appear in `deployment.toml` and journals.
@@ -49,21 +53,20 @@ pub mod environment {
     /// Resolves an estate's inputs in the step that uses them. They are never stored or passed to
     /// another step.
     pub mod estate_inputs {
-        pub use run_step::environment::estate_inputs::EstateInputs;
+        pub use crate::released::environment::EstateInputs;
     }
 
     /// The setup of every function: it opens stores, the key, the configuration and providers from the
     /// deployment's environment and a source archive. All functions share this one path, so that they
     /// cannot differ.
     pub mod function {
-        pub use run_step::environment::function::{
-            FunctionEnvironment, FunctionEnvironmentError, OpenBundle,
-        };
+        pub use crate::released::environment::FunctionEnvironment;
+        pub use run_step::environment::function::{FunctionEnvironmentError, OpenBundle};
     }
 
     /// The deployment of `plumb serve`, which stores in a folder the data that a stack stores in AWS.
     pub mod local {
-        pub use ::vcs::clones::Clones;
+        pub use crate::released::repositories::Clones;
         pub use run_step::environment::local::{
             AccessTokens, Handover, LocalDeployment, NewToken, OwnerFileError, SecretFiles,
         };
@@ -78,7 +81,7 @@ pub mod environment {
 
     /// Downloads provider packages from the sources that a deployment allows. A package is verified, and never unpacked or run.
     pub mod provider_sources {
-        pub use run_step::environment::provider_sources::ProviderSources;
+        pub use crate::released::environment::ProviderSources;
     }
 
     /// The temporary directory of a step: the `HOME` and `TMPDIR` of the programs that it starts.
@@ -94,24 +97,27 @@ pub mod environment {
 
 /// Turns CloudTrail events into targeted drift checks, and says which call caused a finding.
 pub mod events {
-    pub use run_api::intake::{Receipt, receive, receive_in};
-    pub use run_control::window::{WindowAnswer, WindowInvocation, WindowReference, Windows};
+    pub use crate::released::events::{Windows, receive, receive_in};
+    pub use run_api::intake::Receipt;
+    pub use run_control::window::{WindowAnswer, WindowInvocation, WindowReference};
     pub use run_store::events::{ResourceIndex, suspected_drift_in};
 }
 
 /// Builds the report of a run and sends it to repository hosts, chat channels, SNS and webhooks.
 pub mod notify {
+    pub use crate::released::notify::{Outbox, listeners, recipients};
     pub use run_control::notify::{
-        Delivery, DeliveryInvocation, EstateLook, HostNotifier, Notifier, NotifyError, Outbox,
-        OutboxResponse, Report, SignedWebhook, SweepReport, Topic, comment, listeners, recipients,
-        run_report, status_line,
+        Delivery, DeliveryInvocation, EstateLook, HostNotifier, Notifier, NotifyError,
+        OutboxResponse, Report, SignedWebhook, SweepReport, Topic, comment, run_report,
+        status_line,
     };
 }
 
 /// Runs estates in the order of their dependencies, and starts the runs that follow from another run.
 pub mod order {
+    pub use crate::released::order::Coordinator;
     pub use run_control::order::{
-        Coordinator, Dependencies, Dependency, OrderAction, OrderAnswer, OrderInvocation,
+        Dependencies, Dependency, OrderAction, OrderAnswer, OrderInvocation,
     };
     pub use run_model::codes::BLOCKED;
     pub use run_model::explanation::explanation;
@@ -124,8 +130,9 @@ pub mod run {
 
     /// Approvals: who approved or declined which plan.
     pub mod approval {
+        pub use crate::released::approval::check;
         pub use run_store::approval::{
-            Approval, ApprovalError, ApprovingReview, Decision, check, find, record, require,
+            Approval, ApprovalError, ApprovingReview, Decision, find, record, require,
         };
     }
 
@@ -201,17 +208,17 @@ pub mod run {
 
 /// The steps of a run, one per Lambda function. Their inputs and outputs are references to stored data.
 pub mod steps {
-    pub use run_control::fetch::fetch;
+    pub use crate::released::steps::{
+        apply, apply_on, fetch, plan, plan_on, preview_on, render, render_with_reviews, report,
+        report_sweep, validate, validate_on,
+    };
     pub use run_control::fetch::module_installation::ModuleNetwork;
-    pub use run_control::render::{RenderInvocation, render, render_with_reviews};
-    pub use run_control::report::{Reported, report};
-    pub use run_control::sweep::{SweepReported, report_sweep};
+    pub use run_control::render::RenderInvocation;
+    pub use run_control::report::Reported;
+    pub use run_control::sweep::SweepReported;
     pub use run_step::error::StepError;
     pub use run_step::workload::{Workload, measured};
-    pub use run_worker::apply::{apply, apply_on};
-    pub use run_worker::plan::{plan, plan_on};
-    pub use run_worker::preview::{PreviewAnswer, preview_on};
-    pub use run_worker::validate::{validate, validate_on};
+    pub use run_worker::preview::PreviewAnswer;
 }
 
 /// GitHub and GitLab: their APIs and their webhooks.
@@ -219,9 +226,9 @@ pub mod vcs {
 
     /// Clients for the GitHub and GitLab APIs: source archives, commit statuses and comments.
     pub mod host {
+        pub use crate::released::repositories::RepositoryHosts;
         pub use ::vcs::host::{
-            GitHub, GitLab, MergedPullRequest, PostedComment, RepositoryHost, RepositoryHosts,
-            Review, ReviewVerdict,
+            GitHub, GitLab, MergedPullRequest, PostedComment, RepositoryHost, Review, ReviewVerdict,
         };
     }
 
@@ -233,8 +240,9 @@ pub mod vcs {
 
     /// Authenticates and parses webhooks for pushes, pull requests and comments.
     pub mod webhook {
-        pub use ::vcs::webhook::{
-            Delivery, GitHubWebhook, GitLabWebhook, PlanAgain, Trigger, WebhookAction, WebhookError,
+        pub use crate::released::webhook::{
+            GitHubWebhook, GitLabWebhook, PlanAgain, Trigger, WebhookAction,
         };
+        pub use ::vcs::webhook::{Delivery, WebhookError};
     }
 }

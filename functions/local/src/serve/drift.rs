@@ -35,7 +35,7 @@ pub(crate) async fn scan_on_schedule(
             let api = Api::open(&environment, &*executions, &*secrets).await?;
             let estates: Vec<&str> = estates.iter().map(String::as_str).collect();
             let reconciled = api.reconcile(&next.to_string()).await;
-            reconciled.and(api.look_for_drift(&next.to_string(), Some(&estates)).await)
+            reconciled.and(api.start_drift_scan(&next.to_string(), Some(&estates)).await)
         };
         if let Err(error) = look.await {
             log.line(&format!("{}: failed to start the drift scan: {error}", estates.join(", ")));

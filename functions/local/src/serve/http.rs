@@ -13,7 +13,7 @@ use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use project_settings::secrets::Secrets;
 use providers::https::Https;
-use run_api::{Api, ApiError, ApiRequest, ApiResponse, Endpoint};
+use run_api::{Api, ApiError, ApiRequest, ApiResponse, Route};
 use run_step::environment::function::FunctionEnvironment;
 use run_step::environment::local::AccessTokens;
 use state_machine::executions::Executions;
@@ -165,9 +165,7 @@ impl Responder {
             return Ok(response);
         }
         // A webhook is authenticated by its body. No other body is read before its sender is known.
-        if !Endpoint::of(&request.method, &request.path)?.is_webhook()
-            && request.principal.is_none()
-        {
+        if !Route::of(&request.method, &request.path)?.is_webhook() && request.principal.is_none() {
             return Err(ApiError::Nobody);
         }
         let body = Limited::new(body, LARGEST_BODY).collect();
@@ -176,7 +174,7 @@ impl Responder {
             body.map_err(|_| ApiError::Body("timed out reading the request body".to_owned()))?;
         let body = body.map_err(|error| ApiError::Body(error.to_string()))?;
         request.body = body.to_bytes();
-        api.answer(request).await
+        api.handle(request).await
     }
 }
 

@@ -7,7 +7,7 @@
 
 use super::ApiRequest;
 use super::error::ApiError;
-use super::routes::{Endpoint, Route};
+use super::routes::Route;
 
 /// How a request is authenticated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -76,12 +76,12 @@ impl ApiRequest {
 
     /// The estate and the run of the page whose form sent this request.
     pub(super) fn run_page(&self) -> Option<(String, String)> {
-        let run = match Endpoint::of(&self.method, &self.path).ok()? {
-            Endpoint::Stable(
-                Route::ApproveRun { run } | Route::RejectRun { run } | Route::CancelRun { run },
-            )
-            | Endpoint::StopRun { run }
-            | Endpoint::RetryRun { run } => run,
+        let run = match Route::of(&self.method, &self.path).ok()? {
+            Route::ApproveRun { run }
+            | Route::RejectRun { run }
+            | Route::CancelRun { run }
+            | Route::StopRun { run }
+            | Route::RetryRun { run } => run,
             _ => return None,
         };
         let estate = self.is_form().then(|| self.fields().find(|(name, _)| name == "estate"));

@@ -149,7 +149,7 @@ impl Api<'_> {
     /// warning and overrides it.
     pub(crate) async fn check_stages(&self, run: &Run, overrides: bool) -> Result<(), ApiError> {
         let Checked { promotion, has_grown } =
-            promotion::check_again(&self.states, &self.stages, run).await?;
+            promotion::check_again(&self.states, &self.deployment, run).await?;
         let run = run.run.to_string();
         match promotion.as_ref().and_then(Promotion::warning) {
             Some(warning) if has_grown => Err(ApiError::StagesChanged { run, warning }),

@@ -46,7 +46,7 @@ impl Api<'_> {
     pub(super) async fn report_drift(&self, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
         let estates = self.readable_estates(request)?;
         let budget = ReadBudget::for_request(&*self.environment.clock);
-        let reader = DriftReader { environment: self.environment, states: &self.states, budget };
+        let reader = DriftReader { environment: &self.environment, states: &self.states, budget };
         let found = reader.read(&estates).await?;
         let mut report = DriftReport::new(found.estates);
         for estate in &mut report.estates {

@@ -28,7 +28,7 @@ impl Api<'_> {
         }
         let events = parse(&request.body)?;
         let windows = Windows::new(&self.states, &self.deployment, self.executions);
-        let receipt = record_permitted(self.environment, &windows, &events, is_permitted).await?;
+        let receipt = record_permitted(&self.environment, &windows, &events, is_permitted).await?;
         Ok(ApiResponse::json(202, &receipt))
     }
 }

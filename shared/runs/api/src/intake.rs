@@ -45,18 +45,6 @@ pub struct Receipt {
 /// If a service fails. The same batch can be sent again.
 pub async fn receive(
     environment: &FunctionEnvironment,
-    executions: &dyn Executions,
-    events: &[Value],
-) -> Result<Receipt, ApiError> {
-    receive_in(environment, &environment.run_states().await?, executions, events).await
-}
-
-/// Like [`receive`], with a store of runs that is already open.
-///
-/// # Errors
-/// As [`receive`].
-pub async fn receive_in(
-    environment: &FunctionEnvironment,
     states: &RunStates,
     executions: &dyn Executions,
     events: &[Value],

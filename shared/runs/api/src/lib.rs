@@ -38,14 +38,14 @@ mod uploads;
 pub use browser::Authentication;
 pub use error::ApiError;
 pub use login_error::LoginError;
-pub use routes::{Endpoint, ROUTES, Route};
+pub use routes::{ROUTES, Route};
 
 use bytes::Bytes;
 use engine::environment::identifiers::Principal;
 use futures::future::BoxFuture;
 use project_settings::secrets::Secrets;
 use responses::Refusal;
-use run_model::deployment::{Action, Deployment, Settings, Stages};
+use run_model::deployment::{Action, Deployment};
 use run_model::reference::EstateReference;
 use run_step::environment::function::FunctionEnvironment;
 use run_store::states::RunStates;
@@ -134,11 +134,10 @@ impl ApiResponse {
 
 /// The request handler.
 pub struct Api<'a> {
-    environment: &'a FunctionEnvironment,
+    environment: FunctionEnvironment,
     executions: &'a dyn Executions,
     secrets: &'a dyn Secrets,
     deployment: Deployment,
-    stages: Stages,
     states: RunStates,
 }
 
@@ -148,7 +147,7 @@ impl<'a> Api<'a> {
     /// # Errors
     /// If the settings or the store of runs cannot be used.
     pub async fn open(
-        environment: &'a FunctionEnvironment,
+        environment: &FunctionEnvironment,
         executions: &'a dyn Executions,
         secrets: &'a dyn Secrets,
     ) -> Result<Api<'a>, ApiError> {
@@ -161,47 +160,32 @@ impl<'a> Api<'a> {
     /// # Errors
     /// If the settings cannot be used.
     pub async fn of(
-        environment: &'a FunctionEnvironment,
+        environment: &FunctionEnvironment,
         states: RunStates,
         executions: &'a dyn Executions,
         secrets: &'a dyn Secrets,
     ) -> Result<Api<'a>, ApiError> {
-        let Settings { deployment, stages, .. } = environment.settings().await?;
-        Ok(Api { environment, executions, secrets, deployment, stages, states })
+        let deployment = environment.deployment().await?;
+        Ok(Api { environment: environment.clone(), executions, secrets, deployment, states })
     }
 
     /// Handles a request.
     ///
     /// # Errors
     /// If it is refused or cannot be served. [`ApiError::response`] gives the response to send.
-    pub fn answer<'r>(
+    pub fn handle<'r>(
         &'r self,
         request: &'r ApiRequest,
     ) -> BoxFuture<'r, Result<ApiResponse, ApiError>> {
         Box::pin(async move {
-            let endpoint = Endpoint::of(&request.method, &request.path)?;
+            let route = Route::of(&request.method, &request.path)?;
             // A webhook is authenticated by its own secret, which no page can make a browser send.
-            if request.method != "GET" && !endpoint.is_webhook() {
+            if request.method != "GET" && !route.is_webhook() {
                 request.check_site()?;
             }
-            let response = match endpoint {
-                _ if request.header(run_model::trial::HEADER).is_some() => {
-                    Box::pin(self.answer_trial(endpoint, request)).await?
-                }
-                Endpoint::ShowTrialQuotas | Endpoint::StartTrialRun => {
-                    return Err(ApiError::NoTrialGrant);
-                }
-                Endpoint::Stable(route) => self.dispatch(route, request).await?,
-                Endpoint::StopRun { run } => self.stop(request, &run).await?,
-                Endpoint::RetryRun { run } => self.retry(request, &run).await?,
-                Endpoint::ShowResource { estate } => self.show_resource(request, &estate).await?,
-                Endpoint::Search => self.show_search(request).await?,
-                Endpoint::ShowRollout { commit } => {
-                    Box::pin(self.show_rollout(request, &commit)).await?
-                }
-                Endpoint::ApproveRollout { commit } => {
-                    Box::pin(self.approve_rollout(request, &commit)).await?
-                }
+            let response = match request.header(run_model::trial::HEADER) {
+                Some(_) => Box::pin(self.handle_trial(route, request)).await?,
+                None => self.dispatch(route, request).await?,
             };
             match response_size::fits(&response.body) {
                 true => Ok(response),
@@ -220,12 +204,20 @@ impl<'a> Api<'a> {
             Route::ApproveRun { run } => self.approve(request, &run).await,
             Route::RejectRun { run } => self.decline(request, &run).await,
             Route::CancelRun { run } => self.cancel(request, &run).await,
+            Route::StopRun { run } => self.stop(request, &run).await,
+            Route::RetryRun { run } => self.retry(request, &run).await,
             Route::ApplyPlan { plan } => self.apply_plan(request, &plan).await,
+            Route::ShowRollout { commit } => Box::pin(self.show_rollout(request, &commit)).await,
+            Route::ApproveRollout { commit } => {
+                Box::pin(self.approve_rollout(request, &commit)).await
+            }
             Route::ListEstates => self.list_estates(request).await,
             Route::ShowDrift { estate } => self.show_drift(request, &estate).await,
             Route::CheckDrift { estate } => self.check_drift(request, &estate).await,
             Route::ShowOutputs { estate } => self.show_outputs(request, &estate).await,
             Route::ListResources { estate } => self.list_resources(request, &estate).await,
+            Route::ShowResource { estate } => self.show_resource(request, &estate).await,
+            Route::Search => self.show_search(request).await,
             Route::ShowDependencies { estate } => self.show_dependencies(request, &estate).await,
             Route::ShowJournal { estate } => self.show_journal(request, &estate).await,
             Route::AcknowledgeFinding { estate, finding } => {
@@ -233,6 +225,7 @@ impl<'a> Api<'a> {
             }
             Route::ReceiveEvents => self.receive_events(request).await,
             Route::ReportDrift => self.report_drift(request).await,
+            Route::ShowTrialQuotas | Route::StartTrialRun => Err(ApiError::NoTrialGrant),
             Route::ShowDashboard => self.show_dashboard(request).await,
             Route::ShowEstate { estate } => self.show_estate(request, &estate).await,
         }

@@ -88,7 +88,7 @@ impl Api<'_> {
         for (estate, standing) in self.states.standings(&self.readable_estates(request)?).await? {
             let Ok(settings) = self.deployment.estate(&estate.0) else { continue };
             let (repository, branch) = (settings.repository.clone(), settings.branch.clone());
-            let stage_position = self.stages.position(&estate);
+            let stage_position = self.deployment.stages.position(&estate);
             estates.push(EstateView {
                 name: estate.into(),
                 repository,

@@ -35,61 +35,6 @@ pub const ROUTES: [(&str, &str); 29] = [
     ("GET", "/estates/{estate}"),
 ];
 
-/// Any route of the API, with the parameters from its path.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Endpoint {
-    /// [`Route`] is a stable enum that programs match exhaustively, so it cannot gain the other variants.
-    Stable(Route),
-    StopRun {
-        run: String,
-    },
-    RetryRun {
-        run: String,
-    },
-    ShowResource {
-        estate: String,
-    },
-    Search,
-    ShowRollout {
-        commit: String,
-    },
-    ApproveRollout {
-        commit: String,
-    },
-    ShowTrialQuotas,
-    StartTrialRun,
-}
-
-impl Endpoint {
-    /// The endpoint of a method and path.
-    ///
-    /// # Errors
-    /// If there is no such route.
-    pub fn of(method: &str, path: &str) -> Result<Endpoint, ApiError> {
-        let parts: Vec<&str> = path.trim_matches('/').split('/').collect();
-        let owned = |text: &str| decoded(text).ok_or(ApiError::NoRoute);
-        Ok(match (method, &parts[..]) {
-            ("POST", ["runs", run, "stop"]) => Endpoint::StopRun { run: owned(run)? },
-            ("POST", ["runs", run, "retry"]) => Endpoint::RetryRun { run: owned(run)? },
-            ("GET", ["estates", estate, "resource"]) => {
-                Endpoint::ShowResource { estate: owned(estate)? }
-            }
-            ("GET", ["search"]) => Endpoint::Search,
-            ("GET", ["rollouts", commit]) => Endpoint::ShowRollout { commit: owned(commit)? },
-            ("POST", ["rollouts", commit, "approve"]) => {
-                Endpoint::ApproveRollout { commit: owned(commit)? }
-            }
-            ("GET", ["trial"]) => Endpoint::ShowTrialQuotas,
-            ("POST", ["trial"]) => Endpoint::StartTrialRun,
-            _ => Endpoint::Stable(Route::of(method, path)?),
-        })
-    }
-
-    pub fn is_webhook(&self) -> bool {
-        matches!(self, Endpoint::Stable(route) if route.is_webhook())
-    }
-}
-
 /// A route, with the parameters from its path.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Route {
@@ -109,8 +54,16 @@ pub enum Route {
     RejectRun { run: String },
     /// Cancel a run that has not started applying.
     CancelRun { run: String },
+    /// Stop a run, even if it is applying.
+    StopRun { run: String },
+    /// Start a run like one that has ended.
+    RetryRun { run: String },
     /// Apply a plan that an earlier run made.
     ApplyPlan { plan: String },
+    /// The runs of all estates for a commit.
+    ShowRollout { commit: String },
+    /// Approve several runs of a commit.
+    ApproveRollout { commit: String },
     /// The estates.
     ListEstates,
     /// The latest drift findings of an estate.
@@ -130,12 +83,20 @@ pub enum Route {
     ShowOutputs { estate: String },
     /// An estate's resources.
     ListResources { estate: String },
+    /// One resource of an estate.
+    ShowResource { estate: String },
+    /// Search the resources of all estates.
+    Search,
     /// The estates upstream and downstream of an estate.
     ShowDependencies { estate: String },
     /// The day-two operations that were requested of an estate.
     ShowJournal { estate: String },
     /// Receive CloudTrail events.
     ReceiveEvents,
+    /// The account's quotas, for `plumb doctor -trial`.
+    ShowTrialQuotas,
+    /// Start a run of `plumb doctor -trial`.
+    StartTrialRun,
     /// The dashboard.
     ShowDashboard,
     /// The page of an estate.
@@ -164,7 +125,13 @@ impl Route {
             ("POST", ["runs", run, "approve"]) => Route::ApproveRun { run: owned(run)? },
             ("POST", ["runs", run, "reject"]) => Route::RejectRun { run: owned(run)? },
             ("POST", ["runs", run, "cancel"]) => Route::CancelRun { run: owned(run)? },
+            ("POST", ["runs", run, "stop"]) => Route::StopRun { run: owned(run)? },
+            ("POST", ["runs", run, "retry"]) => Route::RetryRun { run: owned(run)? },
             ("POST", ["plans", plan, "apply"]) => Route::ApplyPlan { plan: owned(plan)? },
+            ("GET", ["rollouts", commit]) => Route::ShowRollout { commit: owned(commit)? },
+            ("POST", ["rollouts", commit, "approve"]) => {
+                Route::ApproveRollout { commit: owned(commit)? }
+            }
             ("GET", ["estates"]) => Route::ListEstates,
             ("GET", ["estates", estate, "drift"]) => Route::ShowDrift { estate: owned(estate)? },
             ("POST", ["estates", estate, "drift"]) => Route::CheckDrift { estate: owned(estate)? },
@@ -177,6 +144,10 @@ impl Route {
             ("GET", ["estates", estate, "resources"]) => {
                 Route::ListResources { estate: owned(estate)? }
             }
+            ("GET", ["estates", estate, "resource"]) => {
+                Route::ShowResource { estate: owned(estate)? }
+            }
+            ("GET", ["search"]) => Route::Search,
             ("GET", ["estates", estate, "dependencies"]) => {
                 Route::ShowDependencies { estate: owned(estate)? }
             }
@@ -185,6 +156,8 @@ impl Route {
             }
             ("GET", ["drift"]) => Route::ReportDrift,
             ("POST", ["events"]) => Route::ReceiveEvents,
+            ("GET", ["trial"]) => Route::ShowTrialQuotas,
+            ("POST", ["trial"]) => Route::StartTrialRun,
             ("GET", [""]) => Route::ShowDashboard,
             ("GET", ["estates", estate]) => Route::ShowEstate { estate: owned(estate)? },
             _ => return Err(ApiError::NoRoute),

@@ -22,7 +22,7 @@ impl Api<'_> {
         let (mut runs, mut failure) = (Vec::new(), None);
         for (schedule, estates) in self.deployment.drift_schedules() {
             let Some(due) = last_time(schedule, previous, tick) else { continue };
-            match self.look_for_drift(&due.to_string(), Some(&estates)).await {
+            match self.start_drift_scan(&due.to_string(), Some(&estates)).await {
                 Ok(started) => runs.extend(started),
                 Err(error) => failure = Some(error),
             }

@@ -2,14 +2,14 @@
 
 use super::error::ApiError;
 use super::names::named;
-use super::routes::{Endpoint, Route};
+use super::routes::Route;
 use super::{Api, ApiRequest, ApiResponse};
 use crate::responses::{LambdaConcurrency, Started, TrialQuotas};
 use backends::aws::request::{AwsRequestError, AwsService};
 use bytes::Bytes;
 use engine::environment::identifiers::{Principal, RunId};
 use providers::https::HttpsClient;
-use run_model::deployment::{Deployment, Stages};
+use run_model::deployment::Deployment;
 use run_model::source::RunSource;
 use run_model::trial::{ESTATE, HEADER, Stage};
 use run_step::environment::trial::source_archive;
@@ -29,9 +29,9 @@ struct StartStage {
 
 impl Api<'_> {
     /// Handles a request of a trial, with settings that have only the built-in estate.
-    pub(super) async fn answer_trial(
+    pub(super) async fn handle_trial(
         &self,
-        endpoint: Endpoint,
+        route: Route,
         request: &ApiRequest,
     ) -> Result<ApiResponse, ApiError> {
         let principal = request.principal.as_ref().ok_or(ApiError::Nobody)?;
@@ -42,14 +42,14 @@ impl Api<'_> {
             return Err(ApiError::NoTrialGrant);
         }
         let deployment = Deployment::of_trial(principal);
-        let (states, stages) = (self.states.clone(), Stages::default());
-        let trial = Api { deployment, stages, states, ..*self };
-        match endpoint {
-            Endpoint::ShowTrialQuotas => Ok(ApiResponse::json(200, &self.quotas().await)),
-            Endpoint::StartTrialRun => trial.start_stage(request, principal).await,
-            Endpoint::Stable(Route::ShowRun { run }) => trial.show_run(request, &run).await,
-            Endpoint::Stable(Route::ApproveRun { run }) => trial.approve(request, &run).await,
-            Endpoint::Stable(Route::CancelRun { run }) => trial.cancel(request, &run).await,
+        let (environment, states) = (self.environment.clone(), self.states.clone());
+        let trial = Api { environment, deployment, states, ..*self };
+        match route {
+            Route::ShowTrialQuotas => Ok(ApiResponse::json(200, &self.quotas().await)),
+            Route::StartTrialRun => trial.start_stage(request, principal).await,
+            Route::ShowRun { run } => trial.show_run(request, &run).await,
+            Route::ApproveRun { run } => trial.approve(request, &run).await,
+            Route::CancelRun { run } => trial.cancel(request, &run).await,
             _ => Err(ApiError::NoRoute),
         }
     }

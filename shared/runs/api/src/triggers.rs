@@ -34,14 +34,14 @@ impl Api<'_> {
         let delivery = Delivery { headers: &request.headers, body: &request.body };
         let webhook = GitHubWebhook::read(delivery)?;
         let secret = self.webhook_secret(webhook.repository()).await?;
-        self.handle(webhook.verified_event(&secret)?).await
+        self.handle_event(webhook.verify(&secret)?).await
     }
 
     pub(super) async fn gitlab(&self, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
         let delivery = Delivery { headers: &request.headers, body: &request.body };
         let webhook = GitLabWebhook::read(delivery)?;
         let secret = self.webhook_secret(webhook.repository()).await?;
-        self.handle(webhook.verified_event(&secret)?).await
+        self.handle_event(webhook.verify(&secret)?).await
     }
 
     async fn webhook_secret(&self, repository: &str) -> Result<Secret, ApiError> {
@@ -51,13 +51,13 @@ impl Api<'_> {
         Ok(self.secrets.read(name).await?)
     }
 
-    async fn handle(&self, event: Event) -> Result<ApiResponse, ApiError> {
-        let (trigger, title) = match event {
-            Event::Runs(trigger, title) => (trigger, title),
+    async fn handle_event(&self, event: Event) -> Result<ApiResponse, ApiError> {
+        let trigger = match event {
+            Event::Runs(trigger) => trigger,
             Event::Command(comment) => return self.command(&comment).await,
             Event::Nothing(why) => return Ok(nothing(why)),
         };
-        let Trigger { commit, files, login, authors, mode, before } = trigger;
+        let Trigger { commit, files, login, authors, mode, before, title } = trigger;
         let branch = Branch::of(&commit);
         let touched =
             used_paths::touched_estates(&self.states, &self.deployment, &branch, files.as_deref())
@@ -176,7 +176,7 @@ impl Api<'_> {
     ///
     /// # Errors
     /// If the scan cannot be started. The same call continues from there.
-    pub async fn look_for_drift(
+    pub async fn start_drift_scan(
         &self,
         time: &str,
         estates: Option<&[&str]>,

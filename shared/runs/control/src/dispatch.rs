@@ -4,7 +4,7 @@ use crate::build_quota::{RefusalInvocation, after_refusal};
 use crate::notify::{DeliveryInvocation, NotifyError, Outbox, OutboxResponse, listeners};
 use crate::order::{Coordinator, OrderAction, OrderAnswer, OrderInvocation, ReconcileInvocation};
 use crate::render::{
-    EarlyRenderInvocation, RenderInvocation, render_early, render_with_reviews, wants_early_plan,
+    EarlyRenderInvocation, RenderInvocation, render, render_early, wants_early_plan,
 };
 use crate::report::report;
 use crate::sweep::report_sweep;
@@ -125,9 +125,9 @@ impl Dispatcher<'_> {
         let (mut failures, can_start) = (Vec::new(), request.machine().is_some());
         // Box the futures: they are large, and a step has a limited stack.
         let response = match request {
-            Request::Render(invocation) => Response::Step(
-                Box::pin(render_with_reviews(environment, invocation, Some(hosts))).await?,
-            ),
+            Request::Render(invocation) => {
+                Response::Step(Box::pin(render(environment, invocation, Some(hosts))).await?)
+            }
             Request::RenderEarly(invocation) => {
                 Response::Step(Box::pin(render_early(environment, invocation, hosts)).await?)
             }

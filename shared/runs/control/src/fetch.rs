@@ -187,8 +187,8 @@ async fn make_bundle(
         requested_variables::screen_requested(step, &source.configuration.root.module).await?,
     );
     if let Some(name) = &run_settings.definition.prepare {
-        let programs = step.environment.settings().await?.programs;
-        let refusal = programs.command(name, &step.run.estate.0).err();
+        let deployment = step.environment.deployment().await?;
+        let refusal = deployment.command(name, &step.run.estate.0).err();
         diagnostics.extend(refusal.map(|it| Diagnostic::error("Command is not allowed", it)));
     }
     dependencies::note_fetched(step, &bundle, &run_settings.definition, &source).await?;

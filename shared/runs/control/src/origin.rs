@@ -3,7 +3,7 @@
 
 use engine::environment::identifiers::RunId;
 use run_model::author::Author;
-use run_model::deployment::Stages;
+use run_model::deployment::Deployment;
 use run_model::earlier_commits::EarlierCommits;
 use run_model::host_error::RepositoryError;
 use run_model::ledger::Ledger;
@@ -75,9 +75,9 @@ pub(crate) fn stop_notice(run: &RunId) -> String {
 /// Checks again which earlier stages lack the run's commit, because one may have rolled back while the run was planning.
 pub(crate) async fn check_stages_again(
     step: &mut Step<'_>,
-    stages: &Stages,
+    deployment: &Deployment,
 ) -> Result<(), StepError> {
-    let checked = promotion::check_again(&step.states, stages, &step.state).await?;
+    let checked = promotion::check_again(&step.states, deployment, &step.state).await?;
     if checked.promotion != step.origin()?.promotion {
         step.origin = step.states.origin(&step.run.estate, &step.run.run).await?;
         step.note(StepOutput::default(), |_| {}).await?;
@@ -108,7 +108,7 @@ pub(crate) async fn follow_pull_request(
     let wants_latest = step.origin()?.wants_latest_commit;
     let Some(number) = known.pull_request.filter(|_| wants_latest) else { return Ok(known) };
     let sha = match repository.pull_request_head(number).await {
-        Err(error) if error.may_pass() => return Err(RepositoryError::from(error).into()),
+        Err(error) if error.is_retryable() => return Err(RepositoryError::from(error).into()),
         // The token may lack access to pull requests. The last commit from a webhook is planned in that case.
         sha => sha.unwrap_or_default(),
     };

@@ -53,22 +53,11 @@ pub struct RenderInvocation {
 }
 
 /// Checks a run's plan against its recorded request, renders it, and decides whether the run waits for an approval. For a plan-only run,
-/// it also copies the messages from planning into the run's state.
+/// it also copies the messages from planning into the run's state. With `hosts`, a pull request's review can approve the plan.
 ///
 /// # Errors
 /// On a transient failure. Other failures are returned as an [`Answer`].
 pub async fn render(
-    environment: &FunctionEnvironment,
-    invocation: RenderInvocation,
-) -> Result<Answer, StepError> {
-    render_with_reviews(environment, invocation, None).await
-}
-
-/// Like [`render`]. With `hosts`, a pull request's review can approve the plan.
-///
-/// # Errors
-/// As [`render`].
-pub async fn render_with_reviews(
     environment: &FunctionEnvironment,
     RenderInvocation { run, response }: RenderInvocation,
     hosts: Option<&RepositoryHosts>,
@@ -107,8 +96,7 @@ async fn render_signed(
     }
     step.origin()?.check_plan(&reference, plan)?;
     let masks = Masks::load(artifacts, &reference.artifact.key).await?;
-    let settings = environment.settings().await?;
-    let deployment = &settings.deployment;
+    let deployment = &environment.deployment().await?;
     let ledger = step.states.enter_in_ledger(&step.state).await?;
     // Check again whether this run is a rollback, because another run may have applied a newer commit since this one was fetched.
     let rollback = ledger.open_run(&step.run.run).and_then(|open| {
@@ -121,7 +109,7 @@ async fn render_signed(
     origin::record_rollback(step, rollback).await?;
     origin::hold_after_stop(step, &ledger).await?;
     if step.run.mode == Mode::Deploy {
-        Box::pin(origin::check_stages_again(step, &settings.stages)).await?;
+        Box::pin(origin::check_stages_again(step, deployment)).await?;
     }
     let policy = deployment.approvals(&step.run.estate.0);
     // A run that applies an earlier run's plan (`Mode::Apply`) needs no approval: requesting it was the approval.
@@ -144,7 +132,7 @@ async fn render_signed(
             (RenderedPlan { saved: plan, masked: &masked.plan }, authorship.as_ref());
         let plan = FinalPlan { plan, reference: &reference, authorship, ledger: &ledger };
         needs_approval =
-            !Box::pin(early_approval::approves(step, &settings, &early, &plan)).await?;
+            !Box::pin(early_approval::approves(step, deployment, &early, &plan)).await?;
     }
     // Reviews and automatic reverts cannot approve a run whose commit an earlier stage has not applied. Only a person can.
     if needs_approval && !step.origin()?.needs_override() {
@@ -282,7 +270,7 @@ pub(crate) async fn ensure_rendered(
     }
     let invocation =
         RenderInvocation { run: run.clone(), response: serde_json::json!({"run": run}) };
-    match render(environment, invocation).await? {
+    match render(environment, invocation, None).await? {
         Answer::Failed { .. } => Err(StepError::Mismatched),
         _ => Ok(()),
     }

@@ -30,7 +30,7 @@ pub enum HostErrorKind {
 
 impl HostError {
     /// Whether a retry may succeed.
-    pub fn may_pass(&self) -> bool {
+    pub fn is_retryable(&self) -> bool {
         self.kind == HostErrorKind::Transient
     }
 }
@@ -90,11 +90,11 @@ pub enum RepositoryError {
 }
 
 impl RepositoryError {
-    #[doc(hidden)]
-    pub fn may_pass(&self) -> bool {
+    /// Whether a retry may succeed.
+    pub fn is_retryable(&self) -> bool {
         match self {
             RepositoryError::Secret(error) => error.may_pass,
-            RepositoryError::App(error) | RepositoryError::Host(error) => error.may_pass(),
+            RepositoryError::App(error) | RepositoryError::Host(error) => error.is_retryable(),
             _ => false,
         }
     }

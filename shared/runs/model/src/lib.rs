@@ -28,6 +28,7 @@ pub mod progress;
 pub mod promotion;
 pub mod reconcile;
 pub mod reference;
+mod released;
 pub mod role;
 pub mod run;
 pub mod runner;

@@ -154,34 +154,36 @@ impl From<RunError> for StepError {
 impl StepError {
     /// Whether the error is transient, such as an unresponsive service or a write conflict, so that
     /// a retry may succeed.
-    pub fn may_pass(&self) -> bool {
+    pub fn is_retryable(&self) -> bool {
         match self {
             StepError::Environment(error) => match &**error {
-                FunctionEnvironmentError::Stores(StoresError::Store(error)) => passes(error),
-                FunctionEnvironmentError::Artifact(ArtifactError::Store(error)) => passes(error),
+                FunctionEnvironmentError::Stores(StoresError::Store(error)) => is_transient(error),
+                FunctionEnvironmentError::Artifact(ArtifactError::Store(error)) => {
+                    is_transient(error)
+                }
                 FunctionEnvironmentError::Estate(error) => of_estate(error),
-                FunctionEnvironmentError::Mirror(MirrorError::Store(error)) => passes(error),
+                FunctionEnvironmentError::Mirror(MirrorError::Store(error)) => is_transient(error),
                 FunctionEnvironmentError::Mirror(MirrorError::Unavailable(_)) => true,
                 FunctionEnvironmentError::Stores(StoresError::Eks { may_pass, .. }) => *may_pass,
                 FunctionEnvironmentError::Secret(error) => error.may_pass,
                 FunctionEnvironmentError::Role(error) => error.may_pass,
                 _ => false,
             },
-            StepError::State(RunStateError::Store(error)) => passes(error),
+            StepError::State(RunStateError::Store(error)) => is_transient(error),
             StepError::State(RunStateError::Contended { .. }) => true,
-            StepError::Approval(ApprovalError::Store(error)) => passes(error),
-            StepError::Artifact(ArtifactError::Store(error)) => passes(error),
+            StepError::Approval(ApprovalError::Store(error)) => is_transient(error),
+            StepError::Artifact(ArtifactError::Store(error)) => is_transient(error),
             StepError::Run(error) => match &**error {
                 RunError::Estate(error) => of_estate(error),
                 RunError::Transaction(TransactionError::Estate(error)) => of_estate(error),
-                RunError::Contract(ContractError::Store(error)) => passes(error),
+                RunError::Contract(ContractError::Store(error)) => is_transient(error),
                 RunError::Signing(error) | RunError::SavedPlan(SavedPlanError::Signing(error)) => {
                     kms_key::is_transient(error)
                 }
                 _ => false,
             },
-            StepError::Repository(error) => error.may_pass(),
-            StepError::Tool(ToolError::Store(error)) => passes(error),
+            StepError::Repository(error) => error.is_retryable(),
+            StepError::Tool(ToolError::Store(error)) => is_transient(error),
             StepError::Tool(ToolError::Unavailable { .. }) => true,
             StepError::Modules(_) | StepError::Execution(_) => true,
             _ => false,
@@ -250,13 +252,13 @@ impl StepError {
 
 fn of_estate(error: &EstateError) -> bool {
     match error {
-        EstateError::Store(error) => passes(error),
+        EstateError::Store(error) => is_transient(error),
         EstateError::Contended { .. } => true,
         _ => false,
     }
 }
 
-fn passes(error: &StoreError) -> bool {
+fn is_transient(error: &StoreError) -> bool {
     match error {
         StoreError::Refused(refusal) => refusal.cause == RefusalCause::Throttled,
         error => error.leaves_doubt() || error.is_conflict(),

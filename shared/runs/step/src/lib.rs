@@ -12,6 +12,7 @@ pub mod masks;
 pub mod output;
 pub mod parse_cache;
 pub mod preview_result;
+mod released;
 pub mod remote_modules;
 pub mod run_settings;
 pub mod step;

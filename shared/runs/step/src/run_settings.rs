@@ -6,8 +6,7 @@ use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Module;
 use project_settings::workspace::{WorkspaceError, WorkspaceName};
 use project_settings::{EstateDefinition, Project};
-use run_model::deployment::{DeployedEstate, Deployment, Settings};
-use std::collections::BTreeSet;
+use run_model::deployment::{DeployedEstate, Deployment};
 
 /// Which of an estate's credentials and variables a step gets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,44 +32,40 @@ pub struct RunSettings {
     pub estate: DeployedEstate,
     pub definition: EstateDefinition,
     pub workspace_source: WorkspaceSource,
-    /// The variables that have another value in the other phase.
-    step_variables: BTreeSet<String>,
 }
 
 impl RunSettings {
     /// # Errors
     /// If either file lacks the estate, or the commit's workspace leads to the records of another estate.
     pub fn new(
-        settings: &Settings,
+        deployment: &Deployment,
         bundle: &OpenBundle,
         name: &EstateName,
         phase: Phase,
     ) -> Result<RunSettings, FunctionEnvironmentError> {
-        let mut estate = settings.deployment.estate(name)?.clone();
+        let mut estate = deployment.estate(name)?.clone();
         let definition = bundle.definition(name)?;
         let defined = definition.workspace.as_ref().filter(|workspace| !workspace.is_default());
         let workspace_source = match (&estate.workspace, defined) {
             (Some(_), _) => WorkspaceSource::Deployment,
             (None, None) => WorkspaceSource::Implied,
             (None, Some(workspace)) => {
-                refuse_other_estate(&settings.deployment, name, workspace)?;
+                refuse_other_estate(deployment, name, workspace)?;
                 estate.workspace = Some(workspace.to_string());
                 WorkspaceSource::Commit
             }
         };
-        let variables = settings.step_variables.get(name.as_str()).cloned().unwrap_or_default();
-        let step_variables = variables.names();
         estate.variables.extend(match phase {
-            Phase::Plan => variables.plan,
-            Phase::Apply => variables.apply,
+            Phase::Plan => estate.plan.variables.clone(),
+            Phase::Apply => estate.apply.variables.clone(),
         });
-        Ok(RunSettings { estate, definition, workspace_source, step_variables })
+        Ok(RunSettings { estate, definition, workspace_source })
     }
 
     /// Refuses a variable that differs between the phases and is not ephemeral. The apply would use the planned value.
     pub fn check_variables(&self, module: &Module) -> Diagnostics {
         let declared =
-            self.step_variables.iter().filter_map(|it| module.variables.get(it.as_str()));
+            self.estate.step_variables().into_iter().filter_map(|it| module.variables.get(it));
         let refusals = declared.filter(|variable| !variable.ephemeral).map(|variable| {
             let detail = format!(
                 "deployment.toml sets \"{}\" in plan.variables or apply.variables, but a saved plan is applied with the values that it was \

@@ -142,8 +142,8 @@ impl Step<'_> {
 
     /// The settings of the run's estate before the apply, from `deployment.toml` and the source archive.
     pub async fn run_settings(&self, bundle: &OpenBundle) -> Result<RunSettings, StepError> {
-        let settings = self.environment.settings().await?;
-        Ok(RunSettings::new(&settings, bundle, &self.run.estate.0, Phase::Plan)?)
+        let deployment = self.environment.deployment().await?;
+        Ok(RunSettings::new(&deployment, bundle, &self.run.estate.0, Phase::Plan)?)
     }
 
     /// Reads the estate's inputs from the deployment, and redacts their secrets from here on.
@@ -163,8 +163,7 @@ impl Step<'_> {
     ) -> Result<EstateInputs, StepError> {
         let (environment, run) = (self.environment, &self.run);
         let session = Session { name: session, run: &run.run, estate: Some(&run.estate.0) };
-        let mut inputs =
-            EstateInputs::read_in_session(environment, settings, access, session).await?;
+        let mut inputs = EstateInputs::read(environment, settings, access, session).await?;
         if self.location.as_ref().is_some_and(|location| location.compute.is_long()) {
             let served = inputs.serve_role_credentials(&*environment.random).await;
             let what = "the loopback endpoint for the credentials of the estate's role";
@@ -338,7 +337,7 @@ pub async fn step<'a>(
             }
         };
     // A failure to store the note must not hide the original error.
-    if error.may_pass() {
+    if error.is_retryable() {
         if let Ok(step) = step {
             let _ = step.held_up(&format!("{}\n", step.describe(&error))).await;
         }

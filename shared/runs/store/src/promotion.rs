@@ -3,7 +3,7 @@
 
 use crate::states::{RunStateError, RunStates};
 use engine::environment::identifiers::RunId;
-use run_model::deployment::Stages;
+use run_model::deployment::Deployment;
 use run_model::ledger::{Change, Ledger, Setback};
 use run_model::origin::Origin;
 use run_model::promotion::{Gap, GapReason, MOST_GAPS, Promotion};
@@ -72,11 +72,11 @@ pub struct Checked {
 /// commits, and stages that were added after the run was allowed to plan.
 pub async fn check_again(
     states: &RunStates,
-    stages: &Stages,
+    deployment: &Deployment,
     run: &Run,
 ) -> Result<Checked, RunStateError> {
     let unchanged = Checked { promotion: run.order.promotion.clone(), has_grown: false };
-    let earlier = stages.earlier(&run.estate);
+    let earlier = deployment.earlier_estates(&run.estate);
     // If the list of estates that lack the commit is already truncated, there is no need to add to it: an approval that overrides the
     // order of stages also covers the estates that are not listed.
     if earlier.is_empty() || unchanged.promotion.as_ref().is_some_and(|it| it.unlisted > 0) {
@@ -96,7 +96,12 @@ pub async fn check_again(
         let is_known = promotion.gaps.iter().any(|gap| gap.estate == *estate);
         match found {
             Some((reason, commits)) if !is_known => {
-                gaps.push(Gap::new(estate.clone(), stages.name_of(estate), reason, commits));
+                gaps.push(Gap::new(
+                    estate.clone(),
+                    deployment.stages.name_of(estate),
+                    reason,
+                    commits,
+                ));
             }
             Some(_) => {}
             None => promotion

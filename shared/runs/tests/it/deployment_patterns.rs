@@ -1,7 +1,7 @@
 //! The parts of `deployment.toml` that stand for several estates.
 
 use engine::record::key::EstateName;
-use run_model::deployment::{Action, DeploymentError, Input, Settings};
+use run_model::deployment::{Action, Deployment, DeploymentError, Input};
 
 const BASE: &str = r#"
 [repositories."github.com/acme/infra"]
@@ -28,13 +28,13 @@ variables.token = { secret = "{env}" }
 [estates.network]
 "#;
 
-fn parse(more: &str) -> Result<Settings, DeploymentError> {
-    Settings::parse(&format!("{BASE}{more}"))
+fn parse(more: &str) -> Result<Deployment, DeploymentError> {
+    Deployment::parse(&format!("{BASE}{more}"))
 }
 
 #[test]
 fn an_estate_gets_the_most_specific_of_its_settings() {
-    let deployment = parse("").unwrap().deployment;
+    let deployment = parse("").unwrap();
     assert_eq!(Vec::from_iter(deployment.estates.keys()), ["app-dev", "app-prod", "network"]);
     let (dev, prod) = (&deployment.estates["app-dev"], &deployment.estates["app-prod"]);
     assert_eq!(dev.apply.role.as_deref(), Some("dev-writer"));
@@ -50,12 +50,12 @@ fn an_estate_gets_the_most_specific_of_its_settings() {
 #[test]
 fn a_pattern_matches_only_estates_that_the_file_names() {
     let more = "[principals.ada]\nestates = ['app-*']\nactions = ['plan']\n[[stages]]\nname = 'last'\nestates = ['*-prod']\n";
-    let Settings { deployment, stages, .. } = parse(more).unwrap();
+    let deployment = parse(more).unwrap();
     let name = |text| EstateName::new(text).unwrap();
     let may_plan = |estate| deployment.principals["ada"].may(Action::Plan, &name(estate));
     assert_eq!(["app-dev", "network", "app-new"].map(may_plan), [true, false, false]);
     assert!(deployment.estate(&name("app-new")).is_err());
-    assert_eq!(stages.name_of(&"app-prod".to_owned().try_into().unwrap()), "last");
+    assert_eq!(deployment.stages.name_of(&"app-prod".to_owned().try_into().unwrap()), "last");
 }
 
 #[test]
@@ -79,6 +79,6 @@ fn mistakes_in_patterns_and_step_variables_are_refused() {
 #[test]
 fn defaults_get_the_environment_of_each_estate() {
     let more = "branch = 'main'\n[[estate_defaults]]\nestates = ['*']\nbranch = '{env}'";
-    let estates = parse(more).unwrap().deployment.estates;
+    let estates = parse(more).unwrap().estates;
     assert_eq!(Vec::from_iter(estates.values().map(|it| &*it.branch)), ["dev", "prod", "main"]);
 }

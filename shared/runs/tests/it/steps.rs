@@ -213,7 +213,7 @@ impl Scene {
 
     async fn render_response(&self, run: &RunReference, response: serde_json::Value) -> Answer {
         let invocation = RenderInvocation { run: run.clone(), response };
-        run_control::render::render(&self.environment, invocation).await.unwrap()
+        run_control::render::render(&self.environment, invocation, None).await.unwrap()
     }
 
     async fn validate(&self, run: &RunReference) -> Answer {

@@ -198,7 +198,7 @@ pub async fn proposed_files(
     };
     match compared.await {
         Ok(Comparison::Ahead { files }) => Ok(files),
-        Err(error) if error.may_pass() => Err(error.into()),
+        Err(error) if error.is_retryable() => Err(error.into()),
         Ok(Comparison::Contained) | Err(_) => Ok(None),
     }
 }

@@ -73,8 +73,7 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     let deadline = runner.deadline;
     let (environment, estate) = (step.environment, step.run.estate.clone());
     let plan = step.plan()?.clone();
-    let all_settings = environment.settings().await?;
-    let deployment = &all_settings.deployment;
+    let deployment = &environment.deployment().await?;
     let policy = deployment.approvals(&estate.0);
     let approved_by =
         approval::require(&step.states, policy, &estate, &step.run.run, &plan).await?;
@@ -83,7 +82,7 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     if approved_by.is_none() && step.origin()?.needs_approval(policy) {
         return Err(ApprovalError::Missing { run: step.run.run.clone() }.into());
     }
-    let (bytes, checkout) = Box::pin(planned(step, &all_settings, Phase::Apply)).await?;
+    let (bytes, checkout) = Box::pin(planned(step, deployment, Phase::Apply)).await?;
     let (bundle, run_settings) = (&checkout.bundle, &checkout.settings);
     let settings = &run_settings.estate;
     let file = UnverifiedPlan::parse(&bytes).map_err(RunError::from)?;

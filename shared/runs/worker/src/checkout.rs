@@ -11,7 +11,7 @@ use language::files::FileSystem;
 use language::module::LoadInputs;
 use language::variables::Resolved;
 use providers::limits::{CallLimits, RefreshConcurrency, limited};
-use run_model::deployment::{Settings, is_inside};
+use run_model::deployment::{Deployment, is_inside};
 use run_model::reference::Mode;
 use run_step::environment::estate_inputs::EstateInputs;
 use run_step::environment::function::{OpenBundle, find_estate};
@@ -35,10 +35,13 @@ pub(crate) struct Checkout {
 
 impl Checkout {
     /// Unpacks the run's source archive and the estate's tools, for planning.
-    pub(crate) async fn open(step: &Step<'_>, all: &Settings) -> Result<Checkout, StepError> {
-        let mut checkout = Checkout::unpack(step, all, Phase::Plan).await?;
+    pub(crate) async fn open(
+        step: &Step<'_>,
+        deployment: &Deployment,
+    ) -> Result<Checkout, StepError> {
+        let mut checkout = Checkout::unpack(step, deployment, Phase::Plan).await?;
         let tools =
-            all.programs.tools(&step.run.estate.0).into_iter().map(|(tool, _)| tool).collect();
+            deployment.tools_of(&step.run.estate.0).into_iter().map(|(tool, _)| tool).collect();
         checkout.adopt(step, Preparation { tools, ..Preparation::default() }).await?;
         Ok(checkout)
     }
@@ -46,11 +49,11 @@ impl Checkout {
     /// Unpacks the run's source archive.
     pub(crate) async fn unpack(
         step: &Step<'_>,
-        all: &Settings,
+        deployment: &Deployment,
         phase: Phase,
     ) -> Result<Checkout, StepError> {
         let bundle = step.bundle().await?;
-        let settings = RunSettings::new(all, &bundle, &step.run.estate.0, phase)?;
+        let settings = RunSettings::new(deployment, &bundle, &step.run.estate.0, phase)?;
         let mut checkout = Checkout::new(step, bundle, settings);
         if checkout.settings.definition.is_prepared() {
             checkout.move_to_own_directory(step).await?;

@@ -6,8 +6,7 @@ use engine::saved_plan::SavedPlan;
 use engine::stages::verdict::{Outcome, RejectCode, Stage, Verdict};
 use handlers::shown_plan;
 use project_settings::Enforcement;
-use run_model::deployment::Programs;
-
+use run_model::deployment::Deployment;
 use run_step::error::StepError;
 use run_step::output::StepOutput;
 use run_step::step::Step;
@@ -17,14 +16,14 @@ const PLAN_VARIABLE: &str = "PLUMB_PLAN_JSON";
 /// Returns a verdict for each check, and adds their output to `output`. A mandatory check that cannot finish rejects the plan.
 pub(crate) async fn run(
     step: &mut Step<'_>,
-    programs: &Programs,
+    deployment: &Deployment,
     checkout: &Checkout,
     plan: &SavedPlan,
     mut output: StepOutput,
 ) -> Result<(Vec<Verdict>, StepOutput), StepError> {
     let machine = |source| StepError::Machine { what: "the plan's JSON for a check", source };
     let mut verdicts = Vec::new();
-    for (name, table) in programs.checks(&step.run.estate.0) {
+    for (name, table) in deployment.checks_of(&step.run.estate.0) {
         // Each check gets its own copy, which an earlier one cannot have changed.
         let folder = tempfile::tempdir_in(&step.environment.scratch).map_err(machine)?;
         let (file, mut json) = (folder.path().join("plan.json"), Vec::new());

@@ -78,10 +78,9 @@ pub(crate) async fn make_plan(
     step.origin()?.check_archive(&step.run)?;
     let options = step.options();
 
-    let all_settings = environment.settings().await?;
-    let deployment = &all_settings.deployment;
-    let mut checkout = Box::pin(Checkout::open(step, &all_settings)).await?;
-    Box::pin(preparation::run_command(step, &all_settings.programs, &checkout)).await?;
+    let deployment = &environment.deployment().await?;
+    let mut checkout = Box::pin(Checkout::open(step, deployment)).await?;
+    Box::pin(preparation::run_command(step, deployment, &checkout)).await?;
     let mut inputs = step.inputs(&checkout.settings.estate, &checkout.settings.estate.plan).await?;
     checkout.complete_environment(step, &mut inputs);
     let prepared = Box::pin(preparation::finish(step, &mut checkout, &mut inputs)).await;
@@ -165,7 +164,7 @@ pub(crate) async fn make_plan(
         context.environment.hooks.push(unset.clone());
     }
     // A check can print any value of the state, also of a data source that no change shows.
-    if !all_settings.programs.checks(&estate).is_empty() {
+    if !deployment.checks_of(&estate).is_empty() {
         context.environment.hooks.push(step.redactor.observer());
     }
     let log = LiveLog::attach(step, StepName::Plan, &mut context);
@@ -227,9 +226,8 @@ pub(crate) async fn make_plan(
         verdicts.extend(gate.evaluate(&outcome.saved).await);
     }
     if asked {
-        let programs = &all_settings.programs;
         let (found, output) =
-            Box::pin(checks::run(step, programs, &checkout, &outcome.saved, step_output)).await?;
+            Box::pin(checks::run(step, deployment, &checkout, &outcome.saved, step_output)).await?;
         verdicts.extend(found);
         step_output = output;
     }

@@ -6,11 +6,9 @@ use crate::written_files;
 use backends::RunError;
 use bytes::Bytes;
 use engine::saved_plan::UnverifiedPlan;
-use run_model::deployment::Settings;
+use run_model::deployment::Deployment;
 use run_model::origin::OriginError;
-
 use run_model::trial;
-
 use run_step::error::StepError;
 use run_step::run_settings::Phase;
 use run_step::step::Step;
@@ -20,7 +18,7 @@ use run_store::artifact;
 /// have to match each other and the run's trusted `Origin`.
 pub(crate) async fn planned(
     step: &Step<'_>,
-    all: &Settings,
+    deployment: &Deployment,
     phase: Phase,
 ) -> Result<(Bytes, Checkout), StepError> {
     let reference = step.plan()?;
@@ -38,7 +36,7 @@ pub(crate) async fn planned(
     if trial::is_trial(&step.run.estate.0) && !trial::is_built_in(plan.contents_for_showing()) {
         return Err(OriginError::Mismatch { what: "plan's configuration" }.into());
     }
-    let mut checkout = Checkout::unpack(step, all, phase).await?;
+    let mut checkout = Checkout::unpack(step, deployment, phase).await?;
     let preparation = match options.written_files_digest.clone() {
         Some(digest) => {
             written_files::restore(step, &checkout.bundle, &reference.artifact.key, digest).await?

@@ -8,7 +8,7 @@ use handlers::provider_requirements::check_locks;
 use language::diagnostics::Diagnostics;
 use language::module::Configuration;
 use language::source::Sources;
-use run_model::deployment::Programs;
+use run_model::deployment::Deployment;
 use run_step::environment::estate_inputs::EstateInputs;
 use run_step::error::StepError;
 use run_step::output::StepOutput;
@@ -18,11 +18,11 @@ use values::remedy::PLUMB;
 /// Runs the estate's `prepare` command. Call it before the estate's credentials are read.
 pub(crate) async fn run_command(
     step: &mut Step<'_>,
-    programs: &Programs,
+    deployment: &Deployment,
     checkout: &Checkout,
 ) -> Result<(), StepError> {
     let Some(name) = &checkout.settings.definition.prepare else { return Ok(()) };
-    let table = programs.command(name, &step.run.estate.0).map_err(StepError::Preparation)?;
+    let table = deployment.command(name, &step.run.estate.0).map_err(StepError::Preparation)?;
     let finished =
         command::run_deployed(step, table, (&checkout.bundle, &checkout.path), &[]).await?;
     match finished.end {

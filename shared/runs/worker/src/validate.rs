@@ -48,8 +48,8 @@ pub async fn validate_on(
 async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
     let (environment, estate) = (step.environment, step.run.estate.0.clone());
     let plan = step.plan()?.clone();
-    let all_settings = environment.settings().await?;
-    let (bytes, checkout) = Box::pin(planned(step, &all_settings, Phase::Plan)).await?;
+    let deployment = environment.deployment().await?;
+    let (bytes, checkout) = Box::pin(planned(step, &deployment, Phase::Plan)).await?;
     // The plan of an adoption or a dismissal changes nothing. `apply` checks the one record that it concerns.
     if step.options().unresolved().is_some() {
         step.advance(StepOutput::default(), Event::Validated).await?;

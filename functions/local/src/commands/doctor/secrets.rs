@@ -92,12 +92,11 @@ fn references(target: &Target) -> References<'_> {
             &estate.environment,
             &estate.plan.environment,
             &estate.apply.environment,
+            &estate.plan.variables,
+            &estate.apply.variables,
         ]
     });
-    let of_steps = target.step_variables.values().flat_map(|it| [&it.plan, &it.apply]);
-    for input in
-        tables.chain(of_steps).chain(target.programs.environments()).flat_map(BTreeMap::values)
-    {
+    for input in tables.chain(deployment.command_environments()).flat_map(BTreeMap::values) {
         match input {
             Input::Plain(_) => {}
             Input::Secret { secret, key } => {

@@ -13,7 +13,7 @@ use project_settings::secrets::Secrets;
 use project_settings::{Project, ProjectFile, StoreTable};
 use providers::install::Platform;
 use records::{ArtifactStore, Key};
-use run_model::deployment::{Deployment, Programs, Settings, StepVariables};
+use run_model::deployment::Deployment;
 use run_store::stores::DeploymentStores;
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -30,8 +30,6 @@ pub(super) struct Target {
     /// The repository's estates, with the deployment's store.
     pub(super) project: Project,
     pub(super) deployment: Deployment,
-    pub(super) programs: Programs,
-    pub(super) step_variables: BTreeMap<String, StepVariables>,
     /// The content of `deployment.toml`.
     pub(super) settings: Vec<u8>,
     /// Whether `plumb.toml` says that the stack's records are in a cluster instead of its bucket.
@@ -96,7 +94,7 @@ impl Target {
                 return Ok(None);
             }
         };
-        let Settings { deployment, programs, step_variables, .. } = match parse(&settings) {
+        let deployment = match parse(&settings) {
             Ok(parsed) => parsed,
             Err(error) => {
                 let message = format!("deployment.toml is invalid: {error}");
@@ -117,8 +115,6 @@ impl Target {
             root,
             project,
             deployment,
-            programs,
-            step_variables,
             settings,
             has_records_in_cluster,
             estates,
@@ -145,8 +141,8 @@ fn bucket_of(project: &Project) -> Option<&str> {
     }
 }
 
-fn parse(settings: &[u8]) -> Result<Settings, Box<dyn Error>> {
-    Ok(Settings::parse(&encoding::decode(settings)?)?)
+fn parse(settings: &[u8]) -> Result<Deployment, Box<dyn Error>> {
+    Ok(Deployment::parse(&encoding::decode(settings)?)?)
 }
 
 fn of_server(root: &Path, project: &Project) -> Result<Resources, Box<dyn Error>> {

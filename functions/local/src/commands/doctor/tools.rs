@@ -17,7 +17,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) async fn check(target: &Target, findings: &mut Findings) {
     let estates = target.deployment.estates.keys().filter_map(|name| EstateName::new(name).ok());
-    let used = estates.flat_map(|estate| target.programs.tools(&estate));
+    let used = estates.flat_map(|estate| target.deployment.tools_of(&estate));
     let tools: BTreeMap<_, _> = used.map(|it| (it.0.name.clone(), it)).collect();
     let network = ModuleNetwork::remote(HttpsClient::new(TIMEOUT));
     for (name, (tool, location)) in tools {

@@ -175,7 +175,7 @@ fn mistakes_in_the_tables_of_programs_are_refused() {
         ("[checks.a]\nrun = \" \"", "`run` is empty"),
         ("[commands.a]\nrun = \"true\"\nenforcement = \"advisory\"", "move the table to [checks]"),
     ] {
-        let parsed = run_model::deployment::Settings::parse(&tables.replace("SHA", &sha256));
+        let parsed = run_model::deployment::Deployment::parse(&tables.replace("SHA", &sha256));
         let error = parsed.unwrap_err().to_string();
         assert!(error.contains(words), "{tables}: {error}");
     }

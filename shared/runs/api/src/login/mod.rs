@@ -10,7 +10,7 @@ mod issuer;
 use super::browser::Authentication;
 use super::client::in_query;
 use super::error::ApiError;
-use super::routes::Endpoint;
+use super::routes::Route;
 use super::{Api, ApiRequest, ApiResponse};
 use crate::login_error::LoginError;
 use base64::Engine;
@@ -45,7 +45,7 @@ struct Attempt {
 }
 
 impl Api<'_> {
-    /// Handles the login's own routes and reads the session cookie. Call it before [`Api::answer`], once for each `Api`. It does
+    /// Handles the login's own routes and reads the session cookie. Call it before [`Api::handle`], once for each `Api`. It does
     /// not need the request's body.
     ///
     /// Returns a response if the request needs no further handling. Without `[login]`, it does nothing.
@@ -65,8 +65,7 @@ impl Api<'_> {
             ("POST", LOGOUT) => return login.log_out().await.map(Some),
             _ => {}
         }
-        if request.principal.is_some() || Endpoint::of(&request.method, &request.path)?.is_webhook()
-        {
+        if request.principal.is_some() || Route::of(&request.method, &request.path)?.is_webhook() {
             return Ok(None);
         }
         let Some(identity) = login.session().await? else { return login.challenge().map(Some) };

@@ -78,7 +78,7 @@ impl Api<'_> {
     ) -> Result<RolloutEstate, ApiError> {
         let mut part = RolloutEstate {
             name: member.estate.0.to_string(),
-            stage: self.stages.of(&member.estate).map(|stage| stage.name.clone()),
+            stage: self.deployment.stages.of(&member.estate).map(|stage| stage.name.clone()),
             waits_for: member.waits_for().unwrap_or_default(),
             is_too_large: !reads_plan,
             ..RolloutEstate::default()

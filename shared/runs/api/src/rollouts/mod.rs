@@ -87,7 +87,7 @@ impl Api<'_> {
             // Sort an estate by its own stage, or by the latest stage of the estates upstream.
             let upstream =
                 graph.upstream(&estate).into_iter().map(|it| turns.get(&it).copied().flatten());
-            let turn = upstream.fold(self.stages.position(&estate), Option::max);
+            let turn = upstream.fold(self.deployment.stages.position(&estate), Option::max);
             turns.insert(estate.clone(), turn);
             match standing(&estate) {
                 Some((_, Phase::Untouched)) => unaffected.push(estate.into()),
@@ -218,8 +218,9 @@ impl Api<'_> {
 
     /// Checks that the principal is not an author, and that the run's stage may already be approved.
     async fn check_early_approver(&self, run: &Run, principal: &Principal) -> Result<(), ApiError> {
-        let stage = self.stages.of(&run.estate).filter(|stage| stage.own_approval);
-        let is_held = run.order.promotion.is_none() && !self.stages.earlier(&run.estate).is_empty();
+        let stage = self.deployment.stages.of(&run.estate).filter(|stage| stage.own_approval);
+        let is_held = run.order.promotion.is_none()
+            && !self.deployment.earlier_estates(&run.estate).is_empty();
         if let Some(stage) = stage.filter(|_| is_held) {
             return Err(ApiError::StageNotReached { stage: stage.name.clone() });
         }

@@ -57,7 +57,7 @@ impl Api<'_> {
         };
         RolloutEstate {
             estate: member.estate.0.to_string(),
-            stage: self.stages.of(&member.estate).map(|stage| stage.name.clone()),
+            stage: self.deployment.stages.of(&member.estate).map(|stage| stage.name.clone()),
             run: member.run.as_deref().map(RunView::from),
             waits_for: member.waits_for(),
             early_plan,

@@ -109,7 +109,7 @@ pub(super) async fn is_unrelated_proposal(
 /// retried.
 pub(super) fn known<T>(response: Result<T, HostError>) -> Result<Option<T>, StepError> {
     match response {
-        Err(error) if error.may_pass() => Err(RepositoryError::from(error).into()),
+        Err(error) if error.is_retryable() => Err(RepositoryError::from(error).into()),
         response => Ok(response.ok()),
     }
 }

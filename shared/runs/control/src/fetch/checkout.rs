@@ -44,18 +44,18 @@ pub(super) async fn of_commit(
     repository: Arc<dyn Repository>,
     commit: &Commit,
 ) -> Result<Checkout, StepError> {
-    let all = step.environment.settings().await?;
-    let settings = all.checkouts.get(&commit.repository).cloned().unwrap_or_default();
-    let (hosts, source) = ((repositories, &all.deployment), (repository, commit));
+    let deployment = step.environment.deployment().await?;
+    let settings = deployment.repositories.get(&commit.repository).cloned().unwrap_or_default();
+    let (hosts, source) = ((repositories, &deployment), (repository, commit));
     let CommitTree { mut files, origins, refused } =
         submodules::download(step, hosts, source, &settings.submodules).await?;
     let mut notes: Vec<_> = refused.iter().take(NAMED).map(|it| how_to_allow(it, commit)).collect();
     let is_too_large = !files.outlined_commits().is_empty()
         || (origins.len() > 1 && files.check_size(Bounds::default()).is_err());
-    let is_partial = is_too_large || settings.partial;
+    let is_partial = is_too_large || settings.partial_checkout;
     let project = Box::pin(project_text(step, &files, &origins)).await?;
     if is_partial {
-        let paths = &step.settings(&all.deployment)?.paths;
+        let paths = &step.settings(&deployment)?.paths;
         files = Box::pin(select(step, &files, &origins, &project, paths)).await?;
         notes.extend(describe(&files));
     }
@@ -68,7 +68,7 @@ pub(super) async fn of_commit(
         files.mark_gaps();
     }
     let oversized =
-        (is_too_large && !settings.partial).then(|| Oversized(commit.repository.clone()));
+        (is_too_large && !settings.partial_checkout).then(|| Oversized(commit.repository.clone()));
     Ok(Checkout { files, notes, oversized })
 }
 

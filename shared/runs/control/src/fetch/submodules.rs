@@ -103,7 +103,7 @@ fn too_many(commit: &Commit) -> StepError {
 
 fn of_submodule(mut error: StepError, mount: &Mount) -> StepError {
     if let StepError::Repository(RepositoryError::Host(error)) = &mut error
-        && !error.may_pass()
+        && !error.is_retryable()
     {
         let Mount { submodule, commit, .. } = mount;
         error.problem += &format!(

@@ -14,8 +14,8 @@ pub(super) async fn install(step: &Step<'_>, network: &ModuleNetwork) -> Result<
     if step.dry_run.is_some() {
         return Ok(());
     }
-    let settings = step.environment.settings().await?;
-    for (tool, location) in settings.programs.tools(&step.run.estate.0) {
+    let deployment = step.environment.deployment().await?;
+    for (tool, location) in deployment.tools_of(&step.run.estate.0) {
         let mirror = step.environment.provider_mirror(step.run.mode).await?;
         let path = step.environment.package_root().join(tool.sha256.to_string());
         let _turn = path_lock::lock(&path).await;

@@ -187,7 +187,7 @@ async fn changed_files(
     head: &str,
 ) -> Result<Option<Vec<String>>, RepositoryError> {
     match CommitRange::between(repository, base, head).await {
-        Err(error) if error.may_pass() => Err(error.into()),
+        Err(error) if error.is_retryable() => Err(error.into()),
         range => Ok(range.ok().and_then(|range| range.paths)),
     }
 }

@@ -134,7 +134,7 @@ impl Coordinator<'_> {
             return Ok(Vec::new());
         }
         let mut downstream = graph.all_downstream(&ended.state.estate);
-        if self.stages.has_later(&ended.state.estate) {
+        if self.deployment.stages.has_later(&ended.state.estate) {
             downstream.extend(HeldEstate::all_of(&self.states, &ended.state.estate).await?);
         }
         let plans: Vec<_> =
@@ -220,7 +220,7 @@ impl Coordinator<'_> {
         // If this run starts because an earlier stage has now succeeded, do not copy that run's authors: the commit that fixed the stage
         // is not part of this plan. This plan's own authors are in the ledger.
         if cause.reason == Reason::Unblocked
-            && self.stages.earlier(estate).contains(&upstream.estate)
+            && self.deployment.earlier_estates(estate).contains(&upstream.estate)
         {
             (origin.author, origin.authors) = (Author::Schedule, BTreeSet::new());
         }

@@ -91,7 +91,7 @@ impl Coordinator<'_> {
         };
         promotion::record(&self.states, &state, promotion.as_ref()).await?;
         let (stage, verdict) = match held {
-            Some((by, verdict)) => (Some(self.stages.name_of(&by)), verdict),
+            Some((by, verdict)) => (Some(self.deployment.stages.name_of(&by)), verdict),
             None => match self.judge(&candidate).await? {
                 Verdict::Admit => {
                     let earlier = self.earlier_apply(&state, &ledger).await?;
@@ -165,8 +165,8 @@ impl Coordinator<'_> {
         let others = ledger.runs.iter().filter(|other| other.run != state.run);
         let others = self.states.runs_in_flight(&state.estate, others).await?;
         for other in others.into_iter().filter(is_applying) {
-            let may_pass = is_requested && self.now() - other.updated >= SILENT_FOR_A_PERSON;
-            if !may_pass || !self.pass(&other, &state.run).await? {
+            let may_overtake = is_requested && self.now() - other.updated >= SILENT_FOR_A_PERSON;
+            if !may_overtake || !self.pass(&other, &state.run).await? {
                 let rollout = other.rollout();
                 return Ok(Some(UpstreamRun::new(other.estate, other.run, rollout)));
             }

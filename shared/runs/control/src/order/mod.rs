@@ -25,7 +25,7 @@ pub use rollout::enlist;
 use crate::effects;
 use crate::window::Windows;
 use engine::environment::identifiers::RunId;
-use run_model::deployment::{Deployment, Settings, Stages};
+use run_model::deployment::Deployment;
 use run_model::ledger::Ledger;
 use run_model::lifecycle;
 use run_model::order::UpstreamRun;
@@ -91,7 +91,6 @@ pub enum OrderAnswer {
 /// Makes runs wait for their upstream estates and earlier stages, and starts the runs that follow from a finished run.
 pub struct Coordinator<'a> {
     states: RunStates,
-    stages: Stages,
     deployment: Deployment,
     executions: &'a dyn Executions,
     repositories: Option<&'a dyn Repositories>,
@@ -107,24 +106,16 @@ impl<'a> Coordinator<'a> {
         executions: &'a dyn Executions,
     ) -> Result<Coordinator<'a>, StepError> {
         let states = environment.run_states().await?;
-        let Settings { deployment, stages, .. } = environment.settings().await?;
-        Ok(Coordinator { stages, ..Coordinator::new(states, deployment, executions) })
+        Ok(Coordinator::new(states, environment.deployment().await?, executions))
     }
 
-    /// Creates a coordinator from a store of runs that is already open. Unlike [`Coordinator::open`], it does not enforce rollout
-    /// stages, because a [`Deployment`] does not contain their settings.
+    /// Creates a coordinator from a store of runs that is already open.
     pub fn new(
         states: RunStates,
         deployment: Deployment,
         executions: &'a dyn Executions,
     ) -> Coordinator<'a> {
-        Coordinator {
-            states,
-            deployment,
-            stages: Stages::default(),
-            executions,
-            repositories: None,
-        }
+        Coordinator { states, deployment, executions, repositories: None }
     }
 
     /// Carries out the action that the state machine requests for a run.

@@ -4,7 +4,7 @@
 //! between the two. The git host has to be asked for this, because an estate's ledger does not know commits whose runs have not started.
 
 use records::{Key, StoreError};
-use run_model::deployment::{Deployment, Stages};
+use run_model::deployment::Deployment;
 use run_model::host_error::RepositoryError;
 use run_model::ids::derived_id;
 use run_model::ledger::{Change, Ledger};
@@ -52,7 +52,6 @@ struct Comparison {
 pub(super) struct GapFinder<'a> {
     states: &'a RunStates,
     deployment: &'a Deployment,
-    stages: &'a Stages,
     repositories: Option<&'a dyn Repositories>,
     /// The run's commit. `None` if the run's configuration was uploaded instead of fetched from git.
     commit: Option<&'a Commit>,
@@ -61,9 +60,9 @@ pub(super) struct GapFinder<'a> {
 
 impl<'a> GapFinder<'a> {
     pub(super) fn new(coordinator: &'a super::Coordinator<'_>, commit: Option<&'a Commit>) -> Self {
-        let super::Coordinator { states, deployment, stages, repositories, .. } = coordinator;
+        let super::Coordinator { states, deployment, repositories, .. } = coordinator;
         let (repositories, comparisons) = (*repositories, BTreeMap::new());
-        GapFinder { states, deployment, stages, repositories, commit, comparisons }
+        GapFinder { states, deployment, repositories, commit, comparisons }
     }
 
     /// The estates among `ledgers` that have not applied the run's commit, those of the earliest stage first.
@@ -71,7 +70,7 @@ impl<'a> GapFinder<'a> {
         &mut self,
         ledgers: &BTreeMap<EstateReference, Ledger>,
     ) -> Result<Vec<Gap>, StepError> {
-        let stages = self.stages;
+        let stages = &self.deployment.stages;
         let gap = |estate: &EstateReference, reason, commits| {
             Gap::new(estate.clone(), stages.name_of(estate), reason, commits)
         };
@@ -146,7 +145,7 @@ impl<'a> GapFinder<'a> {
         let repository = repositories.open(&commit.repository).await?;
         let range = match CommitRange::between(&*repository, base, &commit.sha).await {
             Ok(range) => range,
-            Err(error) if error.may_pass() => return Err(RepositoryError::from(error).into()),
+            Err(error) if error.is_retryable() => return Err(RepositoryError::from(error).into()),
             Err(_) => return Ok(None),
         };
         let (branch, files) = (Branch::of(commit), range.paths.as_deref());

@@ -49,7 +49,7 @@ impl Coordinator<'_> {
         run: &Run,
         ledger: &Ledger,
     ) -> Result<Option<Promotion>, StepError> {
-        let earlier = self.stages.earlier(&run.estate);
+        let earlier = self.deployment.earlier_estates(&run.estate);
         if earlier.is_empty() || brings_no_commit(run, ledger) {
             return Ok(None);
         }
@@ -66,20 +66,23 @@ impl Coordinator<'_> {
         ledger: &Ledger,
         graph: &Graph,
     ) -> Result<StageVerdict, StepError> {
-        let earlier = self.stages.earlier(&run.estate);
+        let earlier = self.deployment.earlier_estates(&run.estate);
         if earlier.is_empty() {
             return Ok(StageVerdict::Pass(None));
         }
         // Do not wait for an estate of an earlier stage that depends on an estate of this stage or a later one. That estate may itself
         // be waiting for this run, which would be a deadlock.
-        let dependent = graph.downstream_of_any(self.stages.same_or_later(&run.estate));
+        let dependent = graph.downstream_of_any(self.deployment.stages.same_or_later(&run.estate));
         let mut awaited: Vec<&EstateReference> =
             earlier.iter().filter(|it| !dependent.contains(*it)).collect();
         // Order the estates within each stage pseudo-randomly. This run waits for the first unfinished estate in the list, and is woken
         // when that one ends. If the list were in the order in which they finish, the run would be woken once for each of N estates. In
         // an unrelated order, it is woken about ln(N) times.
         awaited.sort_by_cached_key(|it| {
-            (self.stages.position(it), derived_id(&[run.estate.0.as_str(), it.0.as_str()]))
+            (
+                self.deployment.stages.position(it),
+                derived_id(&[run.estate.0.as_str(), it.0.as_str()]),
+            )
         });
         let (mut finder, mut previous) = (GapFinder::new(self, run.commit()), None);
         for _ in 0..READINGS {

@@ -2,7 +2,7 @@
 
 use super::note_paragraphs;
 use crate::review::{RenderedPlan, early};
-use run_model::deployment::{Action, Settings};
+use run_model::deployment::{Action, Deployment};
 use run_model::ledger::Ledger;
 use run_model::person::Authorship;
 use run_model::reference::PlanReference;
@@ -23,7 +23,7 @@ pub(super) struct FinalPlan<'a> {
 /// valid. Otherwise adds a note to the run's output that says why it needs a new approval.
 pub(super) async fn approves(
     step: &mut Step<'_>,
-    settings: &Settings,
+    deployment: &Deployment,
     early: &EarlyApproval,
     plan: &FinalPlan<'_>,
 ) -> Result<bool, StepError> {
@@ -39,7 +39,7 @@ pub(super) async fn approves(
     let differences =
         early::differences_from(&step.states, step.origin()?, plan.plan, &early.digest).await?;
     let reason = match differences.is_empty() {
-        true => objection(step, settings, early, plan).await?,
+        true => objection(step, deployment, early, plan).await?,
         false => Some("its changes differ from those that were reviewed"),
     };
     if let Some(reason) = reason {
@@ -56,7 +56,7 @@ pub(super) async fn approves(
 /// Why an approval that was given while the run waited for other estates is no longer valid, for reasons other than a changed plan.
 async fn objection(
     step: &Step<'_>,
-    Settings { deployment, stages, .. }: &Settings,
+    deployment: &Deployment,
     early: &EarlyApproval,
     plan: &FinalPlan<'_>,
 ) -> Result<Option<&'static str>, StepError> {
@@ -69,7 +69,7 @@ async fn objection(
         is_author =
             authors.iter().any(|author| approver.is_unmapped() || approver.has_login(author));
     }
-    let is_promoted_late = stages.of(estate).is_some_and(|stage| stage.own_approval)
+    let is_promoted_late = deployment.stages.of(estate).is_some_and(|stage| stage.own_approval)
         && origin.promotion.is_some()
         && !early.is_promoted;
     let may_approve = deployment.permits(&early.principal, Action::Approve, &estate.0);

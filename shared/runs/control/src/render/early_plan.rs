@@ -65,7 +65,7 @@ pub(crate) async fn render_early(
             None => without_plan(UNFINISHED.to_owned()),
             Some(digest) => match Box::pin(render_result(step, digest, hosts)).await {
                 Ok(plan) => plan,
-                Err(error) if error.may_pass() => return Err(error),
+                Err(error) if error.is_retryable() => return Err(error),
                 Err(error) => without_plan(format!("Its early plan cannot be used: {error}.")),
             },
         };

@@ -43,7 +43,7 @@ pub(super) async fn contributions(
     if policy.author_may_approve {
         return Ok(contributions);
     }
-    if let Some(error) = contributions.unread_authors.take_if(|error| error.may_pass()) {
+    if let Some(error) = contributions.unread_authors.take_if(|error| error.is_retryable()) {
         return Err(error.into());
     }
     if let Some(problem) = &contributions.unread_authors {

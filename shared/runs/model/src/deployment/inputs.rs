@@ -3,7 +3,7 @@
 use super::DeployedEstate;
 use providers::services::HostName;
 use serde::Deserialize;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The environment variable whose presence means that AWS credentials are given.
 pub const ACCESS_KEY: &str = "AWS_ACCESS_KEY_ID";
@@ -32,14 +32,16 @@ pub enum Input {
     },
 }
 
-/// The credentials and environment of providers, either for planning or for applying.
+/// The credentials, environment and variables of an estate, either for planning or for applying.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct AccessTable {
-    /// The ARN of a role to assume for them.
+    /// The ARN of a role to assume for providers and provisioners.
     pub role: Option<String>,
     /// Their environment variables, which override those of the estate.
     pub environment: BTreeMap<String, Input>,
+    /// Values of root variables, which override those of the estate.
+    pub variables: BTreeMap<String, Input>,
 }
 
 /// Credentials for the modules that an estate calls, by host.
@@ -63,6 +65,11 @@ pub struct GitLoginTable {
 }
 
 impl DeployedEstate {
+    /// The names of the variables that `plan.variables` or `apply.variables` sets.
+    pub fn step_variables(&self) -> BTreeSet<&str> {
+        self.plan.variables.keys().chain(self.apply.variables.keys()).map(String::as_str).collect()
+    }
+
     pub(super) fn check_inputs(&self) -> Result<(), String> {
         if self.plan.role.is_some() != self.apply.role.is_some() {
             let problem = "only one of plan.role and apply.role is set, so the estate could be planned in one \
@@ -88,6 +95,21 @@ impl DeployedEstate {
         }
         for host in self.modules.registries.keys().chain(self.modules.git.keys()) {
             host.parse::<HostName>().map_err(|error| format!("modules: {error}"))?;
+        }
+        self.check_step_variables()
+    }
+
+    /// Checks that each variable has a value for both plan and apply. Ephemeral values are not saved in the plan, so a missing one
+    /// would fail the apply after it was approved.
+    fn check_step_variables(&self) -> Result<(), String> {
+        for name in self.step_variables() {
+            for (step, access) in [("plan", &self.plan), ("apply", &self.apply)] {
+                if !access.variables.contains_key(name) && !self.variables.contains_key(name) {
+                    return Err(format!(
+                        "the variable {name:?} has a value for only one of plan and apply; also set {step}.variables.{name}"
+                    ));
+                }
+            }
         }
         Ok(())
     }

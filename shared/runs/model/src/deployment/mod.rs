@@ -6,9 +6,8 @@
 //! the definitions of its estates and the dialect.
 
 mod chat;
-mod checkout;
+mod check;
 mod drift;
-mod file;
 mod host_kind;
 mod identity;
 mod inputs;
@@ -19,31 +18,25 @@ mod principals;
 mod programs;
 mod provider_source;
 mod schedule;
-mod settings;
 mod stages;
-mod step_variables;
 pub(crate) mod trial;
 
 pub use chat::{ChatEvent, ChatService, ChatTable};
-pub use checkout::CheckoutSettings;
 pub use drift::{DriftTable, MuteRule};
 pub use host_kind::HostKind;
 pub use identity::Identity;
 pub use inputs::{ACCESS_KEY, AccessTable, GitLoginTable, Input, ModulesTable};
 pub use login::{LoginTable, is_protected};
-pub use principals::{Action, PrincipalTable};
-pub use programs::{CommandTable, Programs, Sha256, Tool, ToolLocation, is_inside};
+pub use principals::{Action, PrincipalTable, principal_entry};
+pub use programs::{CommandTable, Sha256, Tool, ToolLocation, ToolTable, is_inside};
 pub use provider_source::ProviderSource;
 pub use schedule::DriftSchedule;
-pub use settings::Settings;
 pub use stages::{Stage, Stages};
-pub use step_variables::StepVariables;
 
 use engine::durations::DurationSettings;
 use engine::environment::identifiers::Principal;
 use engine::record::key::EstateName;
 use engine::stages::Waiver;
-use principals::EVERY_ESTATE;
 use project_settings::duration::durations_by_type;
 use project_settings::workspace::{WorkspaceError, WorkspaceName};
 use project_settings::{Approvals, MirrorTable, PolicyTable};
@@ -53,9 +46,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The name of the settings' object, below `settings/`.
 pub const OBJECT: &str = "deployment.toml";
 
-/// A whole `deployment.toml`.
+/// A whole `deployment.toml`. Read it with [`Deployment::parse`], which also expands and checks it.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
-#[serde(from = "file::File")]
+#[serde(deny_unknown_fields, default)]
 pub struct Deployment {
     /// Repositories, by host and path: `github.com/acme/infrastructure`.
     pub repositories: BTreeMap<String, RepositoryTable>,
@@ -65,6 +58,8 @@ pub struct Deployment {
     pub principals: BTreeMap<String, PrincipalTable>,
     /// The default approval rules.
     pub approvals: Approvals,
+    /// The stages through which a commit is promoted.
+    pub stages: Stages,
     /// The places that `fetch` may download providers from. Without any, runs use only what is already in the mirror.
     pub provider_sources: Vec<ProviderSource>,
     /// The recipients of notifications.
@@ -72,16 +67,24 @@ pub struct Deployment {
     /// Rules that mute drift findings.
     pub drift: DriftTable,
     /// How long a provider call may take, by resource type.
+    #[serde(deserialize_with = "durations_by_type")]
     pub durations: DurationSettings,
     /// Browser login, if it is enabled.
     pub login: Option<LoginTable>,
+    /// The programs that steps have on their `PATH`, by name.
+    pub tools: BTreeMap<String, ToolTable>,
+    /// The commands that may prepare a checkout, by name.
+    pub commands: BTreeMap<String, CommandTable>,
+    /// The commands that check plans, by name.
+    pub checks: BTreeMap<String, CommandTable>,
     /// The caller of the current request, if a token describes them. They have the permissions of their groups.
+    #[serde(skip)]
     pub caller: Option<Identity>,
 }
 
 /// A repository whose pushes start runs.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
-#[serde(from = "file::RepositoryEntry")]
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields, default)]
 pub struct RepositoryTable {
     /// The name or ARN of the Secrets Manager secret that signs its webhooks (GitHub) or is sent
     /// with them (GitLab). Without one, every delivery is refused.
@@ -95,6 +98,12 @@ pub struct RepositoryTable {
     pub api: Option<String>,
     /// The kind of the host, if its name does not show it.
     pub kind: Option<HostKind>,
+    /// Whether its commits get one status for all estates.
+    pub combined_status: bool,
+    /// The repositories that its commits may use as submodules, at any depth.
+    pub submodules: Vec<String>,
+    /// Whether every estate gets only the files that it is seen to use, even if the commit is small or the estate runs programs.
+    pub partial_checkout: bool,
 }
 
 /// A GitHub App that is installed for a repository.
@@ -108,8 +117,8 @@ pub struct GitHubAppTable {
 }
 
 /// An estate that functions plan and apply.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(deny_unknown_fields, default)]
 pub struct DeployedEstate {
     /// The repository with its configuration. `None` if source archives are uploaded instead.
     pub repository: Option<String>,
@@ -118,7 +127,6 @@ pub struct DeployedEstate {
     pub branch: String,
     /// The folders or files in the repository whose changes start a run, in addition to the modules
     /// and variable files that the estate was seen to use. If this is empty, every change does.
-    #[serde(default)]
     pub paths: Vec<String>,
     /// Approval rules that replace the deployment's.
     pub approvals: Option<Approvals>,
@@ -126,25 +134,18 @@ pub struct DeployedEstate {
     pub policy: Option<PolicyTable>,
     /// The values that may differ between plan and apply, in the syntax of `-accept-drift`. It is
     /// meant for data sources that change on every read.
-    #[serde(default)]
     pub accept_drift: Vec<Waiver>,
     /// Values of root variables, which override those in the repository's files.
-    #[serde(default)]
     pub variables: BTreeMap<String, Input>,
     /// The root variables that a submitted run may set.
-    #[serde(default)]
     pub run_variables: BTreeSet<String>,
     /// The environment of providers and provisioners.
-    #[serde(default)]
     pub environment: BTreeMap<String, Input>,
-    /// The credentials and environment of providers and provisioners in `plan` and `validate`.
-    #[serde(default)]
+    /// The credentials, environment and variables in `preview`, `plan` and `validate`.
     pub plan: AccessTable,
-    /// The credentials and environment of providers and provisioners in `apply`.
-    #[serde(default)]
+    /// The credentials, environment and variables in `apply`.
     pub apply: AccessTable,
     /// The credentials with which `fetch` downloads modules.
-    #[serde(default)]
     pub modules: ModulesTable,
     /// Where its state is also written as a Terraform state file. A commit cannot set this, because
     /// the file holds every secret in the records.
@@ -152,18 +153,15 @@ pub struct DeployedEstate {
     /// When to check it for drift, instead of with the stack's scan.
     pub schedule: Option<DriftSchedule>,
     /// Whether attributes that were changed outside are reverted automatically.
-    #[serde(default)]
     pub auto_revert: bool,
     /// The workspace to plan and apply, if not the default one.
     pub workspace: Option<String>,
     /// Whether it is only planned and checked for drift, never applied. Without records, it is planned from Terraform's state.
-    #[serde(default)]
     pub read_only: bool,
     /// Settings that complete the `backend` block, like `-backend-config`.
-    #[serde(default)]
     pub backend_config: BTreeMap<String, String>,
     /// How long a provider call may take, by resource type. An entry overrides the deployment's.
-    #[serde(default, deserialize_with = "durations_by_type")]
+    #[serde(deserialize_with = "durations_by_type")]
     pub durations: DurationSettings,
 }
 
@@ -231,103 +229,15 @@ impl Deployment {
     /// # Errors
     /// If the text or one of its entries is invalid.
     pub fn parse(text: &str) -> Result<Deployment, DeploymentError> {
-        Ok(Settings::parse(text)?.deployment)
-    }
-
-    fn check(&self) -> Result<(), DeploymentError> {
-        for (name, repository) in &self.repositories {
-            let wrong = |problem: &str| DeploymentError::Entry {
-                table: format!("repositories.{name:?}"),
-                problem: problem.to_owned(),
-            };
-            if repository.app.is_some() && repository.token.is_some() {
-                return Err(wrong("both `app` and `token` are set; remove one"));
-            }
-            if repository.app.is_some() && repository.host_kind(name) != HostKind::GitHub {
-                return Err(wrong("`app` is only supported for GitHub; set `token` instead"));
-            }
-            if name.split('/').filter(|part| !part.is_empty()).count() < 3 || name.contains("://") {
-                return Err(wrong(
-                    "the repository name must include its host, as in \
-                     \"github.com/acme/infrastructure\"",
-                ));
-            }
-        }
-        for (name, estate) in &self.estates {
-            let wrong = |problem: String| DeploymentError::Entry {
-                table: format!("estates.{name}"),
-                problem,
-            };
-            let estate_name = EstateName::new(name).map_err(|error| wrong(error.to_string()))?;
-            if trial::is_trial(&estate_name) {
-                return Err(wrong(
-                    "`plumb doctor -trial` uses this name; choose another".to_owned(),
-                ));
-            }
-            let uploads = |table: &PrincipalTable| table.may(Action::Upload, &estate_name);
-            if estate.repository.is_none() && !self.principals.values().any(uploads) {
-                let problem = "the estate has no source; set `repository`, or give a principal the \"upload\" \
-                 action";
-                return Err(wrong(problem.to_owned()));
-            }
-            if let Some(repository) = &estate.repository
-                && !self.repositories.contains_key(repository)
-            {
-                return Err(wrong(format!(
-                    "repository {repository:?} is not defined; add [repositories.{repository:?}]"
-                )));
-            }
-            let outside =
-                |path: &&String| path.starts_with('/') || path.split('/').any(|p| p == "..");
-            if let Some(path) = estate.paths.iter().find(outside) {
-                return Err(wrong(format!(
-                    "path {path:?} must be relative to the repository root and stay inside it"
-                )));
-            }
-            if estate.auto_revert && estate.repository.is_none() {
-                let problem =
-                    "`auto_revert` plans the estate's branch; set `repository`, or remove it";
-                return Err(wrong(problem.to_owned()));
-            }
-            estate.workspace_name().map_err(|error| wrong(error.to_string()))?;
-            estate.check_inputs().map_err(wrong)?;
-            if estate.mirror.as_ref().is_some_and(|mirror| mirror.path.is_some()) {
-                return Err(wrong(
-                    "a deployment cannot mirror state to a local file; use mirror = { s3 = { \
-                     bucket, key } } or mirror = \"backend\""
-                        .to_owned(),
-                ));
-            }
-            let policy = estate.policy.as_ref();
-            policy.map_or(Ok(()), PolicyTable::check_absolute).map_err(wrong)?;
-        }
-        self.check_chats()?;
-        if let Some(Err(problem)) = self.login.as_ref().map(LoginTable::check) {
-            return Err(DeploymentError::Entry { table: "login".to_owned(), problem });
-        }
-        for (principal, table) in &self.principals {
-            if self.is_group(principal) && !table.git_logins.is_empty() {
-                return Err(DeploymentError::Entry {
-                    table: format!("principals.{principal:?}"),
-                    problem: "a group cannot have `git_logins`; set login.git_login_claims, or \
-                              list them in each member's own entry"
-                        .to_owned(),
-                });
-            }
-            let unknown = table
-                .estates
-                .iter()
-                .find(|name| name.as_str() != EVERY_ESTATE && !self.estates.contains_key(*name));
-            if let Some(estate) = unknown {
-                return Err(DeploymentError::Entry {
-                    table: format!("principals.{principal:?}"),
-                    problem: format!(
-                        "estate {estate:?} is not defined; use an existing estate, or \"*\" for all"
-                    ),
-                });
-            }
-        }
-        Ok(())
+        let written: toml::Table = toml::from_str(text).map_err(DeploymentError::Invalid)?;
+        let mut expanded = written.clone();
+        patterns::expand(&mut expanded)?;
+        // Parse the original text if nothing was expanded, because only then do errors have line numbers.
+        let parsed = if expanded == written { toml::from_str(text) } else { expanded.try_into() };
+        let mut deployment: Deployment = parsed.map_err(DeploymentError::Invalid)?;
+        deployment.require_own_approvals();
+        deployment.check()?;
+        Ok(deployment)
     }
 
     /// The entry of an estate.

@@ -5,7 +5,7 @@ use crate::person::Person;
 use engine::environment::identifiers::Principal;
 use engine::record::key::EstateName;
 use serde::Deserialize;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 /// Names every estate.
@@ -109,18 +109,25 @@ impl PrincipalTable {
     }
 }
 
+/// The entry of a principal: its own, or the one that names all sessions of its role
+/// (`arn:aws:sts::111122223333:assumed-role/Deployer/*`).
+pub fn principal_entry<'a>(
+    principals: &'a BTreeMap<String, PrincipalTable>,
+    principal: &Principal,
+) -> Option<&'a PrincipalTable> {
+    let name = principal.as_str();
+    let sessions = || {
+        let (role, session) = name.rsplit_once('/')?;
+        let whole = !session.is_empty() && role.contains(":assumed-role/");
+        principals.get(&format!("{role}/*")).filter(|_| whole)
+    };
+    principals.get(name).or_else(sessions)
+}
+
 impl Deployment {
-    /// The entry of a principal: its own, or the one that names all sessions of its role
-    /// (`arn:aws:sts::111122223333:assumed-role/Deployer/*`).
+    /// The [entry](principal_entry) of a principal.
     pub fn principal(&self, principal: &Principal) -> Option<&PrincipalTable> {
-        let name = principal.as_str();
-        let exact = self.principals.get(name);
-        let sessions = || {
-            let (role, session) = name.rsplit_once('/')?;
-            let whole = !session.is_empty() && role.contains(":assumed-role/");
-            self.principals.get(&format!("{role}/*")).filter(|_| whole)
-        };
-        exact.or_else(sessions)
+        principal_entry(&self.principals, principal)
     }
 
     /// Whether a principal may do something to an estate, by its own entry or that of one of its groups.

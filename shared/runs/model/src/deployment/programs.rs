@@ -14,16 +14,9 @@ use values::wildcard::matches;
 
 const DEFAULT_TIME_OUT: Seconds = Seconds(5 * 60);
 
-#[derive(Clone, Debug, Default)]
-pub struct Programs {
-    pub(super) tools: BTreeMap<String, ToolTable>,
-    pub(super) commands: BTreeMap<String, CommandTable>,
-    pub(super) checks: BTreeMap<String, CommandTable>,
-}
-
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct ToolTable {
+pub struct ToolTable {
     url: ToolLocation,
     sha256: Sha256,
     bin: Option<PathBuf>,
@@ -42,7 +35,7 @@ pub struct Tool {
 }
 
 /// Where `fetch` gets a tool's archive.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(try_from = "String")]
 pub enum ToolLocation {
     Https(Url),
@@ -84,7 +77,7 @@ impl fmt::Display for Sha256 {
 }
 
 /// A command that prepares a checkout or checks a plan.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CommandTable {
     /// A script for `sh`.
@@ -117,7 +110,7 @@ impl CommandTable {
 }
 
 /// Patterns for the names of estates. Without any, all estates match.
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 struct EstatePatterns(Option<Vec<String>>);
 
 impl EstatePatterns {
@@ -136,8 +129,8 @@ impl EstatePatterns {
     }
 }
 
-impl Programs {
-    pub fn tools(&self, estate: &EstateName) -> Vec<(Tool, &ToolLocation)> {
+impl Deployment {
+    pub fn tools_of(&self, estate: &EstateName) -> Vec<(Tool, &ToolLocation)> {
         let tables = self.tools.iter().filter(|(_, table)| table.estates.include(estate));
         let tools = tables.map(|(name, ToolTable { url, sha256, bin, .. })| {
             (Tool { name: name.clone(), sha256: sha256.clone(), bin: bin.clone() }, url)
@@ -162,17 +155,17 @@ impl Programs {
         }
     }
 
-    pub fn checks(&self, estate: &EstateName) -> Vec<(&str, &CommandTable)> {
+    pub fn checks_of(&self, estate: &EstateName) -> Vec<(&str, &CommandTable)> {
         let tables = self.checks.iter().filter(|(_, table)| table.estates.include(estate));
         tables.map(|(name, table)| (name.as_str(), table)).collect()
     }
 
     /// The `environment` of each command and check.
-    pub fn environments(&self) -> impl Iterator<Item = &BTreeMap<String, Input>> {
+    pub fn command_environments(&self) -> impl Iterator<Item = &BTreeMap<String, Input>> {
         self.commands.values().chain(self.checks.values()).map(|table| &table.environment)
     }
 
-    pub(super) fn check(&self, deployment: &Deployment) -> Result<(), DeploymentError> {
+    pub(super) fn check_programs(&self) -> Result<(), DeploymentError> {
         let refuse = |table: &str, name: &str, problem: Option<String>| {
             let problem = name_problem(name).or(problem);
             let table = format!("{table}.{name}");
@@ -181,11 +174,11 @@ impl Programs {
         for (name, tool) in &self.tools {
             let outside = tool.bin.as_ref().filter(|bin| !is_inside(bin));
             let outside = outside.map(|_| "`bin` must be a folder inside the archive".to_owned());
-            refuse("tools", name, outside.or_else(|| tool.estates.problem(deployment)))?;
+            refuse("tools", name, outside.or_else(|| tool.estates.problem(self)))?;
         }
         for (table, commands) in [("commands", &self.commands), ("checks", &self.checks)] {
             for (name, command) in commands {
-                let problem = command.problem().or_else(|| command.estates.problem(deployment));
+                let problem = command.problem().or_else(|| command.estates.problem(self));
                 refuse(table, name, problem)?;
             }
         }

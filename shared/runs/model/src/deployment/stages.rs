@@ -17,21 +17,35 @@ pub struct Stage {
 }
 
 /// The stages of a deployment, the earliest first.
-#[derive(Clone, Debug, Default)]
-pub struct Stages {
-    stages: Vec<Stage>,
-    /// The position of each estate's stage, and the estate's repository.
-    estates: BTreeMap<EstateReference, (usize, String)>,
-}
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(transparent)]
+pub struct Stages(Vec<Stage>);
 
-impl Stages {
-    pub(super) fn new(
-        stages: Vec<Stage>,
-        deployment: &Deployment,
-    ) -> Result<Stages, DeploymentError> {
+impl Deployment {
+    /// The estates of the same repository in earlier stages, the earliest first.
+    pub fn earlier_estates(&self, estate: &EstateReference) -> Vec<EstateReference> {
+        let repository =
+            |it: &EstateReference| self.estates.get(it.0.as_str())?.repository.as_ref();
+        let earlier = &self.stages.0[..self.stages.position(estate).unwrap_or(0)];
+        let earlier = earlier.iter().flat_map(|stage| &stage.estates);
+        earlier.filter(|other| repository(other) == repository(estate)).cloned().collect()
+    }
+
+    /// Writes each stage's `own_approval` into the approval rules of its estates, so that every reader of those rules follows it.
+    pub fn require_own_approvals(&mut self) {
+        let guarded = self.stages.0.iter().filter(|stage| stage.own_approval);
+        for name in guarded.flat_map(|stage| &stage.estates) {
+            if let Some(estate) = self.estates.get_mut(name.0.as_str()) {
+                let rules = estate.approvals.get_or_insert_with(|| self.approvals.clone());
+                (rules.required, rules.by_review) = (true, false);
+            }
+        }
+    }
+
+    pub(super) fn check_stages(&self) -> Result<(), DeploymentError> {
         let (mut estates, mut names, mut branches) =
-            (BTreeMap::new(), BTreeSet::new(), BTreeMap::new());
-        for (position, stage) in stages.iter().enumerate() {
+            (BTreeSet::new(), BTreeSet::new(), BTreeMap::new());
+        for stage in &self.stages.0 {
             let wrong = |problem: String| DeploymentError::Entry {
                 table: "stages".to_owned(),
                 problem: format!("in the stage {:?}, {problem}", stage.name),
@@ -48,7 +62,7 @@ impl Stages {
             for estate in &stage.estates {
                 let name = estate.0.as_str();
                 let wrong = |problem: &str| wrong(format!("estate {name:?} {problem}"));
-                let Some(settings) = deployment.estates.get(name) else {
+                let Some(settings) = self.estates.get(name) else {
                     return Err(wrong("is not defined; correct its name, or remove it"));
                 };
                 let Some(repository) = settings.repository.as_ref().filter(|_| !settings.read_only)
@@ -65,21 +79,23 @@ impl Stages {
                         settings.branch
                     )));
                 }
-                if estates.insert(estate.clone(), (position, repository.clone())).is_some() {
+                if !estates.insert(estate) {
                     return Err(wrong("is also in an earlier stage; list it once"));
                 }
             }
         }
-        Ok(Stages { stages, estates })
+        Ok(())
     }
+}
 
+impl Stages {
     /// The position of an estate's stage, from 0.
     pub fn position(&self, estate: &EstateReference) -> Option<usize> {
-        self.estates.get(estate).map(|(position, _)| *position)
+        self.0.iter().position(|stage| stage.estates.contains(estate))
     }
 
     pub fn of(&self, estate: &EstateReference) -> Option<&Stage> {
-        self.stages.get(self.position(estate)?)
+        self.0.get(self.position(estate)?)
     }
 
     /// The name of an estate's stage. Empty if it is in none.
@@ -87,27 +103,17 @@ impl Stages {
         self.of(estate).map(|stage| stage.name.clone()).unwrap_or_default()
     }
 
-    /// The estates of the same repository in earlier stages, the earliest first.
-    pub fn earlier(&self, estate: &EstateReference) -> Vec<EstateReference> {
-        let Some((position, repository)) = self.estates.get(estate) else { return Vec::new() };
-        let earlier = self.stages[..*position].iter().flat_map(|stage| &stage.estates);
-        let is_related = |it: &&EstateReference| {
-            self.estates.get(*it).is_some_and(|(_, other)| other == repository)
-        };
-        earlier.filter(is_related).cloned().collect()
-    }
-
     /// The estates of this estate's stage and of the later ones.
     pub fn same_or_later(
         &self,
         estate: &EstateReference,
     ) -> impl Iterator<Item = &EstateReference> {
-        let first = self.position(estate).unwrap_or(self.stages.len());
-        self.stages[first..].iter().flat_map(|stage| &stage.estates)
+        let first = self.position(estate).unwrap_or(self.0.len());
+        self.0[first..].iter().flat_map(|stage| &stage.estates)
     }
 
     /// Whether another stage follows this estate's.
     pub fn has_later(&self, estate: &EstateReference) -> bool {
-        self.position(estate).is_some_and(|position| position + 1 < self.stages.len())
+        self.position(estate).is_some_and(|position| position + 1 < self.0.len())
     }
 }

@@ -1,10 +1,10 @@
 //! The settings of the built-in estate of `plumb doctor -trial`.
 
-use super::{AccessTable, Action, DeployedEstate, Deployment, ModulesTable, PrincipalTable};
+use super::{Action, DeployedEstate, Deployment, PrincipalTable};
 use engine::environment::identifiers::Principal;
 use engine::record::key::EstateName;
 use project_settings::Approvals;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::LazyLock;
 use std::time::Duration;
 
@@ -18,25 +18,9 @@ pub fn is_trial(estate: &EstateName) -> bool {
 
 /// The built-in estate's settings. It has no roles, secrets or policy, whatever the deployment's settings are.
 static SETTINGS: LazyLock<DeployedEstate> = LazyLock::new(|| DeployedEstate {
-    repository: None,
-    branch: String::new(),
-    paths: Vec::new(),
     approvals: Some(Approvals { required: true, author_may_approve: true, by_review: false }),
-    policy: None,
-    accept_drift: Vec::new(),
-    variables: BTreeMap::new(),
-    run_variables: BTreeSet::new(),
-    environment: BTreeMap::new(),
-    plan: AccessTable::default(),
-    apply: AccessTable::default(),
-    modules: ModulesTable::default(),
-    mirror: None,
-    schedule: None,
-    auto_revert: false,
-    workspace: None,
-    read_only: false,
-    backend_config: BTreeMap::new(),
     durations: [(RESOURCE_TYPE.to_owned(), Duration::from_secs(1))].into_iter().collect(),
+    ..DeployedEstate::default()
 });
 
 impl Deployment {

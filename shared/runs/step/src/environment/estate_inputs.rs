@@ -72,10 +72,10 @@ pub enum SessionName {
 }
 
 /// How CloudTrail shows the session in which a step uses the estate's role.
-pub(crate) struct Session<'a> {
-    pub(crate) name: SessionName,
-    pub(crate) run: &'a RunId,
-    pub(crate) estate: Option<&'a EstateName>,
+pub struct Session<'a> {
+    pub name: SessionName,
+    pub run: &'a RunId,
+    pub estate: Option<&'a EstateName>,
 }
 
 impl Session<'_> {
@@ -125,16 +125,6 @@ impl EstateInputs {
     /// # Errors
     /// If a secret cannot be read, or the role cannot be assumed.
     pub async fn read(
-        function: &FunctionEnvironment,
-        estate: &DeployedEstate,
-        access: &AccessTable,
-        run: &RunId,
-    ) -> Result<EstateInputs, FunctionEnvironmentError> {
-        let session = Session { name: SessionName::OfRun, run, estate: None };
-        EstateInputs::read_in_session(function, estate, access, session).await
-    }
-
-    pub(crate) async fn read_in_session(
         function: &FunctionEnvironment,
         estate: &DeployedEstate,
         access: &AccessTable,

@@ -29,7 +29,7 @@ use providers::install::Locks;
 use providers::plugin::watchdog::WatchdogCommand;
 use records::{ArtifactStore, Key, Opening};
 use run_model::artifact::ArtifactReference;
-use run_model::deployment::{Deployment, DeploymentError, OBJECT, Settings};
+use run_model::deployment::{Deployment, DeploymentError, OBJECT};
 use run_model::trial::is_trial;
 use run_store::artifact::{self, ArtifactError};
 use run_store::states::RunStates;
@@ -51,6 +51,7 @@ pub(super) const STORE: &str = ".plumb";
 const EKS_VARIABLE: &str = "PLUMB_RECORDS_IN_EKS";
 
 /// The resources and settings that the process gives to a function.
+#[derive(Clone)]
 pub struct FunctionEnvironment {
     /// The environment's variables. Those that start with `PLUMB__` say where the stores are and which key authenticates plans.
     pub variables: BTreeMap<String, String>,
@@ -267,14 +268,8 @@ impl FunctionEnvironment {
     /// # Errors
     /// If the settings are missing or invalid.
     pub async fn deployment(&self) -> Result<Deployment, FunctionEnvironmentError> {
-        Ok(self.settings().await?.deployment)
-    }
-
-    /// All settings of the deployment, including those that [`Deployment`] has no field for.
-    #[doc(hidden)]
-    pub async fn settings(&self) -> Result<Settings, FunctionEnvironmentError> {
-        static PARSED: ParseCache<Settings> = ParseCache::new();
-        Ok(PARSED.get_or_parse(&self.deployment_text().await?, Settings::parse)?)
+        static PARSED: ParseCache<Deployment> = ParseCache::new();
+        Ok(PARSED.get_or_parse(&self.deployment_text().await?, Deployment::parse)?)
     }
 
     async fn deployment_text(&self) -> Result<String, FunctionEnvironmentError> {

@@ -2,7 +2,7 @@
 
 use run_api::intake::Receipt;
 use run_api::responses::*;
-use run_api::{ApiRequest, ApiResponse, Endpoint, ROUTES, Route};
+use run_api::{ApiRequest, ApiResponse, ROUTES, Route};
 use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
@@ -119,9 +119,9 @@ fn the_description_and_the_routes_are_the_same() {
         ROUTES.iter().map(|(method, path)| ((*method).to_owned(), (*path).to_owned())).collect();
     assert_eq!(described, routes);
     for (method, path) in ROUTES {
-        assert!(Endpoint::of(method, path).is_ok(), "{method} {path}");
+        assert!(Route::of(method, path).is_ok(), "{method} {path}");
         let other = if method == "GET" { "DELETE" } else { "PUT" };
-        assert!(Endpoint::of(other, path).is_err());
+        assert!(Route::of(other, path).is_err());
     }
 }
 

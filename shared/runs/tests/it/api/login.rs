@@ -160,7 +160,7 @@ impl Site {
         let mut api = self.api().await;
         let response = match api.authenticate(&mut request, self).await.transpose() {
             Some(response) => response,
-            None => api.answer(&request).await,
+            None => api.handle(&request).await,
         };
         response.unwrap_or_else(|error| error.response(&request))
     }
@@ -368,7 +368,7 @@ async fn a_bearer_token_gives_groups_only_to_its_subject_at_the_login_issuer() {
         request.principal = Some(Principal::from_stored(principal));
         let mut api = site.api().await;
         api.trust_bearer_token(&request);
-        let response = api.answer(&request).await.unwrap_or_else(|error| error.response(&request));
+        let response = api.handle(&request).await.unwrap_or_else(|error| error.response(&request));
         assert_eq!(response.status, status, "{principal}");
     }
 }

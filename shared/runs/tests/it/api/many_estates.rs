@@ -74,7 +74,7 @@ impl Fleet {
         let Fleet { scene, states, .. } = self;
         let api = Api::of(&scene.environment, states.clone(), &scene.asked, &Vault).await.unwrap();
         self.store.reset();
-        let response = api.answer(&request).await.unwrap_or_else(|error| error.response(&request));
+        let response = api.handle(&request).await.unwrap_or_else(|error| error.response(&request));
         assert!(json!(response.body).to_string().len() < LAMBDA_LIMIT);
         (response, self.store.reset().total())
     }
@@ -143,7 +143,7 @@ impl Fleet {
         let api = Api::of(&scene.environment, states.clone(), &scene.asked, &Vault).await.unwrap();
         scene.clock.advance(60);
         self.store.reset();
-        assert_eq!(api.look_for_drift(time, None).await.unwrap().len(), self.estates.len());
+        assert_eq!(api.start_drift_scan(time, None).await.unwrap().len(), self.estates.len());
         scene.asked()
     }
 
@@ -427,7 +427,7 @@ async fn a_push_to_a_thousand_estates_reads_the_runs_of_a_hundred() {
         let api = Api::of(&scene.environment, states.clone(), &scene.asked, &Vault).await.unwrap();
         store.reset();
         let request = delivery("push", &push, Some(signature(SECRET, &push)));
-        assert_eq!(runs(&api.answer(&request).await.unwrap()).len(), 1_000);
+        assert_eq!(runs(&api.handle(&request).await.unwrap()).len(), 1_000);
         assert_eq!(scene.asked().len(), 1_000);
         let calls = store.account().calls;
         let lists = calls.iter().filter(|call| call.method == Method::List);
@@ -451,12 +451,12 @@ async fn a_push_that_touches_three_estates_costs_the_same_among_a_thousand() {
         let api = Api::of(&scene.environment, states, &scene.asked, &Vault).await.unwrap();
         // The first push fills the cache of used paths.
         assert!(
-            runs(&api.answer(&delivery_of_push(&"a".repeat(40), &["README.md"])).await.unwrap())
+            runs(&api.handle(&delivery_of_push(&"a".repeat(40), &["README.md"])).await.unwrap())
                 .is_empty()
         );
         store.reset();
         let files = ["e0000/main.tf", "e0001/main.tf", "modules/shared/main.tf"];
-        let response = api.answer(&delivery_of_push(&"b".repeat(40), &files)).await.unwrap();
+        let response = api.handle(&delivery_of_push(&"b".repeat(40), &files)).await.unwrap();
         assert_eq!(runs(&response).len(), 3);
         costs.push(store.reset().total());
     }

@@ -31,7 +31,6 @@ use run_model::status::Status;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::environment::local::Handover;
 use run_step::environment::provider_mirror::UnpackedChecksums;
-use run_store::artifact;
 use run_store::artifact::put_by_digest;
 use run_store::stores::DeploymentStores;
 use serde_json::{Value, json};
@@ -167,7 +166,7 @@ async fn scene() -> Scene {
 impl Scene {
     async fn answer(&self, request: &ApiRequest) -> ApiResponse {
         let api = Api::open(&self.environment, &self.asked, &Vault).await.unwrap();
-        let response = api.answer(request).await.unwrap_or_else(|error| error.response(request));
+        let response = api.handle(request).await.unwrap_or_else(|error| error.response(request));
         description::check_response(request, &response);
         response
     }

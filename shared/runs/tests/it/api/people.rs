@@ -226,7 +226,7 @@ async fn a_schedule_looks_at_every_estate_once() {
     let look = || async {
         let vault = super::Vault;
         let api = Api::open(&scene.environment, &scene.asked, &vault).await.unwrap();
-        api.look_for_drift("2026-01-01T06:00:00Z", None).await.unwrap()
+        api.start_drift_scan("2026-01-01T06:00:00Z", None).await.unwrap()
     };
     let runs = look().await;
     assert_eq!(runs.len(), 3);
@@ -271,7 +271,7 @@ async fn a_browser_gets_a_page_that_says_how_to_approve() {
 async fn drift_is_reported_of_the_estates_that_somebody_may_see() {
     let scene = scene().await;
     let api = Api::open(&scene.environment, &scene.asked, &super::Vault).await.unwrap();
-    let runs = api.look_for_drift("2026-01-01T06:00:00Z", None).await.unwrap();
+    let runs = api.start_drift_scan("2026-01-01T06:00:00Z", None).await.unwrap();
     let states = scene.environment.run_states().await.unwrap();
     for (run, estate) in runs.iter().zip(["network", "platform", "service"]) {
         let fails = estate == "service";
@@ -300,7 +300,7 @@ async fn drift_is_reported_of_the_estates_that_somebody_may_see() {
 async fn a_sweep_keeps_its_list_whoever_comes_to_it_later() {
     let scene = scene().await;
     let api = Api::open(&scene.environment, &scene.asked, &super::Vault).await.unwrap();
-    let some = api.look_for_drift("2026-01-01T06:00:00Z", Some(&["network", "service"])).await;
+    let some = api.start_drift_scan("2026-01-01T06:00:00Z", Some(&["network", "service"])).await;
     let some = some.unwrap();
     assert_eq!(some.len(), 2);
     let states = scene.environment.run_states().await.unwrap();
@@ -312,10 +312,10 @@ async fn a_sweep_keeps_its_list_whoever_comes_to_it_later() {
     let again = states.begin_sweep(&id, listed[..1].to_vec()).await.unwrap();
     assert_eq!(again, listed);
     // A scan of other estates at the same time is a separate scan.
-    let others = api.look_for_drift("2026-01-01T06:00:00Z", Some(&["platform"])).await.unwrap();
+    let others = api.start_drift_scan("2026-01-01T06:00:00Z", Some(&["platform"])).await.unwrap();
     assert!(!some.contains(&others[0]));
     // Without estates, no scan starts.
     let begun = scene.asked.0.lock().unwrap().len();
-    assert!(api.look_for_drift("2026-01-01T06:00:00Z", Some(&[])).await.unwrap().is_empty());
+    assert!(api.start_drift_scan("2026-01-01T06:00:00Z", Some(&[])).await.unwrap().is_empty());
     assert_eq!(scene.asked.0.lock().unwrap().len(), begun);
 }

@@ -65,7 +65,7 @@ async fn each_schedule_is_started_by_the_first_tick_at_or_after_its_time() {
 async fn the_scan_of_the_whole_stack_leaves_out_estates_with_their_own_schedule() {
     let scene = scheduled().await;
     let api = Api::open(&scene.environment, &scene.asked, &Vault).await.unwrap();
-    api.look_for_drift("2026-01-01T06:00:00Z", None).await.unwrap();
+    api.start_drift_scan("2026-01-01T06:00:00Z", None).await.unwrap();
     assert_eq!(Vec::from_iter(scans(&scene).await), ["default"]);
 }
 

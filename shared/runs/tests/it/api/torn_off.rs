@@ -125,12 +125,12 @@ async fn outlives<T>(
 }
 
 async fn answers(scene: &Scene, events: u64, request: &ApiRequest) -> Option<ApiResponse> {
-    survives(scene, events, async |api: Api<'_>| api.answer(request).await).await
+    survives(scene, events, async |api: Api<'_>| api.handle(request).await).await
 }
 
 /// Sends a request in a process that crashes after it has written `states` run states.
 async fn writes_states(scene: &Scene, states: u64, request: &ApiRequest) -> Option<ApiResponse> {
-    outlives(scene, Life::of(states, "/state"), async |api: Api<'_>| api.answer(request).await)
+    outlives(scene, Life::of(states, "/state"), async |api: Api<'_>| api.handle(request).await)
         .await
 }
 
@@ -307,13 +307,13 @@ async fn the_same_time_again_looks_where_the_first_was_kept_from() {
     const TIME: &str = "2026-01-01T06:00:00Z";
     let look = |events: u64| async move {
         let scene = scene().await;
-        let work = async |api: Api<'_>| api.look_for_drift(TIME, None).await;
+        let work = async |api: Api<'_>| api.start_drift_scan(TIME, None).await;
         let done = survives(&scene, events, work).await.is_some();
         (scene, done)
     };
     torn_off_everywhere(look, |scene, events| async move {
         let api = Api::open(&scene.environment, &scene.asked, &super::Vault).await.unwrap();
-        let begun = api.look_for_drift(TIME, None).await.unwrap();
+        let begun = api.start_drift_scan(TIME, None).await.unwrap();
         assert_eq!(begun.len(), 3);
         let begun: BTreeSet<_> = begun.iter().map(ToString::to_string).collect();
         let started = started(&scene.asked());
@@ -331,10 +331,10 @@ async fn the_same_time_again_looks_where_the_first_was_kept_from() {
 }
 
 #[tokio::test]
-async fn a_look_for_drift_that_never_began_ends_a_day_later() {
+async fn a_drift_scan_that_never_began_ends_a_day_later() {
     const DAY: i64 = 24 * 60 * 60;
     let scene = scene().await;
-    let work = async |api: Api<'_>| api.look_for_drift("2026-01-01T06:00:00Z", None).await;
+    let work = async |api: Api<'_>| api.start_drift_scan("2026-01-01T06:00:00Z", None).await;
     // The process dies after the states of all three estates. The scan has not started, and the event is not repeated.
     assert!(outlives(&scene, Life::of(3, "/state"), work).await.is_none());
     let status = async || {

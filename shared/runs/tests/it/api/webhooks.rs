@@ -11,7 +11,7 @@ use run_model::state::RunState;
 use run_model::status::Status;
 use serde_json::{Value, json};
 use sha2::Sha256;
-use vcs::webhook::{Delivery, GitLabWebhook, WebhookAction};
+use vcs::webhook::{Delivery, Event, GitLabWebhook};
 
 pub(crate) fn signature(secret: &str, body: &str) -> String {
     let mut mac = Hmac::<Sha256>::new_from_slice(secret.as_bytes()).unwrap();
@@ -265,8 +265,8 @@ fn the_lists_of_a_push_on_gitlab_are_not_taken_for_complete() {
         push["before"] = json!(before.repeat(40));
         let request = gitlab_delivery("Push Hook", Some(SECRET), &push);
         let delivery = Delivery { headers: &request.headers, body: &request.body };
-        let action = GitLabWebhook::read(delivery).unwrap().verify(&Secret::new(SECRET)).unwrap();
-        assert!(matches!(action, WebhookAction::Runs(trigger) if trigger.files.is_none()));
+        let event = GitLabWebhook::read(delivery).unwrap().verify(&Secret::new(SECRET)).unwrap();
+        assert!(matches!(event, Event::Runs(trigger) if trigger.files.is_none()));
     }
 }
 

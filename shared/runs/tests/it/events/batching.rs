@@ -5,7 +5,7 @@ use async_trait::async_trait;
 use engine::environment::clock::Clock;
 use records::RecordStore;
 use records::testing::{Answer, ObservedStore, Write};
-use run_api::intake::receive_in;
+use run_api::intake::receive;
 use run_control::order::OrderAction;
 use run_control::window::Windows;
 use run_model::reference::{Mode, Outcome};
@@ -171,7 +171,7 @@ async fn an_event_is_checked_once_whenever_a_function_dies() {
         let deployment = environment.deployment().await.unwrap();
         let mut is_received = false;
         let work = async {
-            receive_in(environment, &states, &executions, &events).await.unwrap();
+            receive(environment, &states, &executions, &events).await.unwrap();
             is_received = true;
             let (window, _) =
                 world.machine.windows.lock().unwrap().values().next().unwrap().clone();

@@ -14,7 +14,7 @@ use engine::environment::clock::{Clock, moment};
 use engine::environment::identifiers::RunId;
 use handlers::redaction::Redactor;
 use records::{CountingStore, Key, PutMode, RecordStore};
-use run_api::intake::{Receipt, receive_in};
+use run_api::intake::{Receipt, receive};
 use run_control::order::{Coordinator, OrderAction, OrderInvocation};
 use run_control::window::{WindowAnswer, WindowReference, Windows};
 use run_model::author::Author;
@@ -208,7 +208,7 @@ impl World {
     }
 
     async fn send(&self, events: &[Value]) -> Receipt {
-        receive_in(&self.scene.environment, &self.states, &self.machine, events).await.unwrap()
+        receive(&self.scene.environment, &self.states, &self.machine, events).await.unwrap()
     }
 
     /// Polls the event-collecting executions that are due, and returns the drift checks that have started since the last call.

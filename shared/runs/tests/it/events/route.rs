@@ -30,7 +30,7 @@ impl World {
             ..ApiRequest::default()
         };
         let api = Api::open(&self.scene.environment, &self.machine, &NoSecrets).await.unwrap();
-        let response = api.answer(&request).await.unwrap_or_else(|error| error.response(&request));
+        let response = api.handle(&request).await.unwrap_or_else(|error| error.response(&request));
         (response.status, serde_json::from_str(&response.body).unwrap())
     }
 }

@@ -1,5 +1,7 @@
 //! A program written against release 443fdb22. It must keep compiling unchanged.
 
+mod frozen_service;
+
 use async_trait::async_trait;
 use bytes::Bytes;
 use engine::estate::Estate;

@@ -149,7 +149,10 @@ async fn estates_that_fetch_at_the_same_time_download_the_archive_once() {
     });
     let second = async {
         downloading.await.unwrap();
-        assert!(rig.fetch(&service).await.unwrap_err().may_pass(), "it waits, and is then retried");
+        assert!(
+            rig.fetch(&service).await.unwrap_err().is_retryable(),
+            "it waits, and is then retried"
+        );
         finish.send(()).unwrap();
     };
     success(tokio::join!(rig.fetch(&network), second).0.unwrap());
@@ -163,7 +166,7 @@ async fn a_download_waits_for_the_rate_limit_and_a_failed_one_holds_up_no_other_
     rig.archive('a', FILES);
     let (network, service) = (rig.begin_a("network").await, rig.begin_a("service").await);
     (0..4).for_each(|_| rig.host.once("archive", response(503, &[], &json!({}))));
-    assert!(rig.fetch(&network).await.unwrap_err().may_pass());
+    assert!(rig.fetch(&network).await.unwrap_err().is_retryable());
     let message = json!({"message": {"error": "This archive has been requested too many times. Try again later."}});
     rig.host.once("archive", response(429, &[("retry-after", "42")], &message));
     let start = rig.clock.seconds();

@@ -82,11 +82,11 @@ async fn a_short_outage_is_retried_and_a_long_one_is_an_error() {
     fail(3);
     assert_eq!(range(&rig, 'a', 'b').await.unwrap().order, CommitOrder::Ahead);
     fail(4);
-    assert!(range(&rig, 'a', 'b').await.unwrap_err().may_pass());
+    assert!(range(&rig, 'a', 'b').await.unwrap_err().is_retryable());
     fail(4);
     rig.head('a');
     let preview = rig.begin("service", Mode::Plan, rig.commit('b', Some(1)), None).await;
-    assert!(rig.fetch(&preview).await.unwrap_err().may_pass());
+    assert!(rig.fetch(&preview).await.unwrap_err().is_retryable());
 }
 
 #[tokio::test]

@@ -166,7 +166,7 @@ impl Estates {
             ..ApiRequest::default()
         };
         let api = Api::open(&self.scene.environment, &Unused, &Unused).await.unwrap();
-        let response = api.answer(&request).await.unwrap_or_else(|error| error.response(&request));
+        let response = api.handle(&request).await.unwrap_or_else(|error| error.response(&request));
         crate::api::description::check_response(&request, &response);
         response
     }

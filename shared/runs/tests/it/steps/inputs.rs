@@ -114,7 +114,7 @@ async fn a_service_that_does_not_answer_is_asked_again_and_one_that_refuses_ends
         aws.put("/", Page::status(503));
         let error =
             run_worker::plan::plan(&scene.environment, Invocation { run: run.clone() }).await;
-        assert!(error.unwrap_err().may_pass(), "{entries}");
+        assert!(error.unwrap_err().is_retryable(), "{entries}");
         aws.put("/", Page { status: 400, ..Page::file(refusal) });
         let (code, text) = failure(&scene, scene.plan(&run).await).await;
         assert!(code == "credentials" && text.contains(remedy), "{code}: {text}");

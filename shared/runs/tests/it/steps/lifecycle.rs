@@ -103,7 +103,7 @@ async fn a_host_of_modules_that_does_not_answer_is_asked_again_and_named_where_t
     let run = scene.begin("r1", Mode::Plan).await;
     for _ in 0..2 {
         let error = scene.try_to_fetch(&run, &files).await.unwrap_err();
-        assert!(error.may_pass(), "{error}");
+        assert!(error.is_retryable(), "{error}");
     }
     // Report the run as the state machine does after a step's retries are used up.
     let report = scene.report(&run, Outcome::Failed, Some("Unavailable")).await;

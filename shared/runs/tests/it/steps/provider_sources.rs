@@ -186,7 +186,7 @@ async fn an_interrupted_download_repeats_the_step() {
     let it = Registered::new();
     let (site, path) = (&it.registry.site, release("1.0.0").archive_path(&it.platform));
     site.put(path.clone(), site.page(&path).cut_after(10));
-    assert!(it.fetch("r1", Mode::Deploy, Some(&it.true_lock())).await.unwrap_err().may_pass());
+    assert!(it.fetch("r1", Mode::Deploy, Some(&it.true_lock())).await.unwrap_err().is_retryable());
     assert_eq!(it.mirrored().await, [""; 0]);
 }
 

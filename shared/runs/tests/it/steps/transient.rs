@@ -38,7 +38,7 @@ async fn a_step_is_retried_if_kms_fails_but_not_if_it_denies() {
         kms.put("/", kms_error(status, code));
         let planned =
             run_worker::plan::plan(&scene.environment, Invocation { run: run.clone() }).await;
-        assert!(planned.is_err_and(|error| error.may_pass()), "{code}");
+        assert!(planned.is_err_and(|error| error.is_retryable()), "{code}");
     }
     kms.put("/", Page::json(json!({"Mac": "bWFj", "KeyId": "alias/plans"}).to_string()));
     let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
@@ -47,7 +47,7 @@ async fn a_step_is_retried_if_kms_fails_but_not_if_it_denies() {
         let validated =
             run_worker::validate::validate(&scene.environment, Invocation { run: run.clone() })
                 .await;
-        assert!(validated.is_err_and(|error| error.may_pass()), "{code}");
+        assert!(validated.is_err_and(|error| error.is_retryable()), "{code}");
     }
     kms.put("/", kms_error(400, "AccessDeniedException"));
     assert!(matches!(scene.validate(&run).await, Answer::Failed { code, .. } if code == "signing"));
@@ -94,9 +94,9 @@ async fn a_step_is_retried_if_s3_fails_or_throttles_a_read_but_not_if_it_denies(
         download(Response::slow_down()),
         download(Response::s3_error(403, "AccessDenied", "Access Denied")),
     );
-    assert!(failed.may_pass(), "{failed}");
-    assert!(throttled.may_pass(), "{throttled}");
-    assert!(!denied.may_pass(), "{denied}");
+    assert!(failed.is_retryable(), "{failed}");
+    assert!(throttled.is_retryable(), "{throttled}");
+    assert!(!denied.is_retryable(), "{denied}");
 }
 
 #[tokio::test]
@@ -112,7 +112,7 @@ async fn a_step_is_retried_if_a_download_breaks_off_but_not_if_it_is_the_wrong_p
         is_start.then(|| Response::s3_error(400, "RequestTimeout", "The connection was idle."))
     };
     let broken = download_of(archive.clone(), fail_start).await;
-    assert!(broken.may_pass(), "{broken}");
+    assert!(broken.is_retryable(), "{broken}");
     let wrong = download_of(archive, |_| None).await;
-    assert!(!wrong.may_pass() && wrong.to_string().contains("checksums"), "{wrong}");
+    assert!(!wrong.is_retryable() && wrong.to_string().contains("checksums"), "{wrong}");
 }

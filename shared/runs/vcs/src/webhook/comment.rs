@@ -3,19 +3,6 @@
 use crate::markers::is_ours;
 use run_model::title::Title;
 
-/// A comment that asks to plan a pull or merge request again.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PlanAgain {
-    /// The repository, with its host.
-    pub repository: String,
-    /// The pull or merge request.
-    pub pull_request: u64,
-    /// The comment's ID at its host.
-    pub comment: u64,
-    /// The login of its author.
-    pub login: String,
-}
-
 /// A new comment with a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CommandComment {

@@ -2,8 +2,8 @@
 
 use super::comment::{Command, CommandComment, seconds};
 use super::{
-    Delivery, Event, PushedCommit, Trigger, WebhookAction, WebhookError, authors, branch, files,
-    is_nothing, repository_name, title,
+    Delivery, Event, PushedCommit, Trigger, WebhookError, authors, branch, files, is_nothing,
+    repository_name, title,
 };
 use crate::commits::CommitMessage;
 use hmac::{Hmac, Mac};
@@ -164,17 +164,11 @@ impl<'a> GitHubWebhook<'a> {
         &self.repository
     }
 
-    /// Verifies the signature in constant time, and returns the requested action.
+    /// Verifies the signature in constant time, and returns the event.
     ///
     /// # Errors
     /// If the signature is missing or wrong, or the body is malformed.
-    pub fn verify(&self, secret: &Secret) -> Result<WebhookAction, WebhookError> {
-        self.verified_event(secret).map(WebhookAction::from)
-    }
-
-    /// Like `verify`, with every command that a comment can have.
-    #[doc(hidden)]
-    pub fn verified_event(&self, secret: &Secret) -> Result<Event, WebhookError> {
+    pub fn verify(&self, secret: &Secret) -> Result<Event, WebhookError> {
         if secret.expose().is_empty() {
             return Err(WebhookError::Unauthentic("the configured secret is empty"));
         }
@@ -223,8 +217,9 @@ impl<'a> GitHubWebhook<'a> {
             authors,
             mode: Mode::Deploy,
             before: push.before,
+            title,
         };
-        Ok(Event::Runs(trigger, title))
+        Ok(Event::Runs(trigger))
     }
 
     fn pull_request(&self) -> Result<Event, WebhookError> {
@@ -252,8 +247,9 @@ impl<'a> GitHubWebhook<'a> {
             authors: BTreeSet::new(),
             mode: Mode::Plan,
             before: event.before,
+            title: Title::of(&title),
         };
-        Ok(Event::Runs(trigger, Title::of(&title)))
+        Ok(Event::Runs(trigger))
     }
 
     fn merge_group(&self) -> Result<Event, WebhookError> {
@@ -271,8 +267,9 @@ impl<'a> GitHubWebhook<'a> {
             authors: BTreeSet::new(),
             mode: Mode::Plan,
             before: None,
+            title: head_commit.and_then(|commit| Title::of(&commit.message)),
         };
-        Ok(Event::Runs(trigger, head_commit.and_then(|commit| Title::of(&commit.message))))
+        Ok(Event::Runs(trigger))
     }
 
     fn comment(&self) -> Result<Event, WebhookError> {

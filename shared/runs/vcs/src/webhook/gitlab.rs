@@ -2,8 +2,8 @@
 
 use super::comment::{Command, CommandComment, seconds};
 use super::{
-    Delivery, Event, PushedCommit, Trigger, WebhookAction, WebhookError, authors, branch,
-    is_nothing, repository_name, title,
+    Delivery, Event, PushedCommit, Trigger, WebhookError, authors, branch, is_nothing,
+    repository_name, title,
 };
 use hmac::{Hmac, Mac};
 use project_settings::secrets::Secret;
@@ -147,17 +147,11 @@ impl<'a> GitLabWebhook<'a> {
         &self.repository
     }
 
-    /// Verifies the token in constant time, and returns the requested action.
+    /// Verifies the token in constant time, and returns the event.
     ///
     /// # Errors
     /// If the token is missing or wrong, or the body is malformed.
-    pub fn verify(&self, secret: &Secret) -> Result<WebhookAction, WebhookError> {
-        self.verified_event(secret).map(WebhookAction::from)
-    }
-
-    /// Like `verify`, with every command that a comment can have.
-    #[doc(hidden)]
-    pub fn verified_event(&self, secret: &Secret) -> Result<Event, WebhookError> {
+    pub fn verify(&self, secret: &Secret) -> Result<Event, WebhookError> {
         if secret.expose().is_empty() {
             return Err(WebhookError::Unauthentic("the configured secret is empty"));
         }
@@ -194,8 +188,9 @@ impl<'a> GitLabWebhook<'a> {
             authors: authors(&push.commits),
             mode: Mode::Deploy,
             before: push.before,
+            title,
         };
-        Ok(Event::Runs(trigger, title))
+        Ok(Event::Runs(trigger))
     }
 
     fn merge_request(&self) -> Result<Event, WebhookError> {
@@ -225,8 +220,9 @@ impl<'a> GitLabWebhook<'a> {
             authors: BTreeSet::new(),
             mode: Mode::Plan,
             before: request.oldrev,
+            title: Title::of(&request.title),
         };
-        Ok(Event::Runs(trigger, Title::of(&request.title)))
+        Ok(Event::Runs(trigger))
     }
 
     fn note(&self) -> Result<Event, WebhookError> {

@@ -4,7 +4,7 @@ mod comment;
 mod github;
 mod gitlab;
 
-pub use comment::{Command, CommandComment, PlanAgain};
+pub use comment::{Command, CommandComment};
 pub use github::GitHubWebhook;
 pub use gitlab::GitLabWebhook;
 
@@ -40,43 +40,17 @@ pub struct Trigger {
     /// The previous head of the branch or pull request. With it, a force push back to an earlier
     /// commit is planned again.
     pub before: Option<String>,
-}
-
-/// The action that a delivery requests.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum WebhookAction {
-    /// Start runs.
-    Runs(Trigger),
-    /// Plan a pull request again.
-    Again(PlanAgain),
-    /// Do nothing, for this reason.
-    Nothing(&'static str),
+    /// The title of the pull request or the commit, if the delivery has it.
+    pub title: Option<Title>,
 }
 
 /// An authenticated delivery.
 #[derive(Clone, Debug)]
 pub enum Event {
-    /// With the title of the pull request or the commit, if the delivery has it.
-    Runs(Trigger, Option<Title>),
+    Runs(Trigger),
     Command(CommandComment),
     /// The delivery requests no action, for this reason.
     Nothing(&'static str),
-}
-
-impl From<Event> for WebhookAction {
-    fn from(event: Event) -> WebhookAction {
-        match event {
-            Event::Runs(trigger, _) => WebhookAction::Runs(trigger),
-            Event::Nothing(why) => WebhookAction::Nothing(why),
-            Event::Command(asked)
-                if asked.is_open && asked.command == Command::Plan(Vec::new()) =>
-            {
-                let CommandComment { repository, pull_request, id: comment, login, .. } = asked;
-                WebhookAction::Again(PlanAgain { repository, pull_request, comment, login })
-            }
-            Event::Command(_) => WebhookAction::Nothing("the comment does not ask for all plans"),
-        }
-    }
 }
 
 /// A delivery cannot be authenticated or parsed.

@@ -236,7 +236,7 @@ impl<'a> Causes<'a> {
                 "Add [estates.NAME] to plumb.toml and commit it on the estate's branch. If \"plumb setup\" wrote it, run: plumb setup -commit",
                 "",
             ),
-            error if error.may_pass() => self.add(
+            error if error.is_retryable() => self.add(
                 NotChecked,
                 "These estates were not checked to the end, because a request failed.",
                 "Check that this machine can reach the service, and run this command again.",

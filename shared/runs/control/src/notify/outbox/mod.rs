@@ -53,7 +53,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use slot::Position;
 use state_machine::executions::{ExecutionError, Executions};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::mem::take;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -178,7 +178,7 @@ impl From<StoreError> for DeliveryError {
 impl DeliveryError {
     fn is_transient(&self) -> bool {
         match self {
-            DeliveryError::Repository(error) => error.may_pass(),
+            DeliveryError::Repository(error) => error.is_retryable(),
             DeliveryError::Chat { is_transient, .. } => *is_transient,
             DeliveryError::State(_) | DeliveryError::TimedOut => true,
         }
@@ -199,8 +199,6 @@ pub struct Outbox {
     /// sent eventually.
     timers: Arc<Mutex<BTreeMap<TallyId, Message>>>,
     pace: Pace,
-    /// The repositories whose commits get one status for all estates.
-    combined: Arc<BTreeSet<String>>,
     /// The address that links to pages start with.
     pages: Option<String>,
 }
@@ -257,27 +255,20 @@ impl Outbox {
         environment: &FunctionEnvironment,
         hosts: &RepositoryHosts,
     ) -> Result<Outbox, StepError> {
-        Outbox::of(environment, hosts, environment.run_states().await?).await
+        Ok(Outbox::new(hosts.clone(), environment.run_states().await?))
     }
 
     /// Like [`Outbox::open`], with a store of runs that is already open.
-    #[doc(hidden)]
-    pub async fn of(
-        environment: &FunctionEnvironment,
-        hosts: &RepositoryHosts,
-        states: RunStates,
-    ) -> Result<Outbox, StepError> {
-        let combined = environment.settings().await?.combined_statuses;
-        Ok(Outbox {
-            hosts: Arc::new(hosts.clone()),
+    pub fn new(hosts: RepositoryHosts, states: RunStates) -> Outbox {
+        Outbox {
+            pages: hosts.deployment.page_address().map(str::to_owned),
+            hosts: Arc::new(hosts),
             states,
             deferred: Arc::default(),
             detached: Arc::default(),
             timers: Arc::default(),
             pace: Pace::Immediate,
-            combined: Arc::new(combined),
-            pages: hosts.deployment.page_address().map(str::to_owned),
-        })
+        }
     }
 
     /// Sets the base address for links to run pages to `api`, unless the deployment's settings already name an address for the pages.
@@ -389,6 +380,10 @@ impl Outbox {
         let due = ids.next().zip(deferred.values().max());
         let delivery = due.map(|(id, at)| Delivery { id, at: moment(*at), others: ids.collect() });
         OutboxResponse { answer, delivery }
+    }
+
+    fn has_combined_status(&self, repository: &str) -> bool {
+        self.hosts.deployment.repositories.get(repository).is_some_and(|it| it.combined_status)
     }
 
     /// The address of the page with all runs of a commit.

@@ -117,7 +117,7 @@ impl Progress {
     ) -> Result<(), DeliveryError> {
         let (states, EstateUpdate { commit, position, status, .. }) = (sender.states(), estate);
         if let Some(id) = self.tallies.last()
-            && sender.outbox.combined.contains(&commit.repository)
+            && sender.outbox.has_combined_status(&commit.repository)
             && states.tally_members(id).await?.is_some()
             && !slot::has_status(states, commit, &status.context).await?
         {
@@ -134,7 +134,8 @@ impl Progress {
     ) -> Result<(), DeliveryError> {
         let Some(commit) = tally.members.as_ref().map(|it| &it.commit) else { return Ok(()) };
         let (outbox, repository) = (sender.outbox, &commit.repository);
-        if !outbox.combined.contains(repository) || !can_write(&outbox.hosts.deployment, repository)
+        if !outbox.has_combined_status(repository)
+            || !can_write(&outbox.hosts.deployment, repository)
         {
             return Ok(());
         }

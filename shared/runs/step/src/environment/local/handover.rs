@@ -1,12 +1,12 @@
 //! Hands running work over to a later process.
 
 use engine::Stop;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
 /// Asks the work in one environment to hand over. As at a deadline, nothing new starts, and calls
-/// in flight finish and are recorded.
-#[derive(Default)]
-pub struct Handover(Mutex<Latest>);
+/// in flight finish and are recorded. Clones share their state.
+#[derive(Clone, Default)]
+pub struct Handover(Arc<Mutex<Latest>>);
 
 #[derive(Default)]
 struct Latest {

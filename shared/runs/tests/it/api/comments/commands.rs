@@ -83,7 +83,7 @@ impl Team {
     async fn send(&self, request: &ApiRequest) -> (ApiResponse, String) {
         let before = self.host.comments().len();
         let api = Api::open(&self.scene.environment, self, &Vault).await.unwrap();
-        let response = api.answer(request).await.unwrap();
+        let response = api.handle(request).await.unwrap();
         let inputs = std::mem::take(&mut *self.inputs.lock().unwrap());
         for input in inputs {
             if let Ok(DeliveryInvocation { delivery }) = serde_json::from_value(input) {

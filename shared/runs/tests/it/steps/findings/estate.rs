@@ -184,7 +184,7 @@ impl Estate {
             ..ApiRequest::default()
         };
         let api = Api::open(&self.scene.environment, &self.machine, &self.machine).await.unwrap();
-        api.answer(&request).await.unwrap()
+        api.handle(&request).await.unwrap()
     }
 
     pub(super) async fn get(&self, path: &str) -> Value {

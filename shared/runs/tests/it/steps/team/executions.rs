@@ -79,7 +79,9 @@ impl Team {
             function(&hosts).await
         };
         let result = self.invoke(name, subject, function)?;
-        result.inspect_err(|error| assert!(error.may_pass(), "{name} of {subject}: {error}")).ok()
+        result
+            .inspect_err(|error| assert!(error.is_retryable(), "{name} of {subject}: {error}"))
+            .ok()
     }
 
     fn reconcile(&self, name: &str, request: &Value) {
@@ -199,8 +201,7 @@ impl Team {
             Stage::Render(response) => {
                 let invocation = RenderInvocation { run: run.clone(), response: response.clone() };
                 return self.attempt("render", name, async |hosts| {
-                    run_control::render::render_with_reviews(environment, invocation, Some(hosts))
-                        .await
+                    run_control::render::render(environment, invocation, Some(hosts)).await
                 });
             }
             Stage::Plan => self.attempt("plan", name, async |_| {

@@ -224,7 +224,7 @@ impl Team {
     }
 
     async fn answer(&self, request: &ApiRequest) -> Result<Value, ApiError> {
-        Ok(serde_json::from_str(&self.api().await.answer(request).await?.body).unwrap())
+        Ok(serde_json::from_str(&self.api().await.handle(request).await?.body).unwrap())
     }
 
     /// Sends a POST request to the API. Returns `None` if the `api` function dies.

@@ -19,7 +19,7 @@ pub(super) async fn written(
     let query = format!("{{ note(id: \"gid://gitlab/Note/{note}\") {{ {fields} }} }}");
     let path = format!("/graphql?query={}", percent_encoded(&query));
     let response: Value = match (Api { root, ..rest.clone() }).get(&path).await {
-        Err(error) if !error.may_pass() => return Ok(None),
+        Err(error) if !error.is_retryable() => return Ok(None),
         response => response?,
     };
     let note = &response["data"]["note"];

@@ -1,0 +1,93 @@
+//! The tables of `deployment.toml` that have gained settings since their release, or contain one that has.
+
+use engine::durations::DurationSettings;
+use engine::stages::Waiver;
+use operations::project::{Approvals, MirrorTable, PolicyTable};
+use run_model::deployment::{
+    self as working, DriftSchedule, GitHubAppTable, HostKind, Input, ModulesTable,
+};
+use serde::{Deserialize, Deserializer};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Declares a copy of a working table with only the released fields. It is read as the working table is, and converts to one in which
+/// the later settings have their defaults.
+macro_rules! frozen {
+    ($(#[$attribute:meta])* $name:ident { $($field:ident: $type:ty,)* }) => {
+        $(#[$attribute])*
+        #[derive(Clone, Debug, PartialEq)]
+        pub struct $name {
+            $(#[doc = concat!("The setting `", stringify!($field), "`.")] pub $field: $type,)*
+        }
+
+        impl From<working::$name> for $name {
+            fn from(table: working::$name) -> $name {
+                $name { $($field: table.$field.into(),)* }
+            }
+        }
+
+        impl From<$name> for working::$name {
+            #[allow(clippy::needless_update, reason = "a new setting must need no change here")]
+            fn from(table: $name) -> working::$name {
+                working::$name { $($field: table.$field.into(),)* ..Default::default() }
+            }
+        }
+
+        impl<'de> Deserialize<'de> for $name {
+            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<$name, D::Error> {
+                working::$name::deserialize(deserializer).map($name::from)
+            }
+        }
+    };
+}
+
+frozen! {
+    /// A repository whose pushes start runs.
+    RepositoryTable {
+        webhook_secret: Option<String>,
+        token: Option<String>,
+        app: Option<GitHubAppTable>,
+        api: Option<String>,
+        kind: Option<HostKind>,
+    }
+}
+
+frozen! {
+    /// An estate that functions plan and apply.
+    DeployedEstate {
+        repository: Option<String>,
+        branch: String,
+        paths: Vec<String>,
+        approvals: Option<Approvals>,
+        policy: Option<PolicyTable>,
+        accept_drift: Vec<Waiver>,
+        variables: BTreeMap<String, Input>,
+        run_variables: BTreeSet<String>,
+        environment: BTreeMap<String, Input>,
+        plan: AccessTable,
+        apply: AccessTable,
+        modules: ModulesTable,
+        mirror: Option<MirrorTable>,
+        schedule: Option<DriftSchedule>,
+        auto_revert: bool,
+        workspace: Option<String>,
+        read_only: bool,
+        backend_config: BTreeMap<String, String>,
+        durations: DurationSettings,
+    }
+}
+
+frozen! {
+    /// The credentials and environment of providers, either for planning or for applying.
+    #[derive(Default)]
+    AccessTable {
+        role: Option<String>,
+        environment: BTreeMap<String, Input>,
+    }
+}
+
+impl RepositoryTable {
+    /// The kind of the host: the `kind` setting, or else a guess from the repository's name.
+    pub fn host_kind(&self, repository: &str) -> HostKind {
+        working::RepositoryTable::from(self.clone()).host_kind(repository)
+    }
+}

@@ -1,0 +1,91 @@
+//! The released routes of the API.
+
+use run_api::{self as working, ApiError};
+
+/// A route, with the parameters from its path.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "the fields are named as in the path")]
+pub enum Route {
+    /// A webhook delivery from GitHub.
+    GitHubWebhook,
+    /// A webhook delivery from GitLab.
+    GitLabWebhook,
+    /// Plan an estate.
+    StartRun,
+    /// The runs of an estate.
+    ListRuns,
+    /// One run.
+    ShowRun { run: String },
+    /// Approve a run's plan.
+    ApproveRun { run: String },
+    /// Reject a run's plan.
+    RejectRun { run: String },
+    /// Cancel a run that has not started applying.
+    CancelRun { run: String },
+    /// Apply a plan that an earlier run made.
+    ApplyPlan { plan: String },
+    /// The estates.
+    ListEstates,
+    /// The latest drift findings of an estate.
+    ShowDrift { estate: String },
+    /// The latest drift findings of all estates.
+    ReportDrift,
+    /// Check an estate for drift now.
+    CheckDrift { estate: String },
+    /// Silence a drift finding for a time.
+    AcknowledgeFinding { estate: String, finding: String },
+    /// An estate's outputs.
+    ShowOutputs { estate: String },
+    /// An estate's resources.
+    ListResources { estate: String },
+    /// The estates upstream and downstream of an estate.
+    ShowDependencies { estate: String },
+    /// The day-two operations that were requested of an estate.
+    ShowJournal { estate: String },
+    /// Receive CloudTrail events.
+    ReceiveEvents,
+    /// The dashboard.
+    ShowDashboard,
+    /// The page of an estate.
+    ShowEstate { estate: String },
+}
+
+impl Route {
+    /// Whether it is a repository host's webhook, which is authenticated by its own secret.
+    pub fn is_webhook(&self) -> bool {
+        matches!(self, Route::GitHubWebhook | Route::GitLabWebhook)
+    }
+
+    /// The route of a method and path.
+    ///
+    /// # Errors
+    /// If there is no such route, or this enum has no variant for it. `Api::answer` serves those routes too.
+    pub fn of(method: &str, path: &str) -> Result<Route, ApiError> {
+        Ok(match working::Route::of(method, path)? {
+            working::Route::GitHubWebhook => Route::GitHubWebhook,
+            working::Route::GitLabWebhook => Route::GitLabWebhook,
+            working::Route::StartRun => Route::StartRun,
+            working::Route::ListRuns => Route::ListRuns,
+            working::Route::ShowRun { run } => Route::ShowRun { run },
+            working::Route::ApproveRun { run } => Route::ApproveRun { run },
+            working::Route::RejectRun { run } => Route::RejectRun { run },
+            working::Route::CancelRun { run } => Route::CancelRun { run },
+            working::Route::ApplyPlan { plan } => Route::ApplyPlan { plan },
+            working::Route::ListEstates => Route::ListEstates,
+            working::Route::ShowDrift { estate } => Route::ShowDrift { estate },
+            working::Route::ReportDrift => Route::ReportDrift,
+            working::Route::CheckDrift { estate } => Route::CheckDrift { estate },
+            working::Route::AcknowledgeFinding { estate, finding } => {
+                Route::AcknowledgeFinding { estate, finding }
+            }
+            working::Route::ShowOutputs { estate } => Route::ShowOutputs { estate },
+            working::Route::ListResources { estate } => Route::ListResources { estate },
+            working::Route::ShowDependencies { estate } => Route::ShowDependencies { estate },
+            working::Route::ShowJournal { estate } => Route::ShowJournal { estate },
+            working::Route::ReceiveEvents => Route::ReceiveEvents,
+            working::Route::ShowDashboard => Route::ShowDashboard,
+            working::Route::ShowEstate { estate } => Route::ShowEstate { estate },
+            _ => return Err(ApiError::NoRoute),
+        })
+    }
+}
