@@ -9,9 +9,7 @@ use bytes::Bytes;
 use run_model::artifact::ArtifactReference;
 use run_model::reference::EstateReference;
 use run_store::artifact;
-
-/// The folder of uploads in the artifact store. No estate can have this name.
-const FOLDER: &str = "~uploads";
+use run_store::keys;
 
 impl Api<'_> {
     pub(super) async fn keep_upload(
@@ -34,6 +32,6 @@ impl Api<'_> {
         archive: Bytes,
     ) -> Result<ArtifactReference, ApiError> {
         let stores = self.environment.stores(&estate.0).await?;
-        Ok(artifact::put_by_digest(&*stores.artifacts, FOLDER, archive).await?)
+        Ok(artifact::put_by_digest(&*stores.artifacts, &keys::uploads(), archive).await?)
     }
 }

@@ -8,8 +8,10 @@ use run_model::reference::EstateReference;
 use run_model::state::RunState;
 use run_step::environment::function::{FunctionEnvironment, FunctionEnvironmentError};
 use run_store::artifact::{self, ArtifactError};
+use run_store::cache::{AT_ONCE, WORTH_SAVING};
+use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
-use run_store::summary::overview::{AT_ONCE, CACHES, Overview, WORTH_SAVING};
+use run_store::summary::overview::Overview;
 use run_store::summary::{EstateSummary, ReadBudget, stored};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -161,7 +163,7 @@ impl DriftReader<'_> {
         overview: &Overview,
     ) -> Result<BTreeMap<EstateReference, Findings>, DriftError> {
         let (store, spent_before) = (self.states.store(), self.budget.spent());
-        let key = stored::key(CACHES, "drift").map_err(RunStateError::from)?;
+        let key = keys::drift_cache().map_err(RunStateError::from)?;
         let (cache, version) = stored::read(store, &key).await.map_err(RunStateError::from)?;
         let mut cache: BTreeMap<EstateReference, Findings> = cache.unwrap_or_default();
         for (estate, summary) in &overview.estates {

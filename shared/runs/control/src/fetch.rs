@@ -37,6 +37,7 @@ use run_step::output::StepOutput;
 use run_step::step::{Step, step};
 use run_step::variables;
 use run_store::artifact;
+use run_store::keys;
 use run_store::ledger::used_paths;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -157,7 +158,7 @@ async fn make_bundle(
     }
     let stored = files.to_archive()?;
     let artifacts = &*step.stores.artifacts;
-    let reference = artifact::put_by_digest(artifacts, "bundles", stored).await?;
+    let reference = artifact::put_by_digest(artifacts, &keys::source_archives(), stored).await?;
     step.run.bundle = Some(reference);
     let bundle = step.bundle().await?;
     let run_settings = step.run_settings(&bundle).await?;

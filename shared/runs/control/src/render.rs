@@ -28,7 +28,8 @@ use run_step::preview_result::{self, Ending, Header, PreviewResult, unusable};
 use run_step::step::{Step, step};
 use run_store::artifact;
 use run_store::drift::PlanBasis;
-use run_store::rendering::{FOLDER, Rendering};
+use run_store::keys;
+use run_store::rendering::Rendering;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use vcs::host::RepositoryHosts;
@@ -221,8 +222,9 @@ async fn rendering(
     let (mut text, part) = output.into_parts();
     let mut part = part.unwrap_or_default();
     Box::pin(Ownership::check(step, &plan.plan)).await.add_to(&mut text, &mut part);
+    let folder = keys::rendered_plans();
     let put =
-        |bytes: Vec<u8>| artifact::put_by_digest(&*step.stores.artifacts, FOLDER, bytes.into());
+        |bytes: Vec<u8>| artifact::put_by_digest(&*step.stores.artifacts, &folder, bytes.into());
     let text = match step.run.mode {
         Mode::Apply => None,
         _ => Some(put(text.into_bytes()).await?),

@@ -14,10 +14,10 @@ use run_model::status::Status;
 use run_model::trigger::DriftTrigger;
 use run_step::error::StepError;
 use run_store::events::directory::Directory;
-use run_store::events::keys::marks_key;
 use run_store::events::marks::Marks;
 use run_store::events::pacing::{StartedCheck, Targets, Window};
 use run_store::events::{LONGEST_WAIT, ResourceIndex};
+use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -233,7 +233,7 @@ impl<'a> Windows<'a> {
         change: impl Fn(&mut Marks) + Send + Sync,
     ) -> Result<Marks, RunStateError> {
         let change = |marks: &mut Option<Marks>| change(marks.get_or_insert_default());
-        let marks = self.states.change_document(&marks_key(estate)?, change).await?;
+        let marks = self.states.change_document(&keys::event_marks(estate)?, change).await?;
         Ok(marks.unwrap_or_default())
     }
 

@@ -7,7 +7,6 @@ use async_trait::async_trait;
 use backends::RunError;
 use bytes::Bytes;
 use engine::environment::identifiers::RunId;
-use engine::record::key::encode;
 use engine::saved_plan::{
     PlanDigest, PlanSignature, PlanSigner, SavedPlan, SigningError, UnverifiedPlan,
 };
@@ -17,12 +16,11 @@ use run_model::artifact::ArtifactReference;
 use run_model::reference::{EstateReference, Mode, RunReference};
 use run_model::runner::StepLocation;
 use run_store::artifact::{self, ArtifactError};
+use run_store::keys;
 use serde::{Deserialize, Serialize};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use views::run_report::StepReport;
 
-/// The folder of results among the artifacts. No estate has this name.
-const FOLDER: &str = "~previews";
 /// The largest result that is read, in bytes. Its plan is compressed.
 const LARGEST_RESULT: u64 = 64 << 20;
 /// The largest part of a result that is not the plan.
@@ -118,8 +116,8 @@ impl PlanSigner for NoKey {
 /// The folder of a run's result. `plan` can write only among its plan files, and `preview` only outside them.
 pub fn folder(run: &RunReference) -> String {
     match run.mode {
-        Mode::Plan => FOLDER.to_owned(),
-        _ => format!("{}/plans/early", encode(run.estate.0.as_str())),
+        Mode::Plan => keys::preview_results(),
+        _ => keys::early_plan_results(&run.estate),
     }
 }
 

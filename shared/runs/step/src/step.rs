@@ -36,7 +36,7 @@ use run_model::source::RunSource;
 use run_model::state::{BEGINS_WITHIN, NewRun, RunState};
 use run_model::status::Status;
 use run_store::artifact;
-use run_store::rendering::NOTES;
+use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use std::collections::BTreeSet;
 use std::future::Future;
@@ -225,9 +225,10 @@ impl Step<'_> {
         };
         let part = match part {
             None => None,
-            Some(part) => {
-                Some(artifact::put_by_digest(&*self.stores.artifacts, NOTES, part.into()).await?)
-            }
+            Some(part) => Some(
+                artifact::put_by_digest(&*self.stores.artifacts, &keys::notes(), part.into())
+                    .await?,
+            ),
         };
         let progress = self.store_progress().await;
         let changed = self.states.change(&self.run.estate, &self.run.run, |state| {
@@ -289,7 +290,7 @@ impl Step<'_> {
     /// Redacts a text and stores it as a note.
     async fn kept(&self, text: &str) -> Result<ArtifactReference, StepError> {
         let text = self.redactor.conceal(text).into_bytes().into();
-        Ok(artifact::put_by_digest(&*self.stores.artifacts, NOTES, text).await?)
+        Ok(artifact::put_by_digest(&*self.stores.artifacts, &keys::notes(), text).await?)
     }
 
     /// Fails the run with diagnostics about its configuration or variables.

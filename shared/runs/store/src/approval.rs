@@ -5,6 +5,7 @@
 //! MAC covers, so only the reviewed plan can be applied. The apply step reads this record and does
 //! not trust the run's status.
 
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine::environment::identifiers::{PlanId, Principal, RunId};
 use futures::future::try_join_all;
@@ -24,7 +25,6 @@ use std::collections::BTreeSet;
 use values::remedy::PLUMB;
 
 const FORMAT: u32 = 1;
-const APPROVAL: &str = "approval";
 
 /// An approver's decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -321,7 +321,7 @@ async fn store(
     approval: Approval,
 ) -> Result<Approval, ApprovalError> {
     let Approval { run, decision, principal, .. } = &approval;
-    let key = RunStates::key(estate, run, APPROVAL)?;
+    let key = keys::approval(estate, run)?;
     // Strings and numbers always serialize to JSON.
     let body = serde_json::to_vec(&approval).unwrap_or_default();
     match states.store().put_if_absent(&key, body.into()).await {
@@ -346,7 +346,7 @@ pub async fn find(
     estate: &EstateReference,
     run: &RunId,
 ) -> Result<Option<Approval>, ApprovalError> {
-    let key = RunStates::key(estate, run, APPROVAL)?;
+    let key = keys::approval(estate, run)?;
     let Some(record) = states.store().get(&key).await? else { return Ok(None) };
     let unreadable = |problem| ApprovalError::Unreadable { run: run.clone(), problem };
     let approval: Approval =

@@ -3,11 +3,10 @@
 //! An early plan is never applied. Its approval counts only if the run's final plan has the same changes.
 
 use crate::document::Document;
-use crate::rendering::{FOLDER, Rendering};
+use crate::keys;
+use crate::rendering::Rendering;
 use crate::states::{RunStateError, RunStates};
 use engine::environment::identifiers::{Principal, RunId};
-use engine::record::key::encode;
-use records::{Key, StoreError};
 use run_model::reference::EstateReference;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -72,7 +71,7 @@ impl RunStates {
         estate: &EstateReference,
         run: &RunId,
     ) -> Result<Option<EarlyPlan>, RunStateError> {
-        self.document(&plan_key(estate, run)?).await
+        self.document(&keys::early_plan(estate, run)?).await
     }
 
     /// Stores the plan that a run made while waiting for other estates, unless one is already stored for the run.
@@ -86,7 +85,7 @@ impl RunStates {
         let add = |stored: &mut Option<EarlyPlan>| {
             stored.get_or_insert_with(|| plan.clone());
         };
-        self.change_document(&plan_key(estate, run)?, add).await.map(drop)
+        self.change_document(&keys::early_plan(estate, run)?, add).await.map(drop)
     }
 
     #[doc(hidden)]
@@ -95,7 +94,7 @@ impl RunStates {
         estate: &EstateReference,
         run: &RunId,
     ) -> Result<Option<EarlyApproval>, RunStateError> {
-        self.document(&approval_key(estate, run)?).await
+        self.document(&keys::early_approval(estate, run)?).await
     }
 
     /// Stores the approval of the plan that a run made while waiting for other estates. Replaces any earlier approval, which may have
@@ -108,15 +107,6 @@ impl RunStates {
         approval: &EarlyApproval,
     ) -> Result<(), RunStateError> {
         let replace = |stored: &mut Option<EarlyApproval>| *stored = Some(approval.clone());
-        self.change_document(&approval_key(estate, run)?, replace).await.map(drop)
+        self.change_document(&keys::early_approval(estate, run)?, replace).await.map(drop)
     }
-}
-
-fn plan_key(estate: &EstateReference, run: &RunId) -> Result<Key, StoreError> {
-    Key::new(format!("{FOLDER}/{}/early-{}", encode(estate.0.as_str()), encode(run.as_str())))
-}
-
-/// The key of an approval given while the run waits for other estates. It matches the IAM pattern for approvals, `runs/*/approval`.
-fn approval_key(estate: &EstateReference, run: &RunId) -> Result<Key, StoreError> {
-    RunStates::key(estate, run, "early/approval")
 }

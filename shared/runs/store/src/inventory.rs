@@ -1,13 +1,12 @@
 //! A masked summary of an estate's records. `api` cannot read records, so the steps that can read them publish this summary.
 
 use crate::document::Document;
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine::environment::identifiers::RunId;
 use engine::estate::EstateReading;
 use engine::object::ObjectStatus;
-use engine::record::key::encode;
 use handlers::redaction::Redactor;
-use records::{Key, StoreError};
 use run_model::reference::EstateReference;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -114,7 +113,7 @@ impl Inventory {
         states: &RunStates,
         estate: &EstateReference,
     ) -> Result<Option<Inventory>, RunStateError> {
-        states.document(&key(estate)?).await
+        states.document(&keys::inventory(estate)?).await
     }
 
     /// Replaces the estate's inventory, unless that was made later.
@@ -132,7 +131,7 @@ impl Inventory {
                 *stored = Some(self.clone());
             }
         };
-        states.change_document(&key(estate)?, replace).await.map(drop)
+        states.change_document(&keys::inventory(estate)?, replace).await.map(drop)
     }
 }
 
@@ -172,8 +171,4 @@ fn resources(reading: &EstateReading, redactor: &Redactor) -> Vec<ResourceSummar
         status,
     };
     statuses(reading).into_iter().map(summary).collect()
-}
-
-fn key(estate: &EstateReference) -> Result<Key, StoreError> {
-    Key::new(format!("~inventory/{}.json", encode(estate.0.as_str())))
 }

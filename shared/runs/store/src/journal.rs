@@ -3,11 +3,10 @@
 //! There is one document for each estate and month. The changes that a run then makes are in the journal of the estate's records.
 
 use crate::document::Document;
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine::environment::identifiers::{Principal, RunId};
-use engine::record::key::encode;
 use jiff::Timestamp;
-use records::{Key, StoreError};
 use run_model::deployment::Action;
 use run_model::options::RunOptions;
 use run_model::reference::EstateReference;
@@ -90,7 +89,7 @@ impl JournalEntry {
                 entries.push(self.clone());
             }
         };
-        states.change_document(&key(estate, Month::at(self.at))?, append).await.map(drop)
+        states.change_document(&keys::journal(estate, &Month::at(self.at))?, append).await.map(drop)
     }
 
     /// The entries of a month, the oldest first.
@@ -99,10 +98,6 @@ impl JournalEntry {
         estate: &EstateReference,
         month: Month,
     ) -> Result<Vec<JournalEntry>, RunStateError> {
-        Ok(states.document(&key(estate, month)?).await?.unwrap_or_default())
+        Ok(states.document(&keys::journal(estate, &month)?).await?.unwrap_or_default())
     }
-}
-
-fn key(estate: &EstateReference, month: Month) -> Result<Key, StoreError> {
-    Key::new(format!("~journal/{}/{month}.json", encode(estate.0.as_str())))
 }

@@ -1,5 +1,5 @@
-//! The records of a deployment: run states, origins, approvals, ledgers, findings, events and summaries. Each module owns the keys
-//! of its records, and changes them by compare-and-swap.
+//! The records of a deployment: run states, origins, approvals, ledgers, findings, events and summaries. [`keys`] lists
+//! their keys, and each module changes its records by compare-and-swap.
 //!
 //! This crate is internal: its interface may change in any release. `runs` re-exports the stable items.
 
@@ -7,6 +7,7 @@
 
 pub mod approval;
 pub mod artifact;
+pub mod cache;
 pub mod catalog;
 pub mod document;
 pub mod drift;
@@ -14,6 +15,7 @@ pub mod early_plan;
 pub mod events;
 pub mod inventory;
 pub mod journal;
+pub mod keys;
 pub mod ledger;
 mod origin;
 pub mod promotion;

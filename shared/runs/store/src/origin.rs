@@ -1,17 +1,15 @@
 //! Stores each run's [`Origin`], the trusted record of its request. Functions that run providers can read these records, but not
 //! write them.
 
+use crate::keys;
 use crate::states::{Begun, RunStateError, RunStates};
 use engine::environment::identifiers::RunId;
-use engine::record::key::encode;
-use records::{Key, StoreError};
+use records::StoreError;
 use run_model::origin::Origin;
 use run_model::reference::EstateReference;
 use run_model::run::Run;
 use run_model::state::{NewRun, RunState};
 
-/// The folder of origins in the store of runs. No estate has this name.
-const FOLDER: &str = "~origins";
 /// The most compare-and-swap attempts. Other attempts of `fetch` may be writing too.
 const ATTEMPTS: u32 = 8;
 
@@ -32,7 +30,7 @@ impl RunStates {
             Err(RunStateError::Absent { .. }) => {}
             Err(error) => return Err(error),
         }
-        let key = key(&origin.estate, &origin.run)?;
+        let key = keys::origin(&origin.estate, &origin.run)?;
         let origin = match self.store().put_if_absent(&key, encoded(&origin)).await {
             Ok(_) => origin,
             // An interrupted or concurrent request has written the origin first, so the state has to be built from that
@@ -54,7 +52,7 @@ impl RunStates {
         estate: &EstateReference,
         run: &RunId,
     ) -> Result<Option<Origin>, RunStateError> {
-        Ok(self.read_json(&key(estate, run)?).await?.map(|(origin, _)| origin))
+        Ok(self.read_json(&keys::origin(estate, run)?).await?.map(|(origin, _)| origin))
     }
 
     /// Reads a run's state and its origin, which is `None` as for [`RunStates::origin`].
@@ -91,7 +89,7 @@ impl RunStates {
         run: &RunId,
         change: impl Fn(&mut Origin) + Send + Sync,
     ) -> Result<Origin, RunStateError> {
-        let key = key(estate, run)?;
+        let key = keys::origin(estate, run)?;
         let absent = || RunStateError::Absent { run: run.clone(), estate: estate.0.to_string() };
         for _ in 0..ATTEMPTS {
             let (mut origin, version) = self.read_json(&key).await?.ok_or_else(absent)?;
@@ -104,10 +102,6 @@ impl RunStates {
         }
         Err(RunStateError::Contended { run: run.clone() })
     }
-}
-
-fn key(estate: &EstateReference, run: &RunId) -> Result<Key, StoreError> {
-    Key::new(format!("{FOLDER}/{}/{}", encode(estate.0.as_str()), encode(run.as_str())))
 }
 
 fn encoded(origin: &Origin) -> bytes::Bytes {

@@ -1,9 +1,8 @@
 //! The index of an estate's runs, the newest first.
 
-use crate::recent_keys::{EVENT_CHECKS, RECENT};
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine::environment::identifiers::RunId;
-use engine::record::key::encode;
 use futures::future::try_join_all;
 use run_model::reference::EstateReference;
 use run_model::state::RunState;
@@ -59,7 +58,7 @@ impl RunStates {
         mut runs: Vec<RunState>,
         most: usize,
     ) -> Result<Vec<RunState>, RunStateError> {
-        let checks = self.listed_in(estate, EVENT_CHECKS, most / 5).await?;
+        let checks = self.listed_in(keys::recent_event_checks(estate), most / 5).await?;
         runs.extend(self.read_all(estate, &checks).await?);
         runs.sort_by_key(|run| std::cmp::Reverse(run.requested));
         runs.truncate(most);
@@ -71,16 +70,10 @@ impl RunStates {
         estate: &EstateReference,
         most: usize,
     ) -> Result<Vec<RunId>, RunStateError> {
-        self.listed_in(estate, RECENT, most).await
+        self.listed_in(keys::recent_runs(estate), most).await
     }
 
-    async fn listed_in(
-        &self,
-        estate: &EstateReference,
-        folder: &str,
-        most: usize,
-    ) -> Result<Vec<RunId>, RunStateError> {
-        let prefix = format!("{}/{folder}/", encode(estate.0.as_str()));
+    async fn listed_in(&self, prefix: String, most: usize) -> Result<Vec<RunId>, RunStateError> {
         // The extra entries make up for the duplicates that are skipped below.
         let entries = self.store().list_first(&prefix, most.saturating_mul(2)).await?;
         let runs = entries.iter().filter_map(|entry| {

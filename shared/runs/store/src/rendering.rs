@@ -1,10 +1,10 @@
 //! A run's plan as people see it. Only `report`, which runs no providers, can write these records and the artifacts that they name.
 
 use crate::approval;
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine::environment::identifiers::RunId;
-use engine::record::key::encode;
-use records::{Key, StoreError};
+use records::StoreError;
 use run_model::artifact::ArtifactReference;
 use run_model::counts::{PlanCounts, RecordChanges};
 use run_model::lifecycle::{self, Event};
@@ -14,11 +14,6 @@ use run_model::run::Run;
 use run_model::runner::StepName;
 use run_model::state::{ChangeCounts, RunState};
 use serde::{Deserialize, Serialize};
-
-/// The folder of renderings, both in the store of runs and among the artifacts. No estate has this name.
-pub const FOLDER: &str = "~rendered";
-/// The folder of the artifacts that any step can write.
-pub const NOTES: &str = "notes";
 
 /// The text and the page data of one plan, and which plan that is. A run has at most one, and it never changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -95,7 +90,7 @@ impl RunStates {
         estate: &EstateReference,
         run: &RunId,
     ) -> Result<Option<Rendering>, RunStateError> {
-        Ok(self.read_json(&key(estate, run)?).await?.map(|(rendering, _)| rendering))
+        Ok(self.read_json(&keys::rendering(estate, run)?).await?.map(|(rendering, _)| rendering))
     }
 
     /// Stores a rendering, and returns the one that was stored first.
@@ -108,7 +103,7 @@ impl RunStates {
     ) -> Result<Rendering, RunStateError> {
         // Strings and numbers always have a JSON form.
         let body = serde_json::to_vec(&rendering).unwrap_or_default();
-        match self.store().put_if_absent(&key(estate, run)?, body.into()).await {
+        match self.store().put_if_absent(&keys::rendering(estate, run)?, body.into()).await {
             Ok(_) => Ok(rendering),
             Err(StoreError::Conflict { .. }) => {
                 let first = self.rendering(estate, run).await?;
@@ -144,7 +139,8 @@ impl RunStates {
     pub async fn with_rendering(&self, mut state: RunState) -> Result<Run, RunStateError> {
         // Keep only references to step output in the `notes` folder. A forged one could name a plan file, which this role can read
         // but must not show.
-        let is_note = |note: &ArtifactReference| note.key == format!("{NOTES}/{}", note.digest);
+        let is_note =
+            |note: &ArtifactReference| note.key == format!("{}/{}", keys::notes(), note.digest);
         state.notes.retain(is_note);
         state.parts.retain(is_note);
         state.held_up = state.held_up.filter(is_note);
@@ -187,9 +183,5 @@ impl RunStates {
 
 /// Whether an artifact that a verified run state refers to is the rendered plan, as opposed to a step's own output.
 pub fn is_rendered(artifact: &ArtifactReference) -> bool {
-    artifact.key.starts_with(FOLDER)
-}
-
-fn key(estate: &EstateReference, run: &RunId) -> Result<Key, StoreError> {
-    Key::new(format!("{FOLDER}/{}/{}", encode(estate.0.as_str()), encode(run.as_str())))
+    artifact.key.starts_with(&keys::rendered_plans())
 }

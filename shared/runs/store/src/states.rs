@@ -2,11 +2,11 @@
 //!
 //! Run states have their own store (`runs/`, next to `records/`), so that `api` can write them without any access to resource records.
 
+use crate::keys;
 use crate::recent_keys::recent;
 use engine::environment::clock::Clock;
 use engine::environment::identifiers::{RunId, WriteId};
 use engine::environment::random::Random;
-use engine::record::key::encode;
 use records::{Key, RecordStore, StoreError, Version};
 use run_model::lifecycle::{self, Event, Transition};
 use run_model::origin::Origin;
@@ -17,7 +17,6 @@ use std::sync::Arc;
 
 /// The most compare-and-swap attempts for one change.
 const ATTEMPTS: u32 = 16;
-const STATE: &str = "state";
 
 /// The state of a run cannot be read or changed.
 #[derive(Debug, thiserror::Error)]
@@ -86,12 +85,6 @@ impl RunStates {
         &*self.random
     }
 
-    /// The key of one of a run's records.
-    #[doc(hidden)]
-    pub fn key(estate: &EstateReference, run: &RunId, what: &str) -> Result<Key, StoreError> {
-        Key::new(format!("{}/{}/{what}", encode(estate.0.as_str()), encode(run.as_str())))
-    }
-
     /// Starts a run. If the request is a repeat, returns the run's existing state.
     ///
     /// # Errors
@@ -112,7 +105,7 @@ impl RunStates {
             Err(error) => return Err(error.into()),
         }
         self.join_tallies(&state).await?;
-        let key = RunStates::key(&state.estate, &state.run, STATE)?;
+        let key = keys::run_state(&state.estate, &state.run)?;
         match self.store.put_if_absent(&key, encoded(&state)).await {
             Ok(_) => {
                 self.index_new_run(&state).await;
@@ -142,7 +135,7 @@ impl RunStates {
         estate: &EstateReference,
         run: &RunId,
     ) -> Result<(RunState, Version), RunStateError> {
-        let key = RunStates::key(estate, run, STATE)?;
+        let key = keys::run_state(estate, run)?;
         let record = self.store.get(&key).await?.ok_or_else(|| RunStateError::Absent {
             run: run.clone(),
             estate: estate.0.to_string(),
@@ -190,7 +183,7 @@ impl RunStates {
         run: &RunId,
         transition: impl Fn(RunState) -> Transition + Send + Sync,
     ) -> Result<Transition, RunStateError> {
-        let key = RunStates::key(estate, run, STATE)?;
+        let key = keys::run_state(estate, run)?;
         for _ in 0..ATTEMPTS {
             let (state, version) = self.read_versioned(estate, run).await?;
             let before = state.status;

@@ -4,21 +4,18 @@
 //! The list of its runs is stored with the run states. The state machine reads it from there, so
 //! payloads do not grow with the number of estates.
 
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine::environment::identifiers::RunId;
-use engine::record::key::encode;
 use records::{Key, StoreError};
 use run_model::reference::RunReference;
-
-/// The folder of the lists. No estate name encodes to this.
-const FOLDER: &str = "~drift";
 
 /// The key of a scan's list in the store of runs.
 ///
 /// # Errors
 /// If the id does not form a valid key. Ids that Plumbline generates always do.
 pub fn key(id: &RunId) -> Result<Key, StoreError> {
-    Key::new(format!("{FOLDER}/{}", encode(id.as_str())))
+    keys::drift_scan(id)
 }
 
 impl RunStates {

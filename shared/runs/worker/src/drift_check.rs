@@ -13,7 +13,7 @@ use run_step::output::{StepOutput, counts};
 use run_step::step::Step;
 use run_store::artifact;
 use run_store::drift::Check;
-use run_store::rendering::NOTES;
+use run_store::keys;
 use std::collections::BTreeSet;
 use views::PlanView;
 use views::findings::{self, Finding, FindingKind};
@@ -55,7 +55,8 @@ pub(crate) async fn conclude(
     let check = Check { began, ..Check::new(masked.created, found, scope) };
     // Plain data always has a JSON form.
     let check = serde_json::to_vec(&check).unwrap_or_default();
-    let check = artifact::put_by_digest(&*step.stores.artifacts, NOTES, check.into()).await?;
+    let check =
+        artifact::put_by_digest(&*step.stores.artifacts, &keys::notes(), check.into()).await?;
     let result = PlanResult::Checked { findings: check, needs_attention: has_changes };
     step.advance(output, Event::Planned { changes, result }).await?;
     Ok(Answer::NothingToDo { run: step.run.clone() })

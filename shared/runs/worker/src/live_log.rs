@@ -17,7 +17,7 @@ use run_step::error::StepError;
 use run_step::output::FinishedProgress;
 use run_step::step::Step;
 use run_store::artifact;
-use run_store::rendering::NOTES;
+use run_store::keys;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -181,7 +181,8 @@ impl StoredLog {
             kept -= 1;
         }
         let text = self.redacted.text[self.start_of(kept)..].to_owned();
-        let part = artifact::put_by_digest(&*step.stores.artifacts, NOTES, text.into()).await?;
+        let part =
+            artifact::put_by_digest(&*step.stores.artifacts, &keys::notes(), text.into()).await?;
         self.log.parts.splice(kept.., [part]);
         self.ends.splice(kept.., [end]);
         Ok(())

@@ -8,7 +8,6 @@ use crate::state_source::DeployedState;
 use crate::{checks, dependencies, drift_check, inventory, preparation, resolution, written_files};
 use backends::RunError;
 use engine::plan::clean::RefreshScope;
-use engine::record::key::encode;
 use engine::saved_plan::SavedPlan;
 use engine::stages::verdict::Outcome;
 use engine::state::existing_state::NewEstate;
@@ -32,7 +31,8 @@ use run_step::output::{StepOutput, counts};
 use run_step::step::{Step, step};
 use run_step::variables;
 use run_step::workload::{self, Workload};
-use run_store::{artifact, events};
+use run_store::artifact::{self, ArtifactError};
+use run_store::{events, keys};
 use std::sync::Arc;
 use views::PlanView;
 use views::verdicts::PlanVerdicts;
@@ -289,7 +289,8 @@ pub(crate) async fn make_plan(
         return Ok(Answer::NothingToDo { run: step.run.clone() });
     }
     let id = outcome.saved.id.clone();
-    let key = format!("{}/plans/{}", encode(estate.as_str()), encode(id.as_str()));
+    let key =
+        String::from(keys::saved_plan(&step.run.estate, id.as_str()).map_err(ArtifactError::from)?);
     if let Some(written) = &written {
         let digest = written_files::keep(step, written, &key).await?;
         outcome.saved.options.written_files_digest = Some(digest);

@@ -12,13 +12,11 @@ use run_model::source::RevisionName;
 use run_step::error::StepError;
 use run_step::step::Step;
 use run_store::artifact::ArtifactError;
+use run_store::keys;
 use run_store::states::RunStateError;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// The key prefix of the cached downloads in the artifact store, and of their leases in the store of run records. It cannot collide with
-/// an estate's name.
-const FOLDER: &str = "~commits";
 /// How long one run may hold the right to download, in seconds. It equals the timeout of the `fetch` Lambda function.
 const LEASE: i64 = 300;
 /// How many times a run polls for a download that another run is making. After that, about a minute in all, its step fails and is
@@ -45,16 +43,18 @@ pub(super) async fn get_or_download(
         return download.await;
     }
     let name = artifact::digest(format!("{repository} {}", commits.join(" ")).as_bytes());
-    let key = Key::new(format!("{FOLDER}/{name}")).map_err(ArtifactError::from)?;
+    let key = keys::download(&name).map_err(ArtifactError::from)?;
+    let lease_key = keys::download_lease(&name).map_err(RunStateError::from)?;
     let artifacts = &step.stores.artifacts;
     for poll in 1..=POLLS {
         if let Some(content) = artifacts.get(&key).await.map_err(ArtifactError::from)? {
             return Ok(content);
         }
-        if let Some(lease) = take_lease(step, &key).await.map_err(RunStateError::from)? {
+        if let Some(lease) = take_lease(step, &lease_key).await.map_err(RunStateError::from)? {
             let stored = download_and_store(step, &key, download).await;
             // Release the lease. A failure is harmless, because the lease expires by itself.
-            let _ = step.states.store().put_if_version(&key, lease_until(step, 0), &lease).await;
+            let _ =
+                step.states.store().put_if_version(&lease_key, lease_until(step, 0), &lease).await;
             return stored;
         }
         step.environment.clock.sleep(PAUSE_STEP * poll).await;
@@ -79,7 +79,7 @@ async fn download_and_store(
     Ok(content)
 }
 
-/// Tries to take the lease that lets one run at a time download `key`. Returns the lease record's version, or `None` if another run
+/// Tries to take the lease that lets one run at a time download. Returns the lease record's version, or `None` if another run
 /// holds the lease.
 async fn take_lease(step: &Step<'_>, key: &Key) -> Result<Option<Version>, StoreError> {
     let (store, now) = (step.states.store(), step.environment.clock.seconds());

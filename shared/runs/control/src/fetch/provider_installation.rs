@@ -18,6 +18,7 @@ use run_step::environment::provider_sources::ProviderSources;
 use run_step::error::StepError;
 use run_step::step::Step;
 use run_store::artifact;
+use run_store::keys;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use values::address::ProviderAddress;
@@ -78,7 +79,8 @@ pub(super) async fn install(
     let path = normalize(&bundle.settings.directory.join(Locks::FILE));
     let file = BundleFile { content: locks.to_string().into(), executable: false };
     files.extend([(path.to_string_lossy().into_owned(), file)]);
-    let stored = artifact::put_by_digest(&*step.stores.artifacts, "bundles", files.to_archive()?);
+    let folder = keys::source_archives();
+    let stored = artifact::put_by_digest(&*step.stores.artifacts, &folder, files.to_archive()?);
     step.run.bundle = Some(stored.await?);
     Ok(no_lock_file(&locks).into())
 }

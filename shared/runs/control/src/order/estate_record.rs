@@ -1,12 +1,11 @@
 //! The facts about an estate that outlast its runs and decide whether it is planned automatically.
 
 use engine::environment::identifiers::RunId;
-use engine::record::key::encode;
-use records::{Key, StoreError};
 use run_model::order::Rollout;
 use run_model::reference::EstateReference;
 use run_model::used_outputs::UsedOutputs;
 use run_store::document::Document;
+use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -43,7 +42,7 @@ impl EstateRecord {
         states: &RunStates,
         estate: &EstateReference,
     ) -> Result<EstateRecord, RunStateError> {
-        Ok(states.document(&key(estate)?).await?.unwrap_or_default())
+        Ok(states.document(&keys::estate_order(estate)?).await?.unwrap_or_default())
     }
 
     pub(super) async fn change(
@@ -52,7 +51,7 @@ impl EstateRecord {
         change: impl Fn(&mut EstateRecord) + Send + Sync,
     ) -> Result<(), RunStateError> {
         let change = |stored: &mut Option<EstateRecord>| change(stored.get_or_insert_default());
-        states.change_document(&key(estate)?, change).await.map(drop)
+        states.change_document(&keys::estate_order(estate)?, change).await.map(drop)
     }
 }
 
@@ -77,7 +76,7 @@ impl HeldEstate {
         by: &EstateReference,
         (estate, run): (&EstateReference, &RunId),
     ) -> Result<(), RunStateError> {
-        let key = Key::new(format!("{}{}.json", held_folder(by), encode(estate.0.as_str())))?;
+        let key = keys::held_estate(by, estate)?;
         let held = HeldEstate { estate: estate.clone(), run: run.clone() };
         states.change_document(&key, |stored| *stored = Some(held.clone())).await.map(drop)
     }
@@ -86,16 +85,8 @@ impl HeldEstate {
         states: &RunStates,
         by: &EstateReference,
     ) -> Result<Vec<EstateReference>, RunStateError> {
-        let records = states.store().get_all(&held_folder(by)).await?;
+        let records = states.store().get_all(&keys::held_estates(by)).await?;
         let held = records.iter().filter_map(|(_, it)| serde_json::from_slice(&it.body).ok());
         Ok(held.map(|held: HeldEstate| held.estate).collect())
     }
-}
-
-fn held_folder(by: &EstateReference) -> String {
-    format!("~order/held/{}/", encode(by.0.as_str()))
-}
-
-fn key(estate: &EstateReference) -> Result<Key, StoreError> {
-    Key::new(format!("~order/estates/{}.json", encode(estate.0.as_str())))
 }

@@ -1,17 +1,16 @@
 //! The dependencies between a deployment's estates, in one document. Only runs of an estate's branch change it.
 
 use project_settings::EstateTable;
-use records::Key;
 use run_model::deployment::Deployment;
 use run_model::reference::EstateReference;
 use run_model::source::Commit;
 use run_store::document::Document;
+use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-const KEY: &str = "~order/graph";
 /// The graph is rewritten after this many seconds even if it has not changed, because objects in the store of runs expire.
 const REFRESH: i64 = 7 * 24 * 60 * 60;
 
@@ -79,7 +78,7 @@ impl Document for Graph {}
 impl Graph {
     /// Reads the graph with one request, without the estates that the deployment no longer has.
     pub async fn read(states: &RunStates, deployment: &Deployment) -> Result<Graph, RunStateError> {
-        let graph: Option<Graph> = states.document(&Key::new(KEY)?).await?;
+        let graph: Option<Graph> = states.document(&keys::dependency_graph()?).await?;
         Ok(graph.unwrap_or_default().within(deployment))
     }
 
@@ -100,7 +99,7 @@ impl Graph {
         states: &RunStates,
         change: impl Fn(&mut Graph) + Send + Sync,
     ) -> Result<Graph, RunStateError> {
-        let (key, now) = (Key::new(KEY)?, states.clock().seconds());
+        let (key, now) = (keys::dependency_graph()?, states.clock().seconds());
         let changed = states.change_document(&key, |stored: &mut Option<Graph>| {
             let mut graph = stored.take().unwrap_or_default();
             change(&mut graph);

@@ -3,7 +3,6 @@
 
 use super::PARALLELISM;
 use engine::environment::identifiers::RunId;
-use engine::record::key::encode;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use records::{Key, StoreError};
 use run_model::codes::STOPPED;
@@ -12,6 +11,7 @@ use run_model::reference::{EstateReference, Mode};
 use run_model::state::RunState;
 use run_model::status::Status;
 use run_store::document::Document;
+use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -133,7 +133,7 @@ impl Waiter {
         states: &RunStates,
         upstream: &RunId,
     ) -> Result<(), RunStateError> {
-        let key = Key::new(format!("{}{}.json", folder(upstream), encode(self.run.as_str())))?;
+        let key = keys::waiting_run(upstream, &self.run)?;
         put_once(states, key, self).await
     }
 
@@ -141,18 +141,13 @@ impl Waiter {
         states: &RunStates,
         upstream: &RunId,
     ) -> Result<Vec<Waiter>, RunStateError> {
-        let records = states.store().get_all(&folder(upstream)).await?;
+        let records = states.store().get_all(&keys::waiting_runs(upstream)).await?;
         Ok(records.iter().filter_map(|(_, it)| serde_json::from_slice(&it.body).ok()).collect())
     }
 }
 
 fn entry_key(rollout: &Rollout, estate: &EstateReference) -> Result<Key, StoreError> {
-    let (rollout, estate) = (encode(rollout.id().as_str()), encode(estate.0.as_str()));
-    Key::new(format!("~order/commits/{rollout}/{estate}.json"))
-}
-
-fn folder(upstream: &RunId) -> String {
-    format!("~order/waiting/{}/", encode(upstream.as_str()))
+    keys::rollout_entry(rollout.id().as_str(), estate)
 }
 
 async fn put_once(states: &RunStates, key: Key, body: impl Serialize) -> Result<(), RunStateError> {

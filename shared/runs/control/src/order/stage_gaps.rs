@@ -13,6 +13,7 @@ use run_model::reference::EstateReference;
 use run_model::source::Commit;
 use run_step::error::StepError;
 use run_store::document::{Document, IfDamaged};
+use run_store::keys;
 use run_store::ledger::branch::Branch;
 use run_store::ledger::used_paths::touched_estates;
 use run_store::states::{RunStateError, RunStates};
@@ -182,6 +183,5 @@ impl Comparison {
 }
 
 fn key(commit: &Commit) -> Result<Key, StoreError> {
-    let branch = derived_id(&[&commit.repository, &commit.branch]);
-    Key::new(format!("~order/checkpoints/{branch}.json"))
+    keys::stage_checkpoint(derived_id(&[&commit.repository, &commit.branch]).as_str())
 }

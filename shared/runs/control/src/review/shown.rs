@@ -7,15 +7,13 @@
 use super::change_set::{ChangeSet, DigestKey};
 use super::hash::Hasher;
 use engine::environment::identifiers::RunId;
-use engine::record::key::encode;
 use records::{Key, StoreError};
 use run_model::reference::EstateReference;
 use run_model::source::Commit;
 use run_model::status::Status;
+use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use serde::{Deserialize, Serialize};
-
-const FOLDER: &str = "~rendered";
 
 /// The changes that an approver was shown: those of a pull request's preview, or of a plan made while waiting for other estates.
 #[derive(Debug, Serialize, Deserialize)]
@@ -36,14 +34,10 @@ pub(super) struct ShownStore<'a> {
 }
 
 impl ShownStore<'_> {
-    fn key(&self, kind: &str, name: &str) -> Result<Key, StoreError> {
-        Key::new(format!("{FOLDER}/{}/{kind}-{}", encode(self.estate.0.as_str()), encode(name)))
-    }
-
     /// The key of the record that maps a comment's text to the run whose plan it shows. The text is trimmed before it is hashed, because
     /// git hosts trim comments too.
     fn comment_key(&self, comment: &str) -> Result<Key, StoreError> {
-        self.key("comment", &Hasher::new().add(comment.trim()).hex())
+        keys::shown_comment(self.estate, &Hasher::new().add(comment.trim()).hex())
     }
 
     /// Writes a record unless it exists, so that a repeated step keeps what its first attempt wrote.
@@ -55,25 +49,26 @@ impl ShownStore<'_> {
     }
 
     pub(super) async fn add(&self, shown: &Shown) -> Result<(), StoreError> {
-        self.create(&self.key("shown", shown.run.as_str())?, shown).await
+        self.create(&keys::shown_changes(self.estate, &shown.run)?, shown).await
     }
 
     pub(super) async fn of_run(&self, run: &RunId) -> Result<Option<Shown>, RunStateError> {
-        let record = self.states.read_json(&self.key("shown", run.as_str())?).await?;
+        let record = self.states.read_json(&keys::shown_changes(self.estate, run)?).await?;
         Ok(record.map(|(shown, _)| shown))
     }
 
     /// Stores the changes of a plan that a run made while waiting for other estates. A run may make several, so they are stored by
     /// digest.
     pub(super) async fn add_early(&self, shown: &Shown) -> Result<(), StoreError> {
-        self.create(&self.key("changes", &shown.changes.digest())?, shown).await
+        self.create(&keys::shown_early_changes(self.estate, &shown.changes.digest())?, shown).await
     }
 
     pub(super) async fn of_early_digest(
         &self,
         digest: &str,
     ) -> Result<Option<Shown>, RunStateError> {
-        let record = self.states.read_json(&self.key("changes", digest)?).await?;
+        let record =
+            self.states.read_json(&keys::shown_early_changes(self.estate, digest)?).await?;
         Ok(record.map(|(shown, _)| shown))
     }
 
@@ -96,7 +91,7 @@ impl ShownStore<'_> {
         preview: &RunId,
         run: &RunId,
     ) -> Result<RunId, RunStateError> {
-        let (key, store) = (self.key("used", preview.as_str())?, self.states.store());
+        let (key, store) = (keys::used_review(self.estate, preview)?, self.states.store());
         let written = match self.states.read_json::<RunId>(&key).await? {
             None => store.put_if_absent(&key, json(run)).await,
             Some((holder, version)) => {

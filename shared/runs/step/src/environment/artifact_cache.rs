@@ -12,12 +12,12 @@ static CHECKSUMS: LazyLock<Arc<MemoryArtifacts>> = LazyLock::new(Arc::default);
 
 /// The checksums of the packages that this process has unpacked or hashed.
 pub(super) fn checksum_store() -> Arc<dyn CacheStore> {
-    Arc::new(ArtifactCache { store: CHECKSUMS.clone(), prefix: "", is_writable: true })
+    Arc::new(ArtifactCache { store: CHECKSUMS.clone(), prefix: String::new(), is_writable: true })
 }
 
 pub(super) struct ArtifactCache {
     pub(super) store: Arc<dyn ArtifactStore>,
-    pub(super) prefix: &'static str,
+    pub(super) prefix: String,
     pub(super) is_writable: bool,
 }
 

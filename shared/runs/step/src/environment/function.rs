@@ -32,6 +32,7 @@ use run_model::artifact::ArtifactReference;
 use run_model::deployment::{Deployment, DeploymentError, OBJECT};
 use run_model::trial::is_trial;
 use run_store::artifact::{self, ArtifactError};
+use run_store::keys;
 use run_store::states::RunStates;
 use run_store::stores::DeploymentStores;
 use run_store::trial::TrialArtifacts;
@@ -282,7 +283,7 @@ impl FunctionEnvironment {
             return decode_deployment(&content);
         }
         let store = self.deployment_stores(&self.project()?).settings().await?;
-        let key = Key::new(OBJECT).map_err(ArtifactError::from)?;
+        let key = keys::deployment_settings().map_err(ArtifactError::from)?;
         let content = store.get(&key).await.map_err(ArtifactError::from)?;
         let content = content
             .ok_or_else(|| FunctionEnvironmentError::NoDeployment { location: store.location() })?;

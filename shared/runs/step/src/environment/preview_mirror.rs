@@ -5,12 +5,10 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use records::{ArtifactEntry, ArtifactStore, Key, PutMode, StoreError};
 use run_model::reference::Mode;
+use run_store::keys;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
-
-/// The prefix of the packages of previews. It cannot collide with a provider's key, which has fewer parts.
-const PREFIX: &str = "~previews/";
 
 /// Reads the deployment's mirror first and the packages of previews second, and writes only the latter. Runs that can be applied
 /// use the mirror directly, so they never see a package that a pull request asked for.
@@ -36,7 +34,7 @@ impl FunctionEnvironment {
 }
 
 fn of_previews(key: &Key) -> Result<Key, StoreError> {
-    Key::new(format!("{PREFIX}{key}"))
+    Key::new(format!("{}{key}", keys::preview_packages()))
 }
 
 #[async_trait]
@@ -65,8 +63,9 @@ impl ArtifactStore for PreviewMirror {
 
     async fn list(&self, prefix: &str) -> Result<Vec<ArtifactEntry>, StoreError> {
         let mut entries = self.0.list(prefix).await?;
-        for ArtifactEntry { key, size } in self.0.list(&format!("{PREFIX}{prefix}")).await? {
-            let key = Key::new(key.as_str().strip_prefix(PREFIX).unwrap_or_default())?;
+        let previews = keys::preview_packages();
+        for ArtifactEntry { key, size } in self.0.list(&format!("{previews}{prefix}")).await? {
+            let key = Key::new(key.as_str().strip_prefix(&previews).unwrap_or_default())?;
             entries.push(ArtifactEntry { key, size });
         }
         // The sort is stable, so for a duplicate key the main mirror's entry is the one that is kept.

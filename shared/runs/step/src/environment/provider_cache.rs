@@ -4,10 +4,8 @@ use super::artifact_cache::{ArtifactCache, checksum_store};
 use super::function::{FunctionEnvironment, FunctionEnvironmentError};
 use providers::InstalledProviders;
 use run_model::reference::Mode;
+use run_store::keys;
 use std::sync::Arc;
-
-/// The prefix of cached schemas in the mirror. No registry has this name.
-const SCHEMAS: &str = "~schemas/";
 
 /// The purpose for which a step runs providers.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -37,7 +35,7 @@ impl FunctionEnvironment {
     ) -> Result<InstalledProviders, FunctionEnvironmentError> {
         let schemas = ArtifactCache {
             store: self.provider_mirror(Mode::Deploy).await?,
-            prefix: SCHEMAS,
+            prefix: keys::provider_schemas(),
             is_writable: used_for == ProviderUse::Applying,
         };
         let providers = providers.with_schema_store(Arc::new(schemas));

@@ -3,6 +3,7 @@
 use super::built_in::BuiltIn;
 use super::function::{FunctionEnvironment, FunctionEnvironmentError};
 use super::path_lock;
+use run_store::keys;
 
 use aws_lc_rs::digest::{SHA256, digest};
 use records::{Key, StoreError};
@@ -52,7 +53,7 @@ impl ToolError {
 
 /// The key of a tool's archive in the provider mirror.
 pub fn mirror_key(sha256: &Sha256) -> Result<Key, StoreError> {
-    Key::new(format!("~tools/{sha256}"))
+    keys::tool(sha256)
 }
 
 /// Fails unless these bytes are the archive that `deployment.toml` names.

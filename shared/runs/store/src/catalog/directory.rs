@@ -2,27 +2,19 @@
 //!
 //! One cache holds short digests of the names in every catalog. A listing shows which of its entries are outdated.
 
-use super::documents::{NAMES, names_key, read_names};
+use super::documents::read_names;
 use super::identity::ObjectIdentity;
 use super::resource::Names;
-use crate::document::{self, Document, IfDamaged};
+use crate::cache::{self, Source};
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use crate::summary::ReadBudget;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use futures::future::try_join;
-use futures::stream::{StreamExt, TryStreamExt, iter};
-use records::{Key, Version};
 use run_model::reference::EstateReference;
-use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-const KEY: &str = "~summaries/caches/names.json";
-/// The number of catalogs that are read at once.
-pub(super) const AT_ONCE: usize = 16;
-/// The cache is large, so it is written only if that saves the next reader this many requests.
-const WORTH_SAVING: usize = 8;
 /// The length of a name's digest ([`Term`]) in characters, which is 36 bits. A collision costs one needless read.
 const LENGTH: usize = 6;
 
@@ -72,17 +64,9 @@ impl Words {
     }
 }
 
-/// For each estate, the version of its document of resource names, and the concatenated digests of those names.
-#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
-struct Cache(BTreeMap<EstateReference, (Version, String)>);
-
-impl Document for Cache {
-    const IF_DAMAGED: IfDamaged = IfDamaged::Replace;
-}
-
 /// The current search terms (digests of resource names) of some estates.
-#[derive(Default)]
 pub(super) struct Directory {
+    /// The concatenated terms of each estate.
     terms: BTreeMap<EstateReference, String>,
     /// The number of estates that have not published a list of their resources.
     pub(super) unpublished: usize,
@@ -97,34 +81,18 @@ impl Directory {
         estates: &[EstateReference],
         budget: &ReadBudget<'_>,
     ) -> Result<Directory, RunStateError> {
-        let (store, key) = (states.store(), Key::new(KEY)?);
-        let listing = async { Ok(store.list(NAMES).await?) };
-        let ((cache, cache_version), listed) =
-            try_join(document::read::<Cache>(store, &key), listing).await?;
-        let versions: BTreeMap<Key, Version> =
-            listed.into_iter().map(|entry| (entry.key, entry.version)).collect();
-        let Cache(mut cache) = cache.unwrap_or_default();
-        let (mut directory, mut reads) = (Directory::default(), Vec::new());
-        for estate in estates {
-            let version = versions.get(&names_key(estate)?);
-            if cache.get(estate).map(|(cached, _)| cached) != version {
-                cache.remove(estate);
-                reads.extend(version.map(|version| entry(states, estate, version, budget)));
-            }
-            directory.unpublished += usize::from(version.is_none());
-        }
-        let fresh: Vec<Option<_>> = iter(reads).buffer_unordered(AT_ONCE).try_collect().await?;
-        let is_worth_saving = fresh.len() >= WORTH_SAVING;
-        directory.loading = fresh.iter().filter(|entry| entry.is_none()).count();
-        cache.extend(fresh.into_iter().flatten());
-        if is_worth_saving {
-            // Strings always have a JSON form. If another reader has written first, the next one repeats the work.
-            let body = serde_json::to_vec(&cache).unwrap_or_default();
-            let _ = store.put_if_version(&key, body.into(), &cache_version).await;
-        }
-        let entries = estates.iter().filter_map(|estate| cache.remove_entry(estate));
-        directory.terms = entries.map(|(estate, (_, terms))| (estate, terms)).collect();
-        Ok(directory)
+        let source = Source {
+            cache: keys::catalog_names_cache()?,
+            prefix: keys::all_catalog_names(),
+            key: keys::catalog_names,
+        };
+        let mut unpublished = 0;
+        let read = |estate, is_published: bool| {
+            unpublished += usize::from(!is_published);
+            is_published.then(|| read_terms(states, estate, budget))
+        };
+        let terms = cache::read_some(states, source, estates, read).await?;
+        Ok(Directory { loading: estates.len() - unpublished - terms.len(), unpublished, terms })
     }
 
     /// The estates that have at least `least` of the terms.
@@ -142,19 +110,17 @@ impl Directory {
     }
 }
 
-/// Reads an estate's search terms, in the form that the cache stores. `None` if the request budget is spent.
-async fn entry(
+/// Reads an estate's search terms. `None` if the request budget is spent.
+async fn read_terms(
     states: &RunStates,
     estate: &EstateReference,
-    version: &Version,
     budget: &ReadBudget<'_>,
-) -> Result<Option<(EstateReference, (Version, String))>, RunStateError> {
+) -> Result<Option<String>, RunStateError> {
     if budget.is_exhausted() {
         return Ok(None);
     }
     budget.spend(1);
-    let terms = packed_terms(&read_names(states, estate).await?);
-    Ok(Some((estate.clone(), (version.clone(), terms))))
+    Ok(Some(packed_terms(&read_names(states, estate).await?)))
 }
 
 fn packed_terms(resources: &[Names]) -> String {

@@ -2,10 +2,10 @@
 
 use super::resource::{Names, Resource};
 use crate::document::{Document, IfDamaged};
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine::environment::identifiers::RunId;
-use engine::record::key::encode;
-use records::{Key, StoreError};
+use records::Key;
 use run_model::reference::EstateReference;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -13,7 +13,6 @@ use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::num::NonZeroU8;
 
-pub(super) const NAMES: &str = "~inventory/names/";
 /// An unchanged document is written again after this many seconds, because objects in the store of runs expire.
 const REFRESH: i64 = 30 * 24 * 60 * 60;
 
@@ -75,7 +74,8 @@ impl Manifest {
         states: &RunStates,
         estate: &EstateReference,
     ) -> Result<Option<Manifest>, RunStateError> {
-        let found: Option<Stamped<Manifest>> = states.document(&manifest_key(estate)?).await?;
+        let found: Option<Stamped<Manifest>> =
+            states.document(&keys::catalog_manifest(estate)?).await?;
         Ok(found.map(|it| it.content))
     }
 
@@ -91,7 +91,7 @@ impl Manifest {
         estate: &EstateReference,
         address: &str,
     ) -> Result<Option<Resource>, RunStateError> {
-        let key = shard_key(estate, shard_of(address, self.shards))?;
+        let key = keys::catalog_shard(estate, &shard_of(address, self.shards))?;
         let shard: Option<Stamped<Shard>> = states.document(&key).await?;
         Ok(shard.and_then(|mut shard| shard.content.remove(address)))
     }
@@ -102,22 +102,10 @@ pub(super) async fn read_names(
     states: &RunStates,
     estate: &EstateReference,
 ) -> Result<Vec<Names>, RunStateError> {
-    let found: Option<Stamped<Vec<Names>>> = states.document(&names_key(estate)?).await?;
+    let found: Option<Stamped<Vec<Names>>> = states.document(&keys::catalog_names(estate)?).await?;
     Ok(found.map(|it| it.content).unwrap_or_default())
 }
 
 pub(super) fn shard_of(address: &str, shards: NonZeroU8) -> u8 {
     Sha256::digest(address)[0] % shards
-}
-
-pub(super) fn names_key(estate: &EstateReference) -> Result<Key, StoreError> {
-    Key::new(format!("{NAMES}{}.json", encode(estate.0.as_str())))
-}
-
-pub(super) fn manifest_key(estate: &EstateReference) -> Result<Key, StoreError> {
-    Key::new(format!("~inventory/resources/{}/manifest.json", encode(estate.0.as_str())))
-}
-
-pub(super) fn shard_key(estate: &EstateReference, shard: u8) -> Result<Key, StoreError> {
-    Key::new(format!("~inventory/resources/{}/{shard}.json", encode(estate.0.as_str())))
 }

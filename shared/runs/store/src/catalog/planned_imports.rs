@@ -5,14 +5,13 @@
 
 use super::identity::ObjectIdentity;
 use crate::document::{Document, IfDamaged};
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
-use records::Key;
 use run_model::reference::EstateReference;
 use run_model::source::Commit;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-const KEY: &str = "~summaries/transfers/imports.json";
 /// For how many seconds a plan's imports count. Its pull request may have been closed since.
 const LIFETIME: i64 = 14 * 24 * 60 * 60;
 /// The most imports that are kept for one estate.
@@ -67,7 +66,7 @@ impl PlannedImports {
                 *stored = Some(PlannedImports(all));
             }
         };
-        Ok(states.change_document(&Key::new(KEY)?, change).await?.unwrap_or_default())
+        Ok(states.change_document(&keys::planned_imports()?, change).await?.unwrap_or_default())
     }
 
     /// Every import, with its estate and object.

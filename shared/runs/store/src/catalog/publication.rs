@@ -1,12 +1,13 @@
 //! Builds an estate's catalog from its records, and writes the documents that have changed.
 
 use super::attributes::{self, MASK, shown_text};
-use super::documents::{self, Manifest, Shard, Stamp, Stamped, shard_key, shard_of};
+use super::documents::{Manifest, Shard, Stamp, Stamped, shard_of};
 use super::history;
 use super::identity::ObjectIdentity;
 use super::outside::OutsideChanges;
 use super::resource::{Names, Resource};
 use crate::inventory::{self, ResourceStatus};
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine::environment::identifiers::RunId;
 use engine::estate::EstateReading;
@@ -57,7 +58,7 @@ impl Publication<'_> {
         let stamp = Stamp { time: self.now, serial };
         let stored_shards = Manifest::read(states, estate).await?.map_or(0, |it| it.shards.get());
         let reads = iter(0..stored_shards).map(|number| async move {
-            states.document::<Stamped<Shard>>(&shard_key(estate, number)?).await
+            states.document::<Stamped<Shard>>(&keys::catalog_shard(estate, &number)?).await
         });
         let stored: Vec<Option<Stamped<Shard>>> = reads.buffered(AT_ONCE).try_collect().await?;
         let earlier = stored.iter().flatten().flat_map(|shard| shard.content.values());
@@ -72,15 +73,15 @@ impl Publication<'_> {
         }
         let mut writes = Vec::new();
         for (number, content) in (0..shards.get()).zip(contents) {
-            let (shard, key) = (Stamped { stamp, content }, shard_key(estate, number)?);
+            let (shard, key) = (Stamped { stamp, content }, keys::catalog_shard(estate, &number)?);
             if shard.replaces(stored.get(usize::from(number)).and_then(Option::as_ref), self.now) {
                 writes.push(async move { shard.write(states, &key).await });
             }
         }
         iter(writes).buffer_unordered(AT_ONCE).try_collect::<()>().await?;
-        Stamped { stamp, content: names }.write(states, &documents::names_key(estate)?).await?;
+        Stamped { stamp, content: names }.write(states, &keys::catalog_names(estate)?).await?;
         let content = Manifest { run: self.run.clone(), updated: self.now, serial, shards };
-        Stamped { stamp, content }.write(states, &documents::manifest_key(estate)?).await
+        Stamped { stamp, content }.write(states, &keys::catalog_manifest(estate)?).await
     }
 
     /// Builds the catalog's resources (current ones, then removed ones) and the list of all names. A resource whose address contains

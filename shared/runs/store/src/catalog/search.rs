@@ -1,9 +1,10 @@
 //! Finds resources in the catalogs of many estates, by name or by remote object.
 
-use super::directory::{AT_ONCE, Directory, Term, Words};
+use super::directory::{Directory, Term, Words};
 use super::documents::read_names;
 use super::identity::ObjectIdentity;
 use super::resource::Names;
+use crate::cache::AT_ONCE;
 use crate::states::{RunStateError, RunStates};
 use crate::summary::ReadBudget;
 use futures::stream::{StreamExt, TryStreamExt, iter};

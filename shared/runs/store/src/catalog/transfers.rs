@@ -4,9 +4,8 @@
 
 use super::identity::ObjectIdentity;
 use crate::document::{Document, IfDamaged};
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
-use engine::record::key::encode;
-use records::{Key, StoreError};
 use run_model::reference::EstateReference;
 use run_model::source::Commit;
 use serde::{Deserialize, Serialize};
@@ -37,15 +36,14 @@ impl Document for Removals {
 /// The imports and removals of one commit. Imports are rare and share a document. Removals have one for each estate.
 pub struct Transfers<'a> {
     states: &'a RunStates,
-    folder: String,
+    /// The digest of the repository and the commit.
+    commit: String,
 }
 
 impl<'a> Transfers<'a> {
     pub fn of(states: &'a RunStates, commit: &Commit) -> Transfers<'a> {
         let name = format!("{} {}", commit.repository, commit.sha);
-        let folder =
-            format!("~summaries/transfers/{}", run_model::artifact::digest(name.as_bytes()));
-        Transfers { states, folder }
+        Transfers { states, commit: run_model::artifact::digest(name.as_bytes()) }
     }
 
     pub async fn record(
@@ -58,29 +56,21 @@ impl<'a> Transfers<'a> {
             let add = |all: &mut Option<Imports>| {
                 all.get_or_insert_default().insert(estate.clone(), imports.clone());
             };
-            self.states.change_document(&self.imports_key()?, add).await?;
+            self.states.change_document(&keys::imports(&self.commit)?, add).await?;
         }
         if !removals.is_empty() {
             let replace = |stored: &mut Option<Removals>| *stored = Some(removals.clone());
-            self.states.change_document(&self.removals_key(estate)?, replace).await?;
+            self.states.change_document(&keys::removals(&self.commit, estate)?, replace).await?;
         }
         Ok(())
     }
 
     pub async fn imports(&self) -> Result<Imports, RunStateError> {
-        Ok(self.states.document(&self.imports_key()?).await?.unwrap_or_default())
+        Ok(self.states.document(&keys::imports(&self.commit)?).await?.unwrap_or_default())
     }
 
     /// Empty if the estate removes nothing, or has not planned the commit yet.
     pub async fn removals(&self, estate: &EstateReference) -> Result<Removals, RunStateError> {
-        Ok(self.states.document(&self.removals_key(estate)?).await?.unwrap_or_default())
-    }
-
-    fn imports_key(&self) -> Result<Key, StoreError> {
-        Key::new(format!("{}/imports.json", self.folder))
-    }
-
-    fn removals_key(&self, estate: &EstateReference) -> Result<Key, StoreError> {
-        Key::new(format!("{}/removals/{}.json", self.folder, encode(estate.0.as_str())))
+        Ok(self.states.document(&keys::removals(&self.commit, estate)?).await?.unwrap_or_default())
     }
 }

@@ -12,16 +12,13 @@ pub use revert_plan::objections;
 pub use reverts::{LIMIT, revert_id};
 
 use crate::document;
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine::environment::identifiers::RunId;
-use engine::record::key::encode;
-use records::{Key, StoreError, Version};
+use records::Version;
 use run_model::deployment::Deployment;
 use run_model::reference::EstateReference;
 use views::findings::{Acknowledgement, Finding};
-
-/// The prefix of the records in the store of runs. No estate has this name.
-pub(crate) const PREFIX: &str = "~findings/";
 
 /// Applies the current mute rules, and removes an acknowledgement that has expired.
 pub fn refresh(finding: &mut Finding, deployment: &Deployment, estate: &EstateReference, now: i64) {
@@ -99,7 +96,7 @@ impl RunStates {
         &self,
         estate: &EstateReference,
     ) -> Result<(FindingsRecord, Version), RunStateError> {
-        let (record, version) = document::read(self.store(), &key(estate)?).await?;
+        let (record, version) = document::read(self.store(), &keys::findings(estate)?).await?;
         Ok((record.unwrap_or_default(), version))
     }
 
@@ -113,11 +110,6 @@ impl RunStates {
             change(record.get_or_insert_default());
             record.take_if(|record| *record == FindingsRecord::default());
         };
-        Ok(self.change_document(&key(estate)?, change).await?.unwrap_or_default())
+        Ok(self.change_document(&keys::findings(estate)?, change).await?.unwrap_or_default())
     }
-}
-
-/// The key of an estate's record. Its suffix keeps an estate named `state` out of the IAM pattern for run states.
-pub(crate) fn key(estate: &EstateReference) -> Result<Key, StoreError> {
-    Key::new(format!("{PREFIX}{}.json", encode(estate.0.as_str())))
 }

@@ -3,12 +3,11 @@
 //! `report` writes this record next to the run's rendering. It decides only what is shown and what is checked.
 
 use crate::document::Document;
-use crate::rendering::FOLDER;
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine::environment::identifiers::RunId;
-use engine::record::key::encode;
 use engine::saved_plan::SavedPlan;
-use records::{Key, StoreError};
+use records::StoreError;
 use run_model::reference::EstateReference;
 use run_model::state::RunState;
 use run_model::status::Status;
@@ -99,7 +98,7 @@ impl RunStates {
     ) -> Result<(), RunStateError> {
         // Strings and numbers always have a JSON form.
         let body = serde_json::to_vec(basis).unwrap_or_default();
-        match self.store().put_if_absent(&key(estate, run)?, body.into()).await {
+        match self.store().put_if_absent(&keys::plan_basis(estate, run)?, body.into()).await {
             Ok(_) | Err(StoreError::Conflict { .. }) => Ok(()),
             Err(error) => Err(error.into()),
         }
@@ -112,7 +111,7 @@ impl RunStates {
         estate: &EstateReference,
         run: &RunId,
     ) -> Result<Option<PlanBasis>, RunStateError> {
-        self.document(&key(estate, run)?).await
+        self.document(&keys::plan_basis(estate, run)?).await
     }
 
     /// Compares a run with its estate's findings, if it waits for approval. This takes at most two requests.
@@ -145,8 +144,4 @@ impl RunStates {
         let drifted: BTreeSet<String> = drifted.map(|finding| finding.address.clone()).collect();
         Ok((!drifted.is_empty()).then_some(DriftSincePlan(drifted)))
     }
-}
-
-fn key(estate: &EstateReference, run: &RunId) -> Result<Key, StoreError> {
-    Key::new(format!("{FOLDER}/{}/{}.basis", encode(estate.0.as_str()), encode(run.as_str())))
 }

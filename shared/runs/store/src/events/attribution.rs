@@ -1,9 +1,9 @@
 //! Finds the calls that can have caused a finding: those that acted on its instance after the last check that did not find it.
 
 use super::history::CheckTime;
-use super::keys::marks_key;
 use super::marks::Marks;
 use crate::drift::Check;
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use run_model::reference::RunReference;
 use std::collections::BTreeSet;
@@ -35,7 +35,7 @@ impl Calls {
             }
             marks.recover(check.at);
         };
-        let marks = states.change_document(&marks_key(&run.estate)?, note).await?;
+        let marks = states.change_document(&keys::event_marks(&run.estate)?, note).await?;
         Ok(Calls(marks.unwrap_or_default()))
     }
 

@@ -2,8 +2,8 @@
 
 use super::identifier::Digest;
 use super::index::ResourceIndex;
-use super::keys::directory_key;
 use crate::document::{Document, IfDamaged};
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::deployment::Deployment;
@@ -26,7 +26,7 @@ impl Document for Directory {
 
 impl Directory {
     pub async fn read(states: &RunStates) -> Result<Option<Directory>, RunStateError> {
-        states.document(&directory_key()?).await
+        states.document(&keys::event_directory()?).await
     }
 
     /// The estates that have one of the digests.
@@ -68,7 +68,7 @@ impl Directory {
         let mut after = before.clone();
         merge(&mut after);
         if after != before {
-            states.change_document(&directory_key()?, merge).await?;
+            states.change_document(&keys::event_directory()?, merge).await?;
         }
         Ok(())
     }

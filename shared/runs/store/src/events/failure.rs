@@ -4,9 +4,9 @@
 //! The instances of a failed check are not added to later checks, because an instance that always fails would hide the drift of all
 //! others. They get a separate check after the next successful one.
 
-use super::keys::marks_key;
 use super::marks::{Failure, Marks};
 use super::pacing::Targets;
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use run_model::kind::RunKind;
 use run_model::state::RunState;
@@ -54,7 +54,7 @@ pub async fn note_failure(states: &RunStates, state: &RunState) -> Result<(), Ru
         let failure = marks.get_or_insert_default().failure.get_or_insert_with(new);
         failure.last = failure.last.max(state.updated);
     };
-    states.change_document(&marks_key(&state.estate)?, note).await.map(drop)
+    states.change_document(&keys::event_marks(&state.estate)?, note).await.map(drop)
 }
 
 /// Whether the estate's event-triggered checks started to fail with this run.

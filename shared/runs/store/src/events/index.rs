@@ -2,9 +2,9 @@
 //! them publish this index.
 
 use super::identifier::{Digest, Identifier};
-use super::keys::index_key;
 use super::resource_identifiers::ResourceIdentifiers;
 use crate::document::{Document, IfDamaged};
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine::object::StoredObject;
 use engine::object::concealment::marked_path;
@@ -96,7 +96,7 @@ impl ResourceIndex {
                 *stored = Some(self.clone());
             }
         };
-        states.change_document(&index_key(estate)?, replace).await.map(drop)
+        states.change_document(&keys::event_index(estate)?, replace).await.map(drop)
     }
 
     /// Whether the estate has an index of the records with this serial.
@@ -110,7 +110,7 @@ impl ResourceIndex {
         states: &RunStates,
         estate: &EstateReference,
     ) -> Result<Option<ResourceIndex>, RunStateError> {
-        states.document(&index_key(estate)?).await
+        states.document(&keys::event_index(estate)?).await
     }
 
     #[doc(hidden)]

@@ -3,9 +3,9 @@
 use super::call::{Call, Reference};
 use super::history::History;
 use super::identifier::Digest;
-use super::keys::marks_key;
 use super::pacing::{Pacing, Targets};
 use crate::document::{Document, IfDamaged};
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine::environment::identifiers::RunId;
 use run_model::reference::EstateReference;
@@ -59,7 +59,7 @@ impl Marks {
         states: &RunStates,
         estate: &EstateReference,
     ) -> Result<Marks, RunStateError> {
-        Ok(states.document(&marks_key(estate)?).await?.unwrap_or_default())
+        Ok(states.document(&keys::event_marks(estate)?).await?.unwrap_or_default())
     }
 
     /// Adds the calls that are not known yet.

@@ -15,7 +15,6 @@ mod failure;
 mod history;
 mod identifier;
 mod index;
-pub mod keys;
 pub mod marks;
 mod own_sessions;
 pub mod pacing;

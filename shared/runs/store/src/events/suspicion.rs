@@ -1,8 +1,8 @@
 //! The instances that a plan with `-refresh=changed` has to read because CloudTrail events have named them.
 
-use super::keys::marks_key;
 use super::marks::Marks;
 use crate::document;
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use crate::stores::DeploymentStores;
 use backends::stores::StoresError;
@@ -41,7 +41,8 @@ async fn marked(
     store: &dyn RecordStore,
     estate: &EstateReference,
 ) -> Result<SuspectedDrift, RunStateError> {
-    let marks = document::read::<Marks>(store, &marks_key(estate)?).await?.0.unwrap_or_default();
+    let marks =
+        document::read::<Marks>(store, &keys::event_marks(estate)?).await?.0.unwrap_or_default();
     let instances = marks.instances.into_iter().map(|(address, mark)| (address, mark.received));
     Ok(SuspectedDrift { all: marks.dropped, instances: instances.collect() })
 }

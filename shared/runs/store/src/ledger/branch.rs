@@ -2,8 +2,8 @@
 //!
 //! One record serves all estates of the branch, so a push writes nothing for those that it does not affect.
 
-use super::key;
 use crate::document::Document;
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use records::{Key, StoreError};
 use run_model::deployment::Deployment;
@@ -55,7 +55,7 @@ impl Branch {
     }
 
     fn key(&self) -> Result<Key, StoreError> {
-        key("branches", derived_id(&[&self.repository, &self.name]).as_str())
+        keys::branch_progress(derived_id(&[&self.repository, &self.name]).as_str())
     }
 }
 

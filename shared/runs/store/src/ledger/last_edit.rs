@@ -3,14 +3,14 @@
 //! A merge queue lands several pull requests in one push, and all runs of that push have its last commit. Comments, comment
 //! commands and reviews belong to the pull request that has changed the estate.
 
-use super::key;
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use records::{Key, StoreError};
 use run_model::ids::derived_id;
 use run_model::source::Commit;
 
 fn key_of(estate: &str, commit: &Commit) -> Result<Key, StoreError> {
-    key("edits", derived_id(&[estate, &commit.repository, &commit.sha]).as_str())
+    keys::last_edit(derived_id(&[estate, &commit.repository, &commit.sha]).as_str())
 }
 
 impl RunStates {

@@ -1,9 +1,8 @@
 //! Stores each estate's [`Ledger`], and the related records of branches, pull requests and used paths.
 //!
-//! Only `api`, `fetch` and `report` can write below [`FOLDER`]. They run no providers, so approvals may depend on these records.
+//! Only `api`, `fetch` and `report` can write them. They run no providers, so approvals may depend on these records.
 
 pub mod branch;
-mod cache;
 mod ending;
 mod last_edit;
 mod pull_request;
@@ -11,11 +10,12 @@ pub mod standing;
 mod upgrade;
 pub mod used_paths;
 
+use crate::cache::{self, Source};
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use ending::ending;
 use engine::environment::identifiers::RunId;
-use engine::record::key::encode;
-use records::{Key, StoreError, Version};
+use records::{StoreError, Version};
 use run_model::ledger::{Ending, Ledger, OpenRun};
 use run_model::lifecycle::{self, Effect, Event};
 use run_model::origin::Origin;
@@ -27,10 +27,6 @@ use run_model::status::Status;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The folder of these records. It cannot collide with an estate's encoded name.
-const FOLDER: &str = "~ledger";
-/// The subfolder of the ledgers.
-const ESTATES: &str = "estates";
 const FORMAT: u32 = 1;
 /// The most compare-and-swap attempts for one change.
 const ATTEMPTS: u32 = 32;
@@ -40,11 +36,6 @@ struct Stored {
     format: u32,
     #[serde(flatten)]
     ledger: Ledger,
-}
-
-/// The key of a record. Its suffix keeps an estate named `state` out of the IAM pattern for run states, `runs/*/state`.
-fn key(folder: &str, name: &str) -> Result<Key, StoreError> {
-    Key::new(format!("{FOLDER}/{folder}/{}.json", encode(name)))
 }
 
 impl RunStates {
@@ -67,7 +58,9 @@ impl RunStates {
             let stored = if exists { self.stored_ledger(estate).await? } else { None };
             Ok(stored.unwrap_or_default())
         };
-        cache::read_all(self, (ESTATES, "ledgers"), estates, read).await
+        let source =
+            Source { cache: keys::ledgers_cache()?, prefix: keys::ledgers(), key: keys::ledger };
+        cache::read_all(self, source, estates, read).await
     }
 
     /// The ledger of a run's estate. If there is none yet, it is derived from the runs of an earlier release.
@@ -86,7 +79,7 @@ impl RunStates {
         run: &Run,
         change: impl Fn(&mut Ledger) -> T + Send + Sync,
     ) -> Result<(Ledger, T), RunStateError> {
-        let key = key(ESTATES, run.estate.0.as_str())?;
+        let key = keys::ledger(&run.estate)?;
         for _ in 0..ATTEMPTS {
             let (before, version) = match self.read_ledger(&run.estate).await? {
                 Some(found) => found,
@@ -231,7 +224,7 @@ impl RunStates {
         &self,
         estate: &EstateReference,
     ) -> Result<Option<(Ledger, Version)>, RunStateError> {
-        let key = key(ESTATES, estate.0.as_str())?;
+        let key = keys::ledger(estate)?;
         match self.read_json::<Stored>(&key).await? {
             None => Ok(None),
             Some((Stored { format: FORMAT, ledger }, version)) => Ok(Some((ledger, version))),

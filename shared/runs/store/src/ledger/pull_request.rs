@@ -1,7 +1,7 @@
 //! The last commit that a webhook has named for each pull request. Pull requests from forks have no record.
 
-use super::key;
 use crate::document::Document;
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use records::{Key, StoreError};
 use run_model::ids::derived_id;
@@ -10,7 +10,7 @@ use run_model::source::Commit;
 impl Document for Commit {}
 
 fn key_of(repository: &str, number: u64) -> Result<Key, StoreError> {
-    key("pulls", derived_id(&[repository, &number.to_string()]).as_str())
+    keys::pull_request(derived_id(&[repository, &number.to_string()]).as_str())
 }
 
 impl RunStates {

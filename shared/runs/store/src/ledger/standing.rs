@@ -1,6 +1,7 @@
 //! An estate's applied commit and how far that is behind, as the API and the pages show them.
 
-use super::{ESTATES, cache};
+use crate::cache::{self, Source};
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine::environment::identifiers::RunId;
 use run_model::reference::EstateReference;
@@ -60,6 +61,8 @@ impl RunStates {
         let read = |estate, exists| async move {
             if exists { self.standing(estate).await } else { Ok(Standing::default()) }
         };
-        cache::read_all(self, (ESTATES, ESTATES), estates, read).await
+        let source =
+            Source { cache: keys::standings_cache()?, prefix: keys::ledgers(), key: keys::ledger };
+        cache::read_all(self, source, estates, read).await
     }
 }

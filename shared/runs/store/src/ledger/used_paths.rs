@@ -6,18 +6,16 @@
 //! and an extra plan is harmless.
 
 use super::branch::Branch;
-use super::{cache, key};
+use crate::cache::{self, Source};
 use crate::document::{Document, IfDamaged};
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
-use engine::record::key::encode;
-use records::Key;
 use run_model::deployment::{DeployedEstate, Deployment};
 use run_model::reference::{EstateReference, Mode};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-const FOLDER: &str = "paths";
 /// A path that has been unused for this many days is dropped by the next commit on the estate's branch.
 const KEPT_DAYS: i64 = 30;
 const DAY: i64 = 24 * 60 * 60;
@@ -94,8 +92,7 @@ pub async fn touched_estates(
         }
     }
     if let Some(changed) = changed.filter(|_| !undecided.is_empty()) {
-        let used =
-            cache::read_all(states, (FOLDER, FOLDER), &undecided, |it, _| read(states, it)).await;
+        let used = read_all(states, &undecided).await;
         // If the used paths cannot be read, treat these estates as affected. The `fetch` step of each run then decides whether it plans.
         let used = used.unwrap_or_default();
         undecided.retain(|it| changed.affect_used(used.get(it).and_then(Option::as_ref)));
@@ -123,16 +120,27 @@ pub async fn note(
         used.retain(|_, seen| mode == Mode::Plan || *seen >= today - KEPT_DAYS);
         used.extend(paths.iter().map(|path| (path.clone(), today)));
     };
-    states.change_document(&key(FOLDER, estate.0.as_str())?, note).await.map(drop)
+    states.change_document(&keys::used_paths(estate)?, note).await.map(drop)
+}
+
+async fn read_all(
+    states: &RunStates,
+    estates: &[EstateReference],
+) -> Result<BTreeMap<EstateReference, Option<UsedPaths>>, RunStateError> {
+    let source = Source {
+        cache: keys::used_paths_cache()?,
+        prefix: keys::all_used_paths(),
+        key: keys::used_paths,
+    };
+    cache::read_all(states, source, estates, |estate, _| read(states, estate)).await
 }
 
 async fn read(
     states: &RunStates,
     estate: &EstateReference,
 ) -> Result<Option<UsedPaths>, RunStateError> {
-    match states.document(&key(FOLDER, estate.0.as_str())?).await? {
+    match states.document(&keys::used_paths(estate)?).await? {
         Some(used) => Ok(Some(used)),
-        // Earlier releases wrote this key, which cannot be listed for all estates at once.
-        None => states.document(&Key::new(format!("{}/paths", encode(estate.0.as_str())))?).await,
+        None => states.document(&keys::legacy_used_paths(estate)?).await,
     }
 }

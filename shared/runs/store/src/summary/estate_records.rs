@@ -4,16 +4,15 @@
 //! step, by the run's next status, by the end of a drift scan, or by a reader that checks unfinished runs.
 
 use super::{EstateSummary, stored};
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
-use records::{Key, StoreError, Version};
+use records::{StoreError, Version};
 use run_model::author::Author;
 use run_model::reference::{EstateReference, Mode};
 use run_model::state::RunState;
 use run_model::status::Status;
 use serde::{Deserialize, Serialize};
 
-/// The subfolder of the records.
-pub(super) const ESTATES: &str = "estates";
 /// The number of runs from which a missing summary is rebuilt.
 const REBUILT_FROM: usize = 60;
 /// The most compare-and-swap attempts. Few are needed, because only the runs of one estate write its summary.
@@ -24,10 +23,6 @@ const ATTEMPTS: usize = 8;
 pub(super) struct VersionedSummary {
     pub(super) version: Version,
     pub(super) summary: EstateSummary,
-}
-
-pub(super) fn key(estate: &EstateReference) -> Result<Key, StoreError> {
-    stored::key(ESTATES, estate.0.as_str())
 }
 
 impl RunStates {
@@ -76,7 +71,7 @@ impl RunStates {
         estate: &EstateReference,
         change: impl Fn(&mut EstateSummary) + Send + Sync,
     ) -> Result<(VersionedSummary, usize), RunStateError> {
-        let (key, mut requests, mut attempts) = (key(estate)?, 0, 0);
+        let (key, mut requests, mut attempts) = (keys::summary(estate)?, 0, 0);
         loop {
             let (stored, version) = stored::read::<EstateSummary>(self.store(), &key).await?;
             requests += 1;
@@ -108,7 +103,7 @@ impl RunStates {
         let mut version = Version::absent();
         if summary != EstateSummary::default() {
             requests += 1;
-            match stored::write(self.store(), &key(estate)?, &summary, &version).await {
+            match stored::write(self.store(), &keys::summary(estate)?, &summary, &version).await {
                 Ok(written) => version = written,
                 // Another writer created the record first. The absent version is returned, so the next reader finds its cached copy
                 // outdated and reads the record.

@@ -1,9 +1,10 @@
 //! The findings of all estates, for the report on all of them. One listing shows which records differ from a cache.
 
 use super::budget::ReadBudget;
-use super::overview::{AT_ONCE, CACHES, WORTH_SAVING};
 use super::stored;
-use crate::drift::{self, FindingsRecord, PREFIX};
+use crate::cache::{self, AT_ONCE, WORTH_SAVING};
+use crate::drift::FindingsRecord;
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use records::Version;
@@ -26,18 +27,17 @@ impl RunStates {
         estates: &[EstateReference],
         budget: &ReadBudget<'_>,
     ) -> Result<BTreeMap<EstateReference, Vec<Finding>>, RunStateError> {
-        let listed = self.store().list(PREFIX).await?;
-        let versions: BTreeMap<_, _> = listed.into_iter().map(|it| (it.key, it.version)).collect();
+        let versions = cache::versions(self.store(), &keys::all_findings()).await?;
         if versions.is_empty() {
             return Ok(estates.iter().map(|estate| (estate.clone(), Vec::new())).collect());
         }
         let room = (ROOM / versions.len()).max(LEAST_ROOM);
-        let key = stored::key(CACHES, "findings")?;
+        let key = keys::findings_cache()?;
         let (cache, cache_version) = stored::read::<Cache>(self.store(), &key).await?;
         let (mut cache, mut found, mut stale) =
             (cache.unwrap_or_default(), BTreeMap::new(), Vec::new());
         for estate in estates {
-            match (versions.get(&drift::key(estate)?), cache.get(estate)) {
+            match (versions.get(&keys::findings(estate)?), cache.get(estate)) {
                 (None, _) => drop(found.insert(estate.clone(), Vec::new())),
                 (Some(version), Some((cached, findings))) if version == cached => {
                     found.insert(estate.clone(), FindingsRecord::findings_within(findings, room));

@@ -4,22 +4,18 @@
 //! only those are read. Runs never write the cache, and a reader that loses the race to write it does not try again.
 
 use super::budget::ReadBudget;
-use super::estate_records::{self, ESTATES, VersionedSummary};
+use super::estate_records::VersionedSummary;
 use super::{EstateSummary, RunSummary, stored};
+use crate::cache::{self, AT_ONCE, WORTH_SAVING};
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine::environment::random::Random;
 use futures::future::{try_join, try_join_all};
 use futures::stream::{StreamExt, TryStreamExt, iter};
-use records::{Key, Version};
+use records::Version;
 use run_model::reference::EstateReference;
 use std::collections::BTreeMap;
 
-/// The subfolder of the caches.
-pub const CACHES: &str = "caches";
-/// The number of estates that are read at once.
-pub const AT_ONCE: usize = 16;
-/// A cache is large, so it is written only if that saves the next reader this many requests.
-pub const WORTH_SAVING: usize = 8;
 /// The number of unfinished runs whose states one reader checks.
 const VERIFIED: usize = 10;
 
@@ -42,13 +38,12 @@ impl RunStates {
         estates: &[EstateReference],
         budget: &ReadBudget<'_>,
     ) -> Result<Overview, RunStateError> {
-        let (key, prefix) = (stored::key(CACHES, "estates")?, stored::prefix(ESTATES));
-        let ((cache, cache_version), listed) =
-            try_join(stored::read::<Cache>(self.store(), &key), self.store().list(&prefix)).await?;
-        let versions: BTreeMap<Key, Version> =
-            listed.into_iter().map(|entry| (entry.key, entry.version)).collect();
+        let (key, prefix) = (keys::summaries_cache()?, keys::summaries());
+        let listing = cache::versions(self.store(), &prefix);
+        let ((cache, cache_version), versions) =
+            try_join(stored::read::<Cache>(self.store(), &key), listing).await?;
         let version_of = |estate: &EstateReference| {
-            let listed = estate_records::key(estate).ok().and_then(|key| versions.get(&key));
+            let listed = keys::summary(estate).ok().and_then(|key| versions.get(&key));
             listed.cloned().unwrap_or_else(Version::absent)
         };
         let mut cache = cache.unwrap_or_default();

@@ -4,8 +4,8 @@
 //! writes to them can be lost. Summaries therefore only set the priority, and every estate gets a turn.
 
 use super::budget::ReadBudget;
-use super::overview::CACHES;
 use super::{EstateSummary, stored};
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use run_model::reference::EstateReference;
 use run_model::status::Status;
@@ -28,7 +28,7 @@ impl RunStates {
         if estates.len() <= ESTATES_PER_REQUEST {
             return Ok(estates);
         }
-        let key = stored::key(CACHES, "recovery")?;
+        let key = keys::recovery_turns()?;
         let (turns, version) = stored::read::<Turns>(self.store(), &key).await?;
         let mut turns = turns.unwrap_or_default();
         let overview = self.overview(&estates, &ReadBudget::for_recovery(self.clock())).await;

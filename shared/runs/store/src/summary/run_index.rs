@@ -1,6 +1,7 @@
 //! Finds a run's estate from the run's id.
 
 use super::stored;
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine::environment::identifiers::RunId;
 use futures::future::try_join_all;
@@ -8,15 +9,13 @@ use records::{StoreError, Version};
 use run_model::reference::EstateReference;
 use run_model::state::RunState;
 
-/// The subfolder of the index of run IDs. Each object in it is written once and names the run's estate.
-const RUNS: &str = "runs";
 /// The most estates that are searched for a run that is missing from the index of run IDs.
 const SEARCHED: usize = 200;
 const AT_ONCE: usize = 20;
 
 impl RunStates {
     pub(super) async fn index_run_id(&self, state: &RunState) -> Result<(), StoreError> {
-        let key = stored::key(RUNS, state.run.as_str())?;
+        let key = keys::estate_of_run(&state.run)?;
         stored::write(self.store(), &key, &state.estate, &Version::absent()).await.map(drop)
     }
 
@@ -27,7 +26,7 @@ impl RunStates {
         run: &RunId,
         candidates: &[EstateReference],
     ) -> Result<Option<EstateReference>, RunStateError> {
-        let key = stored::key(RUNS, run.as_str())?;
+        let key = keys::estate_of_run(run)?;
         if let (Some(estate), _) = stored::read(self.store(), &key).await? {
             return Ok(candidates.contains(&estate).then_some(estate));
         }

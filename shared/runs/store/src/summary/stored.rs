@@ -1,23 +1,10 @@
-//! The keys and the encoding of summary records.
+//! The encoding of summary records.
 
-use engine::record::key::encode;
 use records::{Key, RecordStore, StoreError, Version};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 const FORMAT: u32 = 1;
-/// The folder of these records. It cannot collide with an estate's encoded name.
-const FOLDER: &str = "~summaries";
-
-/// The prefix of the keys in a subfolder.
-pub(super) fn prefix(folder: &str) -> String {
-    format!("{FOLDER}/{folder}/")
-}
-
-/// The key of a record. Its suffix keeps an estate named `state` out of the IAM pattern for run states, `runs/*/state`.
-pub fn key(folder: &str, name: &str) -> Result<Key, StoreError> {
-    Key::new(format!("{}{}.json", prefix(folder), encode(name)))
-}
 
 #[derive(Serialize, Deserialize)]
 struct Body<T> {

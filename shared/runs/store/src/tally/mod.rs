@@ -11,11 +11,11 @@ pub use event::{Event, EventKind};
 pub use phase::{Phase, Standing};
 
 use crate::document::Document;
+use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use bytes::Bytes;
 use engine::environment::identifiers::RunId;
-use engine::record::key::encode;
-use records::{Key, StoreError};
+use records::StoreError;
 use run_model::ids::derived_id;
 use run_model::order::Rollout;
 use run_model::reference::{EstateReference, Mode};
@@ -23,8 +23,6 @@ use run_model::source::{Commit, RunSource};
 use run_model::state::RunState;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-
-const FOLDER: &str = "~tallies";
 
 /// Identifies the progress record ([`Tally`]) of either a commit's previews or its rollout.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -70,18 +68,6 @@ impl TallyId {
 
     pub fn as_str(&self) -> &str {
         self.id.as_str()
-    }
-
-    fn prefix(&self) -> String {
-        format!("{FOLDER}/{}/", encode(self.as_str()))
-    }
-
-    fn key(&self, name: &str) -> Result<Key, StoreError> {
-        Key::new(format!("{}{name}", self.prefix()))
-    }
-
-    fn members_key(&self) -> Result<Key, StoreError> {
-        Key::new(format!("{FOLDER}/{}.json", encode(self.as_str())))
     }
 }
 
@@ -207,18 +193,18 @@ impl RunStates {
                 }
             }
         };
-        self.change_document(&id.members_key()?, add).await.map(drop)
+        self.change_document(&keys::tally_members(id.as_str())?, add).await.map(drop)
     }
 
     #[doc(hidden)]
     pub async fn tally_members(&self, id: &TallyId) -> Result<Option<Members>, RunStateError> {
-        self.document(&id.members_key()?).await
+        self.document(&keys::tally_members(id.as_str())?).await
     }
 
     /// Reads the progress of a commit's runs, with two requests.
     #[doc(hidden)]
     pub async fn tally(&self, id: &TallyId) -> Result<Tally, RunStateError> {
-        let prefix = id.prefix();
+        let prefix = keys::tally_entries(id.as_str());
         let entries = self.store().list(&prefix).await?;
         // Read the list of estates after the events. Estates are written first, so this order never yields an event without its
         // estate.
@@ -243,7 +229,7 @@ impl RunStates {
 
     #[doc(hidden)]
     pub async fn event_text(&self, id: &TallyId, event: &Event) -> Result<Bytes, RunStateError> {
-        let record = self.store().get(&id.key(&event.name())?).await?;
+        let record = self.store().get(&keys::tally_entry(id.as_str(), &event.name())?).await?;
         Ok(record.map(|record| record.body).unwrap_or_default())
     }
 
@@ -269,7 +255,7 @@ impl RunStates {
         name: &str,
         body: Bytes,
     ) -> Result<(), RunStateError> {
-        match self.store().put_if_absent(&id.key(name)?, body).await {
+        match self.store().put_if_absent(&keys::tally_entry(id.as_str(), &name)?, body).await {
             Ok(_) | Err(StoreError::Conflict { .. }) => Ok(()),
             Err(error) => Err(error.into()),
         }

@@ -6,18 +6,15 @@ mod removal;
 pub use artifacts::TrialArtifacts;
 pub use removal::TrialStores;
 
-use crate::rendering::NOTES;
+use crate::keys;
 use engine::environment::identifiers::RunId;
 use records::{ArtifactStore, Key, PutMode, StoreError};
 use run_model::artifact::digest;
 use run_model::trial::{Grant, Place, Probe, TrialStep};
 
-/// The only folder of artifacts that `preview` can write.
-const PREVIEWS: &str = "~previews";
-
 /// The current permission to run `plumb doctor -trial`, from the store of settings. `None` if it is missing or cannot be decoded.
 pub async fn grant(settings: &dyn ArtifactStore) -> Result<Option<Grant>, StoreError> {
-    let content = settings.get(&Key::new(Grant::OBJECT)?).await?;
+    let content = settings.get(&keys::trial_grant()?).await?;
     Ok(content.and_then(|content| serde_json::from_slice(&content).ok()))
 }
 
@@ -25,11 +22,11 @@ pub async fn grant(settings: &dyn ArtifactStore) -> Result<Option<Grant>, StoreE
 pub async fn put_grant(settings: &dyn ArtifactStore, grant: &Grant) -> Result<(), StoreError> {
     // Plain data always has a JSON form.
     let content = serde_json::to_vec(grant).unwrap_or_default();
-    settings.put(&Key::new(Grant::OBJECT)?, content.into(), PutMode::Overwrite).await
+    settings.put(&keys::trial_grant()?, content.into(), PutMode::Overwrite).await
 }
 
 pub async fn delete_grant(settings: &dyn ArtifactStore) -> Result<(), StoreError> {
-    settings.delete(&Key::new(Grant::OBJECT)?).await
+    settings.delete(&keys::trial_grant()?).await
 }
 
 /// The key of a run's artifact that is found by name. It looks like a digest, so the functions' policies allow it as they are.
@@ -38,13 +35,15 @@ fn key(folder: &str, run: &RunId, name: &str) -> Result<Key, StoreError> {
 }
 
 fn probe_key(run: &RunId, place: Place) -> Result<Key, StoreError> {
-    let folder = if place.step == TrialStep::Preview { PREVIEWS } else { NOTES };
-    key(folder, run, &place.to_string())
+    // `preview` cannot write notes.
+    let folder =
+        if place.step == TrialStep::Preview { keys::preview_results() } else { keys::notes() };
+    key(&folder, run, &place.to_string())
 }
 
 /// The artifact key that `plumb doctor -trial` uses to test uploads.
 pub fn upload_key(run: &RunId) -> Result<Key, StoreError> {
-    key(NOTES, run, "upload")
+    key(&keys::notes(), run, "upload")
 }
 
 /// Stores the results of a trial step's checks. `artifacts` must be [`TrialArtifacts`], as for the other functions of this module
@@ -72,9 +71,11 @@ pub async fn probe(
 
 /// Records that a run's execution will neither read nor write again. Its status becomes final earlier than that.
 pub async fn mark_finished(artifacts: &dyn ArtifactStore, run: &RunId) -> Result<(), StoreError> {
-    artifacts.put(&key(NOTES, run, "finished")?, run.to_string().into(), PutMode::Overwrite).await
+    artifacts
+        .put(&key(&keys::notes(), run, "finished")?, run.to_string().into(), PutMode::Overwrite)
+        .await
 }
 
 pub async fn is_finished(artifacts: &dyn ArtifactStore, run: &RunId) -> Result<bool, StoreError> {
-    Ok(artifacts.get(&key(NOTES, run, "finished")?).await?.is_some())
+    Ok(artifacts.get(&key(&keys::notes(), run, "finished")?).await?.is_some())
 }

@@ -1,10 +1,10 @@
 //! Tries the kinds of upload that runs depend on, through the stores that they use.
 
 use bytes::Bytes;
-use engine::record::key::encode;
-use records::{Key, PutMode, StoreError};
+use records::{PutMode, StoreError};
 use run_model::trial::{ESTATE, Uploads};
 use run_step::step::Step;
+use run_store::keys;
 use std::error::Error;
 
 /// More than one of the chunks in which the SDK streams a file with a trailing checksum.
@@ -28,7 +28,7 @@ async fn conditional(step: &Step<'_>) -> Tried {
     let store = &step.stores.records;
     // A retry of the step must not find the record of an interrupted attempt.
     let attempt = engine::environment::identifiers::WriteId::new(&*step.environment.random);
-    let key = Key::new(format!("{}/uploads/{attempt}", encode(ESTATE)))?;
+    let key = keys::trial_record(ESTATE, &attempt)?;
     let first = store.put_if_absent(&key, "first".into()).await?;
     refused(store.put_if_absent(&key, "again".into()).await, "If-None-Match on an upload")?;
     let second = store.put_if_version(&key, "second".into(), &first).await?;

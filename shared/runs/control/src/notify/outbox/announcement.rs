@@ -7,8 +7,8 @@ use crate::notify::chat::ChatMessage;
 use async_trait::async_trait;
 use engine::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
-use records::Key;
 use run_model::deployment::{ChatEvent, ChatTable};
+use run_store::keys;
 use run_store::tally::{Event, EventKind, Phase, Tally, TallyId};
 use std::collections::BTreeSet;
 
@@ -28,7 +28,7 @@ pub(super) async fn announce(
     if announcement.news(tally, &BTreeSet::new()).is_empty() {
         return Ok(());
     }
-    let key = Key::new(format!("{}chat.json", slot::prefix(secret, id.as_str())))?;
+    let key = keys::announcement(&slot::subject(secret, id.as_str()))?;
     if lease::refresh(sender.states(), &key, holder, &announcement).await? == Refreshed::LeftToOther
     {
         sender.want_timer(tally);

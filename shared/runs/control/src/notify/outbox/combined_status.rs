@@ -10,6 +10,7 @@ use records::{Key, StoreError};
 use run_model::ledger::ChangeSource;
 use run_model::reference::Mode;
 use run_model::source::Commit;
+use run_store::keys;
 use run_store::tally::{Phase, TallyId};
 use std::collections::{BTreeMap, BTreeSet};
 use vcs::repository::CommitState;
@@ -22,7 +23,7 @@ pub(super) struct CombinedStatus<'a> {
 }
 
 pub(super) fn key(commit: &Commit) -> Result<Key, StoreError> {
-    Key::new(format!("{}combined.json", slot::prefix(&commit.repository, &commit.sha)))
+    keys::combined_status(&slot::subject(&commit.repository, &commit.sha))
 }
 
 impl CombinedStatus<'_> {

@@ -6,16 +6,14 @@ use super::{DeliveryError, Sender, announcement, chat_webhook};
 use crate::notify::host_update::{CommentUpdate, HostUpdate, pull_request};
 use crate::notify::recipients::can_write;
 use engine::environment::identifiers::RunId;
-use records::{Key, StoreError};
+use records::StoreError;
 use run_model::artifact::digest;
+use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use run_store::tally::TallyId;
 use serde::{Deserialize, Serialize};
 use vcs::host::RepositoryHost;
 use vcs::markers::reply_marker;
-
-/// The folder of stored messages in the store of runs.
-const FOLDER: &str = "~outbox";
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Message {
@@ -109,23 +107,19 @@ impl Message {
         let id = digest(format!("{} {subject}", self.destination).as_bytes());
         // Strings and numbers always have a JSON form.
         let body = serde_json::to_vec(self).unwrap_or_default();
-        match states.store().put_if_absent(&key(&id)?, body.into()).await {
+        match states.store().put_if_absent(&keys::message(&id)?, body.into()).await {
             Ok(_) | Err(StoreError::Conflict { .. }) => Ok(id),
             Err(error) => Err(error),
         }
     }
 
     pub(super) async fn load(states: &RunStates, id: &str) -> Result<Message, RunStateError> {
-        let key = key(id)?;
+        let key = keys::message(&id)?;
         let unreadable = |problem| RunStateError::Unreadable { key: key.to_string(), problem };
         let record = states.store().get(&key).await?;
         let record = record.ok_or_else(|| unreadable("the object does not exist".to_owned()))?;
         serde_json::from_slice(&record.body).map_err(|error| unreadable(error.to_string()))
     }
-}
-
-fn key(id: &str) -> Result<Key, StoreError> {
-    Key::new(format!("{FOLDER}/{id}"))
 }
 
 async fn send_comment(
@@ -137,7 +131,8 @@ async fn send_comment(
     let Some(comment) = &update.comment else { return Ok(()) };
     let commit = states.last_edit(&comment.estate, &update.commit).await?;
     let Some(number) = pull_request(host, &commit).await? else { return Ok(()) };
-    let place = (slot::comments_prefix(&update.commit.repository, number), comment.marker.as_str());
+    let place =
+        (slot::comments_subject(&update.commit.repository, number), comment.marker.as_str());
     let write = |comment: CommentUpdate| async move { comment.write(host, number).await };
     slot::publish(states, place, position, comment, write).await
 }

@@ -5,6 +5,7 @@ use super::pull_request::{Posted, PullRequest, WaitingPlan};
 use super::slot::{self, Progress, Slot};
 use crate::notify::host_update::CommentUpdate;
 use engine::environment::identifiers::RunId;
+use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use std::collections::BTreeMap;
 use vcs::markers::{MERGED, PLANS};
@@ -35,7 +36,8 @@ pub async fn presented_plans(
 ) -> Result<Vec<PresentedPlan>, RunStateError> {
     let mut plans = BTreeMap::new();
     // Earlier releases wrote a comment for each estate.
-    let records = states.store().get_all(&slot::comments_prefix(repository, number)).await?;
+    let prefix = keys::slots(&slot::comments_subject(repository, number));
+    let records = states.store().get_all(&prefix).await?;
     for (_, record) in records {
         let slot = serde_json::from_slice::<Slot<CommentUpdate>>(&record.body);
         let Ok(Slot { position, content, progress }) = slot else { continue };

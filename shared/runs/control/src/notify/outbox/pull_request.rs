@@ -8,12 +8,12 @@ use crate::notify::section::{Section, Weight};
 use crate::notify::shared_comment::{CommentInput, SharedComment};
 use async_trait::async_trait;
 use engine::environment::identifiers::RunId;
-use engine::record::key::encode;
 use records::{Key, StoreError};
 use run_model::artifact::digest;
 use run_model::deployment::HostKind;
 use run_model::reference::Mode;
 use run_store::document::Document;
+use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use run_store::tally::{Tally, TallyId};
 use serde::{Deserialize, Serialize};
@@ -61,23 +61,27 @@ pub(super) struct WaitingPlan {
     pub(super) shown: Option<i64>,
 }
 
+fn section_kind(is_preview: bool) -> &'static str {
+    if is_preview { "previews" } else { "runs" }
+}
+
 impl PullRequest<'_> {
-    fn prefix(&self) -> String {
-        slot::prefix(self.repository, &format!("#{} comment", self.number))
+    fn subject(&self) -> String {
+        slot::subject(self.repository, &format!("#{} comment", self.number))
     }
 
     fn sections_prefix(&self, is_preview: bool) -> String {
-        format!("{}{}/", self.prefix(), if is_preview { "previews" } else { "runs" })
+        keys::comment_sections(&self.subject(), section_kind(is_preview))
     }
 
     pub(super) fn comment_key(&self, marker: &str) -> Result<Key, StoreError> {
-        Key::new(format!("{}{}.json", self.prefix(), digest(marker.as_bytes())))
+        keys::shared_comment(&self.subject(), &digest(marker.as_bytes()))
     }
 
     /// The key of the record that lists the plans shown by a comment with exactly this text. The text is trimmed before it is hashed,
     /// because git hosts trim comments too.
     fn text_key(&self, text: &str) -> Result<Key, StoreError> {
-        Key::new(format!("{}texts/{}.json", self.prefix(), digest(text.trim().as_bytes())))
+        keys::comment_text(&self.subject(), &digest(text.trim().as_bytes()))
     }
 
     /// Stores an estate's section of the pull request comment, unless a newer run of that estate has already stored one.
@@ -86,8 +90,8 @@ impl PullRequest<'_> {
         position: &Position,
         section: &Section,
     ) -> Result<(), RunStateError> {
-        let prefix = self.sections_prefix(section.is_preview);
-        let key = Key::new(format!("{prefix}{}.json", encode(&section.estate)))?;
+        let kind = section_kind(section.is_preview);
+        let key = keys::comment_section(&self.subject(), kind, &section.estate)?;
         let replace = |stored: &mut Option<StoredSection>| {
             if stored.as_ref().is_none_or(|it| !position.is_before(&it.position)) {
                 let (position, section) = (position.clone(), section.clone());

@@ -13,13 +13,12 @@ use run_model::host_error::HostError;
 use run_model::reference::Mode;
 use run_model::source::Commit;
 use run_model::state::RunState;
+use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use vcs::host::RepositoryHost;
 
-/// The folder, in the store of runs, of the records of what each status and comment should show. Only `report` can write it.
-const FOLDER: &str = "~hosts";
 /// How many times a status's or comment's record is read while other runs keep changing it.
 const ATTEMPTS: u32 = 8;
 
@@ -75,18 +74,18 @@ pub(super) struct Slot<T> {
     pub(super) progress: Progress,
 }
 
-/// The key prefix of the records of all statuses or comments of one commit or pull request.
-pub(super) fn prefix(repository: &str, subject: &str) -> String {
-    format!("{FOLDER}/{}/", digest(format!("{repository} {subject}").as_bytes()))
+/// Groups the records of all statuses or comments of one commit or pull request.
+pub(super) fn subject(repository: &str, name: &str) -> String {
+    digest(format!("{repository} {name}").as_bytes())
 }
 
-/// The key prefix of the records of a pull request's single-estate comments.
-pub(super) fn comments_prefix(repository: &str, pull_request: u64) -> String {
-    prefix(repository, &format!("#{pull_request}"))
+/// The [`subject`] of a pull request's single-estate comments.
+pub(super) fn comments_subject(repository: &str, pull_request: u64) -> String {
+    subject(repository, &format!("#{pull_request}"))
 }
 
-fn key(prefix: &str, name: &str) -> Result<Key, StoreError> {
-    Key::new(format!("{prefix}{}", digest(name.as_bytes())))
+fn key(subject: &str, name: &str) -> Result<Key, StoreError> {
+    keys::slot(subject, &digest(name.as_bytes()))
 }
 
 /// Whether any run has already set, or begun to set, the commit status named `context` on this commit.
@@ -95,7 +94,7 @@ pub(super) async fn has_status(
     commit: &Commit,
     context: &str,
 ) -> Result<bool, StoreError> {
-    let key = key(&prefix(&commit.repository, &commit.sha), context)?;
+    let key = key(&subject(&commit.repository, &commit.sha), context)?;
     Ok(states.store().get(&key).await?.is_some())
 }
 
@@ -106,7 +105,7 @@ pub(super) async fn publish_status(
     commit: &Commit,
     status: &StatusUpdate,
 ) -> Result<(), DeliveryError> {
-    let place = (prefix(&commit.repository, &commit.sha), status.context.as_str());
+    let place = (subject(&commit.repository, &commit.sha), status.context.as_str());
     let write = |status: StatusUpdate| async move { status.write(host, commit).await };
     publish(states, place, position, status, write).await
 }
@@ -114,7 +113,7 @@ pub(super) async fn publish_status(
 /// Calls `write` to make the git host show `content` in the status or comment `name`, unless a newer run has already written it.
 pub(super) async fn publish<T, F>(
     states: &RunStates,
-    (prefix, name): (String, &str),
+    (subject, name): (String, &str),
     position: &Position,
     content: &T,
     write: impl Fn(T) -> F,
@@ -123,7 +122,7 @@ where
     T: Clone + PartialEq + Serialize + DeserializeOwned,
     F: Future<Output = Result<(), HostError>>,
 {
-    let key = key(&prefix, name)?;
+    let key = key(&subject, name)?;
     let own =
         Slot { position: position.clone(), content: content.clone(), progress: Progress::Pending };
     let mut slot = update(states, &key, position, |found: Option<Slot<T>>| match found {

@@ -1,0 +1,238 @@
+//! The table of keys. After a change, regenerate `template.yaml` as CONTRIBUTING.md describes.
+//!
+//! A row is an IAM pattern, the roles that have access to it, its expiry, and the keys below it. Rows add up: `api` reads a run's
+//! state because it reads `runs/*`. A role is the name of a function, or `machine` for the state machine.
+//!
+//! | Access | Meaning |
+//! |---|---|
+//! | `read`, `write`, `delete` | Allowed |
+//! | `with_eks` | Reading and writing are allowed if the records are in EKS |
+//! | `deny_read`, `deny_write` | Denied, although another row allows it |
+//!
+//! The parts of a key are encoded, except those of type `&dyn Display`. No encoded name starts with `~`, so such a folder is never
+//! an estate's. A key that ends in an estate's name has a suffix, or an estate named `state` would match `runs/*/state`.
+
+use super::{Row, Segment, rule};
+use engine::environment::identifiers::RunId;
+use run_model::reference::EstateReference as Estate;
+use std::fmt::Display;
+
+table! {
+    "settings/*" {
+        expiry = rule("OldVersionsOfSettings").old_version_days(365);
+    }
+    "settings/deployment.toml" read [api fetch preview plan validate apply report] {
+        fn deployment_settings() -> Key = "deployment.toml";
+    }
+    "settings/trial.json" read [api] {
+        fn trial_grant() -> Key = "trial.json";
+    }
+
+    // The engine builds the keys of resource records.
+    "records/*" read [preview plan validate apply] write [apply] delete [apply] {
+        expiry = rule("OldVersionsOfRecords").old_version_days(90).remove_delete_markers();
+        fn records_of(estate: &Estate) -> String = "{estate}/";
+        fn trial_record(estate: &str, attempt: &dyn Display) -> Key = "{estate}/uploads/{attempt}";
+    }
+
+    // Packages have the layout of Terraform's filesystem mirror.
+    "providers/*" read [fetch preview plan validate apply] write [fetch] {
+        expiry = rule("OldVersionsOfProviders").old_version_days(30).remove_delete_markers();
+        fn tool(sha256: &dyn Display) -> Key = "~tools/{sha256}";
+    }
+    "providers/~previews/*" deny_read [plan validate apply] {
+        expiry = rule("ProvidersOfPreviews").days(30);
+        fn preview_packages() -> String = "~previews/";
+    }
+    "providers/~schemas/*" write [apply] deny_write [fetch] {
+        fn provider_schemas() -> String = "~schemas/";
+    }
+
+    // A folder without a trailing slash holds artifacts that are named by their digests.
+    "artifacts/*" {
+        expiry = rule("Artifacts").days(14).old_version_days(1);
+        fn artifacts_of(estate: &Estate) -> String = "{estate}/";
+    }
+    // The patterns of an estate's artifacts would reach into these folders.
+    "artifacts/~*" deny_read [plan validate apply] deny_write [plan validate apply] {}
+    "artifacts/~uploads/*" read [fetch] write [api] {
+        fn uploads() -> String = "~uploads";
+    }
+    "artifacts/~commits/*" read [fetch] write [fetch] {
+        fn download(digest: &dyn Display) -> Key = "~commits/{digest}";
+    }
+    "artifacts/~previews/*" read [report] write [preview] {
+        fn preview_results() -> String = "~previews";
+    }
+    "artifacts/~rendered/*" read [api report] write [report] {
+        fn rendered_plans() -> String = "~rendered";
+    }
+    // With * instead of {digest}, these two would match the plans of an estate that is named bundles or notes.
+    "artifacts/bundles/{digest}" read [fetch preview plan validate apply] write [fetch] {
+        fn source_archives() -> String = "bundles";
+    }
+    "artifacts/notes/{digest}" read [api fetch plan validate apply report] write [fetch plan validate apply report] {
+        /// The messages and progress of steps.
+        fn notes() -> String = "notes";
+    }
+    "artifacts/*/plans/*" read [plan validate apply report] write [plan] {
+        /// The plan's masks and written files have this key with the suffixes `.masks` and `.files`.
+        fn saved_plan(estate: &Estate, id: &str) -> Key = "{estate}/plans/{id}";
+        fn early_plan_results(estate: &Estate) -> String = "{estate}/plans/early";
+    }
+    // The engine builds the keys of these three.
+    "artifacts/*/snapshot" read [preview plan validate apply] write [apply] {}
+    "artifacts/*/clean" read [preview plan] write [plan] {}
+    "artifacts/*/j/*" with_eks [apply] {}
+
+    "runs/*" read [api report] {
+        expiry = rule("StatesOfRuns").days(365).old_version_days(7);
+        fn runs_of(estate: &Estate) -> String = "{estate}/";
+    }
+    "runs/*/state" read [fetch preview plan validate apply] write [api fetch plan validate apply report] {
+        fn run_state(estate: &Estate, run: &RunId) -> Key = "{estate}/{run}/state";
+    }
+    "runs/~*/state" deny_write [plan validate apply] {}
+    "runs/*/approval" read [apply] write [api report] {
+        fn approval(estate: &Estate, run: &RunId) -> Key = "{estate}/{run}/approval";
+        /// An approval that is given while the run waits for other estates.
+        fn early_approval(estate: &Estate, run: &RunId) -> Key = "{estate}/{run}/early/approval";
+    }
+    "runs/*/recent/*" write [api report] deny_write [plan validate apply] {
+        fn recent_runs(estate: &Estate) -> String = "{estate}/recent/";
+        fn recent_run(estate: &Estate, rank: &dyn Display, run: &RunId) -> Key = "{estate}/recent/{rank}-{run}";
+        fn recent_event_checks(estate: &Estate) -> String = "{estate}/recent/events/";
+        fn recent_event_check(estate: &Estate, rank: &dyn Display, run: &RunId) -> Key = "{estate}/recent/events/{rank}-{run}";
+    }
+    "runs/*/paths" read [fetch] {
+        /// Earlier releases wrote this key, which cannot be listed for all estates at once.
+        fn legacy_used_paths(estate: &Estate) -> Key = "{estate}/paths";
+    }
+    "runs/~origins/*" read [fetch preview plan validate apply] write [api fetch report] {
+        fn origins_of(estate: &Estate) -> String = "~origins/{estate}/";
+        fn origin(estate: &Estate, run: &RunId) -> Key = "~origins/{estate}/{run}";
+    }
+    "runs/~commits/*" read [fetch] write [fetch] {
+        expiry = rule("DownloadLeases").days(14);
+        fn download_lease(digest: &dyn Display) -> Key = "~commits/{digest}";
+    }
+    "runs/~rendered/*" write [report] {
+        fn renderings_of(estate: &Estate) -> String = "~rendered/{estate}/";
+        fn rendering(estate: &Estate, run: &RunId) -> Key = "~rendered/{estate}/{run}";
+        fn plan_basis(estate: &Estate, run: &RunId) -> Key = "~rendered/{estate}/{run}.basis";
+        fn early_plan(estate: &Estate, run: &RunId) -> Key = "~rendered/{estate}/early-{run}";
+        fn shown_changes(estate: &Estate, run: &RunId) -> Key = "~rendered/{estate}/shown-{run}";
+        fn shown_early_changes(estate: &Estate, digest: &str) -> Key = "~rendered/{estate}/changes-{digest}";
+        fn shown_comment(estate: &Estate, digest: &str) -> Key = "~rendered/{estate}/comment-{digest}";
+        fn used_review(estate: &Estate, preview: &RunId) -> Key = "~rendered/{estate}/used-{preview}";
+    }
+    "runs/~journal/*" write [api report] {
+        fn journals_of(estate: &Estate) -> String = "~journal/{estate}/";
+        fn journal(estate: &Estate, month: &dyn Display) -> Key = "~journal/{estate}/{month}.json";
+    }
+
+    // No function that runs providers may write below ~ledger, because approvals depend on these records.
+    "runs/~ledger/estates/*" read [fetch] write [fetch report] {
+        fn ledgers() -> String = "~ledger/estates/";
+        fn ledger(estate: &Estate) -> Key = "~ledger/estates/{estate}.json";
+    }
+    "runs/~ledger/paths/*" read [fetch] write [fetch] {
+        fn all_used_paths() -> String = "~ledger/paths/";
+        fn used_paths(estate: &Estate) -> Key = "~ledger/paths/{estate}.json";
+    }
+    "runs/~ledger/edits/*" read [fetch] write [fetch] {
+        fn last_edit(id: &str) -> Key = "~ledger/edits/{id}.json";
+    }
+    "runs/~ledger/branches/*" read [fetch] write [api report] {
+        fn branch_progress(id: &str) -> Key = "~ledger/branches/{id}.json";
+    }
+    "runs/~ledger/pulls/*" write [api] {
+        fn pull_request(id: &str) -> Key = "~ledger/pulls/{id}.json";
+    }
+    "runs/~ledger/caches/*" write [api report] {
+        fn ledgers_cache() -> Key = "~ledger/caches/ledgers.json";
+        fn standings_cache() -> Key = "~ledger/caches/estates.json";
+        fn used_paths_cache() -> Key = "~ledger/caches/paths.json";
+    }
+
+    "runs/~order/*" write [report] {
+        fn estate_order(estate: &Estate) -> Key = "~order/estates/{estate}.json";
+        fn held_estates(by: &Estate) -> String = "~order/held/{by}/";
+        fn held_estate(by: &Estate, estate: &Estate) -> Key = "~order/held/{by}/{estate}.json";
+        fn waiting_runs(upstream: &RunId) -> String = "~order/waiting/{upstream}/";
+        fn waiting_run(upstream: &RunId, run: &RunId) -> Key = "~order/waiting/{upstream}/{run}.json";
+        fn stage_checkpoint(branch: &str) -> Key = "~order/checkpoints/{branch}.json";
+    }
+    "runs/~order/graph" read [fetch] write [fetch] {
+        fn dependency_graph() -> Key = "~order/graph";
+    }
+    "runs/~order/commits/*" write [api] {
+        fn rollout_entry(rollout: &str, estate: &Estate) -> Key = "~order/commits/{rollout}/{estate}.json";
+    }
+
+    "runs/~tallies/*" write [api report] {
+        fn tally_members(tally: &str) -> Key = "~tallies/{tally}.json";
+        fn tally_entries(tally: &str) -> String = "~tallies/{tally}/";
+        fn tally_entry(tally: &str, name: &dyn Display) -> Key = "~tallies/{tally}/{name}";
+    }
+    "runs/~outbox/*" write [api report] {
+        expiry = rule("UnsentMessages").days(14);
+        fn message(id: &dyn Display) -> Key = "~outbox/{id}";
+    }
+    // What statuses, comments and chat messages should show. A subject is the digest of a commit, a pull request or a channel.
+    "runs/~hosts/*" write [report] {
+        fn slots(subject: &str) -> String = "~hosts/{subject}/";
+        fn slot(subject: &str, digest: &str) -> Key = "~hosts/{subject}/{digest}";
+        fn combined_status(subject: &str) -> Key = "~hosts/{subject}/combined.json";
+        fn announcement(subject: &str) -> Key = "~hosts/{subject}/chat.json";
+        fn shared_comment(subject: &str, digest: &str) -> Key = "~hosts/{subject}/{digest}.json";
+        fn comment_text(subject: &str, digest: &str) -> Key = "~hosts/{subject}/texts/{digest}.json";
+        fn comment_sections(subject: &str, kind: &str) -> String = "~hosts/{subject}/{kind}/";
+        fn comment_section(subject: &str, kind: &str, estate: &str) -> Key = "~hosts/{subject}/{kind}/{estate}.json";
+    }
+
+    "runs/~drift/*" read [machine] write [api] {
+        fn drift_scan(id: &RunId) -> Key = "~drift/{id}";
+    }
+    "runs/~findings/*" write [api report] {
+        fn all_findings() -> String = "~findings/";
+        fn findings(estate: &Estate) -> Key = "~findings/{estate}.json";
+    }
+    "runs/~events/index/*" read [plan apply] write [plan apply] {
+        fn event_index(estate: &Estate) -> Key = "~events/index/{estate}.json";
+    }
+    "runs/~events/directory" read [plan] write [report] {
+        fn event_directory() -> Key = "~events/directory";
+    }
+    "runs/~events/marks/*" read [preview plan] write [api report] {
+        fn event_marks(estate: &Estate) -> Key = "~events/marks/{estate}.json";
+    }
+
+    "runs/~inventory/*" read [plan apply] write [plan apply] {
+        fn inventory(estate: &Estate) -> Key = "~inventory/{estate}.json";
+        fn all_catalog_names() -> String = "~inventory/names/";
+        fn catalog_names(estate: &Estate) -> Key = "~inventory/names/{estate}.json";
+        fn catalog_of(estate: &Estate) -> String = "~inventory/resources/{estate}/";
+        fn catalog_manifest(estate: &Estate) -> Key = "~inventory/resources/{estate}/manifest.json";
+        fn catalog_shard(estate: &Estate, shard: &dyn Display) -> Key = "~inventory/resources/{estate}/{shard}.json";
+    }
+
+    "runs/~summaries/*" write [api report] {
+        fn estate_of_run(run: &RunId) -> Key = "~summaries/runs/{run}.json";
+        fn summaries_cache() -> Key = "~summaries/caches/estates.json";
+        fn findings_cache() -> Key = "~summaries/caches/findings.json";
+        fn drift_cache() -> Key = "~summaries/caches/drift.json";
+        fn catalog_names_cache() -> Key = "~summaries/caches/names.json";
+        fn recovery_turns() -> Key = "~summaries/caches/recovery.json";
+    }
+    "runs/~summaries/estates/*" read [fetch] write [fetch] {
+        fn summaries() -> String = "~summaries/estates/";
+        fn summary(estate: &Estate) -> Key = "~summaries/estates/{estate}.json";
+    }
+    "runs/~summaries/transfers/*" {
+        expiry = rule("TransfersOfCommits").days(30);
+        fn planned_imports() -> Key = "~summaries/transfers/imports.json";
+        fn imports(commit: &str) -> Key = "~summaries/transfers/{commit}/imports.json";
+        fn removals(commit: &str, estate: &Estate) -> Key = "~summaries/transfers/{commit}/removals/{estate}.json";
+    }
+}
