@@ -1,3 +1,6 @@
+# Edit this file by hand, except between BEGIN GENERATED and END GENERATED. Those blocks come from the table of keys
+# (shared/runs/store/src/keys/table.rs) and from shared/runs/stack, which has the table of functions and the fragments. To update them:
+#   UPDATE_GENERATED=1 cargo test --workspace --test runs_tests -- generated
 AWSTemplateFormatVersion: "2010-09-09"
 Transform: AWS::Serverless-2016-10-31
 Description: "Plumbline plans, validates and applies Terraform configuration on AWS Lambda, and checks it for drift."
@@ -336,11 +339,25 @@ Resources:
             ServerSideEncryptionByDefault: {SSEAlgorithm: aws:kms, KMSMasterKeyID: {Fn::GetAtt: [DataKey, Arn]}}
       LifecycleConfiguration:
         Rules:
+          # BEGIN GENERATED expiry
+          - Id: OldVersionsOfSettings
+            Status: Enabled
+            Prefix: settings/
+            NoncurrentVersionExpiration: {NoncurrentDays: 365}
           - Id: OldVersionsOfRecords
             Status: Enabled
             Prefix: records/
             NoncurrentVersionExpiration: {NoncurrentDays: 90}
             ExpiredObjectDeleteMarker: true
+          - Id: OldVersionsOfProviders
+            Status: Enabled
+            Prefix: providers/
+            NoncurrentVersionExpiration: {NoncurrentDays: 30}
+            ExpiredObjectDeleteMarker: true
+          - Id: ProvidersOfPreviews
+            Status: Enabled
+            Prefix: providers/~previews/
+            ExpirationInDays: 30
           - Id: Artifacts
             Status: Enabled
             Prefix: artifacts/
@@ -355,33 +372,21 @@ Resources:
             Status: Enabled
             Prefix: runs/~commits/
             ExpirationInDays: 14
-          - Id: TransfersOfCommits
-            Status: Enabled
-            Prefix: runs/~summaries/transfers/
-            ExpirationInDays: 30
           - Id: UnsentMessages
             Status: Enabled
             Prefix: runs/~outbox/
             ExpirationInDays: 14
-          - Id: OldVersionsOfProviders
+          - Id: TransfersOfCommits
             Status: Enabled
-            Prefix: providers/
-            NoncurrentVersionExpiration: {NoncurrentDays: 30}
-            ExpiredObjectDeleteMarker: true
-          - Id: ProvidersOfPreviews
-            Status: Enabled
-            Prefix: providers/~previews/
+            Prefix: runs/~summaries/transfers/
             ExpirationInDays: 30
-          - Id: OldVersionsOfSettings
-            Status: Enabled
-            Prefix: settings/
-            NoncurrentVersionExpiration: {NoncurrentDays: 365}
+          # END GENERATED
           - Id: BrokenUploads
             Status: Enabled
             Prefix: ""
             AbortIncompleteMultipartUpload: {DaysAfterInitiation: 1}
 
-  # 64 question marks match a SHA-256 digest. A * would also match the plans of an estate that is named bundles or notes.
+  # 64 question marks match a SHA-256 digest.
   BucketPolicy:
     Type: AWS::S3::BucketPolicy
     Properties:
@@ -420,23 +425,26 @@ Resources:
             Condition:
               ArnEquals:
                 aws:PrincipalArn:
+                  # BEGIN GENERATED each worker: - {Fn::GetAtt: [<Name>Role, Arn]}
                   - {Fn::GetAtt: [PreviewRole, Arn]}
                   - {Fn::GetAtt: [PlanRole, Arn]}
                   - {Fn::GetAtt: [ValidateRole, Arn]}
                   - {Fn::GetAtt: [ApplyRole, Arn]}
+                  # END GENERATED
+          # BEGIN GENERATED each worker: bucket_limits.yaml
           - Sid: PreviewReads
             Effect: Deny
             Principal: "*"
             Action: s3:GetObject
             NotResource:
               - {Fn::Sub: "${Bucket.Arn}/settings/deployment.toml"}
-              - {Fn::Sub: "${Bucket.Arn}/providers/*"}
               - {Fn::Sub: "${Bucket.Arn}/records/*"}
-              - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
-              - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
+              - {Fn::Sub: "${Bucket.Arn}/providers/*"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/bundles/????????????????????????????????????????????????????????????????"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/*/snapshot"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/*/clean"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
               - {Fn::Sub: "${Bucket.Arn}/runs/~events/marks/*"}
             Condition: {ArnEquals: {aws:PrincipalArn: {Fn::GetAtt: [PreviewRole, Arn]}}}
           - Sid: PreviewWrites
@@ -452,31 +460,31 @@ Resources:
             Action: s3:GetObject
             NotResource:
               - {Fn::Sub: "${Bucket.Arn}/settings/deployment.toml"}
-              - {Fn::Sub: "${Bucket.Arn}/providers/*"}
               - {Fn::Sub: "${Bucket.Arn}/records/*"}
-              - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
-              - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
+              - {Fn::Sub: "${Bucket.Arn}/providers/*"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/bundles/????????????????????????????????????????????????????????????????"}
-              - {Fn::Sub: "${Bucket.Arn}/artifacts/*/snapshot"}
-              - {Fn::Sub: "${Bucket.Arn}/runs/~inventory/*"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/*/plans/*"}
+              - {Fn::Sub: "${Bucket.Arn}/artifacts/*/snapshot"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/*/clean"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
               - {Fn::Sub: "${Bucket.Arn}/runs/~events/index/*"}
               - {Fn::Sub: "${Bucket.Arn}/runs/~events/directory"}
               - {Fn::Sub: "${Bucket.Arn}/runs/~events/marks/*"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/~inventory/*"}
             Condition: {ArnEquals: {aws:PrincipalArn: {Fn::GetAtt: [PlanRole, Arn]}}}
           - Sid: PlanWrites
             Effect: Deny
             Principal: "*"
             Action: s3:PutObject
             NotResource:
-              - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
-              - {Fn::Sub: "${Bucket.Arn}/runs/~inventory/*"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/*/plans/*"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/*/clean"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
               - {Fn::Sub: "${Bucket.Arn}/runs/~events/index/*"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/~inventory/*"}
             Condition: {ArnEquals: {aws:PrincipalArn: {Fn::GetAtt: [PlanRole, Arn]}}}
           - Sid: ValidateReads
             Effect: Deny
@@ -484,22 +492,22 @@ Resources:
             Action: s3:GetObject
             NotResource:
               - {Fn::Sub: "${Bucket.Arn}/settings/deployment.toml"}
-              - {Fn::Sub: "${Bucket.Arn}/providers/*"}
               - {Fn::Sub: "${Bucket.Arn}/records/*"}
-              - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
-              - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
+              - {Fn::Sub: "${Bucket.Arn}/providers/*"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/bundles/????????????????????????????????????????????????????????????????"}
-              - {Fn::Sub: "${Bucket.Arn}/artifacts/*/snapshot"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/*/plans/*"}
+              - {Fn::Sub: "${Bucket.Arn}/artifacts/*/snapshot"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
             Condition: {ArnEquals: {aws:PrincipalArn: {Fn::GetAtt: [ValidateRole, Arn]}}}
           - Sid: ValidateWrites
             Effect: Deny
             Principal: "*"
             Action: s3:PutObject
             NotResource:
-              - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
             Condition: {ArnEquals: {aws:PrincipalArn: {Fn::GetAtt: [ValidateRole, Arn]}}}
           - Sid: ApplyReads
             Effect: Deny
@@ -507,17 +515,17 @@ Resources:
             Action: s3:GetObject
             NotResource:
               - {Fn::Sub: "${Bucket.Arn}/settings/deployment.toml"}
-              - {Fn::Sub: "${Bucket.Arn}/providers/*"}
               - {Fn::Sub: "${Bucket.Arn}/records/*"}
-              - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
-              - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
+              - {Fn::Sub: "${Bucket.Arn}/providers/*"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/bundles/????????????????????????????????????????????????????????????????"}
-              - {Fn::Sub: "${Bucket.Arn}/artifacts/*/snapshot"}
-              - {Fn::Sub: "${Bucket.Arn}/runs/*/approval"}
-              - {Fn::Sub: "${Bucket.Arn}/runs/~inventory/*"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/*/plans/*"}
+              - {Fn::Sub: "${Bucket.Arn}/artifacts/*/snapshot"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/*/approval"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
               - {Fn::Sub: "${Bucket.Arn}/runs/~events/index/*"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/~inventory/*"}
               - Fn::If: [HasEksCluster, {Fn::Sub: "${Bucket.Arn}/artifacts/*/j/*"}, {Ref: AWS::NoValue}]
             Condition: {ArnEquals: {aws:PrincipalArn: {Fn::GetAtt: [ApplyRole, Arn]}}}
           - Sid: ApplyWrites
@@ -526,14 +534,22 @@ Resources:
             Action: s3:PutObject
             NotResource:
               - {Fn::Sub: "${Bucket.Arn}/records/*"}
-              - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
-              - {Fn::Sub: "${Bucket.Arn}/runs/~inventory/*"}
+              - {Fn::Sub: "${Bucket.Arn}/providers/~schemas/*"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/*/snapshot"}
-              - {Fn::Sub: "${Bucket.Arn}/providers/~schemas/*"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
               - {Fn::Sub: "${Bucket.Arn}/runs/~events/index/*"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/~inventory/*"}
               - Fn::If: [HasEksCluster, {Fn::Sub: "${Bucket.Arn}/artifacts/*/j/*"}, {Ref: AWS::NoValue}]
             Condition: {ArnEquals: {aws:PrincipalArn: {Fn::GetAtt: [ApplyRole, Arn]}}}
+          - Sid: ApplyDeletes
+            Effect: Deny
+            Principal: "*"
+            Action: s3:DeleteObject
+            NotResource:
+              - {Fn::Sub: "${Bucket.Arn}/records/*"}
+            Condition: {ArnEquals: {aws:PrincipalArn: {Fn::GetAtt: [ApplyRole, Arn]}}}
+          # END GENERATED
           - Sid: NoDeletes
             Effect: Deny
             Principal: "*"
@@ -543,25 +559,22 @@ Resources:
             Condition:
               ArnEquals:
                 aws:PrincipalArn:
+                  # BEGIN GENERATED each worker !applies: - {Fn::GetAtt: [<Name>Role, Arn]}
                   - {Fn::GetAtt: [PreviewRole, Arn]}
                   - {Fn::GetAtt: [PlanRole, Arn]}
                   - {Fn::GetAtt: [ValidateRole, Arn]}
-          - Sid: ApplyDeletes
-            Effect: Deny
-            Principal: "*"
-            Action: s3:DeleteObject
-            NotResource:
-              - {Fn::Sub: "${Bucket.Arn}/records/*"}
-            Condition: {ArnEquals: {aws:PrincipalArn: {Fn::GetAtt: [ApplyRole, Arn]}}}
+                  # END GENERATED
           # A * also matches slashes, so patterns such as runs/*/state reach into folders that are not an estate's.
           - Sid: NoWritesToSharedFolders
             Effect: Deny
             Principal: "*"
             Action: s3:PutObject
             Resource:
+              # BEGIN GENERATED patterns deny_write plan validate apply
+              - {Fn::Sub: "${Bucket.Arn}/artifacts/~*"}
               - {Fn::Sub: "${Bucket.Arn}/runs/~*/state"}
               - {Fn::Sub: "${Bucket.Arn}/runs/*/recent/*"}
-              - {Fn::Sub: "${Bucket.Arn}/artifacts/~*"}
+              # END GENERATED
             Condition:
               ArnEquals:
                 aws:PrincipalArn:
@@ -573,8 +586,10 @@ Resources:
             Principal: "*"
             Action: s3:GetObject
             Resource:
+              # BEGIN GENERATED patterns deny_read plan validate apply
               - {Fn::Sub: "${Bucket.Arn}/providers/~previews/*"}
               - {Fn::Sub: "${Bucket.Arn}/artifacts/~*"}
+              # END GENERATED
             Condition:
               ArnEquals:
                 aws:PrincipalArn:
@@ -592,6 +607,13 @@ Resources:
     Properties: {SqsManagedSseEnabled: true, MessageRetentionPeriod: 1209600}
 
   # Roles have a path instead of a name. A RoleName, even an unused one, would make every update need CAPABILITY_NAMED_IAM.
+  # BEGIN GENERATED each api: role.yaml
+  ApiLog:
+    Type: AWS::Logs::LogGroup
+    DeletionPolicy: Delete
+    UpdateReplacePolicy: Delete
+    Properties: {RetentionInDays: {Ref: LogRetentionDays}}
+
   ApiRole:
     Type: AWS::IAM::Role
     Properties:
@@ -631,29 +653,30 @@ Resources:
                 Resource:
                   - {Fn::Sub: "${Bucket.Arn}/settings/deployment.toml"}
                   - {Fn::Sub: "${Bucket.Arn}/settings/trial.json"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/~rendered/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/*"}
               - Sid: WriteObjects
                 Effect: Allow
                 Action: [s3:PutObject]
                 Resource:
+                  - {Fn::Sub: "${Bucket.Arn}/artifacts/~uploads/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/*/recent/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/approval"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/*/recent/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~drift/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~journal/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/branches/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/caches/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/pulls/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/caches/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~order/commits/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~outbox/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~tallies/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~summaries/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/artifacts/~uploads/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~outbox/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~drift/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~findings/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~events/marks/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~summaries/*"}
+  # END GENERATED
               - Sid: ReadQuotaForTrials
                 Effect: Allow
                 Action: [lambda:GetAccountSettings]
@@ -687,12 +710,6 @@ Resources:
                     Resource: {Fn::GetAtt: [DriftEventQueue, Arn]}
                   - {Ref: AWS::NoValue}
 
-  ApiLog:
-    Type: AWS::Logs::LogGroup
-    DeletionPolicy: Delete
-    UpdateReplacePolicy: Delete
-    Properties: {RetentionInDays: {Ref: LogRetentionDays}}
-
   ApiFunction:
     Type: AWS::Serverless::Function
     Properties:
@@ -714,6 +731,13 @@ Resources:
           PLUMB_DRIFT_CONCURRENCY: {Ref: DriftConcurrency}
           PLUMB_APPLY_ROLE_ARN: {Fn::GetAtt: [ApplyRole, Arn]}
           PLUMB_API: {Fn::GetAtt: [HttpApi, ApiEndpoint]}
+
+  # BEGIN GENERATED each fetch: role.yaml
+  FetchLog:
+    Type: AWS::Logs::LogGroup
+    DeletionPolicy: Delete
+    UpdateReplacePolicy: Delete
+    Properties: {RetentionInDays: {Ref: LogRetentionDays}}
 
   FetchRole:
     Type: AWS::IAM::Role
@@ -754,40 +778,43 @@ Resources:
                 Resource:
                   - {Fn::Sub: "${Bucket.Arn}/settings/deployment.toml"}
                   - {Fn::Sub: "${Bucket.Arn}/providers/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/*/paths"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/branches/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/edits/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/estates/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/paths/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~commits/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~order/graph"}
+                  - {Fn::Sub: "${Bucket.Arn}/artifacts/~uploads/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/artifacts/~commits/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/bundles/????????????????????????????????????????????????????????????????"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
-                  - {Fn::Sub: "${Bucket.Arn}/artifacts/~commits/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/artifacts/~uploads/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/*/paths"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~commits/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/estates/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/paths/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/edits/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/branches/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~order/graph"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~summaries/estates/*"}
               - Sid: WriteObjects
                 Effect: Allow
                 Action: [s3:PutObject]
                 Resource:
                   - {Fn::Sub: "${Bucket.Arn}/providers/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/edits/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/estates/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/paths/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~commits/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~order/graph"}
+                  - {Fn::Sub: "${Bucket.Arn}/artifacts/~commits/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/bundles/????????????????????????????????????????????????????????????????"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
-                  - {Fn::Sub: "${Bucket.Arn}/artifacts/~commits/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~commits/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/estates/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/paths/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/edits/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~order/graph"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~summaries/estates/*"}
+  # END GENERATED
               - Sid: NoSchemas
                 Effect: Deny
                 Action: [s3:PutObject]
+                # BEGIN GENERATED patterns deny_write fetch: Resource: {Fn::Sub: "${Bucket.Arn}/<pattern>"}
                 Resource: {Fn::Sub: "${Bucket.Arn}/providers/~schemas/*"}
+                # END GENERATED
               - Fn::If:
                   - HasTokenSecretArns
                   - {Sid: ReadTokens, Effect: Allow, Action: [secretsmanager:GetSecretValue], Resource: {Ref: TokenSecretArns}}
@@ -806,12 +833,6 @@ Resources:
                     Resource: "*"
                     Condition: {"Null": {lambda:SourceFunctionArn: "true"}}
                   - {Ref: AWS::NoValue}
-
-  FetchLog:
-    Type: AWS::Logs::LogGroup
-    DeletionPolicy: Delete
-    UpdateReplacePolicy: Delete
-    Properties: {RetentionInDays: {Ref: LogRetentionDays}}
 
   FetchFunction:
     Type: AWS::Serverless::Function
@@ -867,6 +888,13 @@ Resources:
                 Resource: {Fn::Sub: "arn:${AWS::Partition}:ec2:${AWS::Region}:${AWS::AccountId}:network-interface/*"}
                 Condition: {StringEquals: {ec2:AuthorizedService: codebuild.amazonaws.com}}
               - {Ref: AWS::NoValue}
+
+  # BEGIN GENERATED each worker: worker.yaml
+  PreviewLog:
+    Type: AWS::Logs::LogGroup
+    DeletionPolicy: Delete
+    UpdateReplacePolicy: Delete
+    Properties: {RetentionInDays: {Ref: LogRetentionDays}}
 
   # This role runs unreviewed code. It has no use of PlanKey, and writes only a result that report treats as untrusted.
   PreviewRole:
@@ -927,13 +955,13 @@ Resources:
                 Action: [s3:GetObject]
                 Resource:
                   - {Fn::Sub: "${Bucket.Arn}/settings/deployment.toml"}
-                  - {Fn::Sub: "${Bucket.Arn}/providers/*"}
                   - {Fn::Sub: "${Bucket.Arn}/records/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/providers/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/bundles/????????????????????????????????????????????????????????????????"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/*/snapshot"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/*/clean"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~events/marks/*"}
               - Sid: WriteObjects
                 Effect: Allow
@@ -948,20 +976,14 @@ Resources:
         - Fn::If: [HasPlanPolicyArn, {Ref: PlanPolicyArn}, {Ref: AWS::NoValue}]
         - Fn::If: [HasSubnetIds, {Ref: NetworkInterfacesPolicy}, {Ref: AWS::NoValue}]
 
-  PreviewLog:
-    Type: AWS::Logs::LogGroup
-    DeletionPolicy: Delete
-    UpdateReplacePolicy: Delete
-    Properties: {RetentionInDays: {Ref: LogRetentionDays}}
-
   PreviewFunction:
     Type: AWS::Serverless::Function
     Properties:
       Description: "Plans pull requests and other commits that are not to be applied"
       CodeUri: dist/preview.zip
       Role: {Fn::GetAtt: [PreviewRole, Arn]}
-      # A plan cannot be resumed, so it gets Lambda's longest timeout.
       MemorySize: {Ref: FunctionMemory}
+      # Lambda's longest timeout. Only an apply can continue in another invocation.
       Timeout: 900
       LoggingConfig: {LogGroup: {Ref: PreviewLog}}
       Environment:
@@ -983,6 +1005,48 @@ Resources:
       EphemeralStorage: {Size: {Fn::FindInMap: [Storage, {Ref: ProviderStorage}, Whole]}}
       VpcConfig: {Fn::If: [HasSubnetIds, {SubnetIds: {Ref: SubnetIds}, SecurityGroupIds: {Ref: SecurityGroupIds}}, {Ref: AWS::NoValue}]}
       Layers: {Fn::If: [HasPolicyLayer, [{Ref: PolicyLayerArn}], {Ref: AWS::NoValue}]}
+
+  # The project has a fixed name, because the role has to name it before it exists.
+  PreviewLongRunner:
+    Type: AWS::CodeBuild::Project
+    Condition: HasLongRunner
+    Properties:
+      Name: {Fn::Sub: "${AWS::StackName}-preview"}
+      Description: "Plumbline: runs preview if it does not fit into a Lambda invocation"
+      ServiceRole: {Fn::GetAtt: [PreviewRole, Arn]}
+      Source: {Type: NO_SOURCE, BuildSpec: {Fn::FindInMap: [Build, LongRunner, Spec]}}
+      Artifacts: {Type: NO_ARTIFACTS}
+      TimeoutInMinutes: {Ref: LongRunnerTimeoutMinutes}
+      Environment:
+        Type: {Fn::If: [IsArm, ARM_CONTAINER, LINUX_CONTAINER]}
+        Image: {Fn::If: [IsArm, {Fn::FindInMap: [BuildImage, arm64, Name]}, {Fn::FindInMap: [BuildImage, amd64, Name]}]}
+        ComputeType: {Ref: LongRunnerComputeType}
+        EnvironmentVariables: [{Name: PLUMB_FUNCTION, Value: {Ref: PreviewFunction}}]
+      LogsConfig: {CloudWatchLogs: {Status: ENABLED, GroupName: {Ref: PreviewLog}, StreamName: long-runner}}
+      VpcConfig: {Fn::If: [HasSubnetIds, {VpcId: {Ref: VpcId}, Subnets: {Ref: SubnetIds}, SecurityGroupIds: {Ref: SecurityGroupIds}}, {Ref: AWS::NoValue}]}
+
+  PreviewLongRunnerPolicy:
+    Type: AWS::IAM::Policy
+    Condition: HasLongRunner
+    Properties:
+      PolicyName: LongRunner
+      Roles: [{Ref: PreviewRole}]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - {Effect: Allow, Action: [lambda:GetFunction], Resource: {Fn::GetAtt: [PreviewFunction, Arn]}}
+          - {Effect: Allow, Action: [logs:CreateLogGroup], Resource: {Fn::GetAtt: [PreviewLog, Arn]}}
+          - {Effect: Allow, Action: [codebuild:BatchGetBuilds], Resource: {Fn::Sub: "arn:${AWS::Partition}:codebuild:${AWS::Region}:${AWS::AccountId}:project/${AWS::StackName}-preview"}}
+          - Fn::If:
+              - HasPolicyLayer
+              - {Effect: Allow, Action: [lambda:GetLayerVersion], Resource: {Ref: PolicyLayerArn}}
+              - {Ref: AWS::NoValue}
+
+  PlanLog:
+    Type: AWS::Logs::LogGroup
+    DeletionPolicy: Delete
+    UpdateReplacePolicy: Delete
+    Properties: {RetentionInDays: {Ref: LogRetentionDays}}
 
   PlanRole:
     Type: AWS::IAM::Role
@@ -1042,29 +1106,29 @@ Resources:
                 Action: [s3:GetObject]
                 Resource:
                   - {Fn::Sub: "${Bucket.Arn}/settings/deployment.toml"}
-                  - {Fn::Sub: "${Bucket.Arn}/providers/*"}
                   - {Fn::Sub: "${Bucket.Arn}/records/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/providers/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/bundles/????????????????????????????????????????????????????????????????"}
-                  - {Fn::Sub: "${Bucket.Arn}/artifacts/*/snapshot"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~inventory/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/*/plans/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/artifacts/*/snapshot"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/*/clean"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~events/index/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~events/directory"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~events/marks/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~inventory/*"}
               - Sid: WriteObjects
                 Effect: Allow
                 Action: [s3:PutObject]
                 Resource:
-                  - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~inventory/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/*/plans/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/*/clean"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~events/index/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~inventory/*"}
               - Sid: MakeMacs
                 Effect: Allow
                 Action: [kms:GenerateMac]
@@ -1077,20 +1141,14 @@ Resources:
         - Fn::If: [HasPlanPolicyArn, {Ref: PlanPolicyArn}, {Ref: AWS::NoValue}]
         - Fn::If: [HasSubnetIds, {Ref: NetworkInterfacesPolicy}, {Ref: AWS::NoValue}]
 
-  PlanLog:
-    Type: AWS::Logs::LogGroup
-    DeletionPolicy: Delete
-    UpdateReplacePolicy: Delete
-    Properties: {RetentionInDays: {Ref: LogRetentionDays}}
-
   PlanFunction:
     Type: AWS::Serverless::Function
     Properties:
       Description: "Makes and signs saved plans, and checks for drift"
       CodeUri: dist/plan.zip
       Role: {Fn::GetAtt: [PlanRole, Arn]}
-      # A plan cannot be resumed, so it gets Lambda's longest timeout.
       MemorySize: {Ref: FunctionMemory}
+      # Lambda's longest timeout. Only an apply can continue in another invocation.
       Timeout: 900
       LoggingConfig: {LogGroup: {Ref: PlanLog}}
       Environment:
@@ -1113,6 +1171,48 @@ Resources:
       EphemeralStorage: {Size: {Fn::FindInMap: [Storage, {Ref: ProviderStorage}, Whole]}}
       VpcConfig: {Fn::If: [HasSubnetIds, {SubnetIds: {Ref: SubnetIds}, SecurityGroupIds: {Ref: SecurityGroupIds}}, {Ref: AWS::NoValue}]}
       Layers: {Fn::If: [HasPolicyLayer, [{Ref: PolicyLayerArn}], {Ref: AWS::NoValue}]}
+
+  # The project has a fixed name, because the role has to name it before it exists.
+  PlanLongRunner:
+    Type: AWS::CodeBuild::Project
+    Condition: HasLongRunner
+    Properties:
+      Name: {Fn::Sub: "${AWS::StackName}-plan"}
+      Description: "Plumbline: runs plan if it does not fit into a Lambda invocation"
+      ServiceRole: {Fn::GetAtt: [PlanRole, Arn]}
+      Source: {Type: NO_SOURCE, BuildSpec: {Fn::FindInMap: [Build, LongRunner, Spec]}}
+      Artifacts: {Type: NO_ARTIFACTS}
+      TimeoutInMinutes: {Ref: LongRunnerTimeoutMinutes}
+      Environment:
+        Type: {Fn::If: [IsArm, ARM_CONTAINER, LINUX_CONTAINER]}
+        Image: {Fn::If: [IsArm, {Fn::FindInMap: [BuildImage, arm64, Name]}, {Fn::FindInMap: [BuildImage, amd64, Name]}]}
+        ComputeType: {Ref: LongRunnerComputeType}
+        EnvironmentVariables: [{Name: PLUMB_FUNCTION, Value: {Ref: PlanFunction}}]
+      LogsConfig: {CloudWatchLogs: {Status: ENABLED, GroupName: {Ref: PlanLog}, StreamName: long-runner}}
+      VpcConfig: {Fn::If: [HasSubnetIds, {VpcId: {Ref: VpcId}, Subnets: {Ref: SubnetIds}, SecurityGroupIds: {Ref: SecurityGroupIds}}, {Ref: AWS::NoValue}]}
+
+  PlanLongRunnerPolicy:
+    Type: AWS::IAM::Policy
+    Condition: HasLongRunner
+    Properties:
+      PolicyName: LongRunner
+      Roles: [{Ref: PlanRole}]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - {Effect: Allow, Action: [lambda:GetFunction], Resource: {Fn::GetAtt: [PlanFunction, Arn]}}
+          - {Effect: Allow, Action: [logs:CreateLogGroup], Resource: {Fn::GetAtt: [PlanLog, Arn]}}
+          - {Effect: Allow, Action: [codebuild:BatchGetBuilds], Resource: {Fn::Sub: "arn:${AWS::Partition}:codebuild:${AWS::Region}:${AWS::AccountId}:project/${AWS::StackName}-plan"}}
+          - Fn::If:
+              - HasPolicyLayer
+              - {Effect: Allow, Action: [lambda:GetLayerVersion], Resource: {Ref: PolicyLayerArn}}
+              - {Ref: AWS::NoValue}
+
+  ValidateLog:
+    Type: AWS::Logs::LogGroup
+    DeletionPolicy: Delete
+    UpdateReplacePolicy: Delete
+    Properties: {RetentionInDays: {Ref: LogRetentionDays}}
 
   ValidateRole:
     Type: AWS::IAM::Role
@@ -1159,20 +1259,20 @@ Resources:
                 Action: [s3:GetObject]
                 Resource:
                   - {Fn::Sub: "${Bucket.Arn}/settings/deployment.toml"}
-                  - {Fn::Sub: "${Bucket.Arn}/providers/*"}
                   - {Fn::Sub: "${Bucket.Arn}/records/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/providers/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/bundles/????????????????????????????????????????????????????????????????"}
-                  - {Fn::Sub: "${Bucket.Arn}/artifacts/*/snapshot"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/*/plans/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/artifacts/*/snapshot"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
               - Sid: WriteObjects
                 Effect: Allow
                 Action: [s3:PutObject]
                 Resource:
-                  - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
               - Sid: VerifyMacs
                 Effect: Allow
                 Action: [kms:VerifyMac]
@@ -1185,20 +1285,14 @@ Resources:
         - Fn::If: [HasPlanPolicyArn, {Ref: PlanPolicyArn}, {Ref: AWS::NoValue}]
         - Fn::If: [HasSubnetIds, {Ref: NetworkInterfacesPolicy}, {Ref: AWS::NoValue}]
 
-  ValidateLog:
-    Type: AWS::Logs::LogGroup
-    DeletionPolicy: Delete
-    UpdateReplacePolicy: Delete
-    Properties: {RetentionInDays: {Ref: LogRetentionDays}}
-
   ValidateFunction:
     Type: AWS::Serverless::Function
     Properties:
       Description: "Checks that a saved plan can still be applied"
       CodeUri: dist/validate.zip
       Role: {Fn::GetAtt: [ValidateRole, Arn]}
-      # It starts the same providers as plan, and may read as much.
       MemorySize: {Ref: FunctionMemory}
+      # Lambda's longest timeout. Only an apply can continue in another invocation.
       Timeout: 900
       LoggingConfig: {LogGroup: {Ref: ValidateLog}}
       Environment:
@@ -1220,6 +1314,44 @@ Resources:
           PLUMB_LONG_RUNNER_MINUTES: {Fn::If: [HasLongRunner, {Ref: LongRunnerTimeoutMinutes}, ""]}
       EphemeralStorage: {Size: {Fn::FindInMap: [Storage, {Ref: ProviderStorage}, Whole]}}
       VpcConfig: {Fn::If: [HasSubnetIds, {SubnetIds: {Ref: SubnetIds}, SecurityGroupIds: {Ref: SecurityGroupIds}}, {Ref: AWS::NoValue}]}
+
+  # The project has a fixed name, because the role has to name it before it exists.
+  ValidateLongRunner:
+    Type: AWS::CodeBuild::Project
+    Condition: HasLongRunner
+    Properties:
+      Name: {Fn::Sub: "${AWS::StackName}-validate"}
+      Description: "Plumbline: runs validate if it does not fit into a Lambda invocation"
+      ServiceRole: {Fn::GetAtt: [ValidateRole, Arn]}
+      Source: {Type: NO_SOURCE, BuildSpec: {Fn::FindInMap: [Build, LongRunner, Spec]}}
+      Artifacts: {Type: NO_ARTIFACTS}
+      TimeoutInMinutes: {Ref: LongRunnerTimeoutMinutes}
+      Environment:
+        Type: {Fn::If: [IsArm, ARM_CONTAINER, LINUX_CONTAINER]}
+        Image: {Fn::If: [IsArm, {Fn::FindInMap: [BuildImage, arm64, Name]}, {Fn::FindInMap: [BuildImage, amd64, Name]}]}
+        ComputeType: {Ref: LongRunnerComputeType}
+        EnvironmentVariables: [{Name: PLUMB_FUNCTION, Value: {Ref: ValidateFunction}}]
+      LogsConfig: {CloudWatchLogs: {Status: ENABLED, GroupName: {Ref: ValidateLog}, StreamName: long-runner}}
+      VpcConfig: {Fn::If: [HasSubnetIds, {VpcId: {Ref: VpcId}, Subnets: {Ref: SubnetIds}, SecurityGroupIds: {Ref: SecurityGroupIds}}, {Ref: AWS::NoValue}]}
+
+  ValidateLongRunnerPolicy:
+    Type: AWS::IAM::Policy
+    Condition: HasLongRunner
+    Properties:
+      PolicyName: LongRunner
+      Roles: [{Ref: ValidateRole}]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - {Effect: Allow, Action: [lambda:GetFunction], Resource: {Fn::GetAtt: [ValidateFunction, Arn]}}
+          - {Effect: Allow, Action: [logs:CreateLogGroup], Resource: {Fn::GetAtt: [ValidateLog, Arn]}}
+          - {Effect: Allow, Action: [codebuild:BatchGetBuilds], Resource: {Fn::Sub: "arn:${AWS::Partition}:codebuild:${AWS::Region}:${AWS::AccountId}:project/${AWS::StackName}-validate"}}
+
+  ApplyLog:
+    Type: AWS::Logs::LogGroup
+    DeletionPolicy: Delete
+    UpdateReplacePolicy: Delete
+    Properties: {RetentionInDays: {Ref: LogRetentionDays}}
 
   ApplyRole:
     Type: AWS::IAM::Role
@@ -1279,28 +1411,28 @@ Resources:
                 Action: [s3:GetObject]
                 Resource:
                   - {Fn::Sub: "${Bucket.Arn}/settings/deployment.toml"}
-                  - {Fn::Sub: "${Bucket.Arn}/providers/*"}
                   - {Fn::Sub: "${Bucket.Arn}/records/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/providers/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/bundles/????????????????????????????????????????????????????????????????"}
-                  - {Fn::Sub: "${Bucket.Arn}/artifacts/*/snapshot"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/*/approval"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~inventory/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/*/plans/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/artifacts/*/snapshot"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/*/approval"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~events/index/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~inventory/*"}
               - Sid: WriteObjects
                 Effect: Allow
                 Action: [s3:PutObject]
                 Resource:
                   - {Fn::Sub: "${Bucket.Arn}/records/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~inventory/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/providers/~schemas/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/*/snapshot"}
-                  - {Fn::Sub: "${Bucket.Arn}/providers/~schemas/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~events/index/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~inventory/*"}
               - Sid: DeleteRecords
                 Effect: Allow
                 Action: [s3:DeleteObject]
@@ -1318,20 +1450,14 @@ Resources:
         - Fn::If: [HasApplyPolicyArn, {Ref: ApplyPolicyArn}, {Ref: AWS::NoValue}]
         - Fn::If: [HasSubnetIds, {Ref: NetworkInterfacesPolicy}, {Ref: AWS::NoValue}]
 
-  ApplyLog:
-    Type: AWS::Logs::LogGroup
-    DeletionPolicy: Delete
-    UpdateReplacePolicy: Delete
-    Properties: {RetentionInDays: {Ref: LogRetentionDays}}
-
   ApplyFunction:
     Type: AWS::Serverless::Function
     Properties:
       Description: "Applies a saved plan"
       CodeUri: dist/apply.zip
       Role: {Fn::GetAtt: [ApplyRole, Arn]}
-      # The same providers again. What does not fit into Lambda's longest invocation is gone on with by the next.
       MemorySize: {Ref: FunctionMemory}
+      # Lambda's longest timeout. Only an apply can continue in another invocation.
       Timeout: 900
       LoggingConfig: {LogGroup: {Ref: ApplyLog}}
       Environment:
@@ -1355,109 +1481,7 @@ Resources:
       VpcConfig: {Fn::If: [HasSubnetIds, {SubnetIds: {Ref: SubnetIds}, SecurityGroupIds: {Ref: SecurityGroupIds}}, {Ref: AWS::NoValue}]}
       ReservedConcurrentExecutions: {Fn::If: [ReservesConcurrency, {Ref: ApplyConcurrency}, {Ref: AWS::NoValue}]}
 
-  # A long runner is a project, a policy, a statement in the trust policy of the step's role, and a state in run.asl.json.
-  # Projects have fixed names because a role has to name its project before that exists.
-  PlanLongRunner:
-    Type: AWS::CodeBuild::Project
-    Condition: HasLongRunner
-    Properties:
-      Name: {Fn::Sub: "${AWS::StackName}-plan"}
-      Description: "Plumbline: runs plan if it does not fit into a Lambda invocation"
-      ServiceRole: {Fn::GetAtt: [PlanRole, Arn]}
-      Source: {Type: NO_SOURCE, BuildSpec: {Fn::FindInMap: [Build, LongRunner, Spec]}}
-      Artifacts: {Type: NO_ARTIFACTS}
-      TimeoutInMinutes: {Ref: LongRunnerTimeoutMinutes}
-      Environment:
-        Type: {Fn::If: [IsArm, ARM_CONTAINER, LINUX_CONTAINER]}
-        Image: {Fn::If: [IsArm, {Fn::FindInMap: [BuildImage, arm64, Name]}, {Fn::FindInMap: [BuildImage, amd64, Name]}]}
-        ComputeType: {Ref: LongRunnerComputeType}
-        EnvironmentVariables: [{Name: PLUMB_FUNCTION, Value: {Ref: PlanFunction}}]
-      LogsConfig: {CloudWatchLogs: {Status: ENABLED, GroupName: {Ref: PlanLog}, StreamName: long-runner}}
-      VpcConfig: {Fn::If: [HasSubnetIds, {VpcId: {Ref: VpcId}, Subnets: {Ref: SubnetIds}, SecurityGroupIds: {Ref: SecurityGroupIds}}, {Ref: AWS::NoValue}]}
-
-  PlanLongRunnerPolicy:
-    Type: AWS::IAM::Policy
-    Condition: HasLongRunner
-    Properties:
-      PolicyName: LongRunner
-      Roles: [{Ref: PlanRole}]
-      PolicyDocument:
-        Version: "2012-10-17"
-        Statement:
-          - {Effect: Allow, Action: [lambda:GetFunction], Resource: {Fn::GetAtt: [PlanFunction, Arn]}}
-          - {Effect: Allow, Action: [logs:CreateLogGroup], Resource: {Fn::GetAtt: [PlanLog, Arn]}}
-          - {Effect: Allow, Action: [codebuild:BatchGetBuilds], Resource: {Fn::Sub: "arn:${AWS::Partition}:codebuild:${AWS::Region}:${AWS::AccountId}:project/${AWS::StackName}-plan"}}
-          - Fn::If:
-              - HasPolicyLayer
-              - {Effect: Allow, Action: [lambda:GetLayerVersion], Resource: {Ref: PolicyLayerArn}}
-              - {Ref: AWS::NoValue}
-
-  PreviewLongRunner:
-    Type: AWS::CodeBuild::Project
-    Condition: HasLongRunner
-    Properties:
-      Name: {Fn::Sub: "${AWS::StackName}-preview"}
-      Description: "Plumbline: runs preview if it does not fit into a Lambda invocation"
-      ServiceRole: {Fn::GetAtt: [PreviewRole, Arn]}
-      Source: {Type: NO_SOURCE, BuildSpec: {Fn::FindInMap: [Build, LongRunner, Spec]}}
-      Artifacts: {Type: NO_ARTIFACTS}
-      TimeoutInMinutes: {Ref: LongRunnerTimeoutMinutes}
-      Environment:
-        Type: {Fn::If: [IsArm, ARM_CONTAINER, LINUX_CONTAINER]}
-        Image: {Fn::If: [IsArm, {Fn::FindInMap: [BuildImage, arm64, Name]}, {Fn::FindInMap: [BuildImage, amd64, Name]}]}
-        ComputeType: {Ref: LongRunnerComputeType}
-        EnvironmentVariables: [{Name: PLUMB_FUNCTION, Value: {Ref: PreviewFunction}}]
-      LogsConfig: {CloudWatchLogs: {Status: ENABLED, GroupName: {Ref: PreviewLog}, StreamName: long-runner}}
-      VpcConfig: {Fn::If: [HasSubnetIds, {VpcId: {Ref: VpcId}, Subnets: {Ref: SubnetIds}, SecurityGroupIds: {Ref: SecurityGroupIds}}, {Ref: AWS::NoValue}]}
-
-  PreviewLongRunnerPolicy:
-    Type: AWS::IAM::Policy
-    Condition: HasLongRunner
-    Properties:
-      PolicyName: LongRunner
-      Roles: [{Ref: PreviewRole}]
-      PolicyDocument:
-        Version: "2012-10-17"
-        Statement:
-          - {Effect: Allow, Action: [lambda:GetFunction], Resource: {Fn::GetAtt: [PreviewFunction, Arn]}}
-          - {Effect: Allow, Action: [logs:CreateLogGroup], Resource: {Fn::GetAtt: [PreviewLog, Arn]}}
-          - {Effect: Allow, Action: [codebuild:BatchGetBuilds], Resource: {Fn::Sub: "arn:${AWS::Partition}:codebuild:${AWS::Region}:${AWS::AccountId}:project/${AWS::StackName}-preview"}}
-          - Fn::If:
-              - HasPolicyLayer
-              - {Effect: Allow, Action: [lambda:GetLayerVersion], Resource: {Ref: PolicyLayerArn}}
-              - {Ref: AWS::NoValue}
-
-  ValidateLongRunner:
-    Type: AWS::CodeBuild::Project
-    Condition: HasLongRunner
-    Properties:
-      Name: {Fn::Sub: "${AWS::StackName}-validate"}
-      Description: "Plumbline: runs validate if it does not fit into a Lambda invocation"
-      ServiceRole: {Fn::GetAtt: [ValidateRole, Arn]}
-      Source: {Type: NO_SOURCE, BuildSpec: {Fn::FindInMap: [Build, LongRunner, Spec]}}
-      Artifacts: {Type: NO_ARTIFACTS}
-      TimeoutInMinutes: {Ref: LongRunnerTimeoutMinutes}
-      Environment:
-        Type: {Fn::If: [IsArm, ARM_CONTAINER, LINUX_CONTAINER]}
-        Image: {Fn::If: [IsArm, {Fn::FindInMap: [BuildImage, arm64, Name]}, {Fn::FindInMap: [BuildImage, amd64, Name]}]}
-        ComputeType: {Ref: LongRunnerComputeType}
-        EnvironmentVariables: [{Name: PLUMB_FUNCTION, Value: {Ref: ValidateFunction}}]
-      LogsConfig: {CloudWatchLogs: {Status: ENABLED, GroupName: {Ref: ValidateLog}, StreamName: long-runner}}
-      VpcConfig: {Fn::If: [HasSubnetIds, {VpcId: {Ref: VpcId}, Subnets: {Ref: SubnetIds}, SecurityGroupIds: {Ref: SecurityGroupIds}}, {Ref: AWS::NoValue}]}
-
-  ValidateLongRunnerPolicy:
-    Type: AWS::IAM::Policy
-    Condition: HasLongRunner
-    Properties:
-      PolicyName: LongRunner
-      Roles: [{Ref: ValidateRole}]
-      PolicyDocument:
-        Version: "2012-10-17"
-        Statement:
-          - {Effect: Allow, Action: [lambda:GetFunction], Resource: {Fn::GetAtt: [ValidateFunction, Arn]}}
-          - {Effect: Allow, Action: [logs:CreateLogGroup], Resource: {Fn::GetAtt: [ValidateLog, Arn]}}
-          - {Effect: Allow, Action: [codebuild:BatchGetBuilds], Resource: {Fn::Sub: "arn:${AWS::Partition}:codebuild:${AWS::Region}:${AWS::AccountId}:project/${AWS::StackName}-validate"}}
-
+  # The project has a fixed name, because the role has to name it before it exists.
   ApplyLongRunner:
     Type: AWS::CodeBuild::Project
     Condition: HasLongRunner
@@ -1489,6 +1513,8 @@ Resources:
           - {Effect: Allow, Action: [logs:CreateLogGroup], Resource: {Fn::GetAtt: [ApplyLog, Arn]}}
           - {Effect: Allow, Action: [codebuild:BatchGetBuilds], Resource: {Fn::Sub: "arn:${AWS::Partition}:codebuild:${AWS::Region}:${AWS::AccountId}:project/${AWS::StackName}-apply"}}
 
+  # END GENERATED
+
   # Keeps the roles that run providers away from the stack itself, whatever PlanPolicyArn and ApplyPolicyArn allow. BucketPolicy does
   # the same for the bucket. This is a managed policy because a role's inline policies share a limit of 10 240 characters.
   ProtectStackPolicy:
@@ -1496,7 +1522,9 @@ Resources:
     Properties:
       # The path lets the policy name itself without a fixed name, which would need CAPABILITY_NAMED_IAM.
       Path: {Fn::Sub: "/plumbline/${AWS::StackName}/"}
+      # BEGIN GENERATED roles worker
       Roles: [{Ref: PreviewRole}, {Ref: PlanRole}, {Ref: ValidateRole}, {Ref: ApplyRole}]
+      # END GENERATED
       PolicyDocument:
         Version: "2012-10-17"
         Statement:
@@ -1505,6 +1533,7 @@ Resources:
             Effect: Deny
             NotAction: [lambda:GetFunction]
             Resource:
+              # BEGIN GENERATED each function: - {Fn::Sub: "${<Name>Function.Arn}*"}
               - {Fn::Sub: "${ApiFunction.Arn}*"}
               - {Fn::Sub: "${FetchFunction.Arn}*"}
               - {Fn::Sub: "${PreviewFunction.Arn}*"}
@@ -1512,6 +1541,7 @@ Resources:
               - {Fn::Sub: "${ValidateFunction.Arn}*"}
               - {Fn::Sub: "${ApplyFunction.Arn}*"}
               - {Fn::Sub: "${ReportFunction.Arn}*"}
+              # END GENERATED
           # A mapping invokes a function without that permission, and IAM has no resource for creating one.
           - Sid: EventSources
             Effect: Deny
@@ -1523,10 +1553,12 @@ Resources:
             Effect: Deny
             NotAction: [codebuild:BatchGetBuilds]
             Resource:
+              # BEGIN GENERATED each worker: - {Fn::Sub: "arn:${AWS::Partition}:codebuild:${AWS::Region}:${AWS::AccountId}:project/${AWS::StackName}-<name>"}
               - {Fn::Sub: "arn:${AWS::Partition}:codebuild:${AWS::Region}:${AWS::AccountId}:project/${AWS::StackName}-preview"}
               - {Fn::Sub: "arn:${AWS::Partition}:codebuild:${AWS::Region}:${AWS::AccountId}:project/${AWS::StackName}-plan"}
               - {Fn::Sub: "arn:${AWS::Partition}:codebuild:${AWS::Region}:${AWS::AccountId}:project/${AWS::StackName}-validate"}
               - {Fn::Sub: "arn:${AWS::Partition}:codebuild:${AWS::Region}:${AWS::AccountId}:project/${AWS::StackName}-apply"}
+              # END GENERATED
           - Sid: StateMachine
             Effect: Deny
             Action: "states:*"
@@ -1550,6 +1582,7 @@ Resources:
             Effect: Deny
             NotAction: ["iam:Get*", "iam:List*", "cloudformation:Describe*", "cloudformation:Get*", "cloudformation:List*"]
             Resource:
+              # BEGIN GENERATED each function: - {Fn::GetAtt: [<Name>Role, Arn]}
               - {Fn::GetAtt: [ApiRole, Arn]}
               - {Fn::GetAtt: [FetchRole, Arn]}
               - {Fn::GetAtt: [PreviewRole, Arn]}
@@ -1557,6 +1590,7 @@ Resources:
               - {Fn::GetAtt: [ValidateRole, Arn]}
               - {Fn::GetAtt: [ApplyRole, Arn]}
               - {Fn::GetAtt: [ReportRole, Arn]}
+              # END GENERATED
               - {Fn::GetAtt: [RunRole, Arn]}
               - {Fn::GetAtt: [DriftRole, Arn]}
               - Fn::If: [HasSubnetIds, {Ref: NetworkInterfacesPolicy}, {Ref: AWS::NoValue}]
@@ -1582,7 +1616,9 @@ Resources:
     Condition: HasWebhookSecretArns
     Properties:
       Path: {Fn::Sub: "/plumbline/${AWS::StackName}/"}
+      # BEGIN GENERATED roles worker
       Roles: [{Ref: PreviewRole}, {Ref: PlanRole}, {Ref: ValidateRole}, {Ref: ApplyRole}]
+      # END GENERATED
       PolicyDocument:
         Version: "2012-10-17"
         Statement:
@@ -1609,7 +1645,9 @@ Resources:
     Condition: HasTokenSecretArns
     Properties:
       Path: {Fn::Sub: "/plumbline/${AWS::StackName}/"}
+      # BEGIN GENERATED roles worker
       Roles: [{Ref: PreviewRole}, {Ref: PlanRole}, {Ref: ValidateRole}, {Ref: ApplyRole}]
+      # END GENERATED
       PolicyDocument:
         Version: "2012-10-17"
         Statement:
@@ -1636,7 +1674,9 @@ Resources:
     Condition: HasLoginSecretArns
     Properties:
       Path: {Fn::Sub: "/plumbline/${AWS::StackName}/"}
+      # BEGIN GENERATED roles worker
       Roles: [{Ref: PreviewRole}, {Ref: PlanRole}, {Ref: ValidateRole}, {Ref: ApplyRole}]
+      # END GENERATED
       PolicyDocument:
         Version: "2012-10-17"
         Statement:
@@ -1663,7 +1703,9 @@ Resources:
     Condition: HasEstateSecretArns
     Properties:
       PolicyName: EstateSecrets
+      # BEGIN GENERATED roles worker
       Roles: [{Ref: PreviewRole}, {Ref: PlanRole}, {Ref: ValidateRole}, {Ref: ApplyRole}]
+      # END GENERATED
       PolicyDocument:
         Version: "2012-10-17"
         Statement:
@@ -1690,7 +1732,9 @@ Resources:
     Condition: HasApplySecretArns
     Properties:
       Path: {Fn::Sub: "/plumbline/${AWS::StackName}/"}
+      # BEGIN GENERATED roles worker !applies
       Roles: [{Ref: PreviewRole}, {Ref: PlanRole}, {Ref: ValidateRole}]
+      # END GENERATED
       PolicyDocument:
         Version: "2012-10-17"
         Statement:
@@ -1726,7 +1770,9 @@ Resources:
     Condition: HasPlanRoleArns
     Properties:
       PolicyName: PlanRoles
+      # BEGIN GENERATED roles worker !applies
       Roles: [{Ref: PreviewRole}, {Ref: PlanRole}, {Ref: ValidateRole}]
+      # END GENERATED
       PolicyDocument:
         Version: "2012-10-17"
         Statement:
@@ -1752,7 +1798,9 @@ Resources:
     Condition: HasSharedRoleArns
     Properties:
       PolicyName: SharedRoles
+      # BEGIN GENERATED roles worker
       Roles: [{Ref: PreviewRole}, {Ref: PlanRole}, {Ref: ValidateRole}, {Ref: ApplyRole}]
+      # END GENERATED
       PolicyDocument:
         Version: "2012-10-17"
         Statement:
@@ -1765,7 +1813,9 @@ Resources:
     Type: AWS::IAM::ManagedPolicy
     Properties:
       Path: {Fn::Sub: "/plumbline/${AWS::StackName}/"}
+      # BEGIN GENERATED roles worker
       Roles: [{Ref: PreviewRole}, {Ref: PlanRole}, {Ref: ValidateRole}, {Ref: ApplyRole}]
+      # END GENERATED
       PolicyDocument:
         Version: "2012-10-17"
         Statement:
@@ -1779,7 +1829,9 @@ Resources:
     Condition: HasApplyRoleArns
     Properties:
       PolicyName: NoApplyRoles
+      # BEGIN GENERATED roles worker !applies
       Roles: [{Ref: PreviewRole}, {Ref: PlanRole}, {Ref: ValidateRole}]
+      # END GENERATED
       PolicyDocument:
         Version: "2012-10-17"
         Statement:
@@ -1792,7 +1844,9 @@ Resources:
     Condition: HasEksCluster
     Properties:
       PolicyName: FindCluster
+      # BEGIN GENERATED roles worker
       Roles: [{Ref: PreviewRole}, {Ref: PlanRole}, {Ref: ValidateRole}, {Ref: ApplyRole}]
+      # END GENERATED
       PolicyDocument:
         Version: "2012-10-17"
         Statement:
@@ -1811,7 +1865,16 @@ Resources:
         Statement:
           - Effect: Allow
             Action: [s3:GetObject, s3:PutObject]
+            # BEGIN GENERATED patterns with_eks apply: Resource: {Fn::Sub: "${Bucket.Arn}/<pattern>"}
             Resource: {Fn::Sub: "${Bucket.Arn}/artifacts/*/j/*"}
+            # END GENERATED
+
+  # BEGIN GENERATED each report: role.yaml
+  ReportLog:
+    Type: AWS::Logs::LogGroup
+    DeletionPolicy: Delete
+    UpdateReplacePolicy: Delete
+    Properties: {RetentionInDays: {Ref: LogRetentionDays}}
 
   ReportRole:
     Type: AWS::IAM::Role
@@ -1851,34 +1914,35 @@ Resources:
                 Action: [s3:GetObject]
                 Resource:
                   - {Fn::Sub: "${Bucket.Arn}/settings/deployment.toml"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
-                  - {Fn::Sub: "${Bucket.Arn}/artifacts/*/plans/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/~previews/*"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/~rendered/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
+                  - {Fn::Sub: "${Bucket.Arn}/artifacts/*/plans/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/*"}
               - Sid: WriteObjects
                 Effect: Allow
                 Action: [s3:PutObject]
                 Resource:
+                  - {Fn::Sub: "${Bucket.Arn}/artifacts/~rendered/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/*/recent/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/approval"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/*/recent/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~hosts/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~rendered/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~journal/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/estates/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/branches/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/caches/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/estates/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~journal/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~order/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~outbox/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~tallies/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~rendered/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~summaries/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
-                  - {Fn::Sub: "${Bucket.Arn}/artifacts/~rendered/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~outbox/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~hosts/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~findings/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~events/directory"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~events/marks/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~summaries/*"}
+  # END GENERATED
               - Fn::If:
                   - HasTokenSecretArns
                   - {Sid: ReadTokens, Effect: Allow, Action: [secretsmanager:GetSecretValue], Resource: {Ref: TokenSecretArns}}
@@ -1909,12 +1973,6 @@ Resources:
                 Effect: Allow
                 Action: [sns:Publish]
                 Resource: {Ref: Topic}
-
-  ReportLog:
-    Type: AWS::Logs::LogGroup
-    DeletionPolicy: Delete
-    UpdateReplacePolicy: Delete
-    Properties: {RetentionInDays: {Ref: LogRetentionDays}}
 
   ReportFunction:
     Type: AWS::Serverless::Function
@@ -1958,12 +2016,14 @@ Resources:
                 Effect: Allow
                 Action: [lambda:InvokeFunction]
                 Resource:
+                  # BEGIN GENERATED each step: - {Fn::GetAtt: [<Name>Function, Arn]}
                   - {Fn::GetAtt: [FetchFunction, Arn]}
                   - {Fn::GetAtt: [PreviewFunction, Arn]}
                   - {Fn::GetAtt: [PlanFunction, Arn]}
                   - {Fn::GetAtt: [ValidateFunction, Arn]}
                   - {Fn::GetAtt: [ApplyFunction, Arn]}
                   - {Fn::GetAtt: [ReportFunction, Arn]}
+                  # END GENERATED
               - Sid: Announce
                 Effect: Allow
                 Action: [events:PutEvents]
@@ -1981,15 +2041,20 @@ Resources:
                     Effect: Allow
                     Action: [codebuild:StartBuild, codebuild:StopBuild, codebuild:BatchGetBuilds]
                     Resource:
+                      # BEGIN GENERATED each worker: - {Fn::GetAtt: [<Name>LongRunner, Arn]}
                       - {Fn::GetAtt: [PreviewLongRunner, Arn]}
                       - {Fn::GetAtt: [PlanLongRunner, Arn]}
                       - {Fn::GetAtt: [ValidateLongRunner, Arn]}
                       - {Fn::GetAtt: [ApplyLongRunner, Arn]}
+                      # END GENERATED
                   - {Ref: AWS::NoValue}
               - Sid: ReadSweeps
                 Effect: Allow
                 Action: [s3:GetObject]
-                Resource: [{Fn::Sub: "${Bucket.Arn}/runs/~drift/*"}]
+                Resource:
+                  # BEGIN GENERATED patterns read machine
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~drift/*"}
+                  # END GENERATED
               - Sid: UseData
                 Effect: Allow
                 Action: [kms:Decrypt]
@@ -2025,19 +2090,24 @@ Resources:
     Type: AWS::Serverless::StateMachine
     Properties:
       Type: STANDARD
+      # The Retry lists in this file are generated too.
       DefinitionUri: functions/run.asl.json
       Role: {Fn::GetAtt: [RunRole, Arn]}
       DefinitionSubstitutions:
+        # BEGIN GENERATED each step: <Name>Function: {Fn::GetAtt: [<Name>Function, Arn]}
         FetchFunction: {Fn::GetAtt: [FetchFunction, Arn]}
         PreviewFunction: {Fn::GetAtt: [PreviewFunction, Arn]}
         PlanFunction: {Fn::GetAtt: [PlanFunction, Arn]}
         ValidateFunction: {Fn::GetAtt: [ValidateFunction, Arn]}
         ApplyFunction: {Fn::GetAtt: [ApplyFunction, Arn]}
         ReportFunction: {Fn::GetAtt: [ReportFunction, Arn]}
+        # END GENERATED
+        # BEGIN GENERATED each worker: <Name>LongRunner: {Fn::Sub: "${AWS::StackName}-<name>"}
         PreviewLongRunner: {Fn::Sub: "${AWS::StackName}-preview"}
         PlanLongRunner: {Fn::Sub: "${AWS::StackName}-plan"}
         ValidateLongRunner: {Fn::Sub: "${AWS::StackName}-validate"}
         ApplyLongRunner: {Fn::Sub: "${AWS::StackName}-apply"}
+        # END GENERATED
         Bucket: {Ref: Bucket}
       Tracing: {Enabled: true}
       Logging:
@@ -2530,6 +2600,7 @@ Resources:
                 arn:
                   - {exists: false}
                   - anything-but:
+                      # BEGIN GENERATED each function: - {Fn::GetAtt: [<Name>Role, Arn]}
                       - {Fn::GetAtt: [ApiRole, Arn]}
                       - {Fn::GetAtt: [FetchRole, Arn]}
                       - {Fn::GetAtt: [PreviewRole, Arn]}
@@ -2537,6 +2608,7 @@ Resources:
                       - {Fn::GetAtt: [ValidateRole, Arn]}
                       - {Fn::GetAtt: [ApplyRole, Arn]}
                       - {Fn::GetAtt: [ReportRole, Arn]}
+                      # END GENERATED
                       - {Fn::GetAtt: [RunRole, Arn]}
                       - {Fn::GetAtt: [DriftRole, Arn]}
       Targets:
@@ -2593,7 +2665,9 @@ Resources:
     Condition: HasDriftEvents
     Properties:
       Path: {Fn::Sub: "/plumbline/${AWS::StackName}/"}
+      # BEGIN GENERATED roles worker
       Roles: [{Ref: PreviewRole}, {Ref: PlanRole}, {Ref: ValidateRole}, {Ref: ApplyRole}]
+      # END GENERATED
       PolicyDocument:
         Version: "2012-10-17"
         Statement:

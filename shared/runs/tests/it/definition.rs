@@ -1,6 +1,7 @@
 //! The state machine's definition: every state is reachable, every path ends with a report, and payloads hold only
 //! references.
 
+use crate::template::workers;
 use engine::environment::identifiers::{PlanId, RunId};
 use engine::record::key::EstateName;
 use run_control::dispatch::Request;
@@ -296,7 +297,7 @@ fn a_window_of_events_waits_until_its_check_has_started() {
 #[test]
 fn a_step_that_moves_to_the_long_runner_continues_as_if_its_function_had_answered() {
     let states = states();
-    for step in ["Preview", "Plan", "Validate", "Apply"] {
+    for step in workers() {
         let choice = format!("{step}Answer");
         let moves = StepAnswer::LongRunner { run: run(Mode::Deploy) };
         let build = &states[&chosen(&states[&choice], &moves)];
@@ -398,7 +399,7 @@ fn a_throttled_apply_waits_for_longer_than_several_others_take() {
 #[test]
 fn a_function_that_runs_providers_cannot_redirect_its_execution() {
     let states = states();
-    for step in ["Preview", "Plan", "Validate", "Apply"] {
+    for step in workers() {
         for name in [step.to_owned(), format!("{step}OnLongRunner")] {
             assert_eq!(states[&name]["ResultPath"], "$.step", "{name}");
             assert!(states[&name].get("OutputPath").is_none(), "{name}");

@@ -2,18 +2,17 @@
 
 mod accounts;
 mod drift_events;
+mod generated;
 mod operations;
 mod permissions;
 mod sizes;
 mod stack;
 
 use run_api::ROUTES;
+use run_stack::functions::FUNCTIONS;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-const FUNCTIONS: [&str; 7] = ["Api", "Fetch", "Preview", "Plan", "Validate", "Apply", "Report"];
-/// The functions that run providers. Each has a long runner.
-const MOVABLE: [&str; 4] = ["Preview", "Plan", "Validate", "Apply"];
 /// Lambda needs these on every resource to join a VPC.
 const LAMBDA_VPC_ACTIONS: [&str; 6] = [
     "ec2:CreateNetworkInterface",
@@ -23,6 +22,15 @@ const LAMBDA_VPC_ACTIONS: [&str; 6] = [
     "ec2:AssignPrivateIpAddresses",
     "ec2:UnassignPrivateIpAddresses",
 ];
+
+fn functions() -> impl Iterator<Item = &'static str> {
+    FUNCTIONS.iter().map(|function| function.id)
+}
+
+/// The functions that run providers. Each has a long runner.
+pub(crate) fn workers() -> impl Iterator<Item = &'static str> {
+    FUNCTIONS.iter().filter(|function| function.is_worker()).map(|function| function.id)
+}
 
 fn template() -> Value {
     read_template("template.yaml")
@@ -96,14 +104,14 @@ impl Role {
 /// The functions whose roles satisfy `may`.
 fn who(may: impl Fn(&Role) -> bool) -> String {
     let template = template();
-    let able = FUNCTIONS.into_iter().filter(|name| may(&Role::of(&template, name)));
+    let able = functions().filter(|name| may(&Role::of(&template, name)));
     able.collect::<Vec<_>>().join(" ")
 }
 
 #[test]
 fn no_role_is_wider_than_it_must_be() {
     let template = template();
-    let mut roles: Vec<String> = FUNCTIONS.iter().map(|name| (*name).to_owned()).collect();
+    let mut roles: Vec<String> = functions().map(str::to_owned).collect();
     roles.extend(["Run", "Drift"].map(str::to_owned));
     // These actions do not support resource-level permissions.
     let everywhere = |action: &str| {
@@ -140,13 +148,13 @@ fn no_role_is_wider_than_it_must_be() {
 fn each_function_has_a_role_and_a_log_of_its_own() {
     let template = template();
     let resources = template["Resources"].as_object().unwrap();
-    let functions: BTreeSet<&str> = resources
+    let defined: BTreeSet<&str> = resources
         .iter()
         .filter(|(_, resource)| resource["Type"] == "AWS::Serverless::Function")
         .map(|(name, _)| name.trim_end_matches("Function"))
         .collect();
-    assert_eq!(functions, BTreeSet::from(FUNCTIONS));
-    for name in FUNCTIONS {
+    assert_eq!(defined, functions().collect());
+    for name in functions() {
         let properties = &resources[&format!("{name}Function")]["Properties"];
         assert_eq!(texts(&properties["Role"]), [format!("{name}Role.Arn")]);
         assert_eq!(texts(&properties["LoggingConfig"]["LogGroup"]), [format!("{name}Log")]);
@@ -157,7 +165,7 @@ fn each_function_has_a_role_and_a_log_of_its_own() {
         assert!(variables.contains_key("PLUMB__STORE__S3__BUCKET_OWNER"), "{name}");
         let authenticates = matches!(name, "Plan" | "Validate" | "Apply" | "Report");
         assert_eq!(variables.contains_key("PLUMB__PLANS__HMAC_KEY"), authenticates, "{name}");
-        if matches!(name, "Preview" | "Plan" | "Validate" | "Apply") {
+        if workers().any(|worker| worker == name) {
             assert_eq!(variables["PLUMB_FUNCTION_ROLE_ARN"], properties["Role"]);
             assert_eq!(texts(&variables["PLUMB_APPLY_ROLE_ARN"]), ["ApplyRole.Arn"]);
         }
@@ -170,7 +178,7 @@ fn each_function_has_a_role_and_a_log_of_its_own() {
 fn a_long_runner_has_the_role_and_the_code_of_its_function_and_only_runs_start_it() {
     let template = template();
     let resources = &template["Resources"];
-    for name in MOVABLE {
+    for name in workers() {
         let project = &resources[format!("{name}LongRunner")];
         assert_eq!(project["Condition"], "HasLongRunner");
         let project = &project["Properties"];
@@ -246,11 +254,11 @@ fn the_definition_is_given_every_function_that_it_names() {
     // The definition itself names the bucket with a drift scan's list of runs, so no input can choose another.
     assert_eq!(texts(&given.remove("Bucket").unwrap()), ["Bucket"]);
     assert!(definition.contains("\"Bucket\": \"${Bucket}\""));
-    for name in MOVABLE.map(|name| format!("{name}LongRunner")) {
+    for name in workers().map(|name| format!("{name}LongRunner")) {
         assert!(definition.contains(&format!("\"ProjectName\": \"${{{name}}}\"")), "{name}");
         assert_eq!(given.remove(&name).unwrap(), template["Resources"][name]["Properties"]["Name"]);
     }
-    for name in FUNCTIONS.into_iter().filter(|name| *name != "Api") {
+    for name in functions().filter(|name| *name != "Api") {
         let name = format!("{name}Function");
         assert!(definition.contains(&format!("${{{name}}}")), "{name}");
         assert_eq!(texts(&given[&name]), [format!("{name}.Arn")]);

@@ -6,6 +6,7 @@ import http.client
 import json
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import time
@@ -24,7 +25,6 @@ ENDPOINT = os.environ["MINISTACK_IAM_ENDPOINT"]
 REGION, ACCOUNT = "us-east-1", "000000000000"
 STACK = "plumbline"
 ADMINISTRATOR = ("test", "test")
-FUNCTIONS = ["Api", "Fetch", "Preview", "Plan", "Validate", "Apply", "Report"]
 # Enough for a busy machine.
 PATIENCE = 900
 API_TIMEOUT = 110
@@ -89,7 +89,7 @@ class Cloud:
     def package(self, release, folder):
         """One zip per function, as scripts/package lays them out, uploaded as `sam package` would."""
         template = (release.sources / "template.yaml").read_text()
-        functions = ",".join(name.lower() for name in FUNCTIONS if f"dist/{name.lower()}.zip" in template)
+        functions = ",".join(re.findall(r"CodeUri: dist/(\w+)\.zip", template))
         pack(release, functions, folder / "dist")
         (folder / "template.yaml").write_text(template)
         (folder / "functions").mkdir()
@@ -175,7 +175,8 @@ class Cloud:
         probes = {"Version": "2012-10-17", "Statement": [{
             "Effect": "Allow", "Action": ["s3:GetObject", "s3:PutObject", "s3:DeleteObject"],
             "Resource": f"arn:aws:s3:::{bucket}/*~probe/*"}]}
-        for role in filter(None, (self.resources.get(f"{function}Role") for function in FUNCTIONS)):
+        functions = [name.removesuffix("Function") for name in self.resources if name.endswith("Function")]
+        for role in (self.resources[f"{function}Role"] for function in functions):
             client("iam").put_role_policy(RoleName=role, PolicyName="probes", PolicyDocument=json.dumps(probes))
 
     def invoke(self, function, event):

@@ -1,7 +1,7 @@
 //! The options for a company with several accounts, and the template for its member accounts.
 
 use super::stack::{Stack, arn, strings};
-use super::{FUNCTIONS, LAMBDA_VPC_ACTIONS, read_template, template};
+use super::{LAMBDA_VPC_ACTIONS, functions, read_template, template};
 use serde_json::{Value, json};
 
 fn own_tags() -> Value {
@@ -38,7 +38,7 @@ fn every_role_has_the_boundary_and_the_path_but_never_a_name() {
 #[test]
 fn only_fetch_and_report_join_the_network_of_the_repositories() {
     let stack = Stack::with(&["RepositorySubnetIds", "RepositorySecurityGroupIds"]);
-    for name in FUNCTIONS {
+    for name in functions() {
         let joins =
             !stack.resources[&format!("{name}Function")]["Properties"]["VpcConfig"].is_null();
         let may_join =
@@ -54,7 +54,7 @@ fn only_fetch_and_report_join_the_network_of_the_repositories() {
 fn the_code_of_a_function_is_granted_nothing_in_ec2() {
     let stack = Stack::full();
     let managed = stack.of_type("AWS::IAM::ManagedPolicy").into_iter();
-    let inline = FUNCTIONS.into_iter().flat_map(|role| stack.inline_policies(role));
+    let inline = functions().flat_map(|role| stack.inline_policies(role));
     let policies = inline.chain(managed.map(|(_, policy)| &policy["PolicyDocument"]));
     for statement in policies.flat_map(|policy| policy["Statement"].as_array().unwrap()) {
         let actions = strings(&statement["Action"]);

@@ -1,7 +1,7 @@
 //! Who may do what, according to IAM's rules, and that docs/reference/security.md says the same.
 
 use super::stack::{AccountPolicy, Stack, arn, matches, object, strings};
-use super::{FUNCTIONS, MOVABLE};
+use super::{functions, workers};
 use std::collections::BTreeSet;
 
 const SECURITY: &str = include_str!("../../../../../docs/reference/security.md");
@@ -9,7 +9,7 @@ const POLICIES: [AccountPolicy; 2] = [AccountPolicy::Absent, AccountPolicy::Admi
 
 /// The functions that are allowed a request.
 fn who(stack: &Stack, account: AccountPolicy, action: &str, resource: &str) -> String {
-    let able = FUNCTIONS.into_iter().filter(|name| stack.allows(name, account, action, resource));
+    let able = functions().filter(|name| stack.allows(name, account, action, resource));
     able.collect::<Vec<_>>().join(" ").to_lowercase()
 }
 
@@ -52,7 +52,7 @@ fn every_grant_in_the_bucket_is_documented() {
     let rows = table("| Key | Contents | Read by | Written by |");
     let keys = rows.iter().flat_map(|row| row[0].split(' '));
     let documented: Vec<_> = keys.map(|key| example(key, "network")).collect();
-    for policy in FUNCTIONS.into_iter().flat_map(|role| stack.inline_policies(role)) {
+    for policy in functions().flat_map(|role| stack.inline_policies(role)) {
         let statements = policy["Statement"].as_array().unwrap().iter();
         let patterns = statements.flat_map(|statement| strings(&statement["Resource"]));
         for pattern in patterns.filter(|pattern| pattern.starts_with(&object(""))) {
@@ -70,7 +70,7 @@ fn the_documented_access_to_keys_secrets_and_roles_holds() {
             assert_eq!(who(&stack, AccountPolicy::Absent, action, &resource), row[2], "{row:?}");
             let is_denied =
                 |role: &&str| !stack.allows(role, AccountPolicy::Administrator, action, &resource);
-            let denied: Vec<_> = MOVABLE.into_iter().filter(is_denied).collect();
+            let denied: Vec<_> = workers().filter(is_denied).collect();
             assert_eq!(denied.join(" ").to_lowercase(), row[3], "{row:?}");
         }
     }
@@ -94,7 +94,7 @@ const PARAMETER_ACTIONS: &str = "AddTagsToResource DeleteParameter DeleteParamet
 /// The roles that run providers and are allowed a request if their policies allow everything.
 fn administrators(stack: &Stack, action: &str, resource: &str) -> String {
     let may = |role: &&str| stack.allows(role, AccountPolicy::Administrator, action, resource);
-    MOVABLE.into_iter().filter(may).collect::<Vec<_>>().join(" ").to_lowercase()
+    workers().filter(may).collect::<Vec<_>>().join(" ").to_lowercase()
 }
 
 #[test]
@@ -140,7 +140,7 @@ fn secrets_and_roles_are_granted_only_through_the_documented_parameters() {
     let stack = Stack::full();
     let rows = table("| Action | On | Allowed to | Denied to");
     let documented: BTreeSet<_> = rows.iter().map(|row| arn(&row[1])).collect();
-    for policy in FUNCTIONS.into_iter().flat_map(|role| stack.inline_policies(role)) {
+    for policy in functions().flat_map(|role| stack.inline_policies(role)) {
         for statement in policy["Statement"].as_array().unwrap() {
             let services = ["secretsmanager:", "ssm:", "sts:", "sns:"];
             if services.iter().any(|service| statement["Action"].to_string().contains(service)) {
@@ -230,7 +230,7 @@ fn roles_that_run_providers_cannot_reach_the_stack_even_as_administrators() {
     {
         add(&["s3:PutObject"], object(key));
     }
-    for role in MOVABLE {
+    for role in workers() {
         for (action, resource) in &requests {
             let allowed = stack.allows(role, AccountPolicy::Administrator, action, resource);
             assert!(!allowed, "{role} may {action} on {resource}");
@@ -250,7 +250,7 @@ fn roles_that_run_providers_cannot_reach_the_stack_even_as_administrators() {
 fn policies_are_valid_if_every_list_is_empty() {
     let stack = Stack::with(&[]);
     let managed = stack.of_type("AWS::IAM::ManagedPolicy").into_iter();
-    let inline = FUNCTIONS.into_iter().flat_map(|role| stack.inline_policies(role));
+    let inline = functions().flat_map(|role| stack.inline_policies(role));
     for policy in inline.chain(managed.map(|(_, policy)| &policy["PolicyDocument"])) {
         for statement in policy["Statement"].as_array().unwrap() {
             let resources = strings(&statement["Resource"]);

@@ -1,0 +1,150 @@
+//! Fills the blocks of `template.yaml` between `# BEGIN GENERATED BLOCK` and `# END GENERATED`.
+//!
+//! | Block | Content |
+//! |---|---|
+//! | `each CONDITION: TEXT` | `TEXT` for each function that meets the condition. It is one line, or the name of a file in `fragments` |
+//! | `roles CONDITION` | The property `Roles`, with the roles of those functions |
+//! | `patterns ACCESS ROLE...[: LINE]` | A list item, or `LINE`, for each pattern in the table of keys that gives all these roles that access |
+//! | `expiry` | The lifecycle rules of the table of keys |
+//!
+//! In a fragment, the lines between `#if CONDITION` and `#end` are only for functions that meet the condition, and `#insert BLOCK`
+//! stands for a block. `#if` does not nest. The conditions and the placeholders of a function are in `functions.rs`.
+
+use crate::functions::{FUNCTIONS, Function};
+use run_store::keys::{Row, TABLE};
+use std::collections::BTreeSet;
+
+const BEGIN: &str = "# BEGIN GENERATED ";
+const END: &str = "# END GENERATED";
+const PATTERN_ITEM: &str = r#"- {Fn::Sub: "${Bucket.Arn}/<pattern>"}"#;
+const FRAGMENTS: [(&str, &str); 3] = [
+    ("bucket_limits.yaml", include_str!("../fragments/bucket_limits.yaml")),
+    ("role.yaml", include_str!("../fragments/role.yaml")),
+    ("worker.yaml", include_str!("../fragments/worker.yaml")),
+];
+
+/// Returns the template with all its blocks up to date.
+pub fn generate(template: &str) -> Result<String, String> {
+    let mut generator = Generator { unused: TABLE.iter().flat_map(permissions).collect() };
+    let (mut generated, mut lines) = (String::new(), template.lines());
+    while let Some(line) = lines.next() {
+        generated += &format!("{line}\n");
+        let Some(block) = line.trim_start().strip_prefix(BEGIN) else { continue };
+        let marker = lines.find(|line| line.contains(BEGIN) || line.contains(END));
+        let end = marker.filter(|line| line.contains(END));
+        let end = end.ok_or_else(|| format!("the block `{block}` has no `{END}`"))?;
+        generated += &indent_like(line, &generator.block(block)?);
+        generated += &format!("{end}\n");
+    }
+    match generator.unused.first() {
+        None => Ok(generated),
+        Some((pattern, access, role)) => Err(format!(
+            "the table of keys has `{access} [{role}]` for {pattern}, but no block generates it"
+        )),
+    }
+}
+
+/// A row's pattern as IAM writes it.
+pub fn iam_pattern(row: &Row) -> String {
+    row.pattern.replace("{digest}", &"?".repeat(64))
+}
+
+/// A pattern, a kind of access and a role.
+type Permission = (&'static str, &'static str, &'static str);
+
+fn permissions(row: &Row) -> impl Iterator<Item = Permission> {
+    let pattern = row.pattern;
+    row.access
+        .iter()
+        .flat_map(move |&(access, roles)| roles.iter().map(move |role| (pattern, access, *role)))
+}
+
+struct Generator {
+    /// The permissions that no block has generated yet. One that remains is misspelt, or lacks a statement.
+    unused: BTreeSet<Permission>,
+}
+
+impl Generator {
+    fn block(&mut self, block: &str) -> Result<String, String> {
+        let (head, text) = block.split_once(": ").map_or((block, None), |(a, b)| (a, Some(b)));
+        match (head.split_once(' ').unwrap_or((head, "")), text) {
+            (("each", condition), Some(text)) => self.each(condition, text),
+            (("roles", condition), None) => roles(condition),
+            (("patterns", selection), _) => self.patterns(selection, text.unwrap_or(PATTERN_ITEM)),
+            (("expiry", ""), None) => Ok(TABLE.iter().filter_map(lifecycle_rule).collect()),
+            _ => Err(format!("`{block}` is not a block")),
+        }
+    }
+
+    fn each(&mut self, condition: &str, text: &str) -> Result<String, String> {
+        let fragment = FRAGMENTS.iter().find(|(name, _)| *name == text);
+        let text = fragment.map_or(text, |(_, content)| content);
+        select(condition)?.into_iter().map(|function| self.expand(function, text)).collect()
+    }
+
+    fn expand(&mut self, function: &Function, fragment: &str) -> Result<String, String> {
+        let (mut expanded, mut is_included) = (String::new(), true);
+        for line in function.fill(fragment).lines() {
+            match line.trim_start().split_once(' ').unwrap_or((line.trim_start(), "")) {
+                ("#if", condition) => is_included = function.meets(condition)?,
+                ("#end", "") => is_included = true,
+                _ if !is_included => {}
+                ("#insert", block) => expanded += &indent_like(line, &self.block(block)?),
+                _ => expanded += &format!("{line}\n"),
+            }
+        }
+        Ok(expanded)
+    }
+
+    fn patterns(&mut self, selection: &str, line: &str) -> Result<String, String> {
+        let (access, roles) = selection.split_once(' ').unwrap_or((selection, ""));
+        let roles: BTreeSet<&str> = roles.split(' ').collect();
+        let mut lines = String::new();
+        for row in TABLE {
+            let is_selected = |(_, it, role): &Permission| *it == access && roles.contains(role);
+            let selected: BTreeSet<_> = permissions(row).filter(is_selected).collect();
+            if selected.len() == roles.len() {
+                self.unused.retain(|permission| !selected.contains(permission));
+                lines += &format!("{}\n", line.replace("<pattern>", &iam_pattern(row)));
+            }
+        }
+        // IAM refuses a statement without resources.
+        if lines.is_empty() {
+            return Err(format!("no row in the table of keys matches `patterns {selection}`"));
+        }
+        Ok(lines)
+    }
+}
+
+fn select(condition: &str) -> Result<Vec<&'static Function>, String> {
+    let mut selected = Vec::new();
+    for function in FUNCTIONS {
+        selected.extend(function.meets(condition)?.then_some(function));
+    }
+    Ok(selected)
+}
+
+fn roles(condition: &str) -> Result<String, String> {
+    let roles: Vec<_> = select(condition)?.iter().map(|it| it.fill("{Ref: <Name>Role}")).collect();
+    Ok(format!("Roles: [{}]\n", roles.join(", ")))
+}
+
+fn lifecycle_rule(row: &Row) -> Option<String> {
+    let (expiry, prefix) = (row.expiry?, row.pattern.trim_end_matches('*'));
+    let mut rule = format!("- Id: {}\n  Status: Enabled\n  Prefix: {prefix}\n", expiry.id);
+    if let Some(days) = expiry.days {
+        rule += &format!("  ExpirationInDays: {days}\n");
+    }
+    if let Some(days) = expiry.old_version_days {
+        rule += &format!("  NoncurrentVersionExpiration: {{NoncurrentDays: {days}}}\n");
+    }
+    if expiry.removes_delete_markers {
+        rule += "  ExpiredObjectDeleteMarker: true\n";
+    }
+    Some(rule)
+}
+
+fn indent_like(model: &str, text: &str) -> String {
+    let indent = &model[..model.len() - model.trim_start().len()];
+    text.lines().map(|line| format!("{indent}{line}").trim_end().to_owned() + "\n").collect()
+}
