@@ -1,7 +1,7 @@
 //! JSON documents in the store of runs that several functions change by compare-and-swap.
 
-use crate::states::{RunStateError, RunStates};
-use records::{Key, RecordStore, StoreError, Version};
+use crate::states::{RunStateError, RunStates, retry_conflicts};
+use records::{Key, RecordStore, Version};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -46,8 +46,7 @@ impl RunStates {
         key: &Key,
         change: impl Fn(&mut Option<T>) + Send + Sync,
     ) -> Result<Option<T>, RunStateError> {
-        let mut attempt = 1;
-        loop {
+        let attempt = || async {
             let (before, version) = read::<T>(self.store(), key).await?;
             let mut after = before.clone();
             change(&mut after);
@@ -56,12 +55,10 @@ impl RunStates {
             };
             // Strings and numbers always have a JSON form.
             let body = serde_json::to_vec(document).unwrap_or_default();
-            match self.store().put_if_version(key, body.into(), &version).await {
-                Ok(_) => return Ok(after),
-                Err(StoreError::Conflict { .. }) if attempt < ATTEMPTS => attempt += 1,
-                Err(error) => return Err(error.into()),
-            }
-        }
+            self.store().put_if_version(key, body.into(), &version).await?;
+            Ok(after)
+        };
+        retry_conflicts(ATTEMPTS, attempt).await
     }
 }
 

@@ -2,7 +2,7 @@
 //! write them.
 
 use crate::keys;
-use crate::states::{Begun, RunStateError, RunStates};
+use crate::states::{Begun, RunStateError, RunStates, retry_for_run};
 use engine::environment::identifiers::RunId;
 use records::StoreError;
 use run_model::origin::Origin;
@@ -91,16 +91,13 @@ impl RunStates {
     ) -> Result<Origin, RunStateError> {
         let key = keys::origin(estate, run)?;
         let absent = || RunStateError::Absent { run: run.clone(), estate: estate.0.to_string() };
-        for _ in 0..ATTEMPTS {
+        let attempt = || async {
             let (mut origin, version) = self.read_json(&key).await?.ok_or_else(absent)?;
             change(&mut origin);
-            match self.store().put_if_version(&key, encoded(&origin), &version).await {
-                Ok(_) => return Ok(origin),
-                Err(StoreError::Conflict { .. }) => {}
-                Err(error) => return Err(error.into()),
-            }
-        }
-        Err(RunStateError::Contended { run: run.clone() })
+            self.store().put_if_version(&key, encoded(&origin), &version).await?;
+            Ok(origin)
+        };
+        retry_for_run(run, ATTEMPTS, attempt).await
     }
 }
 

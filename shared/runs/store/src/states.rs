@@ -52,6 +52,42 @@ pub enum RunStateError {
     Contended { run: RunId },
 }
 
+/// Runs a compare-and-swap until its write does not conflict, at most `attempts` times. Each attempt must read the record again.
+pub(crate) async fn retry_conflicts<T, F>(
+    attempts: u32,
+    attempt: impl Fn() -> F,
+) -> Result<T, RunStateError>
+where
+    F: Future<Output = Result<T, RunStateError>>,
+{
+    let mut remaining = attempts;
+    loop {
+        match attempt().await {
+            Err(RunStateError::Store(StoreError::Conflict { .. })) if remaining > 1 => {
+                remaining -= 1
+            }
+            result => return result,
+        }
+    }
+}
+
+/// Like [`retry_conflicts`], but the last conflict becomes [`RunStateError::Contended`].
+pub async fn retry_for_run<T, F>(
+    run: &RunId,
+    attempts: u32,
+    attempt: impl Fn() -> F,
+) -> Result<T, RunStateError>
+where
+    F: Future<Output = Result<T, RunStateError>>,
+{
+    retry_conflicts(attempts, attempt).await.map_err(|error| match error {
+        RunStateError::Store(StoreError::Conflict { .. }) => {
+            RunStateError::Contended { run: run.clone() }
+        }
+        other => other,
+    })
+}
+
 /// The states of all runs.
 #[derive(Clone)]
 pub struct RunStates {
@@ -184,7 +220,7 @@ impl RunStates {
         transition: impl Fn(RunState) -> Transition + Send + Sync,
     ) -> Result<Transition, RunStateError> {
         let key = keys::run_state(estate, run)?;
-        for _ in 0..ATTEMPTS {
+        let attempt = || async {
             let (state, version) = self.read_versioned(estate, run).await?;
             let before = state.status;
             if before.is_final() {
@@ -198,16 +234,11 @@ impl RunStates {
                 // No execution is waiting any more.
                 state.task_token = None;
             }
-            match self.store.put_if_version(&key, encoded(&state), &version).await {
-                Ok(_) => {
-                    self.index_change(before, &state).await;
-                    return Ok(Transition { state, effect });
-                }
-                Err(StoreError::Conflict { .. }) => {}
-                Err(error) => return Err(error.into()),
-            }
-        }
-        Err(RunStateError::Contended { run: run.clone() })
+            self.store.put_if_version(&key, encoded(&state), &version).await?;
+            self.index_change(before, &state).await;
+            Ok(Transition { state, effect })
+        };
+        retry_for_run(run, ATTEMPTS, attempt).await
     }
 }
 

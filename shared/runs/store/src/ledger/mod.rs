@@ -12,10 +12,10 @@ pub mod used_paths;
 
 use crate::cache::{self, Source};
 use crate::keys;
-use crate::states::{RunStateError, RunStates};
+use crate::states::{RunStateError, RunStates, retry_for_run};
 use ending::ending;
 use engine::environment::identifiers::RunId;
-use records::{StoreError, Version};
+use records::Version;
 use run_model::ledger::{Ending, Ledger, OpenRun};
 use run_model::lifecycle::{self, Effect, Event};
 use run_model::origin::Origin;
@@ -80,7 +80,7 @@ impl RunStates {
         change: impl Fn(&mut Ledger) -> T + Send + Sync,
     ) -> Result<(Ledger, T), RunStateError> {
         let key = keys::ledger(&run.estate)?;
-        for _ in 0..ATTEMPTS {
+        let attempt = || async {
             let (before, version) = match self.read_ledger(&run.estate).await? {
                 Some(found) => found,
                 None => (self.ledger_from_runs(run).await?, Version::absent()),
@@ -92,13 +92,10 @@ impl RunStates {
             }
             // Strings and numbers always have a JSON form.
             let body = serde_json::to_vec(&stored).unwrap_or_default();
-            match self.store().put_if_version(&key, body.into(), &version).await {
-                Ok(_) => return Ok((stored.ledger, result)),
-                Err(StoreError::Conflict { .. }) => {}
-                Err(error) => return Err(error.into()),
-            }
-        }
-        Err(RunStateError::Contended { run: run.run.clone() })
+            self.store().put_if_version(&key, body.into(), &version).await?;
+            Ok((stored.ledger, result))
+        };
+        retry_for_run(&run.run, ATTEMPTS, attempt).await
     }
 
     /// Adds a run to its estate's ledger if `fetch` has not done so: an upload, the apply of an earlier plan, or a run that an earlier

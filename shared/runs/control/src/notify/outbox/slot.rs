@@ -7,14 +7,14 @@
 use super::DeliveryError;
 use crate::notify::host_update::StatusUpdate;
 use engine::environment::identifiers::RunId;
-use records::{Key, StoreError, Version};
+use records::{Key, StoreError};
 use run_model::artifact::digest;
 use run_model::host_error::HostError;
 use run_model::reference::Mode;
 use run_model::source::Commit;
 use run_model::state::RunState;
 use run_store::keys;
-use run_store::states::{RunStateError, RunStates};
+use run_store::states::{RunStateError, RunStates, retry_for_run};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use vcs::host::RepositoryHost;
@@ -147,7 +147,7 @@ where
         })
         .await?;
     }
-    Err(contended(position))
+    Err(RunStateError::Contended { run: position.run.clone() }.into())
 }
 
 impl<T: PartialEq> Slot<T> {
@@ -163,26 +163,20 @@ async fn update<T: Serialize + DeserializeOwned>(
     position: &Position,
     change: impl Fn(Option<Slot<T>>) -> Slot<T>,
 ) -> Result<Slot<T>, DeliveryError> {
-    for _ in 0..ATTEMPTS {
+    let attempt = || async {
         let record = states.store().get(key).await?;
         let slot =
             change(record.as_ref().and_then(|record| serde_json::from_slice(&record.body).ok()));
         // Strings and numbers always have a JSON form.
         let body = serde_json::to_vec(&slot).unwrap_or_default();
-        let written: Result<Version, StoreError> = match record {
+        match record {
             Some(record) if record.body == body => return Ok(slot),
-            Some(record) => states.store().put_if_version(key, body.into(), &record.version).await,
-            None => states.store().put_if_absent(key, body.into()).await,
+            Some(record) => {
+                states.store().put_if_version(key, body.into(), &record.version).await?
+            }
+            None => states.store().put_if_absent(key, body.into()).await?,
         };
-        match written {
-            Ok(_) => return Ok(slot),
-            Err(StoreError::Conflict { .. }) => {}
-            Err(error) => return Err(error.into()),
-        }
-    }
-    Err(contended(position))
-}
-
-fn contended(position: &Position) -> DeliveryError {
-    RunStateError::Contended { run: position.run.clone() }.into()
+        Ok(slot)
+    };
+    Ok(retry_for_run(&position.run, ATTEMPTS, attempt).await?)
 }
