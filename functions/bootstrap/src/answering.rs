@@ -1,8 +1,8 @@
 //! Code that every invocation shares: its deadline, its log lines, and the errors that the state machine sees.
 
 use crate::metrics::StepMetrics;
-use engine::Deadline;
-use engine::environment::clock::Clock;
+use engine_model::environment::clock::Clock;
+use engine_model::environment::stop::Deadline;
 use jiff::{SignedDuration, Timestamp};
 use lambda_runtime::{Context, Diagnostic};
 use run_model::reference::{Answer, RunReference};
@@ -202,7 +202,7 @@ fn kind(answer: &Answer) -> (&'static str, &str) {
 #[cfg(test)]
 mod tests {
     use super::{Failure, deadline};
-    use engine::environment::clock::Clock;
+    use engine_model::environment::clock::Clock;
     use jiff::Timestamp;
     use lambda_runtime::{Context, Diagnostic};
     use std::time::Duration;

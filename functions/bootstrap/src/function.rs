@@ -4,7 +4,7 @@ use crate::WATCHDOG;
 use async_trait::async_trait;
 use aws_config::{BehaviorVersion, SdkConfig};
 use backends::StoreEnvironment;
-use engine::environment::clock::Clock;
+use engine_model::environment::clock::Clock;
 use machine::{SystemRandom, WallClock};
 use providers::SchemaCache;
 use providers::plugin::watchdog::WatchdogCommand;

@@ -130,7 +130,7 @@ where
 fn run(main: impl AsyncFnOnce(Arc<Function>) -> Result<(), String>) -> ExitCode {
     log();
     let runtime = tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(engine::worker_threads())
+        .worker_threads(engine_evaluate::evaluation::worker_threads())
         .enable_all()
         .build();
     let runtime = match runtime {

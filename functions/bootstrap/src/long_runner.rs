@@ -3,7 +3,7 @@
 
 use crate::answering::{Origin, observed_step};
 use crate::{Function, build_time};
-use engine::Deadline;
+use engine_model::environment::stop::Deadline;
 use run_model::reference::Invocation;
 use run_model::runner::{Compute, Runner, StepAnswer};
 use run_step::environment::function::FunctionEnvironment;

@@ -3,9 +3,9 @@
 
 use crate::flags::Flags;
 use crate::invocation::Invocation;
-use engine::plan::PlanMode;
-use engine::saved_plan::SavedPlan;
-use engine::stages::verdict::{RejectCode, Verdict};
+use engine_model::plan::PlanMode;
+use engine_model::saved_plan::SavedPlan;
+use engine_model::verdict::{RejectCode, Verdict};
 use std::collections::HashSet;
 use std::sync::Arc;
 use values::remedy::{self, Audience, Remedy};

@@ -1,7 +1,7 @@
 //! Starts the locked providers in the background, while a plan loads its configuration and opens its store.
 
 use crate::session::Session;
-use engine::saved_plan::LockedProvider;
+use engine_model::saved_plan::LockedProvider;
 use handlers::OperationContext;
 use providers::Providers;
 use providers::limits::limited;

@@ -3,7 +3,7 @@
 use crate::flags::UsageError;
 use backends::RunError;
 use backends::error::sentence;
-use engine::stages::verdict::RejectCode;
+use engine_model::verdict::RejectCode;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::source::Sources;
 use std::sync::Arc;

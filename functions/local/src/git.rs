@@ -1,6 +1,6 @@
 //! Runs git in a clone.
 
-use engine::history::CommitSource;
+use engine_transaction::estate::history::CommitSource;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Arc;

@@ -8,7 +8,7 @@ use backends::handover::{self, HandoverError, Written};
 use backends::pointer::Pointer;
 use backends::resolver::Resolution;
 use backends::terraform::{BackendError, BackendSettings, Held, LockHolder, StateBackend};
-use engine::estate::Estate;
+use engine_transaction::estate::Estate;
 use language::diagnostics::Diagnostic;
 use values::remedy::PLUMB;
 

@@ -41,7 +41,7 @@ mod variables;
 mod whole_file;
 mod working_directory;
 
-use engine::environment::clock::Clock;
+use engine_model::environment::clock::Clock;
 use environment::ProcessEnvironment;
 use invocation::Invocation;
 use run_step::environment::built_in::{self, Call};

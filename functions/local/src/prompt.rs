@@ -1,7 +1,7 @@
 //! Interactive prompts.
 
 use crate::terminal;
-use engine::{Stop, StopLevel};
+use engine_model::environment::stop::{Stop, StopLevel};
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 use std::io::{self, BufRead, Write};
 use tokio::signal::unix::{SignalKind, signal};

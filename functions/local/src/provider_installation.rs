@@ -4,7 +4,7 @@ use crate::failure::Failure;
 use crate::reporter::OutputFormat;
 use crate::session::Session;
 use backends::RunError;
-use engine::estate::Estate;
+use engine_transaction::estate::Estate;
 use handlers::provider_requirements::version_constraints;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;

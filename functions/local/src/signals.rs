@@ -2,7 +2,7 @@
 
 use crate::reporter::{Reporter, to_stderr};
 use crate::terminal;
-use engine::{Stop, StopLevel};
+use engine_model::environment::stop::{Stop, StopLevel};
 use rustix::process::Signal;
 use std::sync::Arc;
 use tokio::signal::unix::{SignalKind, signal};

@@ -1,8 +1,8 @@
 //! Saves a provider's result to a local file, as a last resort if the store write failed.
 
 use crate::whole_file::{self, Readers};
-use engine::record::key::{MAX_SEGMENT, encode};
-use engine::transaction::Spill;
+use engine_model::record_format::key::{MAX_SEGMENT, encode};
+use engine_transaction::transaction::Spill;
 use records::Key;
 use std::io;
 use std::path::PathBuf;
@@ -30,7 +30,7 @@ impl Spill for SpillFolder {
 #[cfg(test)]
 mod tests {
     use super::SpillFolder;
-    use engine::transaction::Spill;
+    use engine_transaction::transaction::Spill;
     use records::Key;
 
     #[test]

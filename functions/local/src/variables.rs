@@ -4,7 +4,7 @@ use crate::failure::Failure;
 use crate::flags::Flags;
 use crate::prompt;
 use crate::session::Session;
-use engine::Variables;
+use engine_apply::context::Variables;
 use handlers::source::Source;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Module;

@@ -4,7 +4,7 @@ use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::terragrunt::WorkingCopy;
 use crate::whole_file::{self, Readers};
-use engine::record::key::EstateName;
+use engine_model::record_format::key::EstateName;
 use language::files::{Disk, FileSystem};
 use language::module::{ModuleManifest, is_query_file};
 use providers::install::{

@@ -1,7 +1,7 @@
 //! The system clock and random number generator, which programs pass to the libraries.
 
-use engine::environment::clock::Clock;
-use engine::environment::random::Random;
+use engine_model::environment::clock::Clock;
+use engine_model::environment::random::Random;
 use jiff::Timestamp;
 use rustix::time::{ClockId, clock_gettime};
 use std::time::Duration;

@@ -21,12 +21,3 @@ pub mod remembered {
     pub use crate::recorder::in_memory::InMemoryRecorder as RememberedRecords;
     pub use crate::recorder::in_memory::*;
 }
-
-pub(crate) mod estate_items {
-    pub use crate::transaction::{EstateRecorder, Spill};
-}
-
-pub(crate) mod transaction_items {
-    pub use crate::estate::TransactionConfig as Terms;
-    pub use crate::transaction::{ClaimStatus as Standing, TransactionStatus as Fate};
-}

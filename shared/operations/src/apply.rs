@@ -3,10 +3,11 @@
 pub use handlers::apply::{ApplyOutcome, CallTiming, PlanToApply, long_calls};
 
 use crate::{OperationContext, RunError};
-use engine::environment::identifiers::{Principal, RunId};
-use engine::stages::Waiver;
-use engine::transaction::Spill;
-use engine::{Deadline, Variables};
+use engine_apply::context::Variables;
+use engine_model::environment::identifiers::{Principal, RunId};
+use engine_model::environment::stop::Deadline;
+use engine_model::waiver::Waiver;
+use engine_transaction::transaction::Spill;
 use std::sync::Arc;
 
 /// The input of [`apply`].

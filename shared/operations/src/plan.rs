@@ -5,8 +5,9 @@ pub use handlers::plan::PlanOutcome;
 use crate::refresh::{RefreshSettings, SuspectedDrift};
 use crate::source::Source;
 use crate::{OperationContext, RunError};
-use engine::state::existing_state::NewEstate;
-use engine::{PlanOptions, Variables};
+use engine_apply::context::Variables;
+use engine_model::state::existing_state::NewEstate;
+use engine_plan::planner::PlanOptions;
 
 /// The input of [`plan`].
 #[derive(Clone, Debug)]

@@ -2,8 +2,8 @@
 
 use super::definition::{Definition, Map, Resource, State, Task, Work};
 use super::retrying::covers;
-use engine::environment::identifiers::WriteId;
-use engine::environment::random::Random;
+use engine_model::environment::identifiers::WriteId;
+use engine_model::environment::random::Random;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -500,7 +500,7 @@ fn started(mut parameters: Value) -> Need {
 mod tests {
     use super::{Execution, Phase, Step};
     use crate::Definition;
-    use engine::environment::random::Random;
+    use engine_model::environment::random::Random;
     use serde_json::json;
 
     struct Zeros;

@@ -7,10 +7,10 @@ use super::execution::{
 };
 use crate::executions::{ExecutionError, Executions};
 use async_trait::async_trait;
-use engine::environment::clock::Clock;
-use engine::environment::identifiers::WriteId;
-use engine::environment::random::Random;
-use engine::record::key::encode;
+use engine_model::environment::clock::Clock;
+use engine_model::environment::identifiers::WriteId;
+use engine_model::environment::random::Random;
+use engine_model::record_format::key::encode;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use futures::stream::{StreamExt, iter};

@@ -1,6 +1,6 @@
 //! Retry rules: which errors are retried, and after what delay.
 
-use engine::environment::random::Random;
+use engine_model::environment::random::Random;
 use serde::Deserialize;
 
 /// Matches every error.

@@ -1,6 +1,6 @@
 //! The JSON Schema of the engine's `Action`, which keeps schemas out of the engine.
 
-use engine::plan::changes::Action;
+use engine_model::plan::changes::Action;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use std::borrow::Cow;
 

@@ -5,9 +5,9 @@ use crate::diff::{Change, DiffRow, Paths, RowValue, Style, of_block};
 use crate::json::{Escape, Fields, Json};
 use crate::plan_view::PlanView;
 use crate::value_json::{Shape, index_json, known, sensitive, unknown};
-use engine::object::concealment::as_sensitive;
-use engine::plan::Plan;
-use engine::plan::actions::{ActionInvocation, InvocationTrigger};
+use engine_model::object::concealment::as_sensitive;
+use engine_model::plan::Plan;
+use engine_model::plan::actions::{ActionInvocation, InvocationTrigger};
 use values::address::{ActionInstance, ResourceInstance};
 use values::schema::Block;
 

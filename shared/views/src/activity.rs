@@ -2,8 +2,8 @@
 
 use crate::ephemeral::EphemeralSteps;
 use crate::object_label::Label;
-use engine::environment::hooks::HookObject;
-use engine::plan::changes::{Action, Summary};
+use engine_model::environment::hooks::HookObject;
+use engine_model::plan::changes::{Action, Summary};
 use jiff::Timestamp;
 use std::collections::HashMap;
 use std::sync::Arc;

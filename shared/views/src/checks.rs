@@ -2,7 +2,7 @@
 
 use crate::json::Json;
 use crate::value_json::index_json;
-use engine::checks::{
+use engine_model::checks::{
     BlockResult, CheckResult, CheckResults, CheckStatus, CheckedBlock, CheckedInstance, CheckedName,
 };
 

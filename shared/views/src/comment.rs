@@ -9,7 +9,7 @@ use crate::run_report::{
     ChangeReport, ChangeStanding, Danger, PlanReport, RunReport, standing_line, summary_line,
 };
 use crate::visible::named;
-use engine::stages::verdict::{Outcome, Verdict};
+use engine_model::verdict::{Outcome, Verdict};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use std::collections::BTreeMap;
 

@@ -3,7 +3,7 @@
 use crate::colour::Colour;
 use crate::json::Json;
 use crate::value_json::index_json;
-use engine::plan::deferral::{DeferralReason, Deferred, DeferredChanges};
+use engine_model::plan::deferral::{DeferralReason, Deferred, DeferredChanges};
 use std::io::{self, Write};
 
 /// The reason, as a clause that follows "because".

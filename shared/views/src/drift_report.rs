@@ -4,7 +4,7 @@ use crate::colour::Colour;
 use crate::findings::{self, Finding};
 use crate::run_report::ChangeReport;
 use crate::visible::named;
-use engine::environment::clock::moment;
+use engine_model::environment::clock::moment;
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

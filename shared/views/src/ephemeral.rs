@@ -1,7 +1,7 @@
 //! Tracks the running steps of ephemeral resources, and names them.
 
 use crate::activity::{HEARTBEAT, rounded};
-use engine::environment::hooks::EphemeralStep;
+use engine_model::environment::hooks::EphemeralStep;
 use jiff::Timestamp;
 use std::collections::HashMap;
 use values::address::ResourceInstance;

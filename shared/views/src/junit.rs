@@ -2,7 +2,7 @@
 
 use crate::colour::Colour;
 use crate::diagnostics::{DiagnosticOptions, write_text};
-use engine::module_tests::{RunReport, TestStatus};
+use engine_apply::module_tests::{RunReport, TestStatus};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::source::Sources;
 use std::fmt::Write as _;

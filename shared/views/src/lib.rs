@@ -68,6 +68,7 @@ mod shown_state;
 pub mod state_history;
 pub mod state_json;
 pub mod state_text;
+mod static_references;
 pub mod stream;
 mod tree_branch;
 mod unanswered;

@@ -3,7 +3,7 @@
 //! These outputs are not stored in the state, so every plan treats each non-null one as newly
 //! created.
 
-use engine::plan::{Plan, PlanMode};
+use engine_model::plan::{Plan, PlanMode};
 use language::evaluate::constant;
 use language::module::Configuration;
 use language::reference::{Reference, Subject};
@@ -11,7 +11,7 @@ use language::syntax::ast::{Expression, ExpressionKind};
 use std::collections::BTreeSet;
 use values::address::{InstanceKey, ModuleInstance, ResourceInstance};
 
-use crate::relevant_attributes::instance_key;
+use crate::static_references::instance_key;
 
 /// The expression of each such output, with its module instance.
 pub(crate) fn changed<'a>(

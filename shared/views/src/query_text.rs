@@ -2,7 +2,7 @@
 
 use crate::value_json::known;
 use crate::{Colour, Escape};
-use engine::plan::query::Listing;
+use engine_model::plan::query::Listing;
 use std::io::{self, Write};
 use values::{Kind, Value};
 

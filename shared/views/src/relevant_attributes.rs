@@ -5,16 +5,17 @@
 
 use crate::module_outputs;
 use crate::plan_view::RelevantAttribute;
-use engine::plan::Plan;
-use engine::plan::changes::Action;
+use crate::static_references::{blocks_of_type, instance_key, path_step};
+use engine_model::plan::Plan;
+use engine_model::plan::changes::Action;
 use language::decode::{interpreted, references_in_body};
 use language::diagnostics::Diagnostic;
 use language::module::{Configuration, Module, Repetition};
 use language::reference::{Reference, Subject, references_in};
 use language::syntax::ast::{Expression, IndexKey, TraversalStep};
 use std::collections::{BTreeMap, BTreeSet};
-use values::address::{InstanceKey, ModuleInstance, Resource};
-use values::{Number, Path, PathStep, Value};
+use values::Path;
+use values::address::{ModuleInstance, Resource};
 
 /// The attributes of resources that the changed instances and outputs of a plan refer to, directly
 /// or through others, in the order of their addresses.
@@ -186,41 +187,7 @@ impl<'a> Walk<'a> {
             return self.expression(module, Some(resource), &argument.expression);
         }
         // All blocks of this type count, whichever one is indexed.
-        let produced = body.blocks.iter().filter(|block| {
-            block.type_name == *name
-                || (&*block.type_name == "dynamic"
-                    && block.labels.first().is_some_and(|label| label.text == *name))
-        });
-        let part = body.with_content(Vec::new(), produced.cloned().collect());
-        let references = references_in_body(&part, &schema.block);
+        let references = references_in_body(&blocks_of_type(&body, name), &schema.block);
         self.references(module, Some(resource), references);
-    }
-}
-
-/// The instance key that steps begin with, and the steps after it.
-pub(crate) fn instance_key(steps: &[TraversalStep]) -> (InstanceKey, &[TraversalStep]) {
-    let [TraversalStep::Index { key, .. }, rest @ ..] = steps else {
-        return (InstanceKey::None, steps);
-    };
-    match key {
-        IndexKey::String(text) => (InstanceKey::String(text.clone()), rest),
-        IndexKey::Number(digits) => {
-            (digits.parse().map_or(InstanceKey::None, InstanceKey::Int), rest)
-        }
-        IndexKey::Bool(_) | IndexKey::Null | IndexKey::Invalid => (InstanceKey::None, rest),
-    }
-}
-
-pub(crate) fn path_step(step: &TraversalStep) -> Option<PathStep> {
-    match step {
-        TraversalStep::Attribute { name, .. } => Some(PathStep::Attribute(name.clone())),
-        TraversalStep::Index { key: IndexKey::String(text), .. } => {
-            Some(PathStep::Key(text.clone()))
-        }
-        TraversalStep::Index { key: IndexKey::Number(digits), .. } => match digits.parse() {
-            Ok(index) => Some(PathStep::Index(index)),
-            Err(_) => Number::parse(digits).map(|n| PathStep::Element(Value::number(n))),
-        },
-        TraversalStep::Index { .. } | TraversalStep::Splat { .. } => None,
     }
 }

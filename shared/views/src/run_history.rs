@@ -1,9 +1,9 @@
 //! Renders the run history of an estate.
 
 use crate::run_table::{ListedRun, write_table};
-use engine::environment::clock::moment;
-use engine::estate::RunHistory;
-use engine::record::body::{Decided, JournalBody, JournalOutcome, Phase};
+use engine_model::environment::clock::moment;
+use engine_model::record_format::body::{Decided, JournalBody, JournalOutcome, Phase};
+use engine_transaction::estate::RunHistory;
 use serde_json::{Map, Value as Json, json};
 use std::io::{self, Write};
 

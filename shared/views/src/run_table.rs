@@ -2,7 +2,7 @@
 
 use crate::product::{SHORT_TITLE, plain_line};
 use crate::visible::named;
-use engine::environment::clock::moment;
+use engine_model::environment::clock::moment;
 use std::io::{self, Write};
 
 /// How many characters of a commit hash are shown.

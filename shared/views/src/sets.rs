@@ -2,8 +2,8 @@
 
 use crate::json::{Escape, Json};
 use crate::value_json::known;
-use engine::plan::reads::{LookedAt, ReadPath};
-use engine::saved_plan::{SavedPlan, SetMember};
+use engine_model::plan::reads::{LookedAt, ReadPath};
+use engine_model::saved_plan::{SavedPlan, SetMember};
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use values::address::ResourceInstance;

@@ -1,11 +1,11 @@
 //! A state as it is shown: objects decoded with their schemas.
 
 use crate::order::by_address;
-use engine::checks::CheckResults;
-use engine::object::{DeposedKey, Object, StoredObject};
-use engine::plan::changes::Action;
-use engine::plan::{Plan, PlanMode};
-use engine::state::{InstanceState, State};
+use engine_model::checks::CheckResults;
+use engine_model::object::{DeposedKey, Object, StoredObject};
+use engine_model::plan::changes::Action;
+use engine_model::plan::{Plan, PlanMode};
+use engine_model::state::{InstanceState, State};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::Value;

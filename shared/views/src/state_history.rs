@@ -1,8 +1,8 @@
 //! The history of an estate's records, and the changes that a restore will make.
 
 use crate::visible::named;
-use engine::environment::clock::moment;
-use engine::history::{ChangeKind, Point, RecordChange, Selection};
+use engine_model::environment::clock::moment;
+use engine_transaction::estate::history::{ChangeKind, Point, RecordChange, Selection};
 use serde_json::{Value as Json, json};
 use std::io::{self, Write};
 

@@ -6,7 +6,7 @@ use crate::module_tree::ModuleTree;
 use crate::product::TERRAFORM_VERSION;
 use crate::shown_state::{Dependencies, ShownInstance, ShownState};
 use crate::value_json::{Shape, index_json, known, sensitive, type_json};
-use engine::object::{DeposedKey, Object, ObjectStatus};
+use engine_model::object::{DeposedKey, Object, ObjectStatus};
 use std::io::{self, Write};
 use values::Value;
 use values::address::{ResourceInstance, ResourceMode};

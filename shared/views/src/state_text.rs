@@ -6,8 +6,8 @@ use crate::json::Json;
 use crate::order::by_address;
 use crate::shown_state::{ShownInstance, ShownState};
 use crate::value_json::{Shape, known, sensitive};
-use engine::object::upstream_secrets;
-use engine::object::{DeposedKey, Object, ObjectStatus, mark_for_display};
+use engine_model::object::{DeposedKey, Object, ObjectStatus, mark_for_display};
+use engine_model::upstream_secrets;
 use std::io::{self, Write};
 use values::address::{ResourceInstance, ResourceMode};
 

@@ -1,6 +1,6 @@
 //! The message that is shown while a run waits for provider calls that have not returned.
 
-use engine::environment::clock::moment;
+use engine_model::environment::clock::moment;
 use jiff::Timestamp;
 use values::address::ResourceInstance;
 

@@ -2,7 +2,7 @@
 
 use crate::colour::Colour;
 use crate::json::{Escape, Fields, write_array};
-use engine::stages::verdict::{Outcome, RejectCode, Stage, Verdict};
+use engine_model::verdict::{Outcome, RejectCode, Stage, Verdict};
 use serde::Serialize;
 use std::io::{self, Write};
 

@@ -1,9 +1,9 @@
 //! `-deadline=DURATION`: the time limit for one invocation of a resumable apply.
 
 use crate::flags::{Flags, UsageError};
-use engine::Deadline;
-use engine::durations::format;
-use engine::environment::clock::Clock;
+use engine_model::durations::format;
+use engine_model::environment::clock::Clock;
+use engine_model::environment::stop::Deadline;
 use handlers::apply::ApplyOutcome;
 use jiff::SignedDuration;
 use language::diagnostics::Diagnostic;

@@ -6,7 +6,7 @@ use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::session::Session;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use values::remedy::PLUMB;
 
 pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {

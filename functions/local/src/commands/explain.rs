@@ -9,7 +9,7 @@ use crate::invocation::Invocation;
 use crate::resolver::Purpose;
 use crate::session::Session;
 use crate::signals;
-use engine::saved_plan::SavedPlan;
+use engine_model::saved_plan::SavedPlan;
 use handlers::source;
 use language::diagnostics::Diagnostic;
 use language::module::Configuration;

@@ -2,8 +2,8 @@
 
 use crate::failure::Failure;
 use crate::whole_file::{self, Readers};
-use engine::GeneratedResource;
-use engine::plan::PlanMode;
+use engine_model::plan::PlanMode;
+use engine_plan::planner::GeneratedResource;
 use language::diagnostics::Diagnostic;
 use std::path::Path;
 

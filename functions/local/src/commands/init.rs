@@ -14,7 +14,7 @@ use crate::tested_modules::{TestedModules, test_files};
 use ::modules::masked;
 use backends::RunError;
 use backends::resolver::{Intent, Selection};
-use engine::state::existing_state::{ExistingStateError, NewEstate, check_existing_state};
+use engine_model::state::existing_state::{ExistingStateError, NewEstate, check_existing_state};
 use handlers::source::RootFolder;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::{Configuration, Module, Queries, Settings, unmet_versions};

@@ -9,7 +9,7 @@ use crate::unmigrated_state::STATE_FILE;
 use backends::error::sentence;
 use backends::handover::{HandoverError, give_back};
 use backends::terraform::{BackendSettings, StateBackend};
-use engine::state::existing_state::WORKSPACES_BESIDE;
+use engine_model::state::existing_state::WORKSPACES_BESIDE;
 use records::Opening;
 use values::remedy::PLUMB;
 use views::product::TERRAFORM_VERSION;

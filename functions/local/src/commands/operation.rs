@@ -10,12 +10,13 @@ use crate::reporter::OutputFormat;
 use crate::resolver::{PreparedEstate, Purpose};
 use crate::session::Session;
 use crate::{local_server, variables};
-use engine::plan::PlanMode;
-use engine::plan::clean::RefreshScope;
-use engine::plan::deferral::Deferral;
-use engine::stages::verdict::{Outcome, RejectCode, Stage, Verdict};
-use engine::state::existing_state::NewEstate;
-use engine::{GeneratedResource, PlanOptions, Target};
+use engine_model::plan::PlanMode;
+use engine_model::plan::clean::RefreshScope;
+use engine_model::plan::deferral::Deferral;
+use engine_model::state::existing_state::NewEstate;
+use engine_model::target::Target;
+use engine_model::verdict::{Outcome, RejectCode, Stage, Verdict};
+use engine_plan::planner::{GeneratedResource, PlanOptions};
 use handlers::OperationContext;
 use handlers::plan::{PlanOutcome, PlanRequest};
 use handlers::refresh::{IndexAccess, RefreshSettings, SuspectedDrift};
@@ -193,7 +194,7 @@ pub(super) struct Planned {
     /// The source of each root variable's value.
     pub(super) given: GivenVariables,
     /// The values of ephemeral variables, which the plan does not contain.
-    pub(super) ephemeral: engine::Variables,
+    pub(super) ephemeral: engine_apply::context::Variables,
     /// Whether configuration was written for imported objects.
     pub(super) generated: bool,
     /// The verdicts of the estate's policy. Empty if there is no policy, or nothing to check.

@@ -9,8 +9,8 @@ use crate::whole_file::{self, Readers};
 use backends::RunError;
 use backends::state_comparison::state_as_file;
 use backends::stores::ContractTerms;
-use engine::Target;
-use engine::estate::Estate;
+use engine_model::target::Target;
+use engine_transaction::estate::Estate;
 use handlers::state_edits::edit::{Edited, Editor};
 use language::diagnostics::Diagnostic;
 use records::Opening;
@@ -22,7 +22,7 @@ use views::product::TERRAFORM_VERSION;
 pub(super) struct Editable {
     pub(super) estate: Estate,
     contract: Option<ContractTerms>,
-    terms: engine::estate::TransactionConfig,
+    terms: engine_transaction::estate::TransactionConfig,
 }
 
 impl Editable {

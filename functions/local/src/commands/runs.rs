@@ -7,7 +7,7 @@ use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::reporter::to_stderr;
 use crate::session::Session;
-use engine::estate::Estate;
+use engine_transaction::estate::Estate;
 use records::Opening;
 use values::remedy::PLUMB;
 use views::run_history;

@@ -7,7 +7,7 @@ use crate::invocation::Invocation;
 use crate::session::Session;
 use crate::{pager, plan_file};
 use backends::RunError;
-use engine::saved_plan::{SavedPlanError, UnverifiedPlan};
+use engine_model::saved_plan::{SavedPlanError, UnverifiedPlan};
 use handlers::{shown_plan, source};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::source::Sources;
@@ -113,7 +113,7 @@ async fn read_state_file(
     path: &str,
     bytes: &[u8],
 ) -> Result<(ShownState, Diagnostics), Failure> {
-    let state = engine::state_file::read(bytes).map_err(|error| {
+    let state = engine_model::state_file::read(bytes).map_err(|error| {
         Failure::error(
             "Failed to read the given file as a state or plan file",
             format!(

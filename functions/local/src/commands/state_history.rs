@@ -8,7 +8,7 @@ use crate::invocation::Invocation;
 use crate::reporter::to_stderr;
 use crate::session::Session;
 use backends::RunError;
-use engine::history::{PastState, Selection};
+use engine_transaction::estate::history::{PastState, Selection};
 use project_settings::Seconds;
 use views::state_history;
 

@@ -7,7 +7,7 @@ use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::session::Session;
 use backends::RunError;
-use engine::editing::{Relocation, relocate};
+use engine_transaction::editing::{Relocation, relocate};
 use values::remedy::PLUMB;
 
 pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {

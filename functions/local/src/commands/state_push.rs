@@ -7,7 +7,7 @@ use crate::flags::{Flags, UsageError};
 use crate::git::checked_out_commit;
 use crate::invocation::Invocation;
 use crate::session::Session;
-use engine::estate::PushRules;
+use engine_transaction::estate::PushRules;
 use handlers::state_edits::edit::Editor;
 use records::Opening;
 use std::io::{self, Read};

@@ -7,9 +7,9 @@ use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::session::Session;
 use backends::RunError;
-use engine::Target;
-use engine::editing::forget;
-use engine::estate::EstateReading;
+use engine_model::target::Target;
+use engine_transaction::editing::forget;
+use engine_transaction::estate::EstateReading;
 use values::address::ResourceInstance;
 use values::remedy::PLUMB;
 

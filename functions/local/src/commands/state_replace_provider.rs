@@ -7,7 +7,7 @@ use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::session::Session;
 use backends::RunError;
-use engine::editing::replace_provider;
+use engine_transaction::editing::replace_provider;
 use values::address::ProviderAddress;
 use values::remedy::PLUMB;
 

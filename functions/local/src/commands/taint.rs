@@ -7,7 +7,7 @@ use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::session::Session;
 use backends::RunError;
-use engine::editing::{EditError, taint, untaint};
+use engine_transaction::editing::{EditError, taint, untaint};
 use language::diagnostics::Diagnostic;
 use values::address::{ResourceInstance, ResourceMode};
 use values::remedy::PLUMB;

@@ -3,7 +3,7 @@
 use crate::failure::Failure;
 use crate::flags::Flags;
 use crate::session::Session;
-use engine::stages::verdict::RejectCode;
+use engine_model::verdict::RejectCode;
 
 const NAME: &str = "verdict-exitcode";
 

@@ -3,7 +3,7 @@
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::session::Session;
-use engine::stages::Waiver;
+use engine_model::waiver::Waiver;
 use language::diagnostics::Diagnostic;
 use values::remedy::PLUMB;
 

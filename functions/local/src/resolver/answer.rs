@@ -3,8 +3,8 @@
 
 use crate::failure::Failure;
 use backends::resolver::{Location, Resolution};
-use engine::saved_plan::{Bundle, SavedPlan};
-use engine::state::backend_location::BackendLocation;
+use engine_model::saved_plan::{Bundle, SavedPlan};
+use engine_model::state::backend_location::BackendLocation;
 use language::diagnostics::Diagnostic;
 use serde::{Deserialize, Serialize};
 use std::path::Path;

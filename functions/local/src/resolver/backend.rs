@@ -4,7 +4,7 @@ use crate::failure::Failure;
 use crate::session::Session;
 use crate::working_directory::{BackendNote, WorkingDirectory};
 use backends::terraform::BackendSettings;
-use engine::state::existing_state::{ConfiguredBackend, WORKSPACES_BESIDE};
+use engine_model::state::existing_state::{ConfiguredBackend, WORKSPACES_BESIDE};
 use handlers::source;
 use language::diagnostics::Diagnostics;
 use language::module::{Backend as Block, Settings, Storage};

@@ -23,7 +23,7 @@ use backends::error::OpenError;
 use backends::resolver::{Location, OpenedEstate, Resolution, Resolver, RootModule};
 use backends::state_source::TerraformState;
 use backends::terraform::BackendSettings;
-use engine::state::existing_state::DEFAULT_WORKSPACE;
+use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use language::source::Sources;
 use project_settings::workspace::WorkspaceName;
 use records::Opening;

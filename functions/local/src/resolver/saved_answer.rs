@@ -9,7 +9,7 @@ use crate::whole_file::Readers;
 use crate::working_directory::{self, STORE};
 use backends::resolver::{Location, Resolution, RootModule, estates_in};
 use backends::terraform::NEXT_TO_STATE;
-use engine::record::key::EstateName;
+use engine_model::record_format::key::EstateName;
 use project_settings::workspace::WorkspaceName;
 use serde::{Deserialize, Serialize};
 use std::io;

@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use engine::environment::identifiers::Principal;
+use engine_model::environment::identifiers::Principal;
 use run_api::Authentication;
 use run_step::environment::local::AccessTokens;
 
@@ -29,8 +29,8 @@ mod tests {
     use super::principal;
     use base64::Engine;
     use base64::engine::general_purpose::STANDARD;
-    use engine::environment::identifiers::Principal;
-    use engine::environment::random::Random;
+    use engine_model::environment::identifiers::Principal;
+    use engine_model::environment::random::Random;
     use run_api::Authentication;
     use run_step::environment::local::AccessTokens;
 

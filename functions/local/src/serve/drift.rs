@@ -1,7 +1,7 @@
 //! Starts scheduled drift scans.
 
 use super::log::Log;
-use engine::environment::clock::Clock;
+use engine_model::environment::clock::Clock;
 use project_settings::secrets::Secrets;
 use run_api::Api;
 use run_step::environment::function::FunctionEnvironment;

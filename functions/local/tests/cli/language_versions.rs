@@ -101,7 +101,7 @@ fn a_saved_plan_keeps_its_module_sources_but_not_the_variable_files() {
     scene.succeed(&["plan", "-var-file=b.tfvars", "-out=plan"]);
 
     let plan = scene.read("plan");
-    let plan = engine::saved_plan::UnverifiedPlan::parse(&plan).unwrap();
+    let plan = engine_model::saved_plan::UnverifiedPlan::parse(&plan).unwrap();
     let files = &plan.contents_for_showing().bundle.files;
     assert!(files.contains_key("b/main.tf") && !files.contains_key("b.tfvars"), "{files:?}");
 

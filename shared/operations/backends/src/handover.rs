@@ -13,8 +13,8 @@ use crate::state_comparison::{
 use crate::state_content::{StateVersion, fingerprint, has_content, parse};
 use crate::terraform::{BackendError, Held, StateBackend};
 use bytes::Bytes;
-use engine::estate::{Estate, EstateError, EstateHeader, KnownState};
-use engine::state_file;
+use engine_model::state_file;
+use engine_transaction::estate::{Estate, EstateError, EstateHeader, KnownState};
 use records::Key;
 use std::sync::Arc;
 use values::remedy::PLUMB;

@@ -6,7 +6,7 @@ use crate::state_mirror::{MirrorError, MirrorPlace};
 use crate::terraform::{BackendError, Held, S3State, StateBackend};
 use async_trait::async_trait;
 use bytes::Bytes;
-use engine::estate::Estate;
+use engine_transaction::estate::Estate;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use values::remedy::PLUMB;

@@ -5,7 +5,7 @@
 
 use crate::state_content::parse;
 use crate::terraform::NEXT_TO_STATE;
-use engine::state_file::{POINTER_NAME, POINTER_TYPE};
+use engine_model::state_file::{POINTER_NAME, POINTER_TYPE};
 use serde::Deserialize;
 use serde_json::json;
 use serde_json::value::{RawValue, to_raw_value};

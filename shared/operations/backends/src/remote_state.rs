@@ -2,14 +2,13 @@
 
 use crate::RunError;
 use crate::pointer::Pointer;
-use crate::resolver::Resolver;
 use crate::resolver::readers::{DEFAULT_FILE, Upstreams, Wanted};
-use crate::resolver::{EstatesRead, KnownEstates};
+use crate::resolver::{EstatesRead, KnownEstates, Resolver};
 use crate::state_check::check;
 use crate::terraform::{BackendError, BackendReader, BackendSettings, BackendState};
 use async_trait::async_trait;
-use engine::estate::Estate;
-use engine::state::existing_state::DEFAULT_WORKSPACE;
+use engine_model::state::existing_state::DEFAULT_WORKSPACE;
+use engine_transaction::estate::Estate;
 use language::files::FileSystem;
 use providers::{ProviderDiagnostic, RemoteStateError, RemoteStateReader, RemoteStateRequest};
 use std::collections::BTreeMap;

@@ -8,7 +8,7 @@ use crate::state_comparison::{
 };
 use crate::state_content::has_content;
 use crate::terraform::{BackendError, BackendState};
-use engine::estate::{Estate, EstateHeader};
+use engine_transaction::estate::{Estate, EstateHeader};
 use language::diagnostics::Diagnostic;
 use values::remedy::PLUMB;
 

@@ -5,8 +5,8 @@ use crate::error::StateSourceError;
 use crate::pointer::Pointer;
 use crate::state_content::{StateVersion, fingerprint, lines, parse};
 use crate::terraform::BackendSettings;
-use engine::estate::{Estate, EstateError, EstateHeader, KnownState};
-use engine::state_file;
+use engine_model::state_file;
+use engine_transaction::estate::{Estate, EstateError, EstateHeader, KnownState};
 use std::sync::Arc;
 
 /// How a state file relates to the records.

@@ -4,12 +4,11 @@
 use crate::pointer::Pointer;
 use crate::state_comparison::{Comparison, compare, state_as_file};
 use crate::state_content::{StateVersion, fingerprint, parse};
-use crate::terraform::BackendError;
-use crate::terraform::Held;
+use crate::terraform::{BackendError, Held};
 use crate::{RunError, StoreEnvironment};
 use async_trait::async_trait;
 use bytes::Bytes;
-use engine::estate::{Estate, EstateHeader, KnownState};
+use engine_transaction::estate::{Estate, EstateHeader, KnownState};
 use project_settings::MirrorObjectTable;
 use records::StoreError;
 use records::s3::{S3Connection, S3Settings};

@@ -1,7 +1,9 @@
 use backends::stores::ContractTerms;
-use engine::estate::{Estate, TransactionConfig};
-use engine::saved_plan::LockedProvider;
-use engine::{Context, Environment, Stop};
+use engine_apply::context::Context;
+use engine_model::environment::Environment;
+use engine_model::environment::stop::Stop;
+use engine_model::saved_plan::LockedProvider;
+use engine_transaction::estate::{Estate, TransactionConfig};
 use providers::install::Locks;
 use std::collections::BTreeMap;
 use values::address::ProviderAddress;

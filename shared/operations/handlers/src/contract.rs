@@ -3,7 +3,7 @@
 
 use backends::RunError;
 use backends::stores::ContractTerms;
-use engine::estate::{Estate, EstateError, EstateHeader};
+use engine_transaction::estate::{Estate, EstateError, EstateHeader};
 use language::diagnostics::Diagnostic;
 use records::contract::{self, Access, Note, Setting};
 

@@ -7,11 +7,11 @@ mod stream;
 #[doc(hidden)]
 pub use stream::Unfinished;
 
-use engine::Variables;
-use engine::environment::hooks::{Hook, HookAction, HookObject};
-use engine::object::upstream_secrets::UpstreamSecrets;
-use engine::plan::changes::{Action, ResourceInstanceChange};
-use engine::plan::{ImportKey, Plan};
+use engine_apply::context::Variables;
+use engine_model::environment::hooks::{Hook, HookAction, HookObject};
+use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::plan::{ImportKey, Plan};
+use engine_model::upstream_secrets::UpstreamSecrets;
 use language::diagnostics::Diagnostics;
 use language::module::Module;
 use project_settings::secrets::Secret;

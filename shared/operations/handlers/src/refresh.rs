@@ -1,13 +1,15 @@
 //! Plans with `-refresh=changed`, and maintains the index that such plans need: the instances in which an earlier plan found no change.
 
 use crate::context::OperationContext;
-use engine::environment::clock::moment;
-use engine::estate::EstateReading;
-use engine::plan::clean::{CleanIndex, RefreshScope, Skipped};
-use engine::plan::{Plan, PlanMode};
-use engine::record::body::ClaimState;
-use engine::stages::verdict::{Outcome, Stage, Verdict};
-use engine::{Context, PlanOptions, Variables};
+use engine_apply::context::observing::Skipped;
+use engine_apply::context::{Context, Variables};
+use engine_model::environment::clock::moment;
+use engine_model::plan::clean::{CleanIndex, RefreshScope};
+use engine_model::plan::{Plan, PlanMode};
+use engine_model::record_format::body::ClaimState;
+use engine_model::verdict::{Outcome, Stage, Verdict};
+use engine_plan::planner::PlanOptions;
+use engine_transaction::estate::EstateReading;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! The JSON form of a saved plan, as `plumb show -json` writes it.
 
 use crate::source;
-use engine::saved_plan::SavedPlan;
+use engine_model::saved_plan::SavedPlan;
 use std::io::{self, Write};
 use views::plan_json::{PlanDocument, write_plan};
 use views::{PlanView, checks_json, configuration_json, relevant_attributes, sets};

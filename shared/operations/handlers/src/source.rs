@@ -1,8 +1,8 @@
 //! Loads a configuration from a directory, or from the files bundled in a saved plan.
 
 use bytes::Bytes;
-use engine::saved_plan::Bundle;
-use engine::state::existing_state::{ConfiguredBackend, ExistingFiles, WORKSPACES_BESIDE};
+use engine_model::saved_plan::Bundle;
+use engine_model::state::existing_state::{ConfiguredBackend, ExistingFiles, WORKSPACES_BESIDE};
 use language::Dialect;
 use language::diagnostics::Diagnostics;
 use language::files::{DirectoryEntry, FileKind, FileSystem, Memory};

@@ -1,7 +1,7 @@
 //! Decodes a state for display, using the schemas of its providers.
 
-use engine::object::{Object, StoredObject};
-use engine::state::State;
+use engine_model::object::{Object, StoredObject};
+use engine_model::state::State;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use providers::{Provider, Providers, TypedSchema, UpgradeResourceStateRequest};
 use std::collections::{BTreeMap, HashSet};

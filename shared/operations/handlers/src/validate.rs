@@ -3,14 +3,16 @@
 use crate::context::OperationContext;
 use crate::source;
 use backends::RunError;
-use engine::environment::identifiers::PlanId;
-use engine::plan::Plan;
-use engine::saved_plan::{ENGINE_VERSION, PlanVerifier, SavedPlan, UnverifiedPlan};
-use engine::stages::verdict::Verdict;
-use engine::stages::{AuthenticityFacts, Facts, Replanning, Waiver, World, validate_saved_plan};
-use engine::state::State;
-use engine::transaction::{Others, Transaction, TransactionError};
-use engine::{Context, Variables};
+use engine_apply::context::{Context, Variables};
+use engine_model::environment::identifiers::PlanId;
+use engine_model::plan::Plan;
+use engine_model::saved_plan::authenticity::AuthenticityFacts;
+use engine_model::saved_plan::{ENGINE_VERSION, PlanVerifier, SavedPlan, UnverifiedPlan};
+use engine_model::state::State;
+use engine_model::verdict::Verdict;
+use engine_model::waiver::Waiver;
+use engine_plan::validation::{Facts, RemoteObjects, Replanning, validate_saved_plan};
+use engine_transaction::transaction::{Others, Transaction, TransactionError};
 use language::diagnostics::Diagnostics;
 use std::borrow::Cow;
 use values::address::{ResourceInstance, ResourceMode};
@@ -81,7 +83,9 @@ pub async fn validate(
             .as_ref()
             .map(|(reading, others)| (reading, others))
             .map_err(String::as_str),
-        world: world.as_ref().map_or(World::NotRead, |(world, _)| World::Replanned(world)),
+        world: world
+            .as_ref()
+            .map_or(RemoteObjects::NotRead, |(world, _)| RemoteObjects::Replanned(world)),
         waivers,
     };
     let validation = validate_saved_plan(plan, verifier, facts).await?;

@@ -1,6 +1,6 @@
 //! Parses durations such as `"90s"` and `"24h"`.
 
-use engine::durations::DurationSettings;
+use engine_model::durations::DurationSettings;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! Selects the estate for a directory.
 
 use crate::{EstateTable, Project, ProjectError, StoreTable};
-use engine::record::key::EstateName;
+use engine_model::record_format::key::EstateName;
 use std::path::{Component, Path};
 
 /// The name of an estate that does not share its store.

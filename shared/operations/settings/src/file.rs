@@ -3,17 +3,15 @@
 //! [`Project`] is released and cannot gain fields, so the later settings are in [`ProjectFile`].
 
 use crate::duration::durations_by_type;
-use crate::entry::Entry;
-use crate::entry::PLACEHOLDER;
-use crate::environments;
+use crate::entry::{Entry, PLACEHOLDER};
 use crate::limit_table::LimitTable;
 use crate::overrides::apply_overrides;
 use crate::{
     Approvals, ArtifactsTable, BackendStoreTable, EstateDefinition, LanguageTable, Plans, Project,
-    ProjectError, StoreTable, Transactions,
+    ProjectError, StoreTable, Transactions, environments,
 };
-use engine::durations::DurationSettings;
-use engine::record::key::EstateName;
+use engine_model::durations::DurationSettings;
+use engine_model::record_format::key::EstateName;
 use language::files::FileSystem;
 use providers::limits::CallLimit;
 use serde::Deserialize;

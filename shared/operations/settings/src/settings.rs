@@ -2,9 +2,9 @@
 
 use crate::duration::{durations_by_type, zero_or_more};
 use crate::{MirrorTable, PolicyTable, ProjectError, ProjectFile, Seconds};
-use engine::durations::DurationSettings;
-use engine::estate::TransactionConfig;
-use engine::plan::clean::RefreshScope;
+use engine_model::durations::DurationSettings;
+use engine_model::plan::clean::RefreshScope;
+use engine_transaction::estate::TransactionConfig;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::num::{NonZeroU32, NonZeroUsize};
@@ -161,7 +161,7 @@ pub struct Plans {
 impl Default for Plans {
     fn default() -> Plans {
         Plans {
-            expiry: Seconds(engine::saved_plan::DEFAULT_EXPIRY),
+            expiry: Seconds(engine_model::saved_plan::DEFAULT_EXPIRY),
             hmac_key: None,
             refresh: Refresh::All,
             refresh_max_age: Seconds(24 * 60 * 60),
@@ -378,7 +378,9 @@ impl Project {
 }
 
 fn named(name: &str) -> Result<(), String> {
-    engine::record::key::EstateName::new(name).map(|_| ()).map_err(|error| error.to_string())
+    engine_model::record_format::key::EstateName::new(name)
+        .map(|_| ())
+        .map_err(|error| error.to_string())
 }
 
 impl EstateTable {

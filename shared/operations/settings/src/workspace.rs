@@ -5,8 +5,8 @@
 //! the default one.
 
 use crate::Project;
-use engine::record::key::{EstateName, EstateNameError};
-use engine::state::existing_state::DEFAULT_WORKSPACE;
+use engine_model::record_format::key::{EstateName, EstateNameError};
+use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use std::fmt;
 use std::sync::Arc;
 

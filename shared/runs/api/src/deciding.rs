@@ -5,7 +5,7 @@ use super::error::ApiError;
 use super::names::named;
 use super::{Api, ApiRequest, ApiResponse};
 use crate::responses::{self, Decided};
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_model::deployment::Action;
 use run_model::lifecycle::Event;
 use run_model::promotion::Promotion;

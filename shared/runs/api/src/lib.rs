@@ -41,7 +41,7 @@ pub use login_error::LoginError;
 pub use routes::{ROUTES, Route};
 
 use bytes::Bytes;
-use engine::environment::identifiers::Principal;
+use engine_model::environment::identifiers::Principal;
 use futures::future::BoxFuture;
 use project_settings::secrets::Secrets;
 use responses::Refusal;

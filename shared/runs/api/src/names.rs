@@ -3,7 +3,7 @@
 use super::ApiResponse;
 use super::error::ApiError;
 use crate::responses::Delivered;
-use engine::environment::identifiers::Principal;
+use engine_model::environment::identifiers::Principal;
 use run_model::author::Author;
 use run_model::reference::EstateReference;
 

@@ -5,7 +5,7 @@ use super::finishing::RecoveryAge;
 use super::names::named;
 use super::{Api, ApiRequest, ApiResponse, response_size};
 use crate::responses::{EstateFindings, EstateList, EstateView, RunDetails, RunList, RunView};
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_control::run_log::run_log;
 use run_model::deployment::Action;
 use run_model::reference::EstateReference;

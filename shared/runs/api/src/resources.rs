@@ -4,7 +4,7 @@ use super::error::ApiError;
 use super::names::named;
 use super::{Api, ApiRequest};
 use crate::responses::{ResourceChange, ResourceDetails, ResourceNames, SearchResults};
-use engine::environment::identifiers::{Principal, RunId};
+use engine_model::environment::identifiers::{Principal, RunId};
 use futures::future::try_join_all;
 use run_model::author::Author;
 use run_model::deployment::Action;

@@ -4,7 +4,7 @@ use super::error::ApiError;
 use super::run_request::estate_of_body;
 use super::starting::begun;
 use super::{Api, ApiRequest, ApiResponse};
-use engine::environment::identifiers::{Principal, RunId};
+use engine_model::environment::identifiers::{Principal, RunId};
 use run_model::author::Author;
 use run_model::deployment::Action;
 use run_model::ids::derived_id;

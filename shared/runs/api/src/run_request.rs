@@ -3,7 +3,7 @@
 use super::ApiRequest;
 use super::error::ApiError;
 use super::names::named;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_model::options::{RunOptions, Unresolved};
 use run_model::reference::EstateReference;
 use serde::Deserialize;

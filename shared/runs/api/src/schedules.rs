@@ -2,7 +2,7 @@
 
 use super::Api;
 use super::error::ApiError;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use jiff::{SignedDuration, Timestamp};
 use state_machine::schedule::Schedule;
 

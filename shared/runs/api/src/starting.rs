@@ -6,7 +6,7 @@ use super::names::{by, named};
 use super::run_request::RunRequest;
 use super::{Api, ApiRequest, ApiResponse};
 use crate::responses::Started;
-use engine::environment::identifiers::{Principal, RunId};
+use engine_model::environment::identifiers::{Principal, RunId};
 use run_model::deployment::Action;
 use run_model::ids::derived_id;
 use run_model::options::RunOptions;

@@ -5,7 +5,7 @@ use super::error::ApiError;
 use super::run_request::estate_of_body;
 use super::{Api, ApiRequest, ApiResponse};
 use crate::responses::Decision;
-use engine::environment::identifiers::{Principal, RunId};
+use engine_model::environment::identifiers::{Principal, RunId};
 use run_control::effects;
 use run_model::deployment::Action;
 use run_model::lifecycle::Event;

@@ -7,7 +7,7 @@ use super::{Api, ApiRequest, ApiResponse};
 use crate::responses::{LambdaConcurrency, Started, TrialQuotas};
 use backends::aws::request::{AwsRequestError, AwsService};
 use bytes::Bytes;
-use engine::environment::identifiers::{Principal, RunId};
+use engine_model::environment::identifiers::{Principal, RunId};
 use providers::https::HttpsClient;
 use run_model::deployment::Deployment;
 use run_model::source::RunSource;

@@ -5,7 +5,7 @@ use super::finishing::RecoveryAge;
 use super::names::{named, nothing};
 use super::{Api, ApiRequest, ApiResponse};
 use crate::responses::Delivered;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use futures::future::ready;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use project_settings::secrets::Secret;

@@ -2,7 +2,7 @@
 //!
 //! The output of each check is read once. One cache record keeps the objects, within a size limit that the estates share.
 
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::reference::EstateReference;
 use run_model::state::RunState;

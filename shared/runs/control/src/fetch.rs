@@ -20,7 +20,7 @@ pub mod tool_installation;
 
 use crate::origin;
 use checkout::Checkout;
-use engine::Variables;
+use engine_apply::context::Variables;
 use handlers::source::{self, Source};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::ModuleSource;

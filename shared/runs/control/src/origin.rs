@@ -1,7 +1,7 @@
 //! Records what the fetch step learns about a run in its [`Origin`], the record that providers cannot write: the commit, whether that is
 //! on the estate's branch or is a rollback, and the source archive.
 
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_model::author::Author;
 use run_model::deployment::Deployment;
 use run_model::earlier_commits::EarlierCommits;

@@ -14,7 +14,7 @@ use crate::origin;
 use crate::review::RenderedPlan;
 use backends::RunError;
 use early_approval::FinalPlan;
-use engine::saved_plan::{PlanVerifier, SavedPlan, UnverifiedPlan};
+use engine_model::saved_plan::{PlanVerifier, SavedPlan, UnverifiedPlan};
 use ownership::Ownership;
 use run_model::lifecycle::{self, Event, PlanResult};
 use run_model::origin::OriginError;

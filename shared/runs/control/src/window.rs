@@ -5,8 +5,8 @@
 //! can start. The estate's [`Marks`] record lists the instances that events have named, and what has to be started. It is always
 //! written first, so a later call can finish the work of an interrupted one.
 
-use engine::environment::clock::moment;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::clock::moment;
+use engine_model::environment::identifiers::RunId;
 use run_model::deployment::Deployment;
 use run_model::ids::derived_id;
 use run_model::reference::EstateReference;

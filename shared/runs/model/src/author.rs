@@ -1,6 +1,6 @@
 //! Who caused a run.
 
-use engine::environment::identifiers::Principal;
+use engine_model::environment::identifiers::Principal;
 use serde::{Deserialize, Serialize};
 
 /// Who pushed the change or requested the run.

@@ -2,7 +2,7 @@
 
 use crate::reference::{EstateReference, Mode};
 use crate::source::Commit;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use sha2::{Digest, Sha256};
 
 /// A deterministic ID, so that a repeated request or step does not start a second run.

@@ -1,6 +1,6 @@
 //! The ledger of an estate: which commit is applied, which are not, who wrote those, and which runs are in flight.
 
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 

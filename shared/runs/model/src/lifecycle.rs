@@ -7,7 +7,7 @@ use crate::kind::RunKind;
 use crate::reference::{Outcome, PlanReference, RunReference};
 use crate::state::RunState;
 use crate::status::Status;
-use engine::environment::identifiers::{Principal, RunId};
+use engine_model::environment::identifiers::{Principal, RunId};
 
 /// Something that has happened to a run.
 #[derive(Clone, Debug, PartialEq, Eq)]

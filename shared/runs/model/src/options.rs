@@ -4,10 +4,11 @@
 mod unmatched;
 
 use crate::deployment::Action;
-use engine::environment::identifiers::RunId;
-use engine::plan::PlanMode;
-use engine::saved_plan::{RecordedOptions, SavedPlan};
-use engine::{PlanOptions, Target};
+use engine_model::environment::identifiers::RunId;
+use engine_model::plan::PlanMode;
+use engine_model::saved_plan::{RecordedOptions, SavedPlan};
+use engine_model::target::Target;
+use engine_plan::planner::PlanOptions;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};

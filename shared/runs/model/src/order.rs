@@ -9,7 +9,7 @@ use crate::status::Status;
 use crate::title::Title;
 use crate::trigger::DriftTrigger;
 use crate::used_outputs::UsedOutputs;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;

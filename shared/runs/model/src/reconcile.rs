@@ -4,7 +4,7 @@
 //! delivery therefore leads to the same applied commit.
 
 use crate::ledger::{Change, ChangeSource, Ledger, OpenRun, Scope};
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 
 /// The event that proposes a commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

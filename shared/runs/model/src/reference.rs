@@ -3,8 +3,8 @@
 //! grow with the estate.
 
 use crate::artifact::ArtifactReference;
-use engine::environment::identifiers::{PlanId, RunId};
-use engine::record::key::{EstateName, EstateNameError};
+use engine_model::environment::identifiers::{PlanId, RunId};
+use engine_model::record_format::key::{EstateName, EstateNameError};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;

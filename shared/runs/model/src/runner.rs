@@ -1,7 +1,7 @@
 //! Where a step runs: in a function with a short time limit, or on the long runner.
 
 use crate::reference::{Answer, RunReference};
-use engine::Deadline;
+use engine_model::environment::stop::Deadline;
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -15,7 +15,7 @@ use crate::runner::StepLocation;
 use crate::source::{Commit, RunSource};
 use crate::status::Status;
 use crate::trigger::DriftTrigger;
-use engine::environment::identifiers::{Principal, RunId, WriteId};
+use engine_model::environment::identifiers::{Principal, RunId, WriteId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 

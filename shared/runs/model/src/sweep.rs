@@ -3,7 +3,7 @@
 use crate::link::link;
 use crate::reference::{Answer, ReportInvocation};
 use crate::state::RunState;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use serde::{Deserialize, Serialize};
 use views::drift_report::{DriftLook, DriftOutcome};
 use views::run_report::ChangeReport;

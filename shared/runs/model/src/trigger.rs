@@ -5,7 +5,7 @@
 
 use crate::author::Author;
 use crate::reference::Mode;
-use engine::environment::identifiers::Principal;
+use engine_model::environment::identifiers::Principal;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

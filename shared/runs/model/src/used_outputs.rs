@@ -1,6 +1,6 @@
 //! Finds the outputs of other states that a configuration refers to.
 
-use engine::saved_plan::Bundle;
+use engine_model::saved_plan::Bundle;
 use language::reference::traversals_in;
 use language::source::Sources;
 use language::syntax::ast::{Body, IndexKey, Traversal, TraversalStep};

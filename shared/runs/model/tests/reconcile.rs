@@ -1,6 +1,6 @@
 //! Decisions that keep a run from applying something that no one has asked for.
 
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_model::ledger::{Applied, Change, ChangeSource, Ending, Ledger, Scope, Setback};
 use run_model::reconcile::{Decision, OnBranch, Order, Proposal, Trigger, is_due, reconcile};
 

@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use backends::stores::Stores;
 use bytes::Bytes;
-use engine::estate::Journals;
+use engine_transaction::estate::Journals;
 use records::{
     ArtifactStore, BulkRead, Entry, Key, MemoryStore, Record, RecordStore, StoreError, Version,
 };

@@ -3,8 +3,8 @@
 //! Providers may repeat a secret in an attribute that is not marked sensitive. Only the planning function knows the secrets, but it
 //! must not be able to edit the rendered text. It therefore lists values to mask, which is no more than `sensitive()` can do.
 
-use engine::plan::changes::Action;
-use engine::plan::{ImportKey, Plan};
+use engine_model::plan::changes::Action;
+use engine_model::plan::{ImportKey, Plan};
 use handlers::redaction::Redactor;
 use records::{ArtifactStore, Key};
 use run_store::artifact::{self, ArtifactError};

@@ -2,9 +2,9 @@
 //! values.
 
 use crate::error::StepError;
-use engine::saved_plan::SavedPlan;
-use engine::stages::verdict::Verdict;
-use engine::transaction::Progress;
+use engine_model::saved_plan::SavedPlan;
+use engine_model::verdict::Verdict;
+use engine_transaction::transaction::Progress;
 use handlers::redaction::Redactor;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::rendering::{Layout, render};

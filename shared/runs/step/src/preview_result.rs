@@ -6,8 +6,8 @@ use crate::output::PROGRESS_OMITTED;
 use async_trait::async_trait;
 use backends::RunError;
 use bytes::Bytes;
-use engine::environment::identifiers::RunId;
-use engine::saved_plan::{
+use engine_model::environment::identifiers::RunId;
+use engine_model::saved_plan::{
     PlanDigest, PlanSignature, PlanSigner, SavedPlan, SigningError, UnverifiedPlan,
 };
 use handlers::redaction::Redactor;

@@ -1,7 +1,7 @@
 //! Combines an estate's entry in `deployment.toml` with its definition in the commit's `plumb.toml`.
 
 use crate::environment::function::{FunctionEnvironmentError, OpenBundle};
-use engine::record::key::EstateName;
+use engine_model::record_format::key::EstateName;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Module;
 use project_settings::workspace::{WorkspaceError, WorkspaceName};

@@ -7,7 +7,7 @@
 
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
-use engine::environment::identifiers::{PlanId, Principal, RunId};
+use engine_model::environment::identifiers::{PlanId, Principal, RunId};
 use futures::future::try_join_all;
 use project_settings::Approvals;
 use records::StoreError;

@@ -6,7 +6,7 @@ use crate::document::Document;
 use crate::keys;
 use crate::rendering::Rendering;
 use crate::states::{RunStateError, RunStates};
-use engine::environment::identifiers::{Principal, RunId};
+use engine_model::environment::identifiers::{Principal, RunId};
 use run_model::reference::EstateReference;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;

@@ -3,9 +3,9 @@
 use crate::document::Document;
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
-use engine::environment::identifiers::RunId;
-use engine::estate::EstateReading;
-use engine::object::ObjectStatus;
+use engine_model::environment::identifiers::RunId;
+use engine_model::object::ObjectStatus;
+use engine_transaction::estate::EstateReading;
 use handlers::redaction::Redactor;
 use run_model::reference::EstateReference;
 use schemars::JsonSchema;

@@ -5,7 +5,7 @@
 use crate::document::Document;
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
-use engine::environment::identifiers::{Principal, RunId};
+use engine_model::environment::identifiers::{Principal, RunId};
 use jiff::Timestamp;
 use run_model::deployment::Action;
 use run_model::options::RunOptions;

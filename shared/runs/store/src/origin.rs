@@ -3,7 +3,7 @@
 
 use crate::keys;
 use crate::states::{Begun, RunStateError, RunStates, retry_for_run};
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use records::StoreError;
 use run_model::origin::Origin;
 use run_model::reference::EstateReference;

@@ -2,7 +2,7 @@
 //! when the run's plan is rendered and when it is approved.
 
 use crate::states::{RunStateError, RunStates};
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_model::deployment::Deployment;
 use run_model::ledger::{Change, Ledger, Setback};
 use run_model::origin::Origin;

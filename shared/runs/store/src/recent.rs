@@ -2,7 +2,7 @@
 
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use futures::future::try_join_all;
 use run_model::reference::EstateReference;
 use run_model::state::RunState;

@@ -1,9 +1,8 @@
 //! A run's plan as people see it. Only `report`, which runs no providers, can write these records and the artifacts that they name.
 
-use crate::approval;
-use crate::keys;
 use crate::states::{RunStateError, RunStates};
-use engine::environment::identifiers::RunId;
+use crate::{approval, keys};
+use engine_model::environment::identifiers::RunId;
 use records::StoreError;
 use run_model::artifact::ArtifactReference;
 use run_model::counts::{PlanCounts, RecordChanges};

@@ -4,9 +4,9 @@
 
 use crate::keys;
 use crate::recent_keys::recent;
-use engine::environment::clock::Clock;
-use engine::environment::identifiers::{RunId, WriteId};
-use engine::environment::random::Random;
+use engine_model::environment::clock::Clock;
+use engine_model::environment::identifiers::{RunId, WriteId};
+use engine_model::environment::random::Random;
 use records::{Key, RecordStore, StoreError, Version};
 use run_model::lifecycle::{self, Event, Transition};
 use run_model::origin::Origin;

@@ -6,7 +6,7 @@
 
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use records::{Key, StoreError};
 use run_model::reference::RunReference;
 

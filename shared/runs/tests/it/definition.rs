@@ -2,8 +2,8 @@
 //! references.
 
 use crate::template::workers;
-use engine::environment::identifiers::{PlanId, RunId};
-use engine::record::key::EstateName;
+use engine_model::environment::identifiers::{PlanId, RunId};
+use engine_model::record_format::key::EstateName;
 use run_control::dispatch::Request;
 use run_control::render::RenderInvocation;
 use run_control::window::WindowAnswer;
@@ -384,7 +384,7 @@ fn functions_understand_what_they_are_invoked_with() {
 #[test]
 fn waiting_ends_no_later_than_plans_expire() {
     let longest = states()["WaitForApproval"]["TimeoutSeconds"].as_i64().unwrap();
-    assert!(longest <= engine::saved_plan::DEFAULT_EXPIRY);
+    assert!(longest <= engine_model::saved_plan::DEFAULT_EXPIRY);
 }
 
 #[test]

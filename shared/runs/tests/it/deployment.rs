@@ -1,7 +1,7 @@
 //! `deployment.toml`: which pushes affect which estates, and the permissions of principals.
 
-use engine::environment::identifiers::Principal;
-use engine::record::key::EstateName;
+use engine_model::environment::identifiers::Principal;
+use engine_model::record_format::key::EstateName;
 use run_model::deployment::{Action, Deployment, DeploymentError};
 
 pub(crate) const DEPLOYMENT: &str = r#"

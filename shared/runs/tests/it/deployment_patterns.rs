@@ -1,6 +1,6 @@
 //! The parts of `deployment.toml` that stand for several estates.
 
-use engine::record::key::EstateName;
+use engine_model::record_format::key::EstateName;
 use run_model::deployment::{Action, Deployment, DeploymentError, Input};
 
 const BASE: &str = r#"

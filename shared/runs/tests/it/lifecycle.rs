@@ -1,6 +1,6 @@
 //! The rules of a run's lifecycle, checked in every state that any sequence of events can reach.
 
-use engine::environment::identifiers::{Principal, RunId};
+use engine_model::environment::identifiers::{Principal, RunId};
 use run_model::artifact::ArtifactReference;
 use run_model::counts::PlanCounts;
 use run_model::lifecycle::{Effect, Event, PlanResult, Stop, Transition, handle, pending_effect};

@@ -1,7 +1,7 @@
 //! The order of runs across estates. The tests play the state machine and the steps.
 
 use async_trait::async_trait;
-use engine::environment::identifiers::{Principal, RunId};
+use engine_model::environment::identifiers::{Principal, RunId};
 use records::testing::{Answer, ObservedStore, Write};
 use records::{CountingStore, Key, MemoryStore, RecordStore};
 use run_control::order::{Coordinator, OrderAction, OrderAnswer, OrderInvocation};

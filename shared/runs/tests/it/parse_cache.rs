@@ -1,6 +1,6 @@
 //! The reuse of parsed settings between the steps of one process.
 
-use engine::record::key::EstateName;
+use engine_model::record_format::key::EstateName;
 use run_step::environment::function::find_estate;
 use run_step::parse_cache::ParseCache;
 

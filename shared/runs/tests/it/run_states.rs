@@ -1,8 +1,8 @@
 //! States of runs and approvals.
 
 use crate::deployment::DEPLOYMENT;
-use engine::environment::identifiers::{PlanId, Principal, RunId};
-use engine::record::key::EstateName;
+use engine_model::environment::identifiers::{PlanId, Principal, RunId};
+use engine_model::record_format::key::EstateName;
 use project_settings::Approvals;
 use records::MemoryStore;
 use records::testing::{Answer, ObservedStore, Write};

@@ -29,9 +29,9 @@ mod trial;
 mod workload;
 
 use async_trait::async_trait;
-use engine::Deadline;
-use engine::environment::identifiers::{Principal, RunId};
-use engine::record::key::EstateName;
+use engine_model::environment::identifiers::{Principal, RunId};
+use engine_model::environment::stop::Deadline;
+use engine_model::record_format::key::EstateName;
 use hosted::Hosted;
 use jiff::{SignedDuration, Timestamp};
 use modules::Reach;

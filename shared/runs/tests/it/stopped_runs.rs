@@ -1,7 +1,7 @@
 //! Runs that start no further step: a newer push has superseded them, or they started too long after their request.
 
 use crate::steps::{FILES, scene, success};
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_control::notify::{Notifier, NotifyError, comment};
 use run_model::reference::{Answer, Invocation, Mode, Outcome, ReportInvocation};
 use run_model::state::RunState;

@@ -1,8 +1,8 @@
 //! Notices that an apply changed an estate while a plan was reading it. Such a plan can mistake the apply's work for drift.
 
 use backends::RunError;
-use engine::saved_plan::SavedPlan;
-use engine::transaction::{Others, TransactionStatus};
+use engine_model::saved_plan::SavedPlan;
+use engine_transaction::transaction::{Others, TransactionStatus};
 use handlers::OperationContext;
 
 /// Whether an apply began or ended since the plan read the records, or is still running.

@@ -2,8 +2,8 @@
 
 use crate::preparation_record::Preparation;
 use crate::terragrunt;
-use engine::record::key::encode;
-use engine::stages::verdict::Verdict;
+use engine_model::record_format::key::encode;
+use engine_model::verdict::Verdict;
 use handlers::OperationContext;
 use handlers::source::{self, Source};
 use language::diagnostics::Diagnostics;

@@ -2,8 +2,8 @@
 
 use crate::checkout::Checkout;
 use crate::command::{self, End};
-use engine::saved_plan::SavedPlan;
-use engine::stages::verdict::{Outcome, RejectCode, Stage, Verdict};
+use engine_model::saved_plan::SavedPlan;
+use engine_model::verdict::{Outcome, RejectCode, Stage, Verdict};
 use handlers::shown_plan;
 use project_settings::Enforcement;
 use run_model::deployment::Deployment;

@@ -1,7 +1,7 @@
 //! Ends the plan step of a drift check: classifies the plan, and stores the findings for `report`.
 
 use crate::unconfigured_drift;
-use engine::saved_plan::SavedPlan;
+use engine_model::saved_plan::SavedPlan;
 use handlers::OperationContext;
 use handlers::drift::UnsetAttributes;
 use run_model::deployment::Deployment;

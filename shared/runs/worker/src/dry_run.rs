@@ -3,12 +3,11 @@
 //! It runs on a person's machine, so it starts no provider and no program of the repository.
 
 use crate::checkout::Checkout;
-
 use crate::early_checks;
 use crate::state_source::DeployedState;
 use backends::terraform::{BackendError, BackendSettings};
-use engine::state::State;
-use engine::state::existing_state::NewEstate;
+use engine_model::state::State;
+use engine_model::state::existing_state::NewEstate;
 use handlers::source::Source;
 use language::diagnostics::Diagnostics;
 use run_model::deployment::{DeployedEstate, Input};

@@ -1,6 +1,6 @@
 //! Finds out whether a person has cancelled or stopped the run while a step works.
 
-use engine::environment::identifiers::Principal;
+use engine_model::environment::identifiers::Principal;
 use run_model::runner::StepName;
 use run_step::step::Step;
 

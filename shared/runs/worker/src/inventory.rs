@@ -1,8 +1,8 @@
 //! Publishes an estate's masked inventory, its catalog and its index for events after a plan or an apply. A failure here never fails the run.
 
-use engine::estate::{Estate, EstateReading};
-use engine::plan::Plan;
-use engine::plan::changes::Action;
+use engine_model::plan::Plan;
+use engine_model::plan::changes::Action;
+use engine_transaction::estate::{Estate, EstateReading};
 use handlers::plan::PlanOutcome;
 use run_model::reference::Mode;
 use run_step::error::StepError;

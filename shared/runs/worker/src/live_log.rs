@@ -5,8 +5,8 @@
 
 use crate::interruption::requester;
 use crate::log_lines::{LogLines, RedactedLog};
-use engine::environment::identifiers::Principal;
-use engine::{Stop, StopCause};
+use engine_model::environment::identifiers::Principal;
+use engine_model::environment::stop::{Stop, StopCause};
 use handlers::OperationContext;
 use handlers::redaction::Redactor;
 use run_model::progress::ProgressLog;

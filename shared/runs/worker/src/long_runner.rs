@@ -1,8 +1,8 @@
 //! Moves a step to the long runner if it does not fit into one invocation.
 
 use crate::trial;
-use engine::StopCause;
-use engine::durations::LongCall;
+use engine_model::durations::LongCall;
+use engine_model::environment::stop::StopCause;
 use handlers::OperationContext;
 use run_model::reference::Answer;
 use run_model::runner::{Runner, StepAnswer, StepLocation, StepName};

@@ -5,7 +5,7 @@ use crate::preparation_record::Preparation;
 use crate::written_files;
 use backends::RunError;
 use bytes::Bytes;
-use engine::saved_plan::UnverifiedPlan;
+use engine_model::saved_plan::UnverifiedPlan;
 use run_model::deployment::Deployment;
 use run_model::origin::OriginError;
 use run_model::trial;

@@ -5,12 +5,12 @@
 
 use crate::inventory;
 use backends::RunError;
-use engine::Variables;
-use engine::environment::identifiers::Principal;
-use engine::estate::{AdoptionError, EstateReading};
-use engine::plan::reads::LookedAt;
-use engine::saved_plan::{SavedPlan, SetMember, UnverifiedPlan};
-use engine::stages::verdict::RejectCode;
+use engine_apply::context::Variables;
+use engine_model::environment::identifiers::Principal;
+use engine_model::plan::reads::LookedAt;
+use engine_model::saved_plan::{SavedPlan, SetMember, UnverifiedPlan};
+use engine_model::verdict::RejectCode;
+use engine_transaction::estate::{AdoptionError, EstateReading};
 use handlers::OperationContext;
 use handlers::source::Source;
 use handlers::state_edits::adopt::{self, ObjectRequest};

@@ -2,7 +2,7 @@
 
 use backends::state_mirror::{self, MirrorError, MirrorObject};
 use backends::state_source::TerraformState;
-use engine::Deadline;
+use engine_model::environment::stop::Deadline;
 use handlers::OperationContext;
 use language::diagnostics::Diagnostic;
 use project_settings::MirrorObjectTable;

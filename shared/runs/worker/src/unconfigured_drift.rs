@@ -1,11 +1,11 @@
 //! Finds the outside changes of unset attributes that no estate of the deployment explains.
 
 use backends::RunError;
-use engine::estate::{Estate, EstateError};
-use engine::plan::Plan;
-use engine::record::key::EstateName;
-use engine::saved_plan::SavedPlan;
-use engine::state::State;
+use engine_model::plan::Plan;
+use engine_model::record_format::key::EstateName;
+use engine_model::saved_plan::SavedPlan;
+use engine_model::state::State;
+use engine_transaction::estate::{Estate, EstateError};
 use handlers::OperationContext;
 use handlers::drift::{Explanations, Suspect, UnsetAttributes, suspects};
 use project_settings::workspace::WorkspaceName;

@@ -5,8 +5,8 @@
 
 use crate::inventory;
 use backends::RunError;
-use engine::record::body::{Phase, TransactionBody};
-use engine::transaction::Transaction;
+use engine_model::record_format::body::{Phase, TransactionBody};
+use engine_transaction::transaction::Transaction;
 use handlers::OperationContext;
 use handlers::apply::ApplyOutcome;
 use run_model::reference::Answer;

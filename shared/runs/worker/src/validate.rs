@@ -5,9 +5,9 @@ use crate::planned::planned;
 use crate::state_source::DeployedState;
 use crate::terragrunt::dependencies::add_verdicts;
 use backends::RunError;
-use engine::saved_plan::UnverifiedPlan;
-use engine::stages::verdict::{RejectCode, Verdict};
-use engine::transaction::is_only_busy;
+use engine_model::saved_plan::UnverifiedPlan;
+use engine_model::verdict::{RejectCode, Verdict};
+use engine_transaction::transaction::is_only_busy;
 use handlers::source;
 use language::source::Sources;
 use run_model::lifecycle::Event;
@@ -18,7 +18,6 @@ use run_step::error::StepError;
 use run_step::output::StepOutput;
 use run_step::run_settings::Phase;
 use run_step::step::{Step, retry_at, step};
-
 use std::sync::Arc;
 use views::verdicts::PlanVerdicts;
 

@@ -1,9 +1,11 @@
 //! Callbacks that arrive early or reach a process that dies, and writes whose response is lost.
 
-use super::{BEGIN, Behaviour, KillableRuntime, Process, Script, TIMEOUT, Visited};
-use super::{answers, definition, input, process, stopped_clock, store, token};
+use super::{
+    BEGIN, Behaviour, KillableRuntime, Process, Script, TIMEOUT, Visited, answers, definition,
+    input, process, stopped_clock, store, token,
+};
 use async_trait::async_trait;
-use engine::environment::clock::Clock;
+use engine_model::environment::clock::Clock;
 use jiff::Timestamp;
 use records::testing::{Answer, ObservedStore, Write};
 use records::{Key, MemoryStore, RecordStore, StoreError};

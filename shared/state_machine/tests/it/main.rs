@@ -7,7 +7,7 @@ mod paths;
 mod sweeps;
 
 use async_trait::async_trait;
-use engine::environment::clock::Clock;
+use engine_model::environment::clock::Clock;
 use jiff::Timestamp;
 use records::{MemoryStore, RecordStore, StoreError};
 use serde_json::{Value, json};

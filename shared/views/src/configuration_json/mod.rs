@@ -7,7 +7,7 @@ mod providers;
 
 use crate::json::Json;
 use crate::value_json::known;
-use engine::plan::Schemas;
+use engine_model::plan::Schemas;
 use expressions::{arguments, body, expression, is_empty, reference_text};
 use language::module::{
     ActionBlock, Configuration, DependsOn, ModuleCall, ModuleNode, Output, Provisioner, Repetition,

@@ -7,7 +7,7 @@ use super::sequence::align_elements;
 use super::sets::pair_up;
 use super::tree::{Diff, DiffKind, combine};
 use crate::json::{Json, deep};
-use engine::plan::changes::Action;
+use engine_model::plan::changes::Action;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::Type;

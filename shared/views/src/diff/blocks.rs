@@ -6,7 +6,7 @@ use super::attributes::{
 use super::change::Change;
 use super::tree::{BlockItems, Blocks, Diff, DiffKind, combine};
 use crate::json::deep;
-use engine::plan::changes::Action;
+use engine_model::plan::changes::Action;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::Type;

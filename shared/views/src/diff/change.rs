@@ -2,7 +2,7 @@
 
 use super::paths::Paths;
 use crate::json::Json;
-use engine::plan::changes::Action;
+use engine_model::plan::changes::Action;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

@@ -6,7 +6,7 @@ use super::paths::Paths;
 use super::sequence::align_elements;
 use super::tree::{Diff, DiffKind, combine};
 use crate::json::{Json, deep};
-use engine::plan::changes::Action;
+use engine_model::plan::changes::Action;
 use std::mem::discriminant;
 
 /// The difference of a value, guided by the types of the values themselves. Only a value that is wholly sensitive or

@@ -3,7 +3,7 @@
 use super::tree::{Diff, DiffKind};
 use crate::colour::Colour;
 use crate::json::{Json, deep};
-use engine::plan::changes::Action;
+use engine_model::plan::changes::Action;
 pub(crate) use values::quote::quoted;
 
 /// How a difference is written.

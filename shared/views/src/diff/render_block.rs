@@ -3,7 +3,7 @@
 use super::render::{Style, attribute_name, quoted, spaces};
 use super::render_collection::{push_attributes, push_entry, push_hidden};
 use super::tree::{BlockItems, Blocks, Diff, DiffKind};
-use engine::plan::changes::Action;
+use engine_model::plan::changes::Action;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -2,7 +2,7 @@
 
 use super::render::{Style, attribute_name, padded, quoted, spaces};
 use super::tree::{Diff, DiffKind};
-use engine::plan::changes::Action;
+use engine_model::plan::changes::Action;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -7,7 +7,7 @@ use super::render::{Style, quoted, spaces};
 use super::sequence::align;
 use super::tree::Diff;
 use crate::json::Json;
-use engine::plan::changes::Action;
+use engine_model::plan::changes::Action;
 
 /// A string, classified by how it is rendered.
 pub(super) enum Text<'a> {

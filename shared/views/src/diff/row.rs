@@ -1,6 +1,6 @@
 //! One row of a difference, in the form that is stored and shown in pages and comments.
 
-use engine::plan::changes::Action;
+use engine_model::plan::changes::Action;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

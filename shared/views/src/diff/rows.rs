@@ -8,7 +8,7 @@ use super::sequence::align;
 use super::tree::{BlockItems, Blocks, Diff, DiffKind};
 use crate::colour::Colour;
 use crate::json::{Json, deep};
-use engine::plan::changes::Action;
+use engine_model::plan::changes::Action;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

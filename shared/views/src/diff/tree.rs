@@ -1,6 +1,6 @@
 //! The tree of differences.
 
-use engine::plan::changes::Action;
+use engine_model::plan::changes::Action;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -3,7 +3,7 @@
 use super::one_line::{is_sensitive_at, one_line};
 use crate::json::{Json, deep};
 use crate::plan_view::PlanView;
-use engine::plan::changes::ResourceInstanceChange;
+use engine_model::plan::changes::ResourceInstanceChange;
 use std::collections::BTreeSet;
 use values::{Kind, Path, PathStep, Value};
 

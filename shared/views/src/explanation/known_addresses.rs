@@ -2,7 +2,7 @@
 
 use super::scene::Scene;
 use super::{Unexplained, is_whole};
-use engine::plan::changes::Action;
+use engine_model::plan::changes::Action;
 use language::syntax::suggest;
 use std::collections::BTreeSet;
 use values::address::ResourceInstance;

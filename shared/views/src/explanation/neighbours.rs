@@ -1,11 +1,10 @@
 //! Finds the dependencies and dependents of an instance that also change.
 
 use super::ExplainedAttribute;
-use super::difference::differences;
-use super::difference::is_hidden;
+use super::difference::{differences, is_hidden};
 use super::origins::{InstanceOutcome, Origin, References, Scope, fates, hide_values};
 use super::scene::Scene;
-use engine::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::address::{ConfigResource, ModuleInstance, ResourceInstance};

@@ -4,10 +4,11 @@ use super::difference::difference_at;
 use super::one_line::{is_sensitive_at, one_line, one_line_json};
 use super::scene::{Place, Scene};
 use crate::json::Json;
-use crate::relevant_attributes::{instance_key, path_step};
+use crate::static_references::{blocks_of_type, instance_key, path_step};
 use crate::value_json::{Shape, known, sensitive};
-use engine::object::{concealment, upstream_secrets};
-use engine::plan::changes::Action;
+use engine_model::object::concealment;
+use engine_model::plan::changes::Action;
+use engine_model::upstream_secrets;
 use language::decode::{interpreted, references_in_body};
 use language::diagnostics::Diagnostic;
 use language::module::{Repetition, ResourceBlock};
@@ -362,7 +363,7 @@ impl Scene<'_> {
             instance.configuration.is_some() && address.config() == *resource && is_meant(address)
         });
         let outcome =
-            |(address, instance): (&ResourceInstance, &engine::plan::RefreshedInstance)| {
+            |(address, instance): (&ResourceInstance, &engine_model::plan::RefreshedInstance)| {
                 let now = path.get(&instance.current.as_ref()?.value)?;
                 let recorded = self.saved.plan.previous.instances.get(address)?.current.as_ref()?;
                 let object = Json::parse_prefix(&recorded.attributes)?;
@@ -423,14 +424,8 @@ impl Scene<'_> {
             });
             return Some((Some(place), references_in(expression)));
         }
-        let produced = body.blocks.iter().filter(|block| {
-            block.type_name == *name
-                || (&*block.type_name == "dynamic"
-                    && block.labels.first().is_some_and(|label| label.text == *name))
-        });
-        let produced: Vec<_> = produced.cloned().collect();
-        let place = self.place(produced.first()?.header_span());
-        let part = body.with_content(Vec::new(), produced);
+        let part = blocks_of_type(&body, name);
+        let place = self.place(part.blocks.first()?.header_span());
         Some((Some(place), references_in_body(&part, &schema.block)))
     }
 

@@ -3,11 +3,11 @@
 use super::ExplainedAttribute;
 use super::origins::{Scope, fates};
 use super::scene::Scene;
-use engine::plan::PlanMode;
-use engine::plan::changes::{Action, ActionReason, ResourceInstanceChange};
-use engine::plan::deferral::reason_of;
-use engine::plan::reads::LookedAt;
-use engine::stages::verdict::Stage;
+use engine_model::plan::PlanMode;
+use engine_model::plan::changes::{Action, ActionReason, ResourceInstanceChange};
+use engine_model::plan::deferral::reason_of;
+use engine_model::plan::reads::LookedAt;
+use engine_model::verdict::Stage;
 use language::module::Repetition;
 use language::reference::Reference;
 use values::address::{InstanceKey, ModuleInstance, ResourceInstance, ResourceMode};

@@ -6,7 +6,7 @@ use super::scene::Place;
 use super::{ExplainedAttribute, Explanation, FORMAT_VERSION};
 use crate::colour::Colour;
 use crate::json::Json;
-use engine::plan::changes::Action;
+use engine_model::plan::changes::Action;
 use std::fmt::Write as _;
 use std::io::{self, Write};
 

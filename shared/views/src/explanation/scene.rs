@@ -2,8 +2,8 @@
 
 use super::view;
 use crate::plan_view::PlanView;
-use engine::plan::changes::ResourceInstanceChange;
-use engine::saved_plan::SavedPlan;
+use engine_model::plan::changes::ResourceInstanceChange;
+use engine_model::saved_plan::SavedPlan;
 use language::module::{Configuration, Module, ResourceBlock};
 use language::source::Span;
 use language::variables::ValueSource;

@@ -1,7 +1,7 @@
 //! The API call that probably caused a finding.
 
 use crate::visible::named;
-use engine::environment::clock::moment;
+use engine_model::environment::clock::moment;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

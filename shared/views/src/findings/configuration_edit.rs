@@ -3,7 +3,7 @@
 use crate::json::Json;
 use crate::plan_view::PlanView;
 use crate::value_json::holds_true;
-use engine::plan::changes::ResourceInstanceChange;
+use engine_model::plan::changes::ResourceInstanceChange;
 use language::rendering::{expression_text, string_literal};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -96,7 +96,7 @@ impl ConfigurationEdit {
                 format!("Set this key in {place}:"),
                 Some(format!("{key} = {}", expression_text(&value))),
             ),
-            None => match engine::argument_text(schema, name, &real) {
+            None => match engine_plan::planner::argument_text(schema, name, &real) {
                 None => {
                     ConfigurationEdit::new(format!("Remove {place} from the resource block."), None)
                 }

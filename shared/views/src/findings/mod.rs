@@ -17,8 +17,8 @@ pub use unconfigured::{UnconfiguredChange, add_unconfigured, unconfigured};
 
 use crate::diff::DiffRow;
 use crate::visible::named;
-use engine::environment::clock::moment;
-use engine::plan::changes::Action;
+use engine_model::environment::clock::moment;
+use engine_model::plan::changes::Action;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};

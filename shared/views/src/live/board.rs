@@ -2,9 +2,9 @@
 
 use crate::activity::Clock;
 use crate::ephemeral::words;
-use engine::environment::hooks::{EphemeralStep, Hook, HookAction, HookObject};
-use engine::plan::Plan;
-use engine::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::environment::hooks::{EphemeralStep, Hook, HookAction, HookObject};
+use engine_model::plan::Plan;
+use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use values::Value;

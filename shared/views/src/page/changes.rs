@@ -3,7 +3,7 @@
 use super::html::Budget;
 use super::rows::rows;
 use crate::run_report::{ChangeReport, Danger, PlanReport};
-use engine::plan::changes::Action;
+use engine_model::plan::changes::Action;
 use maud::{Markup, html};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

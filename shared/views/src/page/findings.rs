@@ -10,7 +10,7 @@ use crate::findings::{
     Acknowledgement, Attribution, AutomaticRevert, ConfigurationEdit, Finding, FindingKind,
     UNCONFIGURED_LABEL,
 };
-use engine::plan::changes::Action;
+use engine_model::plan::changes::Action;
 use maud::{Markup, html};
 
 /// How many of an estate's findings are listed before the rest are collapsed.

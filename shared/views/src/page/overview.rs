@@ -2,7 +2,7 @@
 
 use super::html::{Budget, link, omitted, pill, section, time};
 use crate::run_report::{Message, NextStep, PathStep, Progress, RunReport, summary_line};
-use engine::stages::verdict::{Outcome, Stage, Verdict};
+use engine_model::verdict::{Outcome, Stage, Verdict};
 use maud::{Markup, html};
 use std::collections::BTreeMap;
 

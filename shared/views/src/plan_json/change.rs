@@ -4,9 +4,8 @@ use super::push_path;
 use crate::json::{Escape, Fields, Json, write_array};
 use crate::plan_view::{Import, PlanView, is_moved};
 use crate::value_json::{Shape, index_json, known, sensitive, unknown};
-use engine::plan::ImportKey;
-use engine::plan::changes::{Action, OutputChange, ResourceInstanceChange};
-use engine::plan::{PlanMode, Seen};
+use engine_model::plan::changes::{Action, OutputChange, ResourceInstanceChange};
+use engine_model::plan::{ImportKey, PlanMode, Seen};
 use values::Value;
 
 pub(super) fn push(view: &PlanView<'_>, change: &ResourceInstanceChange, out: &mut String) {

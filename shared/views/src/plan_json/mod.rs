@@ -3,15 +3,14 @@
 mod change;
 mod planned_values;
 
-use crate::actions;
-use crate::deferred;
 use crate::json::{Escape, Fields, Json, write_array, write_string};
 use crate::plan_view::PlanView;
 use crate::product::TERRAFORM_VERSION;
 use crate::shown_state::ShownState;
 use crate::state_json::push_state;
 use crate::value_json::known;
-use engine::plan::changes::OutputChange;
+use crate::{actions, deferred};
+use engine_model::plan::changes::OutputChange;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::sync::Arc;

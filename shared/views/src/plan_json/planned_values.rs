@@ -5,7 +5,7 @@ use crate::module_tree::ModuleTree;
 use crate::plan_view::PlanView;
 use crate::state_json::push_address;
 use crate::value_json::{Shape, known, sensitive, type_json};
-use engine::plan::changes::{Action, OutputChange, ResourceInstanceChange};
+use engine_model::plan::changes::{Action, OutputChange, ResourceInstanceChange};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

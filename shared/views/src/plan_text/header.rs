@@ -3,7 +3,7 @@
 use crate::colour::Colour;
 use crate::plan_view::{Import, is_moved};
 use crate::product::NAME;
-use engine::plan::changes::{Action, ActionReason, ResourceInstanceChange};
+use engine_model::plan::changes::{Action, ActionReason, ResourceInstanceChange};
 use values::address::InstanceKey;
 
 /// Whether a change is planned, or is drift that has already happened.

@@ -8,9 +8,9 @@ use crate::diff::{Diff, Paths, Style, action_symbol, attribute_name, of_block, o
 use crate::layout::{rule, wrap};
 use crate::plan_view::{PlanView, is_moved, output_difference};
 use crate::product::{COMMAND, NAME};
-use engine::plan::PlanMode;
-use engine::plan::actions::ActionInvocation;
-use engine::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::plan::PlanMode;
+use engine_model::plan::actions::ActionInvocation;
+use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use std::io::{self, Write};
 use values::address::ResourceMode;
 use values::schema::Block;

@@ -1,6 +1,6 @@
 //! Rates changes by what they may destroy.
 
-use engine::plan::changes::Action;
+use engine_model::plan::changes::Action;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -191,7 +191,7 @@ pub fn stateful(ty: &str) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::{Danger, stateful};
-    use engine::plan::changes::Action;
+    use engine_model::plan::changes::Action;
 
     #[test]
     fn what_holds_data_is_told_from_its_settings() {

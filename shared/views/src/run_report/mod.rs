@@ -13,8 +13,8 @@ pub use danger::{Danger, stateful};
 pub use standing::{ChangeStanding, StandingChange, standing_line};
 pub use summary::{summary_line, write_summary};
 
-use engine::plan::changes::Action;
-use engine::stages::verdict::{RejectCode, Verdict};
+use engine_model::plan::changes::Action;
+use engine_model::verdict::{RejectCode, Verdict};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

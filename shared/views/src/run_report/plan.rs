@@ -8,9 +8,9 @@ use crate::diff::{Change, Diff, Paths, of_block, of_dynamic};
 use crate::plan_text::because;
 use crate::plan_view::{PlanView, is_moved, output_difference};
 use crate::value_json::known;
-use engine::plan::PlanMode;
-use engine::plan::actions::ActionInvocation;
-use engine::plan::changes::{Action, ActionReason, ResourceInstanceChange};
+use engine_model::plan::PlanMode;
+use engine_model::plan::actions::ActionInvocation;
+use engine_model::plan::changes::{Action, ActionReason, ResourceInstanceChange};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::address::{ConfigResource, ResourceMode};
@@ -219,7 +219,7 @@ fn cannot_update(paths: &[Path]) -> Option<String> {
 
 fn outputs(view: &PlanView<'_>) -> Vec<OutputReport> {
     let changed = view.plan.changes.outputs.iter().filter(|(_, o)| o.action != Action::NoOp);
-    let report = |(name, output): (&Arc<str>, &engine::plan::changes::OutputChange)| {
+    let report = |(name, output): (&Arc<str>, &engine_model::plan::changes::OutputChange)| {
         let diff = of_dynamic(&output_difference(view, output));
         let report = OutputReport { name: name.to_string(), rows: diff.rows("", false) };
         (diff.action != Action::NoOp).then_some(report)

@@ -1,7 +1,7 @@
 //! The progress of a plan's changes.
 
 use super::{ChangeReport, RunReport};
-use engine::transaction::{ClaimStatus, MemberProgress};
+use engine_transaction::transaction::{ClaimStatus, MemberProgress};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 

@@ -4,7 +4,7 @@ use super::message::Message;
 use super::{Stream, object, resource};
 use crate::actions::push_address;
 use crate::json::{Escape, Fields, Json};
-use engine::plan::actions::ActionInvocation;
+use engine_model::plan::actions::ActionInvocation;
 
 impl Stream {
     pub(super) fn planned_invocation(&self, invocation: &ActionInvocation) {

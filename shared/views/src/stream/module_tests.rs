@@ -2,10 +2,11 @@
 
 use super::message::{Level, Message};
 use super::{Stream, diagnostic_message, object, test_results};
+use crate::Colour;
 use crate::json::{Escape, Fields, Json, write_array};
 use crate::module_tests::{status_word, summary_text};
-use crate::{Colour, product::NAME};
-use engine::module_tests::{
+use crate::product::NAME;
+use engine_apply::module_tests::{
     FileProgress, Leftovers, ShownResult, TestStatus, TestSuite, TestSummary,
 };
 use language::diagnostics::Diagnostic;

@@ -4,7 +4,7 @@ use super::message::Message;
 use super::{Stream, object};
 use crate::json::{Fields, Json};
 use crate::value_json::disclosed;
-use engine::plan::query::{ListRequested, ListResult, Listing};
+use engine_model::plan::query::{ListRequested, ListResult, Listing};
 use values::Value;
 use values::address::ResourceInstance;
 

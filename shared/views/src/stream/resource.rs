@@ -2,7 +2,7 @@
 
 use crate::json::{Escape, Fields, Json};
 use crate::value_json::index_json;
-use engine::plan::changes::ActionReason;
+use engine_model::plan::changes::ActionReason;
 use values::address::ResourceInstance;
 
 pub(super) fn push(address: &ResourceInstance, out: &mut String) {

@@ -3,8 +3,8 @@
 
 use crate::plan_json::{self, PlanDocument};
 use crate::{PlanView, ShownState, provider_schemas, state_json};
-use engine::plan::{ImportKey, Plan};
-use engine::state::State;
+use engine_model::plan::{ImportKey, Plan};
+use engine_model::state::State;
 use providers::{ProviderSchema, TypedSchema};
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};

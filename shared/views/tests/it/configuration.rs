@@ -1,6 +1,6 @@
 //! The configuration in a plan's JSON.
 
-use engine::plan::Schemas;
+use engine_model::plan::Schemas;
 use language::files::Memory;
 use language::module::{LoadOptions, load};
 use language::source::Sources;

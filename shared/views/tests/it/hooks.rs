@@ -1,8 +1,8 @@
 //! The progress lines and JSON events for the engine's steps.
 
-use engine::environment::hooks::{EphemeralStep, Hook, HookObject};
-use engine::object::DeposedKey;
-use engine::plan::changes::{Action, Summary};
+use engine_model::environment::hooks::{EphemeralStep, Hook, HookObject};
+use engine_model::object::DeposedKey;
+use engine_model::plan::changes::{Action, Summary};
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::sync::atomic::{AtomicI64, Ordering};

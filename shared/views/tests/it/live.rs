@@ -1,9 +1,9 @@
 //! The live display: its frames, and the resulting screen.
 
 use crate::hooks::{Sink, Time};
-use engine::environment::hooks::{Hook, HookObject};
-use engine::plan::Plan;
-use engine::plan::changes::{Action, Changes, ResourceInstanceChange};
+use engine_model::environment::hooks::{Hook, HookObject};
+use engine_model::plan::Plan;
+use engine_model::plan::changes::{Action, Changes, ResourceInstanceChange};
 use std::io::Write;
 use std::sync::{Arc, Mutex};
 use values::Value;

@@ -1,7 +1,7 @@
 //! Plans with schemas that the recorded plans lack, and plans without changes.
 
 use crate::reader::read_plan;
-use engine::plan::{Plan, PlanMode};
+use engine_model::plan::{Plan, PlanMode};
 use serde_json::{Value as Json, json};
 use values::Path;
 use views::plan_text::{TextOptions, write_next_step, write_plan};

@@ -1,9 +1,11 @@
 //! Reads plans and schemas that were recorded as Terraform's JSON.
 
-use engine::object::{DeposedKey, Object, ObjectStatus};
-use engine::plan::changes::{Action, ActionReason, Changes, OutputChange, ResourceInstanceChange};
-use engine::plan::{Plan, PlanMode, Schemas};
-use engine::state::State;
+use engine_model::object::{DeposedKey, Object, ObjectStatus};
+use engine_model::plan::changes::{
+    Action, ActionReason, Changes, OutputChange, ResourceInstanceChange,
+};
+use engine_model::plan::{Plan, PlanMode, Schemas};
+use engine_model::state::State;
 use serde_json::Value as Json;
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -2,8 +2,8 @@
 
 use crate::hooks::{Sink, Time};
 use crate::reader::read_plan;
-use engine::plan::changes::ResourceInstanceChange;
-use engine::plan::{ImportKey, Plan};
+use engine_model::plan::changes::ResourceInstanceChange;
+use engine_model::plan::{ImportKey, Plan};
 use serde_json::Value as Json;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! States, outputs and verdicts.
 
-use engine::object::{DeposedKey, Object, ObjectStatus};
-use engine::stages::verdict::{Outcome, RejectCode, Stage, Verdict};
+use engine_model::object::{DeposedKey, Object, ObjectStatus};
+use engine_model::verdict::{Outcome, RejectCode, Stage, Verdict};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::address::{

@@ -1,6 +1,6 @@
 use std::io::Write;
 
-use engine::saved_plan::{HmacKey, SavedPlan, UnverifiedPlan};
+use engine_model::saved_plan::{HmacKey, SavedPlan, UnverifiedPlan};
 use flate2::Compression;
 use flate2::write::DeflateEncoder;
 use futures::FutureExt;

@@ -1,4 +1,4 @@
-use engine::state_file::{read, write};
+use engine_model::state_file::{read, write};
 
 /// The writer refuses values that are nested more deeply than this.
 const WRITABLE_DEPTH: usize = 512;

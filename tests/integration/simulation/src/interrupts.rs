@@ -5,7 +5,7 @@ use crate::dice::Dice;
 use crate::focus::Focus;
 use crate::request::ProcessId;
 use crate::scenario::{Scene, seconds};
-use engine::Stop;
+use engine_model::environment::stop::Stop;
 use std::time::Duration;
 
 /// When a user interrupts an apply, and how many times.

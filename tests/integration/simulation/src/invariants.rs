@@ -4,10 +4,10 @@ use crate::adoptions::{self, objects_in};
 use crate::operator::recorded;
 use crate::scenario::Scene;
 use crate::storage::Written;
-use engine::environment::identifiers::PlanId;
-use engine::estate::EstateReading;
-use engine::record::body::{ClaimState, InstanceBody, Phase, TransactionBody, decode};
-use engine::record::key::{EstateKeys, EstateName};
+use engine_model::environment::identifiers::PlanId;
+use engine_model::record_format::body::{ClaimState, InstanceBody, Phase, TransactionBody, decode};
+use engine_model::record_format::key::{EstateKeys, EstateName};
+use engine_transaction::estate::EstateReading;
 use records::{Key, Version};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -9,7 +9,7 @@ use crate::situation::Situation;
 use crate::things::{Change, Facts, Outcome, PlanNumber};
 use crate::world::World;
 use async_trait::async_trait;
-use engine::environment::random::Random;
+use engine_model::environment::random::Random;
 use providers::builtin::BuiltinProvider;
 use providers::{
     ApplyResourceRequest, ApplyResourceResponse, ConfigureRequest, IdentityAttribute,

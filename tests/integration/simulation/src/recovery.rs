@@ -6,8 +6,8 @@ use crate::process::new_context;
 use crate::request::OUTSIDE;
 use crate::scenario::{Scene, seconds, summary};
 use crate::scheduler::Ended;
-use engine::estate::EstateReading;
-use engine::transaction::{Others, TransactionStatus};
+use engine_transaction::estate::EstateReading;
+use engine_transaction::transaction::{Others, TransactionStatus};
 use language::files::Memory;
 
 /// The maximum number of recovery rounds.

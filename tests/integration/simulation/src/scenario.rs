@@ -11,11 +11,14 @@ use crate::request::{OUTSIDE, ProcessId};
 use crate::scheduler::{Ended, Scheduler};
 use crate::things::PlanNumber;
 use backends::RunError;
-use engine::environment::identifiers::{Principal, RunId};
-use engine::saved_plan::{HmacKey, SavedPlan};
-use engine::state::existing_state::NewEstate;
-use engine::transaction::{TransactionError, is_only_busy};
-use engine::{Deadline, Ending, PlanOptions, Variables};
+use engine_apply::context::Variables;
+use engine_model::applied::Ending;
+use engine_model::environment::identifiers::{Principal, RunId};
+use engine_model::environment::stop::Deadline;
+use engine_model::saved_plan::{HmacKey, SavedPlan};
+use engine_model::state::existing_state::NewEstate;
+use engine_plan::planner::PlanOptions;
+use engine_transaction::transaction::{TransactionError, is_only_busy};
 use handlers::apply::{ApplyRequest, CallTiming, PlanToApply};
 use handlers::plan::PlanRequest;
 use handlers::refresh::{RefreshSettings, SuspectedDrift};
@@ -434,7 +437,8 @@ pub(crate) fn read_source(context: &handlers::OperationContext) -> Result<Source
 
 pub(crate) fn summary(saved: &SavedPlan) -> String {
     let changes = saved.plan.changes.resources.iter();
-    let changes = changes.filter(|change| change.action != engine::plan::changes::Action::NoOp);
+    let changes =
+        changes.filter(|change| change.action != engine_model::plan::changes::Action::NoOp);
     let mut words: Vec<String> = changes
         .map(|change| match &change.deposed {
             Some(key) => format!("{:?} {} deposed {key}", change.action, change.address),

@@ -13,7 +13,7 @@ use crate::scheduler::{Scheduler, Step};
 use crate::situation::Situation;
 use crate::trace::Trace;
 use crate::world::{Times, World};
-use engine::estate::TransactionConfig;
+use engine_transaction::estate::TransactionConfig;
 use records::BulkRead;
 use std::collections::BTreeSet;
 use std::time::Duration;

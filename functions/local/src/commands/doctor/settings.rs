@@ -2,7 +2,7 @@
 
 use super::findings::{Area, Findings, Outcome};
 use super::target::Target;
-use engine::record::key::EstateName;
+use engine_model::record_format::key::EstateName;
 use project_settings::{Enforcement, PolicyTable};
 use run_model::deployment::{Action, PrincipalTable};
 use std::collections::BTreeSet;

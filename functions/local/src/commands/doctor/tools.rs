@@ -3,7 +3,7 @@
 use super::findings::{Area, Findings};
 use super::target::Target;
 use backends::error::sentence;
-use engine::record::key::EstateName;
+use engine_model::record_format::key::EstateName;
 use providers::https::HttpsClient;
 use run_control::fetch::module_installation::ModuleNetwork;
 use run_control::fetch::tool_installation;

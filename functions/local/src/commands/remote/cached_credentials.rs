@@ -3,7 +3,7 @@
 use aws_config::SdkConfig;
 use aws_credential_types::Credentials;
 use aws_credential_types::provider::{self, ProvideCredentials, SharedCredentialsProvider, future};
-use engine::environment::clock::Clock;
+use engine_model::environment::clock::Clock;
 use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};

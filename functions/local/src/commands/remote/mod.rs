@@ -35,7 +35,7 @@ use crate::session::Session;
 use crate::stores::ProcessStoreEnvironment;
 use crate::whole_file::{self, Readers};
 use backends::StoreEnvironment;
-use engine::record::key::EstateName;
+use engine_model::record_format::key::EstateName;
 use output::{api_name, line, parse, show, status_label};
 use project_settings::secrets::Secret;
 use providers::https::Https;

@@ -6,7 +6,7 @@ use crate::flags::{Flags, UsageError};
 use crate::session::Session;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_api::client::RemoteApi;
 use run_api::{ApiError, LARGEST_UPLOAD};
 use run_model::source::RevisionName;

@@ -1,9 +1,8 @@
 //! What the configuration of an estate says about its backend, its providers and the states that it reads.
 
 use super::terragrunt::Unit;
-use backends::terraform::BackendSettings;
-use backends::terraform::estate_backend;
-use engine::state::existing_state::DEFAULT_WORKSPACE;
+use backends::terraform::{BackendSettings, estate_backend};
+use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use language::Dialect;
 use language::files::Disk;
 use language::module::{

@@ -10,7 +10,7 @@ use super::{NOT_GENERATED, names, repository_key, terragrunt};
 use crate::failure::Failure;
 use crate::git;
 use backends::terraform::{BackendError, BackendReader, BackendSettings};
-use engine::state::existing_state::DEFAULT_WORKSPACE;
+use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use language::encoding;
 use language::files::Disk;
 use language::module::Module;

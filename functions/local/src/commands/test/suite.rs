@@ -2,11 +2,10 @@
 
 use crate::failure::Failure;
 use crate::flags::Flags;
-use crate::required_providers;
 use crate::session::Session;
 use crate::tested_modules::TestedModules;
-use crate::variables;
-use engine::module_tests::{SuiteFile, TestSuite};
+use crate::{required_providers, variables};
+use engine_apply::module_tests::{SuiteFile, TestSuite};
 use language::module::test_file::{self, DEFAULT_DIRECTORY};
 use language::variables::{VariableInputs, given_values_for};
 use std::path::Path;

@@ -4,7 +4,7 @@
 //! A provider on the long runner can work for longer than that, so it fetches its credentials here whenever it needs new ones.
 
 use crate::aws::assumed_role::AssumedRole;
-use engine::environment::random::Random;
+use engine_model::environment::random::Random;
 use project_settings::secrets::Secret;
 use serde_json::json;
 use sha2::{Digest, Sha256};
@@ -75,7 +75,7 @@ async fn respond(mut stream: TcpStream, role: Arc<AssumedRole>, token: Secret) -
                     "AccessKeyId": session.credentials.access_key_id(),
                     "SecretAccessKey": session.credentials.secret_access_key(),
                     "Token": session.credentials.session_token(),
-                    "Expiration": engine::environment::clock::moment(session.expires),
+                    "Expiration": engine_model::environment::clock::moment(session.expires),
                 }),
             ),
             Err(error) => (

@@ -1,7 +1,7 @@
 //! The reasons for refusing to edit records.
 
-use engine::stages::verdict::Verdict;
-use engine::transaction::is_only_busy;
+use engine_model::verdict::Verdict;
+use engine_transaction::transaction::is_only_busy;
 use values::remedy::PLUMB;
 
 /// The maximum number of attempts if the records keep changing between deciding on an edit and

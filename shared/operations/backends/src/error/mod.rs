@@ -8,14 +8,15 @@ pub use edit::{EDIT_ATTEMPTS, EditRefusal, NoSuchTransaction};
 pub use open::OpenError;
 pub use state_source::StateSourceError;
 
-use engine::editing::EditError;
-use engine::estate::FirstContactError;
-use engine::estate::{AdoptionError, CopyError, EstateError, PushError, TakeOverError};
-use engine::saved_plan::{SavedPlanError, SigningError};
-use engine::stages::verdict::RejectCode;
-use engine::state::existing_state::ExistingStateError;
-use engine::state_file::StateFileError;
-use engine::transaction::TransactionError;
+use engine_model::saved_plan::{SavedPlanError, SigningError};
+use engine_model::state::existing_state::ExistingStateError;
+use engine_model::state_file::StateFileError;
+use engine_model::verdict::RejectCode;
+use engine_transaction::editing::EditError;
+use engine_transaction::estate::{
+    AdoptionError, CopyError, EstateError, FirstContactError, PushError, TakeOverError,
+};
+use engine_transaction::transaction::TransactionError;
 use language::diagnostics::Diagnostic;
 use records::contract::ContractError;
 
@@ -28,7 +29,7 @@ pub enum RunError {
     Estate(#[from] EstateError),
     /// The history of the records cannot be used as requested.
     #[error(transparent)]
-    History(#[from] engine::history::HistoryError),
+    History(#[from] engine_transaction::estate::history::HistoryError),
     /// The store lacks a required setting.
     #[error(transparent)]
     Contract(#[from] ContractError),

@@ -1,7 +1,7 @@
 //! The reasons why a command would use the wrong state.
 
 use crate::pointer::Pointer;
-use engine::state::backend_location::BackendLocation;
+use engine_model::state::backend_location::BackendLocation;
 use values::remedy::{PLUMB, Remedy};
 use views::product::shell_word;
 

@@ -1,9 +1,9 @@
 //! The estates whose outputs a configuration can read.
 
 use crate::StoreEnvironment;
-use engine::environment::clock::Clock;
-use engine::environment::random::Random;
-use engine::record::key::EstateName;
+use engine_model::environment::clock::Clock;
+use engine_model::environment::random::Random;
+use engine_model::record_format::key::EstateName;
 use project_settings::Project;
 use std::collections::BTreeSet;
 use std::path::PathBuf;

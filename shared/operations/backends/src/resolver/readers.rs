@@ -6,7 +6,7 @@ use super::{Location, Resolver};
 use crate::resolver::{EstatesRead, KnownEstates};
 use crate::state_comparison::has_lineage_of;
 use crate::terraform::{BackendSettings, NEXT_TO_STATE};
-use engine::estate::Estate;
+use engine_transaction::estate::Estate;
 use language::files::Disk;
 use project_settings::paths::normalize;
 use project_settings::workspace::WorkspaceName;

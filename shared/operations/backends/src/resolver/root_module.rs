@@ -3,7 +3,7 @@
 use super::location::Location;
 use crate::error::OpenError;
 use crate::terraform::{BackendSettings, NEXT_TO_STATE};
-use engine::record::key::EstateName;
+use engine_model::record_format::key::EstateName;
 use project_settings::Project;
 use project_settings::paths::normalize;
 use project_settings::workspace::WorkspaceName;

@@ -6,9 +6,9 @@ use crate::RunError;
 use crate::error::StateSourceError;
 use crate::resolver::KnownEstates;
 use crate::state_source::{StateSource, TerraformState};
-use engine::estate::{Estate, EstateError};
-use engine::record::key::encode;
-use engine::state::existing_state::NewEstate;
+use engine_model::record_format::key::encode;
+use engine_model::state::existing_state::NewEstate;
+use engine_transaction::estate::{Estate, EstateError};
 use language::diagnostics::Diagnostic;
 use std::path::Path;
 

@@ -4,8 +4,8 @@
 //! Anyone who can read the file can forge plans. It is therefore created with mode 0600, and
 //! refused if other users can read it.
 
-use engine::environment::random::Random;
-use engine::saved_plan::HmacKey;
+use engine_model::environment::random::Random;
+use engine_model::saved_plan::HmacKey;
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};

@@ -7,7 +7,7 @@ use aws_sdk_kms::error::{DisplayErrorContext, ProvideErrorMetadata, SdkError};
 use aws_sdk_kms::operation::verify_mac::VerifyMacError;
 use aws_sdk_kms::primitives::Blob;
 use aws_sdk_kms::types::MacAlgorithmSpec;
-use engine::saved_plan::{PlanDigest, PlanSignature, PlanSigner, PlanVerifier, SigningError};
+use engine_model::saved_plan::{PlanDigest, PlanSignature, PlanSigner, PlanVerifier, SigningError};
 use std::error::Error as StdError;
 
 /// Keeps these MACs apart from any other use of the same key.

@@ -2,7 +2,7 @@
 
 use crate::signing::kms_key::KmsKey;
 use async_trait::async_trait;
-use engine::saved_plan::{
+use engine_model::saved_plan::{
     HmacKey, PlanDigest, PlanSignature, PlanSigner, PlanVerifier, SigningError,
 };
 

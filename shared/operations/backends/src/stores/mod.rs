@@ -4,14 +4,13 @@ mod eks;
 
 use crate::StoreEnvironment;
 use crate::terraform::S3Backend;
-use engine::estate::Journals;
-use engine::record::key::{EstateKeys, EstateName};
+use engine_model::record_format::key::{EstateKeys, EstateName};
+use engine_transaction::estate::Journals;
 use futures::future::BoxFuture;
 use project_settings::{
     ArtifactsTable, DirectoryTable, KubernetesTable, Project, S3Table, StoreTable,
 };
-use records::contract::{self, Access, Report};
-use records::contract::{Contracts, StoreContract, WaiverError, Waivers};
+use records::contract::{self, Access, Contracts, Report, StoreContract, WaiverError, Waivers};
 use records::kubernetes::{
     AwsCredentials, BearerToken, Cluster, ClusterAccess, ClusterContract, ClusterError,
     KubernetesOptions, KubernetesStore, ManagedCluster, ProviderCredentials, ProviderHttps,

@@ -2,7 +2,7 @@
 
 use super::{BackendError, BackendReader, BackendSettings};
 use crate::StoreEnvironment;
-use engine::environment::clock::Clock;
+use engine_model::environment::clock::Clock;
 use language::files::{Disk, FileKind, FileSystem};
 use providers::https::Https;
 use providers::services::Services;

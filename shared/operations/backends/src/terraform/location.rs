@@ -1,9 +1,8 @@
 //! The backend settings that identify a state.
 
-use super::backend_of;
-use super::{BackendReader, BackendSettings, hcp};
-use engine::state::backend_location::BackendLocation;
-use engine::state::existing_state::DEFAULT_WORKSPACE;
+use super::{BackendReader, BackendSettings, backend_of, hcp};
+use engine_model::state::backend_location::BackendLocation;
+use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use serde_json::Value as Json;
 use sha2::{Digest, Sha256};
 

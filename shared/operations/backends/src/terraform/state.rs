@@ -3,8 +3,8 @@
 use super::BackendError;
 use async_trait::async_trait;
 use bytes::Bytes;
-use engine::environment::clock::Clock;
-use engine::environment::random::Random;
+use engine_model::environment::clock::Clock;
+use engine_model::environment::random::Random;
 use serde_json::{Value as Json, json};
 use views::product::{TERRAFORM_VERSION, shell_word};
 

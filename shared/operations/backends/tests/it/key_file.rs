@@ -1,5 +1,5 @@
 use backends::signing::key_file::{KeyFileError, open};
-use engine::environment::random::Random;
+use engine_model::environment::random::Random;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::sync::atomic::{AtomicU8, Ordering};
 

@@ -7,7 +7,7 @@ use aws_credential_types::provider::SharedCredentialsProvider;
 use aws_sdk_kms::Client;
 use aws_sdk_kms::types::{KeySpec, KeyUsageType};
 use backends::signing::kms_key::KmsKey;
-use engine::saved_plan::{PlanDigest, PlanSignature, PlanSigner, PlanVerifier};
+use engine_model::saved_plan::{PlanDigest, PlanSignature, PlanSigner, PlanVerifier};
 use std::process::Command;
 
 /// The credentials of the account's root user, for a server that checks request signatures.

@@ -3,14 +3,16 @@
 use crate::context::OperationContext;
 use crate::validate::replan;
 use backends::RunError;
-use engine::estate::EstateReading;
-use engine::saved_plan::SavedPlan;
-use engine::stages::verdict::Verdict;
-use engine::stages::{
-    Replanning, Waiver, World, check_lineage, check_resources, check_serial, check_upstream,
+use engine_apply::context::Variables;
+use engine_apply::context::settler::ProviderSettler;
+use engine_model::saved_plan::SavedPlan;
+use engine_model::verdict::Verdict;
+use engine_model::waiver::Waiver;
+use engine_plan::validation::{
+    RemoteObjects, Replanning, check_lineage, check_resources, check_serial, check_upstream,
 };
-use engine::transaction::{Transaction, members};
-use engine::{ProviderSettler, Variables};
+use engine_transaction::estate::EstateReading;
+use engine_transaction::transaction::{Transaction, members};
 use language::diagnostics::Diagnostics;
 
 /// The checks of a plan that run once its transaction has begun.
@@ -50,7 +52,9 @@ impl Check<'_> {
             ),
             false => None,
         };
-        let read = world.as_ref().map_or(World::NotRead, |(world, _)| World::Replanned(world));
+        let read = world
+            .as_ref()
+            .map_or(RemoteObjects::NotRead, |(world, _)| RemoteObjects::Replanned(world));
         let mut verdicts = check_lineage(saved, context.estate.name(), &reading);
         verdicts.extend(check_serial(saved, &reading));
         verdicts.extend(records);

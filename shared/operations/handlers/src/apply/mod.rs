@@ -9,20 +9,24 @@ use crate::validate::with_ephemeral;
 use crate::{contract, source};
 use backends::RunError;
 use check::Check;
-use engine::durations::{CallSchedule, DurationSettings, Estimator, LongCall, TimeBudget};
-use engine::environment::clock::moment;
-use engine::environment::identifiers::{Principal, RunId};
-use engine::estate::EstateHeader;
-use engine::record::body::{Phase, UNSAVED};
-use engine::saved_plan::{ENGINE_VERSION, PlanVerifier, SavedPlan, UnverifiedPlan};
-use engine::stages::verdict::{RejectCode, Stage, Verdict};
-use engine::stages::{AuthenticityFacts, Waiver, authenticate};
-use engine::transaction::{
+use engine_apply::applying::{ApplyOptions, TimeBudget};
+use engine_apply::context::Variables;
+use engine_apply::context::settler::ProviderSettler;
+use engine_model::applied::{Applied, Ending};
+use engine_model::durations::{CallSchedule, DurationSettings, Estimator, LongCall};
+use engine_model::environment::clock::moment;
+use engine_model::environment::identifiers::{Principal, RunId};
+use engine_model::environment::in_flight::InFlightCalls;
+use engine_model::environment::stop::{Deadline, StopCause};
+use engine_model::record_format::body::{Phase, UNSAVED};
+use engine_model::saved_plan::authenticity::{AuthenticityFacts, authenticate};
+use engine_model::saved_plan::{ENGINE_VERSION, PlanVerifier, SavedPlan, UnverifiedPlan};
+use engine_model::verdict::{RejectCode, Stage, Verdict};
+use engine_model::waiver::Waiver;
+use engine_plan::planner::fresh_inputs::ProviderInputs;
+use engine_transaction::estate::EstateHeader;
+use engine_transaction::transaction::{
     Begun, Committed, Progress, Spill, Transaction, TransactionRequest, members,
-};
-use engine::{
-    Applied, ApplyOptions, Deadline, Ending, InFlightCalls, ProviderInputs, ProviderSettler,
-    StopCause, Variables,
 };
 use jiff::Timestamp;
 use language::diagnostics::{Diagnostic, Diagnostics};

@@ -4,7 +4,7 @@
 //! reformatted it, so it can be recognized only by where it is.
 
 use super::aws::PARTS;
-use engine::plan::Plan;
+use engine_model::plan::Plan;
 use std::collections::BTreeSet;
 use values::{Marks, Path};
 

@@ -2,7 +2,7 @@
 
 use super::attributes::{member, strings};
 use super::aws::PARTS;
-use engine::state::State;
+use engine_model::state::State;
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
 use values::Value;

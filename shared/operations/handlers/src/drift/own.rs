@@ -2,7 +2,7 @@
 
 use super::aws::parts_of;
 use super::explanations::{Explanations, identifiers};
-use engine::plan::Plan;
+use engine_model::plan::Plan;
 use std::collections::{BTreeMap, BTreeSet};
 use values::Value;
 use values::address::{ProviderConfigAddress, ResourceMode};

@@ -1,6 +1,6 @@
 //! Collects the attributes that the configuration of each instance leaves unset.
 
-use engine::environment::hooks::Hook;
+use engine_model::environment::hooks::Hook;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use values::address::ResourceInstance;

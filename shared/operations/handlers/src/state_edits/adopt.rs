@@ -3,9 +3,9 @@
 use crate::context::OperationContext;
 use crate::source::Source;
 use backends::RunError;
-use engine::Variables;
-use engine::environment::identifiers::{Principal, RunId};
-use engine::estate::{Adopted, Estate};
+use engine_apply::context::Variables;
+use engine_model::environment::identifiers::{Principal, RunId};
+use engine_transaction::estate::{Adopted, Estate};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use values::address::ResourceInstance;
 use values::remedy::PLUMB;

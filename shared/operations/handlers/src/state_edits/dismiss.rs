@@ -1,8 +1,8 @@
 //! `plumb dismiss`: discards an instance's calls in doubt, and the results that runs could not write to its record (stray results).
 
 use backends::RunError;
-use engine::environment::identifiers::{Principal, RunId};
-use engine::estate::{Estate, TransactionConfig};
+use engine_model::environment::identifiers::{Principal, RunId};
+use engine_transaction::estate::{Estate, TransactionConfig};
 use values::address::ResourceInstance;
 
 /// Discards the instance's doubt and stray results, or only the stray result of `run`. Returns how

@@ -6,13 +6,13 @@ use async_trait::async_trait;
 use backends::RunError;
 use backends::error::{EDIT_ATTEMPTS, EditRefusal};
 use backends::stores::ContractTerms;
-use engine::editing::{EditError, Edits};
-use engine::environment::identifiers::{PlanId, Principal, RunId};
-use engine::estate::{Estate, EstateReading, TransactionConfig};
-use engine::record::body::UNSAVED;
-use engine::recorder::RecordError;
-use engine::stages::verdict::Verdict;
-use engine::transaction::{
+use engine_model::environment::identifiers::{PlanId, Principal, RunId};
+use engine_model::record_format::body::UNSAVED;
+use engine_model::verdict::Verdict;
+use engine_transaction::editing::{EditError, Edits};
+use engine_transaction::estate::{Estate, EstateReading, TransactionConfig};
+use engine_transaction::recorder::RecordError;
+use engine_transaction::transaction::{
     Begun, InFlight, Settled, Settler, Transaction, TransactionError, TransactionRequest,
     is_only_busy,
 };
@@ -162,7 +162,7 @@ impl Editor<'_> {
 }
 
 fn refused(verdicts: Vec<Verdict>) -> Attempt {
-    use engine::stages::verdict::RejectCode;
+    use engine_model::verdict::RejectCode;
     let rejects = || verdicts.iter().filter(|verdict| verdict.is_reject());
     if is_only_busy(&verdicts) {
         return Attempt::Refused(EditRefusal::Busy(verdicts));

@@ -3,8 +3,8 @@
 use crate::state_edits::edit::Editor;
 use backends::RunError;
 use backends::error::NoSuchTransaction;
-use engine::environment::identifiers::{PlanId, Principal, RunId};
-use engine::transaction::CutOffInvocation;
+use engine_model::environment::identifiers::{PlanId, Principal, RunId};
+use engine_transaction::transaction::CutOffInvocation;
 use values::address::ResourceInstance;
 
 /// A transaction that is under way.

@@ -4,8 +4,9 @@ use crate::OperationContext;
 use crate::plan::first_reading;
 use crate::source::Source;
 use backends::RunError;
-use engine::state::existing_state::NewEstate;
-use engine::{GeneratedResource, PlanOptions, Variables};
+use engine_apply::context::Variables;
+use engine_model::state::existing_state::NewEstate;
+use engine_plan::planner::{GeneratedResource, PlanOptions};
 use language::diagnostics::Diagnostics;
 
 /// Generates a resource block for each import block whose target is not declared. Observers are not

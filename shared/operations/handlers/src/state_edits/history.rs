@@ -1,7 +1,7 @@
 //! Lists an estate's runs from its transactions and apply logs.
 
 use backends::RunError;
-use engine::estate::{Estate, RunHistory};
+use engine_transaction::estate::{Estate, RunHistory};
 
 /// All known runs, in the order in which they began.
 ///

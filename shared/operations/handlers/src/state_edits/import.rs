@@ -4,9 +4,9 @@ use crate::context::OperationContext;
 use crate::state_edits::adopt::ObjectRequest;
 use crate::state_edits::edit::{Edited, Editor};
 use backends::RunError;
-use engine::editing::{EditError, record_import};
-use engine::environment::identifiers::Principal;
-use engine::estate::EstateReading;
+use engine_model::environment::identifiers::Principal;
+use engine_transaction::editing::{EditError, record_import};
+use engine_transaction::estate::EstateReading;
 use language::diagnostics::Diagnostics;
 
 /// Imports an object through its provider, and records it. Returns `None` if the provider did not

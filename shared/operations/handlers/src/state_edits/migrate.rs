@@ -4,9 +4,9 @@ use crate::contract;
 use backends::RunError;
 use backends::state_content::parse;
 use backends::stores::ContractTerms;
-use engine::environment::identifiers::Principal;
-use engine::estate::Estate;
-use engine::state_file;
+use engine_model::environment::identifiers::Principal;
+use engine_model::state_file;
+use engine_transaction::estate::Estate;
 use language::diagnostics::Diagnostic;
 
 /// A request to migrate a state file into an estate.

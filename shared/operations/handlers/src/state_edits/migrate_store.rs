@@ -3,7 +3,7 @@
 use crate::contract;
 use backends::RunError;
 use backends::stores::ContractTerms;
-use engine::estate::Estate;
+use engine_transaction::estate::Estate;
 use language::diagnostics::Diagnostic;
 
 /// A request to move an estate from one store to another.

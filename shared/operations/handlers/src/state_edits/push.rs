@@ -3,8 +3,8 @@
 use crate::contract;
 use crate::state_edits::edit::Editor;
 use backends::RunError;
-use engine::estate::PushRules;
-use engine::state_file;
+use engine_model::state_file;
+use engine_transaction::estate::PushRules;
 use language::diagnostics::Diagnostic;
 use sha2::{Digest, Sha256};
 

@@ -2,11 +2,11 @@
 
 use crate::state_edits::edit::{Edited, Editor};
 use backends::RunError;
-use engine::editing::{EditError, restore};
-use engine::environment::identifiers::RunId;
-use engine::estate::{DamagedRecord, Estate, EstateReading};
-use engine::history::{PastState, RecordChange, Selection, Subject};
-use engine::state::InstanceState;
+use engine_model::environment::identifiers::RunId;
+use engine_model::state::InstanceState;
+use engine_transaction::editing::{EditError, restore};
+use engine_transaction::estate::history::{PastState, RecordChange, Selection, Subject};
+use engine_transaction::estate::{DamagedRecord, Estate, EstateReading};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::address::ResourceInstance;

@@ -7,12 +7,13 @@ use crate::source::{self, Modules};
 use crate::tests::usual_requests::{to_apply, to_plan};
 use async_trait::async_trait;
 use backends::RunError;
-use engine::environment::random::Random;
-use engine::estate::{Estate, TransactionConfig};
-use engine::record::key::EstateName;
-use engine::saved_plan::HmacKey;
-use engine::stages::verdict::{Stage, Verdict};
-use engine::{Environment, Stop};
+use engine_model::environment::Environment;
+use engine_model::environment::random::Random;
+use engine_model::environment::stop::Stop;
+use engine_model::record_format::key::EstateName;
+use engine_model::saved_plan::HmacKey;
+use engine_model::verdict::{Stage, Verdict};
+use engine_transaction::estate::{Estate, TransactionConfig};
 use language::files::{FileSystem, Memory};
 use providers::builtin::BuiltinProvider;
 use providers::{Provider, ProviderError, Providers};
@@ -119,7 +120,7 @@ async fn a_saved_plan_is_validated_and_applied_once() {
         &scene.context,
         &bytes,
         &scene.key,
-        engine::Variables::new(),
+        engine_apply::context::Variables::new(),
         &[],
     )
     .await
@@ -153,7 +154,7 @@ async fn nothing_is_written_for_a_plan_that_is_not_ours() {
 async fn a_plan_expires() {
     let scene = scene(CONFIGURATION);
     let bytes = scene.saved().await;
-    scene.clock.advance(engine::saved_plan::DEFAULT_EXPIRY);
+    scene.clock.advance(engine_model::saved_plan::DEFAULT_EXPIRY);
     let refused = scene.apply_saved(&bytes, "run").await.unwrap();
     assert_eq!(rejecting(&refused.verdicts), [Stage::Authenticity]);
 }
@@ -175,7 +176,7 @@ async fn a_plan_in_memory_is_applied_without_having_been_written_down() {
     let scene = scene(CONFIGURATION);
     let plan = Box::new(scene.plan().await.saved);
     let outcome = scene.apply(PlanToApply::InMemory { plan, paused: false }, "run").await.unwrap();
-    assert_eq!(outcome.applied.unwrap().ending, engine::Ending::Done);
+    assert_eq!(outcome.applied.unwrap().ending, engine_model::applied::Ending::Done);
     assert_eq!(scene.keys("default/j/").await, 1);
 }
 

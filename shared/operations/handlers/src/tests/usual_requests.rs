@@ -4,10 +4,11 @@ use crate::apply::{ApplyRequest, PlanToApply};
 use crate::plan::PlanRequest;
 use crate::refresh::{RefreshSettings, SuspectedDrift};
 use crate::source::Source;
-use engine::environment::identifiers::{Principal, RunId};
-use engine::saved_plan::DEFAULT_EXPIRY;
-use engine::state::existing_state::NewEstate;
-use engine::{PlanOptions, Variables};
+use engine_apply::context::Variables;
+use engine_model::environment::identifiers::{Principal, RunId};
+use engine_model::saved_plan::DEFAULT_EXPIRY;
+use engine_model::state::existing_state::NewEstate;
+use engine_plan::planner::PlanOptions;
 
 pub(crate) fn to_plan(source: Source) -> PlanRequest {
     PlanRequest {

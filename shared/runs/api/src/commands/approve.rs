@@ -8,7 +8,7 @@ use crate::error::ApiError;
 use crate::names::named;
 use crate::responses::Delivered;
 use crate::{Api, ApiRequest, ApiResponse};
-use engine::environment::identifiers::Principal;
+use engine_model::environment::identifiers::Principal;
 use run_control::notify::{PresentedPlan, Visibility, presented_plans};
 use run_model::deployment::Action;
 use serde_json::json;

@@ -4,7 +4,7 @@ use super::rows::run_row;
 use super::version_of;
 use crate::error::ApiError;
 use crate::{Api, ApiRequest, ApiResponse};
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use futures::future::try_join_all;
 use run_model::author::Author;
 use run_model::deployment::Action;

@@ -5,7 +5,7 @@ use super::version_of;
 use crate::error::ApiError;
 use crate::rollouts::{AT_ONCE, Member, Offer, Rollout};
 use crate::{Api, ApiRequest, ApiResponse};
-use engine::stages::verdict::Outcome;
+use engine_model::verdict::Outcome;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_control::run_output::{details, early_part};
 use run_model::counts::PlanCounts;

@@ -9,7 +9,7 @@ use crate::error::ApiError;
 use crate::names::named;
 use crate::responses::{ApprovedPlan, RefusedPlan, RolloutApproved};
 use crate::{Api, ApiRequest, ApiResponse};
-use engine::environment::identifiers::{Principal, RunId};
+use engine_model::environment::identifiers::{Principal, RunId};
 use futures::stream::{StreamExt, iter};
 use run_model::deployment::Action;
 use run_model::run::Run;

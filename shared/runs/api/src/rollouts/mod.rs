@@ -5,7 +5,7 @@ mod view;
 
 use crate::error::ApiError;
 use crate::{Api, ApiRequest};
-use engine::environment::identifiers::{Principal, RunId};
+use engine_model::environment::identifiers::{Principal, RunId};
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_control::order::Graph;
 use run_model::deployment::Action;

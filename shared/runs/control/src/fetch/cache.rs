@@ -4,7 +4,7 @@
 //! the others wait for its result. Only the `fetch` Lambda function can write the cache, because every estate is planned from it.
 
 use bytes::Bytes;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use records::{Key, PutMode, StoreError, Version};
 use run_model::artifact;
 use run_model::host_error::{HostError, HostErrorKind, RepositoryError};

@@ -1,7 +1,7 @@
 //! Adds details to a run's text output and report: the plan options, why the run started, and what it is waiting for. Callers must
 //! first verify the `RunState` against the run's `Origin`.
 
-use engine::stages::verdict::RejectCode;
+use engine_model::verdict::RejectCode;
 use run_model::advice::audience;
 use run_model::explanation::obstacle;
 use run_model::order::{Cause, Reason};

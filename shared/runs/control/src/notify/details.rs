@@ -1,6 +1,6 @@
 //! Builds a run's report from its state, its approval and the reports of its steps.
 
-use engine::stages::verdict::{RejectCode, Stage, Verdict};
+use engine_model::verdict::{RejectCode, Stage, Verdict};
 use jiff::Timestamp;
 use run_model::advice;
 use run_model::author::Author;

@@ -1,7 +1,7 @@
 //! Decides whether a pull request's review can approve an estate's plans ("review once"). If it can, the comment that showed the plans
 //! must not be edited after the merge.
 
-use engine::record::key::EstateName;
+use engine_model::record_format::key::EstateName;
 use run_model::deployment::Deployment;
 
 pub(crate) fn is_enabled(deployment: &Deployment, estate: &EstateName) -> bool {

@@ -3,8 +3,8 @@
 use super::Report;
 use super::annotations::preview_basis;
 use super::comment::{LONGEST, capitalized, folded};
-use engine::environment::identifiers::RunId;
-use engine::stages::verdict::Outcome;
+use engine_model::environment::identifiers::RunId;
+use engine_model::verdict::Outcome;
 use run_model::author::Author;
 use run_model::codes::UNTOUCHED;
 use run_model::counts::PlanCounts;

@@ -6,7 +6,7 @@
 use super::rollout::{Entry, enlist};
 use super::{Coordinator, PARALLELISM};
 use crate::notify::expect_estates;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::author::Author;
 use run_model::host_error::RepositoryError;

@@ -1,6 +1,6 @@
 //! The facts about an estate that outlast its runs and decide whether it is planned automatically.
 
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_model::order::Rollout;
 use run_model::reference::EstateReference;
 use run_model::used_outputs::UsedOutputs;

@@ -6,7 +6,7 @@ use super::rollout::{Ending, Entry, MOST_ROLLOUTS, Phase, Waiter, own_rollouts};
 use super::stage_gate::StageVerdict;
 use super::{Coordinator, OrderAnswer, PARALLELISM};
 use crate::effects::unless_woken;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::author::Author;
 use run_model::codes::{BLOCKED, STOPPED};

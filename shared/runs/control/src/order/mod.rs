@@ -24,7 +24,7 @@ pub use rollout::enlist;
 
 use crate::effects;
 use crate::window::Windows;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_model::deployment::Deployment;
 use run_model::ledger::Ledger;
 use run_model::lifecycle;

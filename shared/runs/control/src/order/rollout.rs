@@ -2,7 +2,7 @@
 //! entry for each estate, which names the estate's newest run in it.
 
 use super::PARALLELISM;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use records::{Key, StoreError};
 use run_model::codes::STOPPED;

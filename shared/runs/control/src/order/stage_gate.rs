@@ -8,7 +8,7 @@ use super::Coordinator;
 use super::graph::Graph;
 use super::rollout::{Ending, Entry, MOST_ROLLOUTS, own_rollouts};
 use super::stage_gaps::GapFinder;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_model::author::Author;
 use run_model::ids::derived_id;
 use run_model::ledger::Ledger;

@@ -1,7 +1,7 @@
 //! Decides whether the plan of an automatic drift revert is approved without a person.
 
-use engine::environment::identifiers::RunId;
-use engine::saved_plan::SavedPlan;
+use engine_model::environment::identifiers::RunId;
+use engine_model::saved_plan::SavedPlan;
 use run_model::deployment::Deployment;
 use run_model::order::Reason;
 use run_model::reference::PlanReference;

@@ -4,7 +4,7 @@ use super::{rendering, review};
 use crate::notify::annotations::rollback_warning;
 use crate::origin::stop_notice;
 use crate::review::{RenderedPlan, early};
-use engine::stages::verdict::Outcome;
+use engine_model::verdict::Outcome;
 use run_model::reference::{Answer, Invocation, Mode, RunReference};
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;

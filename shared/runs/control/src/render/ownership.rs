@@ -3,8 +3,8 @@
 //! The other estates' lists of resources (catalogs) are untrusted and may be incomplete, so the result never decides whether a plan is
 //! applied.
 
-use engine::plan::Plan;
-use engine::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::plan::Plan;
+use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use run_model::deployment::{self, Deployment};
 use run_model::reference::{EstateReference, Mode};
 use run_model::source::Commit;

@@ -2,7 +2,7 @@
 
 use crate::notify::review_rules;
 use crate::review::{self, Contributions, RenderedPlan, ReviewOutcome};
-use engine::saved_plan::SavedPlan;
+use engine_model::saved_plan::SavedPlan;
 use project_settings::Approvals;
 use run_model::ledger::Ledger;
 use run_model::reference::PlanReference;

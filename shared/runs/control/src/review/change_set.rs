@@ -3,9 +3,9 @@
 
 use super::RenderedPlan;
 use super::hash::{self, Hash, Hasher};
-use engine::inputs::InputsByChange;
-use engine::plan::changes::Action;
-use engine::saved_plan::SavedPlan;
+use engine_model::plan::changes::Action;
+use engine_model::saved_plan::SavedPlan;
+use engine_model::saved_plan::inputs::InputsByChange;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha512};
 use std::collections::BTreeMap;
@@ -39,7 +39,7 @@ impl DigestKey {
 pub(super) struct Change {
     /// The hash of the change's action and attribute values, sensitive ones included.
     pub(super) values: String,
-    /// The hash of the change's [inputs](engine::inputs) that its planned values do not show, such as provisioners and write-only
+    /// The hash of the change's [inputs](engine_model::saved_plan::inputs) that its planned values do not show, such as provisioners and write-only
     /// arguments.
     pub(super) configuration: String,
     /// The hash of the change as it is shown to reviewers. Without it, a pull request could hide a value from them by forging a provider

@@ -6,7 +6,7 @@ use super::reviewer::ReviewRules;
 use super::shown::{Shown, ShownStore};
 use super::{RenderedPlan, differences};
 use crate::notify::PullRequest;
-use engine::environment::identifiers::{Principal, RunId};
+use engine_model::environment::identifiers::{Principal, RunId};
 use run_model::deployment::Deployment;
 use run_model::origin::Origin;
 use run_model::reference::{Mode, PlanReference};

@@ -4,7 +4,7 @@
 use super::change_set::PlanChanges;
 use super::shown::ShownStore;
 use super::{RenderedPlan, differences, shown_changes};
-use engine::environment::random::Random;
+use engine_model::environment::random::Random;
 use run_model::origin::Origin;
 use run_store::states::{RunStateError, RunStates};
 use std::collections::BTreeSet;

@@ -1,7 +1,7 @@
 //! Selects the pull request review that can approve a plan, or explains why none can.
 
-use engine::environment::identifiers::Principal;
-use engine::record::key::EstateName;
+use engine_model::environment::identifiers::Principal;
+use engine_model::record_format::key::EstateName;
 use jiff::Timestamp;
 use run_model::deployment::{Action, Deployment};
 use std::collections::BTreeSet;

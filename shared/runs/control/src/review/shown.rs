@@ -6,7 +6,7 @@
 
 use super::change_set::{ChangeSet, DigestKey};
 use super::hash::Hasher;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use records::{Key, StoreError};
 use run_model::reference::EstateReference;
 use run_model::source::Commit;

@@ -2,7 +2,7 @@
 
 use super::principals::EVERY_ESTATE;
 use super::{Action, Deployment, DeploymentError, HostKind, LoginTable, PrincipalTable, trial};
-use engine::record::key::EstateName;
+use engine_model::record_format::key::EstateName;
 use project_settings::PolicyTable;
 
 impl Deployment {

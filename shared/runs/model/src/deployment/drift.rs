@@ -1,6 +1,6 @@
 //! The `[drift]` table: rules that mute findings.
 
-use engine::record::key::EstateName;
+use engine_model::record_format::key::EstateName;
 use serde::Deserialize;
 use values::wildcard::matches;
 use views::findings::Finding;

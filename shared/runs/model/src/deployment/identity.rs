@@ -1,7 +1,7 @@
 //! The identity in an issuer's token: a person's groups and git logins.
 
 use super::{Deployment, principal};
-use engine::environment::identifiers::Principal;
+use engine_model::environment::identifiers::Principal;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;

@@ -33,10 +33,10 @@ pub use provider_source::ProviderSource;
 pub use schedule::DriftSchedule;
 pub use stages::{Stage, Stages};
 
-use engine::durations::DurationSettings;
-use engine::environment::identifiers::Principal;
-use engine::record::key::EstateName;
-use engine::stages::Waiver;
+use engine_model::durations::DurationSettings;
+use engine_model::environment::identifiers::Principal;
+use engine_model::record_format::key::EstateName;
+use engine_model::waiver::Waiver;
 use project_settings::duration::durations_by_type;
 use project_settings::workspace::{WorkspaceError, WorkspaceName};
 use project_settings::{Approvals, MirrorTable, PolicyTable};

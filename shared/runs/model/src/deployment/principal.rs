@@ -1,6 +1,6 @@
 //! Names of principals, as they appear in `deployment.toml` and journals.
 
-use engine::environment::identifiers::Principal;
+use engine_model::environment::identifiers::Principal;
 
 /// The principal of a request that was signed with AWS credentials, by its ARN.
 pub fn iam(arn: &str) -> Principal {

@@ -2,8 +2,8 @@
 
 use super::Deployment;
 use crate::person::Person;
-use engine::environment::identifiers::Principal;
-use engine::record::key::EstateName;
+use engine_model::environment::identifiers::Principal;
+use engine_model::record_format::key::EstateName;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

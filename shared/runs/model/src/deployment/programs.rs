@@ -2,7 +2,7 @@
 
 use super::trial::is_trial;
 use super::{Deployment, DeploymentError, Input};
-use engine::record::key::EstateName;
+use engine_model::record_format::key::EstateName;
 use project_settings::{Enforcement, Seconds};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

@@ -1,8 +1,8 @@
 //! The settings of the built-in estate of `plumb doctor -trial`.
 
 use super::{Action, DeployedEstate, Deployment, PrincipalTable};
-use engine::environment::identifiers::Principal;
-use engine::record::key::EstateName;
+use engine_model::environment::identifiers::Principal;
+use engine_model::record_format::key::EstateName;
 use project_settings::Approvals;
 use std::collections::BTreeSet;
 use std::sync::LazyLock;

@@ -1,7 +1,7 @@
 //! Finds the addresses in a run's options that match nothing. The engine ignores them, as Terraform does.
 
 use super::RunOptions;
-use engine::plan::Plan;
+use engine_model::plan::Plan;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use std::collections::BTreeSet;
 use values::remedy::PLUMB;

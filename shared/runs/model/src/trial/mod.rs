@@ -16,8 +16,8 @@ pub use roles::{RoleVerdict, judge_roles};
 
 use crate::options::RunOptions;
 use crate::reference::Mode;
-use engine::record::key::EstateName;
-use engine::saved_plan::SavedPlan;
+use engine_model::record_format::key::EstateName;
+use engine_model::saved_plan::SavedPlan;
 use serde::{Deserialize, Serialize};
 
 /// The request header with the secret of a [`Grant`].

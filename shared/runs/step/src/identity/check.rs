@@ -6,8 +6,8 @@ use super::usage::{IdentityRead, SESSION_ATTRIBUTES, Usage, User, Uses, strings}
 use super::{
     CALLER_IDENTITY, FIXED_SESSION, Identities, RoleOwner, Roles, SESSION_CONTEXT, UNKNOWN_ROLE_ID,
 };
-use engine::plan::changes::Action;
-use engine::saved_plan::SavedPlan;
+use engine_model::plan::changes::Action;
+use engine_model::saved_plan::SavedPlan;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
 use std::collections::{BTreeMap, BTreeSet};

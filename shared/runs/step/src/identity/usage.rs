@@ -6,9 +6,9 @@
 use super::caller_sources::CALLER_SOURCES;
 use super::substitution::text;
 use super::{CALLER_IDENTITY, FIXED_SESSION, SESSION_CONTEXT};
-use engine::plan::changes::Action;
-use engine::plan::reads::LookedAt;
-use engine::saved_plan::SavedPlan;
+use engine_model::plan::changes::Action;
+use engine_model::plan::reads::LookedAt;
+use engine_model::saved_plan::SavedPlan;
 use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeSet, HashMap};
 use values::address::{ModuleInstance, ResourceInstance, ResourceMode};

@@ -4,7 +4,7 @@ use super::resource::{Names, Resource};
 use crate::document::{Document, IfDamaged};
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use records::Key;
 use run_model::reference::EstateReference;
 use serde::de::DeserializeOwned;

@@ -1,6 +1,6 @@
 //! Sorts the history of an estate's records by resource. It names attributes, and holds no values.
 
-use engine::history::{ChangeKind, HistoryLog, Selection, Subject};
+use engine_transaction::estate::history::{ChangeKind, HistoryLog, Selection, Subject};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

@@ -1,6 +1,6 @@
 //! Decides whether two records, in any estates, stand for the same remote object.
 
-use engine::object::StoredIdentity;
+use engine_model::object::StoredIdentity;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 use std::collections::BTreeMap;

@@ -3,9 +3,9 @@
 //! The history of the records does not tell them apart. The run's plan does, so the catalog keeps the result for later runs.
 
 use super::history::{RecordEvent, RecordEventKind};
-use engine::environment::identifiers::RunId;
-use engine::plan::Plan;
-use engine::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::environment::identifiers::RunId;
+use engine_model::plan::Plan;
+use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use std::collections::{BTreeMap, BTreeSet};
 use values::Value;
 

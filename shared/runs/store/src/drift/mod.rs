@@ -11,10 +11,9 @@ pub use record::{Check, FindingsRecord, Transitions};
 pub use revert_plan::objections;
 pub use reverts::{LIMIT, revert_id};
 
-use crate::document;
-use crate::keys;
 use crate::states::{RunStateError, RunStates};
-use engine::environment::identifiers::RunId;
+use crate::{document, keys};
+use engine_model::environment::identifiers::RunId;
 use records::Version;
 use run_model::deployment::Deployment;
 use run_model::reference::EstateReference;

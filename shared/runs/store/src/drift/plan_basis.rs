@@ -5,8 +5,8 @@
 use crate::document::Document;
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
-use engine::environment::identifiers::RunId;
-use engine::saved_plan::SavedPlan;
+use engine_model::environment::identifiers::RunId;
+use engine_model::saved_plan::SavedPlan;
 use records::StoreError;
 use run_model::reference::EstateReference;
 use run_model::state::RunState;

@@ -3,7 +3,7 @@
 use super::plan_basis::PlanBasis;
 use super::reverts::Reverts;
 use crate::document::{Document, IfDamaged};
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use views::findings::{Acknowledgement, ConfigurationEdit, Finding, FindingKind};

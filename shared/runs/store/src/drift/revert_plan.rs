@@ -3,9 +3,9 @@
 //! Each value that the plan sets must be the one in the instance's record. A change of the branch, a variable or a dependency makes
 //! the two differ, even if it is to the attribute that drifted.
 
-use engine::plan::PlanMode;
-use engine::plan::changes::{Action, ResourceInstanceChange};
-use engine::saved_plan::SavedPlan;
+use engine_model::plan::PlanMode;
+use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::saved_plan::SavedPlan;
 use language::module::Configuration;
 use language::syntax::ast::Body;
 use std::collections::{BTreeMap, BTreeSet};

@@ -2,7 +2,7 @@
 //!
 //! Findings only decide which run starts. Whether that run needs an approval depends on its plan: see [`super::revert_plan`].
 
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_model::ids::derived_id;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;

@@ -1,7 +1,7 @@
 //! Drift checks that the deployment starts by itself, for some instances of an estate.
 
 use crate::states::{RunStateError, RunStates};
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_model::deployment::Deployment;
 use run_model::options::RunOptions;
 use run_model::order::Cause;

@@ -7,7 +7,7 @@ use super::pacing::{Pacing, Targets};
 use crate::document::{Document, IfDamaged};
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_model::reference::EstateReference;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};

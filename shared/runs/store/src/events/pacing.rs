@@ -1,6 +1,6 @@
 //! Decides when an estate's next event-triggered drift check may start, and which instances it reads.
 
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 

@@ -3,8 +3,8 @@
 //! `table.rs` lists them. The service builds its keys with the functions that the table defines, and `run_stack` generates the
 //! permissions and lifecycle rules of `template.yaml` from [`TABLE`].
 
-use engine::environment::identifiers::RunId;
-use engine::record::key::encode;
+use engine_model::environment::identifiers::RunId;
+use engine_model::record_format::key::encode;
 use run_model::reference::EstateReference;
 use std::fmt::Display;
 

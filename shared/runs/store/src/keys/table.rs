@@ -13,7 +13,7 @@
 //! an estate's. A key that ends in an estate's name has a suffix, or an estate named `state` would match `runs/*/state`.
 
 use super::{Row, Segment, rule};
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_model::reference::EstateReference as Estate;
 use std::fmt::Display;
 

@@ -14,7 +14,7 @@ use crate::cache::{self, Source};
 use crate::keys;
 use crate::states::{RunStateError, RunStates, retry_for_run};
 use ending::ending;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use records::Version;
 use run_model::ledger::{Ending, Ledger, OpenRun};
 use run_model::lifecycle::{self, Effect, Event};

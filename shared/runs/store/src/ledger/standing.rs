@@ -3,7 +3,7 @@
 use crate::cache::{self, Source};
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_model::reference::EstateReference;
 use run_model::title::Title;
 use schemars::JsonSchema;

@@ -1,6 +1,6 @@
 //! The limit on the work that one invocation spends on outdated caches.
 
-use engine::environment::clock::Clock;
+use engine_model::environment::clock::Clock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// A limit on store requests and time. Reads that have started are finished, so the limit can be exceeded slightly.

@@ -14,7 +14,7 @@ pub mod stored;
 
 pub use budget::ReadBudget;
 
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_model::author::Author;
 use run_model::codes::UNTOUCHED;
 use run_model::counts::RecordChanges;

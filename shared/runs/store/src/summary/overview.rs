@@ -9,7 +9,7 @@ use super::{EstateSummary, RunSummary, stored};
 use crate::cache::{self, AT_ONCE, WORTH_SAVING};
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
-use engine::environment::random::Random;
+use engine_model::environment::random::Random;
 use futures::future::{try_join, try_join_all};
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use records::Version;

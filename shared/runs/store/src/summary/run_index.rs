@@ -3,7 +3,7 @@
 use super::stored;
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use futures::future::try_join_all;
 use records::{StoreError, Version};
 use run_model::reference::EstateReference;

@@ -1,8 +1,8 @@
 //! The events in a commit's progress record ([`Tally`](super::Tally)). Each is an object whose key holds all its facts, so that one
 //! listing reads them all.
 
-use engine::environment::identifiers::RunId;
-use engine::record::key::{Decoded, decode, encode};
+use engine_model::environment::identifiers::RunId;
+use engine_model::record_format::key::{Decoded, decode, encode};
 use run_model::artifact::digest;
 use run_model::state::RunState;
 use serde::{Deserialize, Serialize};

@@ -14,7 +14,7 @@ use crate::document::Document;
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use bytes::Bytes;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use records::StoreError;
 use run_model::ids::derived_id;
 use run_model::order::Rollout;

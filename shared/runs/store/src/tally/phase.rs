@@ -2,8 +2,8 @@
 
 use super::event::{Event, EventKind, decoded, short};
 use super::{Expected, Members};
-use engine::environment::identifiers::RunId;
-use engine::record::key::encode;
+use engine_model::environment::identifiers::RunId;
+use engine_model::record_format::key::encode;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The progress of an estate's newest run. Of two runs that were requested in one second, the one with the later phase counts,

@@ -7,7 +7,7 @@ pub use artifacts::TrialArtifacts;
 pub use removal::TrialStores;
 
 use crate::keys;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use records::{ArtifactStore, Key, PutMode, StoreError};
 use run_model::artifact::digest;
 use run_model::trial::{Grant, Place, Probe, TrialStep};

@@ -2,7 +2,7 @@
 
 use super::artifacts::MARK;
 use crate::keys;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use records::{ArtifactStore, RecordStore, StoreError};
 use run_model::reference::EstateReference;

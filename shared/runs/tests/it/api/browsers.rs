@@ -3,7 +3,7 @@
 use super::people::started;
 use super::{ADA, DIGEST, GRACE, READER, Scene, reference, scene};
 use bytes::Bytes;
-use engine::environment::identifiers::{Principal, RunId};
+use engine_model::environment::identifiers::{Principal, RunId};
 use run_api::{ApiRequest, ApiResponse, Authentication};
 use run_model::status::Status;
 use run_store::approval;

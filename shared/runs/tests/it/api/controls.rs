@@ -3,7 +3,7 @@
 use super::people::started;
 use super::webhooks::{delivery_of_push, runs};
 use super::{ADA, GRACE, READER, Scene, body, reference, scene};
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_api::ApiResponse;
 use run_model::progress::ProgressLog;
 use run_model::runner::StepName;

@@ -2,7 +2,7 @@
 
 use super::{DEPLOYMENT, GRACE, Scene, body, reference, scene};
 use async_trait::async_trait;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use records::{Key, PutMode};
 use run_api::ApiResponse;
 use run_control::notify::{Notifier, NotifyError, Report, SweepReport};

@@ -2,8 +2,8 @@
 
 use super::webhooks::{delivery, delivery_of_push, runs, signature};
 use super::{ADA, GRACE, SECRET, Scene, Vault, body, reference, scene};
-use engine::environment::identifiers::{Principal, RunId};
-use engine::plan::changes::Action;
+use engine_model::environment::identifiers::{Principal, RunId};
+use engine_model::plan::changes::Action;
 use records::testing::{Answer, ObservedStore, Write};
 use records::{CountingStore, Key, MemoryStore, Method, PutMode, RecordStore};
 use run_api::{Api, ApiRequest, ApiResponse};

@@ -17,8 +17,8 @@ pub(crate) mod webhooks;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use engine::environment::identifiers::{PlanId, Principal, RunId};
-use engine::record::key::EstateName;
+use engine_model::environment::identifiers::{PlanId, Principal, RunId};
+use engine_model::record_format::key::EstateName;
 use project_settings::secrets::{Secret, SecretError, Secrets};
 use providers::SchemaCache;
 use providers::plugin::watchdog::WatchdogCommand;

@@ -3,7 +3,7 @@
 use super::people::started;
 use super::webhooks::{delivery_of_push, runs};
 use super::{ADA, GRACE, READER, Scene, body, reference, scene};
-use engine::environment::identifiers::{Principal, RunId};
+use engine_model::environment::identifiers::{Principal, RunId};
 use run_api::{ApiRequest, ApiResponse};
 use run_model::codes::UNTOUCHED;
 use run_model::source::{Commit, RunSource};

@@ -1,7 +1,7 @@
 //! Requests from users, and their permissions.
 
 use super::{ADA, DIGEST, GRACE, READER, Scene, body, reference, scene};
-use engine::environment::identifiers::{Principal, RunId};
+use engine_model::environment::identifiers::{Principal, RunId};
 use run_api::{Api, ApiResponse};
 use run_model::reference::Mode;
 use run_model::state::RunState;

@@ -33,7 +33,7 @@ async fn scans(scene: &Scene) -> BTreeSet<String> {
     let mut scans = BTreeSet::new();
     for request in scene.asked() {
         let id = request.strip_prefix("start ").unwrap();
-        let id = engine::environment::identifiers::RunId::from_stored(id);
+        let id = engine_model::environment::identifiers::RunId::from_stored(id);
         let runs = states.sweep(&id).await.unwrap();
         scans.insert(runs.iter().map(|run| run.estate.0.as_str()).collect::<Vec<_>>().join(" "));
     }

@@ -1,7 +1,7 @@
 //! Attributing a drift finding to the API call that caused it.
 
 use super::{ALICE, World, group, group_id};
-use engine::environment::clock::Clock;
+use engine_model::environment::clock::Clock;
 use run_model::reference::Mode;
 use serde_json::{Value, json};
 use views::findings::{Attribution, Finding, FindingKind};

@@ -2,7 +2,7 @@
 
 use super::{Machine, World, group};
 use async_trait::async_trait;
-use engine::environment::clock::Clock;
+use engine_model::environment::clock::Clock;
 use records::RecordStore;
 use records::testing::{Answer, ObservedStore, Write};
 use run_api::intake::receive;

@@ -10,8 +10,8 @@ mod steps;
 
 use crate::steps::{Scene, scene};
 use async_trait::async_trait;
-use engine::environment::clock::{Clock, moment};
-use engine::environment::identifiers::RunId;
+use engine_model::environment::clock::{Clock, moment};
+use engine_model::environment::identifiers::RunId;
 use handlers::redaction::Redactor;
 use records::{CountingStore, Key, PutMode, RecordStore};
 use run_api::intake::{Receipt, receive};
@@ -158,7 +158,7 @@ impl World {
             "version": 4, "terraform_version": "1.15.5", "serial": 1, "lineage": "l", "outputs": {},
             "resources": Vec::from_iter(resources.iter().map(resource)),
         });
-        let state = engine::state_file::read(file.to_string().as_bytes()).unwrap();
+        let state = engine_model::state_file::read(file.to_string().as_bytes()).unwrap();
         let index = ResourceIndex::of(&state, &Redactor::default(), self.clock.seconds());
         index.publish(&self.states, &estate(name)).await.unwrap();
         self.end(&self.begin(name, Mode::Drift).await, Outcome::Cancelled, None).await;

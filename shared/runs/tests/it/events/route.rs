@@ -2,7 +2,7 @@
 
 use super::{World, group};
 use async_trait::async_trait;
-use engine::environment::identifiers::Principal;
+use engine_model::environment::identifiers::Principal;
 use project_settings::secrets::{Secret, SecretError, Secrets};
 use run_api::{Api, ApiRequest};
 use run_model::reference::Mode;

@@ -31,7 +31,9 @@ impl World {
         let run = success(scene.fetch(&scene.begin("apply", Mode::Deploy).await, FILES).await);
         let run = success(scene.plan(&run).await);
         let invocation = run_model::reference::Invocation { run: run.clone() };
-        let deadline = engine::Deadline::at(jiff::Timestamp::from_second(1_000_600).unwrap());
+        let deadline = engine_model::environment::stop::Deadline::at(
+            jiff::Timestamp::from_second(1_000_600).unwrap(),
+        );
         success(run_worker::apply::apply(&scene.environment, invocation, deadline).await.unwrap());
         world.end(&run, Outcome::Applied, None).await;
         world

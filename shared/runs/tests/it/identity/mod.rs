@@ -3,13 +3,16 @@
 mod cloud;
 
 use cloud::Cloud;
-use engine::environment::identifiers::{Principal, RunId};
-use engine::estate::Estate;
-use engine::record::key::EstateName;
-use engine::saved_plan::{DEFAULT_EXPIRY, HmacKey, SavedPlan, UnverifiedPlan};
-use engine::state::existing_state::NewEstate;
-use engine::transaction::Terms;
-use engine::{Ending, Environment, PlanOptions, Stop, Variables};
+use engine_apply::context::Variables;
+use engine_model::applied::Ending;
+use engine_model::environment::Environment;
+use engine_model::environment::identifiers::{Principal, RunId};
+use engine_model::environment::stop::Stop;
+use engine_model::record_format::key::EstateName;
+use engine_model::saved_plan::{DEFAULT_EXPIRY, HmacKey, SavedPlan, UnverifiedPlan};
+use engine_model::state::existing_state::NewEstate;
+use engine_plan::planner::PlanOptions;
+use engine_transaction::estate::{Estate, TransactionConfig as Terms};
 use handlers::OperationContext;
 use handlers::apply::{ApplyRequest, PlanToApply};
 use handlers::plan::PlanRequest;

@@ -5,7 +5,7 @@ use super::rig::{FILES, GITHUB, GITLAB, PROJECT, Rig, rig, sha};
 use crate::steps::success;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use engine::environment::clock::Clock;
+use engine_model::environment::clock::Clock;
 use http::Response;
 use modules::bundle::{ArchiveLayout, Bounds, BundleFiles, CommitFiles, Gap, GapKind};
 use run_model::deployment::Deployment;

@@ -3,7 +3,7 @@
 use super::fake_host::response;
 use super::rig::{GITHUB, Rig, rig_with};
 use aws_config::SdkConfig;
-use engine::environment::clock::{Clock, moment};
+use engine_model::environment::clock::{Clock, moment};
 use run_control::notify::{Delivery, NotifyError, Report};
 use run_model::author::Author;
 use run_model::deployment::Deployment;

@@ -4,7 +4,7 @@ use super::fake_host::response;
 use super::rig::{GITHUB, GITLAB, Rig, rig};
 use aws_config::SdkConfig;
 use bytes::Bytes;
-use engine::environment::clock::{Clock, moment};
+use engine_model::environment::clock::{Clock, moment};
 use http::Response;
 use run_control::notify::{Delivery, Notifier, NotifyError, Outbox, Report};
 use run_model::codes::UNTOUCHED;

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use engine::environment::clock::Clock;
+use engine_model::environment::clock::Clock;
 use http::{Request, Response};
 use jiff::Timestamp;
 use project_settings::secrets::{Secret, SecretError, Secrets};

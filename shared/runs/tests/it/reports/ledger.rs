@@ -3,7 +3,7 @@
 use super::rig::{FILES, GITHUB, Rig, rig, rig_with, sha};
 use crate::steps::success;
 use async_trait::async_trait;
-use engine::environment::identifiers::{Principal, RunId};
+use engine_model::environment::identifiers::{Principal, RunId};
 use run_control::order::{Coordinator, OrderAction, OrderAnswer, OrderInvocation};
 use run_model::author::Author;
 use run_model::order::Cause;

@@ -2,7 +2,7 @@
 
 use super::fake_host::response;
 use super::rig::{GITHUB, GITLAB, Rig, rig, sha};
-use engine::environment::clock::Clock;
+use engine_model::environment::clock::Clock;
 use run_model::host_error::HostError;
 use run_model::reference::Mode;
 use serde_json::{Value, json};

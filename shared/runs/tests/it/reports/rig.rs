@@ -3,7 +3,7 @@
 use super::fake_host::{FakeHost, SkippingClock, response};
 use crate::steps::{Scene, scene, success};
 use bytes::Bytes;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use http::Response;
 use modules::Reach;
 use modules::bundle::BundleFiles;

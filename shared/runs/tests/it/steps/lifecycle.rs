@@ -1,7 +1,7 @@
 //! A run from its commit to its report, and the ways in which it can end.
 
 use super::{CONFIGURATION, DEPLOYMENT, FILES, PLUMB, scene, success};
-use engine::stages::verdict::Stage;
+use engine_model::verdict::Stage;
 use modules::bundle::BundleFiles;
 use run_control::notify::{comment, status_line};
 use run_model::reference::{Answer, Mode, Outcome};

@@ -2,8 +2,8 @@
 
 use super::long_runner::{LONG, build, invocation, lambda, refused, stays};
 use super::{DEPLOYMENT, PLUMB, Scene, scene, success};
-use engine::environment::clock::Clock;
-use engine::environment::identifiers::Principal;
+use engine_model::environment::clock::Clock;
+use engine_model::environment::identifiers::Principal;
 use jiff::Timestamp;
 use providers::plugin::watchdog::WatchdogCommand;
 use run_control::run_log::run_log;

@@ -1,8 +1,8 @@
 //! Steps that do not fit into one invocation.
 
 use super::{DEPLOYMENT, FILES, Scene, scene, success};
-use engine::Deadline;
-use engine::environment::identifiers::Principal;
+use engine_model::environment::identifiers::Principal;
+use engine_model::environment::stop::Deadline;
 use jiff::SignedDuration;
 use run_control::build_quota::{RefusalInvocation, after_refusal};
 use run_model::lifecycle::Event;

@@ -3,9 +3,9 @@
 
 use super::hosted::Hosted;
 use super::{DEPLOYMENT, FILES, Scene, commit, scene, success};
-use engine::environment::identifiers::{Principal, RunId};
-use engine::record::key::EstateName;
-use engine::saved_plan::{PlanSigner, SavedPlan, UnverifiedPlan};
+use engine_model::environment::identifiers::{Principal, RunId};
+use engine_model::record_format::key::EstateName;
+use engine_model::saved_plan::{PlanSigner, SavedPlan, UnverifiedPlan};
 use run_model::author::Author;
 use run_model::reference::{Answer, EstateReference, Mode, Outcome, PlanReference, RunReference};
 use run_model::source::{Commit, Revision, RevisionName, RunSource};

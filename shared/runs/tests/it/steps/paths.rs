@@ -2,7 +2,7 @@
 
 use super::hosted::Hosted;
 use super::{DEPLOYMENT, FILES, PLUMB, Scene, commit, scene, success};
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_model::author::Author;
 use run_model::reference::{Answer, Mode};
 use run_model::source::{Commit, RunSource};

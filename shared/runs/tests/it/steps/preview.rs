@@ -2,7 +2,7 @@
 
 use super::origin::assert_fails;
 use super::{DEPLOYMENT, FILES, PLUMB, Scene, scene, success};
-use engine::Deadline;
+use engine_model::environment::stop::Deadline;
 use jiff::SignedDuration;
 use records::{Key, PutMode};
 use run_control::notify::comment;

@@ -2,7 +2,7 @@
 
 use super::origin::assert_fails;
 use super::{DEPLOYMENT, FILES, PLUMB, Scene, scene, success};
-use engine::saved_plan::HmacKey;
+use engine_model::saved_plan::HmacKey;
 use run_control::notify::comment;
 use run_model::artifact::ArtifactReference;
 use run_model::reference::{Answer, Mode, Outcome, RunReference};

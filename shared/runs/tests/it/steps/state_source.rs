@@ -1,10 +1,10 @@
 //! Which state a deployed estate is planned from: Terraform's, or that of a workspace.
 
 use super::{DEPLOYMENT, PLUMB, Scene, scene, success};
-use engine::environment::identifiers::Principal;
-use engine::estate::Estate;
-use engine::record::key::EstateName;
-use engine::state::backend_location::BackendLocation;
+use engine_model::environment::identifiers::Principal;
+use engine_model::record_format::key::EstateName;
+use engine_model::state::backend_location::BackendLocation;
+use engine_transaction::estate::Estate;
 use run_model::reference::{Answer, Mode, Outcome};
 use std::sync::Arc;
 use test_environment::OneBucket;
@@ -82,7 +82,7 @@ async fn changes_by_terraform_after_the_migration_stop_plan_and_apply() {
     let server = BucketServer::start();
     server.put("net", state(3, "old"));
     let (scene, main) = (deployed(""), in_bucket(&server));
-    let migrated = engine::state_file::read(state(3, "old").as_bytes()).unwrap();
+    let migrated = engine_model::state_file::read(state(3, "old").as_bytes()).unwrap();
     let by = Principal::from_stored("ada");
     estate(&scene, "network").await.take_over(&migrated, "net", &by).await.unwrap();
     let run = success(plan(&scene, "r1", Mode::Deploy, &main).await);
@@ -166,7 +166,7 @@ async fn a_prefix_that_is_added_after_the_handover_names_another_state() {
     let recorded =
         [("type", "gcs"), ("bucket", "b")].map(|(name, it)| (name.to_owned(), it.to_owned()));
     let estate = estate(&scene, "network").await.for_backend(BackendLocation(recorded.into()));
-    let migrated = engine::state_file::read(state(3, "old").as_bytes()).unwrap();
+    let migrated = engine_model::state_file::read(state(3, "old").as_bytes()).unwrap();
     estate.take_over(&migrated, "net", &Principal::from_stored("ada")).await.unwrap();
     let main = format!(
         "terraform {{\nbackend \"gcs\" {{\nbucket = \"b\"\nprefix = \"p\"\n}}\n}}\n{OUTPUT}"
@@ -188,7 +188,7 @@ async fn the_backends_state_is_kept_as_the_mirror() {
         server.address()
     );
     let scene = scene(&format!("{DEPLOYMENT}approvals.required = false\nmirror = 'backend'"));
-    let migrated = engine::state_file::read(state(3, "old").as_bytes()).unwrap();
+    let migrated = engine_model::state_file::read(state(3, "old").as_bytes()).unwrap();
     let by = Principal::from_stored("ada");
     estate(&scene, "network").await.take_over(&migrated, "net", &by).await.unwrap();
     let run = success(plan(&scene, "r1", Mode::Deploy, &main).await);

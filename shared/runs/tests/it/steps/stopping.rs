@@ -1,8 +1,8 @@
 //! Runs that are cancelled between steps or during one.
 
 use super::{DEPLOYMENT, FILES, scene, success};
-use engine::environment::clock::Clock;
-use engine::environment::identifiers::Principal;
+use engine_model::environment::clock::Clock;
+use engine_model::environment::identifiers::Principal;
 use jiff::Timestamp;
 use run_control::notify::{Notifier, NotifyError};
 use run_model::reference::{Answer, Mode, Outcome, ReportInvocation, RunReference};

@@ -2,7 +2,7 @@
 
 use super::{DEPLOYMENT, PLUMB, scene, success};
 use async_trait::async_trait;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_control::notify::{Notifier, NotifyError, Report, SweepReport};
 use run_model::reference::{Answer, Mode, Outcome, RunReference};
 use run_model::state::RunState;

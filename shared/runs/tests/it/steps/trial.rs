@@ -2,8 +2,8 @@
 
 use super::origin::assert_fails;
 use super::{DEPLOYMENT, Scene, scene, success};
-use engine::environment::identifiers::RunId;
-use engine::record::key::EstateName;
+use engine_model::environment::identifiers::RunId;
+use engine_model::record_format::key::EstateName;
 use run_model::author::Author;
 use run_model::reference::{Answer, EstateReference, Outcome, RunReference};
 use run_model::source::RunSource;

@@ -2,7 +2,7 @@
 
 use super::RepositoryHost;
 use super::reviews::MergedPullRequest;
-use engine::environment::clock::Clock;
+use engine_model::environment::clock::Clock;
 use run_model::host_error::HostError;
 use run_model::source::Commit;
 use std::collections::BTreeSet;

@@ -22,7 +22,7 @@ pub use reviews::{MergedPullRequest, PostedComment, Review, ReviewVerdict};
 
 use crate::repository::{CommitState, Repositories, Repository};
 use async_trait::async_trait;
-use engine::environment::clock::Clock;
+use engine_model::environment::clock::Clock;
 use project_settings::secrets::Secrets;
 use providers::https::Https;
 use run_model::deployment::{Deployment, HostKind, RepositoryTable};

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use engine::environment::clock::Clock;
+use engine_model::environment::clock::Clock;
 use http::header::RETRY_AFTER;
 use http::{Method, Request, Response, StatusCode};
 use jiff::fmt::rfc2822::DateTimeParser;

@@ -2,7 +2,7 @@
 
 use backends::remote_state::StateFiles;
 use backends::terraform::BackendSettings;
-use engine::stages::verdict::{Outcome, RejectCode, Stage, Verdict};
+use engine_model::verdict::{Outcome, RejectCode, Stage, Verdict};
 use handlers::redaction::Redactor;
 use providers::{RemoteStateError, RemoteStateReader, RemoteStateRequest};
 use run_model::artifact::digest;

@@ -190,10 +190,12 @@ fn unit(rendered: &Rendered, mut calls: Calls) -> Result<Unit, String> {
 /// Terragrunt to get them again.
 pub(crate) fn refuse_ephemeral(
     module: &Module,
-    with_unit: &engine::Variables,
-    without_unit: &engine::Variables,
+    with_unit: &engine_apply::context::Variables,
+    without_unit: &engine_apply::context::Variables,
 ) -> Diagnostics {
-    let value = |given: &engine::Variables, name: &str| given.get(name).map(|it| it.value.clone());
+    let value = |given: &engine_apply::context::Variables, name: &str| {
+        given.get(name).map(|it| it.value.clone())
+    };
     let ephemeral = module.variables.values().filter(|variable| variable.ephemeral);
     let given = ephemeral.filter(|it| value(with_unit, &it.name) != value(without_unit, &it.name));
     let refusals = given.map(|variable| {

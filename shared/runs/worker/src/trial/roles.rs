@@ -5,7 +5,7 @@ use aws_sdk_sts::config::{Credentials, IdentityCache};
 use aws_sdk_sts::error::ProvideErrorMetadata;
 use aws_sdk_sts::types::Tag;
 use backends::aws::assumed_role::AssumedRole;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, iter};
 use run_model::deployment::{DeployedEstate, Deployment};
 use run_model::trial::{Assumption, Purpose, RoleAttempt, TrialStep};

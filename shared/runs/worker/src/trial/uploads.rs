@@ -27,7 +27,7 @@ pub(super) async fn try_all(step: &Step<'_>) -> Uploads {
 async fn conditional(step: &Step<'_>) -> Tried {
     let store = &step.stores.records;
     // A retry of the step must not find the record of an interrupted attempt.
-    let attempt = engine::environment::identifiers::WriteId::new(&*step.environment.random);
+    let attempt = engine_model::environment::identifiers::WriteId::new(&*step.environment.random);
     let key = keys::trial_record(ESTATE, &attempt)?;
     let first = store.put_if_absent(&key, "first".into()).await?;
     refused(store.put_if_absent(&key, "again".into()).await, "If-None-Match on an upload")?;

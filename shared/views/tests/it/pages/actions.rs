@@ -1,10 +1,11 @@
 //! The arguments of actions in reports, comments and pages.
 
 use super::{options, page, scenes};
-use engine::plan::Plan;
-use engine::plan::actions::{
-    ActionEvent, ActionInvocation, ActionInvocations, InvocationTrigger, LifecycleTrigger,
+use engine_model::plan::Plan;
+use engine_model::plan::actions::{
+    ActionInvocation, ActionInvocations, InvocationTrigger, LifecycleTrigger,
 };
+use language::module::ActionEvent;
 use serde_json::json;
 use std::sync::Arc;
 use values::schema::{Attribute, Block, Schema};

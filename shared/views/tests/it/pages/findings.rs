@@ -1,7 +1,7 @@
 //! Findings on the drift page.
 
 use super::{drift_page, hostile, markup};
-use engine::plan::changes::Action;
+use engine_model::plan::changes::Action;
 use views::drift_report::{DriftLook, DriftOutcome, DriftReport, EstateDrift};
 use views::findings::{
     Acknowledgement, Attribution, AutomaticRevert, ConfigurationEdit, Finding, FindingKind,

@@ -6,7 +6,7 @@ mod markup;
 mod scenes;
 mod site;
 
-use engine::stages::verdict::{Outcome, RejectCode, Stage, Verdict};
+use engine_model::verdict::{Outcome, RejectCode, Stage, Verdict};
 use proptest::prelude::*;
 use std::path::PathBuf;
 use views::comment::{CommentOptions, comment};

@@ -1,10 +1,10 @@
 //! Realistic run fixtures for the tests of pages and comments.
 
 use crate::reader::read_plan;
-use engine::environment::identifiers::Principal;
-use engine::plan::Plan;
-use engine::plan::changes::Action;
-use engine::stages::verdict::{Outcome, RejectCode, Stage, Verdict};
+use engine_model::environment::identifiers::Principal;
+use engine_model::plan::Plan;
+use engine_model::plan::changes::Action;
+use engine_model::verdict::{Outcome, RejectCode, Stage, Verdict};
 use serde_json::{Value as Json, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Finds the rules in `[[drift.mute]]` that can match no finding.
 
 use crate::commands::doctor::findings::{Area, Findings};
-use engine::state::{InstanceState, State};
+use engine_model::state::{InstanceState, State};
 use language::module::Configuration;
 use run_model::deployment::{Deployment, MuteRule};
 use serde::de::IgnoredAny;

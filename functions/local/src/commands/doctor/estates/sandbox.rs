@@ -6,7 +6,7 @@ use crate::session::Session;
 use crate::working_directory::STORE;
 use crate::{WATCHDOG, local_server};
 use backends::stores::{StoreDirectories, Stores, StoresError};
-use engine::record::key::EstateName;
+use engine_model::record_format::key::EstateName;
 use project_settings::{DirectoryTable, Project, StoreTable};
 use providers::plugin::watchdog::WatchdogCommand;
 use records::{Key, Opening, PutMode, RecordStore, StoreError};

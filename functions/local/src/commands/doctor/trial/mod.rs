@@ -11,7 +11,7 @@ use super::target::Target;
 use crate::session::Session;
 use crate::signals;
 use backends::stores::{StoreDirectories, Stores};
-use engine::record::key::EstateName;
+use engine_model::record_format::key::EstateName;
 use hyper::StatusCode;
 use project_settings::secrets::Secret;
 use records::{ArtifactStore, Opening};

@@ -3,7 +3,7 @@
 use super::Trial;
 use crate::commands::doctor::findings::{Area, Findings};
 use crate::reporter::to_stderr;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_api::client::{RemoteApiError, in_query};
 use run_api::responses::{Open, RunDetails, Started};
 use run_model::codes::BUILD_QUOTA;

@@ -9,7 +9,7 @@ use super::root_modules::Found;
 use crate::unmigrated_state::STATE_FILE;
 use backends::terraform::BackendSettings;
 use candidates::{Candidate, Kind, Role, is_part_of};
-use engine::state::existing_state::{DEFAULT_WORKSPACE, WORKSPACES_BESIDE};
+use engine_model::state::existing_state::{DEFAULT_WORKSPACE, WORKSPACES_BESIDE};
 use language::files::Disk;
 use language::module::Module;
 use language::source::Sources;

@@ -2,7 +2,7 @@
 
 use crate::terraform::environment::Access;
 use crate::terraform::{BackendError, BackendSettings};
-use engine::state::existing_state::DEFAULT_WORKSPACE;
+use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use serde_json::Value as Json;
 
 pub(super) struct Mapping {

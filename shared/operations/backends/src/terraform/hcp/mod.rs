@@ -3,17 +3,14 @@
 mod mapping;
 mod writing;
 
-use super::BackendReader;
-use super::LockHolder;
-use super::StateBackend;
 use super::backend::Backend;
 use super::environment::Access;
 use super::rest::{self, escape};
-use super::{BackendError, BackendSettings, BackendState};
+use super::{BackendError, BackendReader, BackendSettings, BackendState, LockHolder, StateBackend};
 use crate::terraform::Held;
 use async_trait::async_trait;
 use bytes::Bytes;
-use engine::state::existing_state::DEFAULT_WORKSPACE;
+use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use http::header::{ACCEPT, CONTENT_TYPE};
 use http::{Method, Request, Response, StatusCode};
 use mapping::Mapping;

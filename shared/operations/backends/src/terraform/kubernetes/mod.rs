@@ -3,14 +3,12 @@
 
 mod writing;
 
-use super::LockHolder;
-use super::StateBackend;
 use super::backend::Backend;
-use super::{BackendError, BackendReader, BackendSettings, BackendState};
+use super::{BackendError, BackendReader, BackendSettings, BackendState, LockHolder, StateBackend};
 use crate::{StoreEnvironment, cluster};
 use async_trait::async_trait;
 use bytes::Bytes;
-use engine::state::existing_state::DEFAULT_WORKSPACE;
+use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use flate2::read::GzDecoder;
 use records::kubernetes::{Cluster, ClusterAccess};
 use std::collections::BTreeSet;

@@ -16,7 +16,7 @@ use crate::StoreEnvironment;
 use crate::terraform::{Held, NEXT_TO_STATE};
 use async_trait::async_trait;
 use aws_config::SdkConfig;
-use engine::state::existing_state::DEFAULT_WORKSPACE;
+use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use records::s3::{S3Connection, S3Settings, S3Store};
 use records::{RecordStore, StoreError};
 use std::collections::BTreeSet;

@@ -157,7 +157,7 @@ fn an_override_of_nothing_is_refused() {
 #[test]
 fn the_times_of_transactions_are_settings() {
     let terms = parse("").unwrap().terms();
-    assert_eq!(terms, engine::estate::TransactionConfig::default());
+    assert_eq!(terms, engine_transaction::estate::TransactionConfig::default());
     let text = "[transactions]\nlease = \"6s\"\nmargin = \"0s\"\nskew = \"2s\"\n[plans]\nexpiry = \"1h\"\n";
     let overriding = [("PLUMB__TRANSACTIONS__ATTEMPTS_WITHOUT_PROGRESS", "3")];
     let terms = Project::parse(text, overriding).unwrap().terms();

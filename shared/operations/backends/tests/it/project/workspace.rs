@@ -1,6 +1,6 @@
 //! The names of workspaces and of their estates.
 
-use engine::record::key::EstateName;
+use engine_model::record_format::key::EstateName;
 use project_settings::Project;
 use project_settings::workspace::{WorkspaceError, WorkspaceName};
 

@@ -5,7 +5,7 @@ use backends::resolver::{KnownEstates, Location, Resolver};
 use backends::state_source::TerraformState;
 use backends::terraform::{BackendError, BackendSettings, Held};
 use backends::tfe_outputs;
-use engine::environment::identifiers::Principal;
+use engine_model::environment::identifiers::Principal;
 use project_settings::workspace::WorkspaceName;
 use project_settings::{Project, unnamed_estate};
 use providers::{
@@ -213,7 +213,7 @@ async fn migrated(host: &str) -> Scene {
         "zones": { "value": ["a"], "type": ["set", "string"] },
         "password": { "value": "p", "type": "string", "sensitive": true },
     } });
-    let state = engine::state_file::read(state.to_string().as_bytes()).unwrap();
+    let state = engine_model::state_file::read(state.to_string().as_bytes()).unwrap();
     let location =
         Location::in_directory(scene.folder.path().join("store"), unnamed_estate().unwrap());
     let cloud = backend("cloud", json!({ "organization": null, "hostname": host }));

@@ -1,7 +1,7 @@
 //! The user's limits on calls count when an apply decides where it runs and pauses.
 
 use super::{PAST_THE_FIRST_THIRD, Scene, errors};
-use engine::environment::clock::Clock;
+use engine_model::environment::clock::Clock;
 use providers::limits::{CallLimit, CallLimits, limited};
 use std::num::{NonZeroU32, NonZeroUsize};
 use std::pin::Pin;

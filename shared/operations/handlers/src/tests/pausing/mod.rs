@@ -12,12 +12,13 @@ use crate::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply, apply};
 use crate::source::{self, Modules};
 use crate::tests::usual_requests::{to_apply, to_plan};
 use cloud::{Cloud, World};
-use engine::environment::clock::Clock;
-use engine::environment::random::Random;
-use engine::estate::{Estate, TransactionConfig};
-use engine::record::key::EstateName;
-use engine::saved_plan::HmacKey;
-use engine::{Deadline, Environment, Stop};
+use engine_model::environment::Environment;
+use engine_model::environment::clock::Clock;
+use engine_model::environment::random::Random;
+use engine_model::environment::stop::{Deadline, Stop};
+use engine_model::record_format::key::EstateName;
+use engine_model::saved_plan::HmacKey;
+use engine_transaction::estate::{Estate, TransactionConfig};
 use language::files::Memory;
 use records::{MemoryStore, RecordStore};
 use std::collections::BTreeMap;
@@ -197,7 +198,7 @@ async fn a_run_that_has_committed_reports_the_same_result_again() {
         let first = scene.invoke(&plan, 1).await;
         let calls = scene.world().calls;
         // The plan has expired by now.
-        scene.cloud.clock.advance(engine::saved_plan::DEFAULT_EXPIRY);
+        scene.cloud.clock.advance(engine_model::saved_plan::DEFAULT_EXPIRY);
         let again = scene.invoke(&plan, 1).await;
         assert_eq!(errors(&again).is_empty(), succeeds, "{}", errors(&again));
         assert_eq!(errors(&again).contains("cloud_thing.t0"), !succeeds);

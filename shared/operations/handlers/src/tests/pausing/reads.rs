@@ -2,7 +2,7 @@
 
 use super::limits::limit;
 use super::{INVOCATION, PAST_THE_FIRST_THIRD, Scene, chain, errors};
-use engine::Stop;
+use engine_model::environment::stop::Stop;
 
 fn replaced(kind: &str, arguments: &str) -> String {
     format!("resource \"cloud_thing\" \"z\" {{\nname = \"z\"\nkind = \"{kind}\"\n{arguments}\n}}\n")

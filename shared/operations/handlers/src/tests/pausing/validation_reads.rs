@@ -3,7 +3,7 @@
 use super::Scene;
 use super::property::Dice;
 use crate::validate::validate;
-use engine::Variables;
+use engine_apply::context::Variables;
 use providers::limits::{CallLimits, RefreshConcurrency, limited};
 use std::sync::Arc;
 use std::time::Duration;

@@ -5,7 +5,7 @@ use super::pacing::{Due, News};
 use super::{DeliveryError, Sender, chat_webhook, slot};
 use crate::notify::chat::ChatMessage;
 use async_trait::async_trait;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::deployment::{ChatEvent, ChatTable};
 use run_store::keys;

@@ -1,11 +1,10 @@
 //! Records which estates are expected to report on a commit, so that its status is not a success before all their runs have ended.
 
-use super::DeliveryInvocation;
-use super::combined_status;
 use super::message::{Body, Message};
 use super::progress::Progress;
-use engine::environment::identifiers::RunId;
-use engine::record::key::EstateName;
+use super::{DeliveryInvocation, combined_status};
+use engine_model::environment::identifiers::RunId;
+use engine_model::record_format::key::EstateName;
 use run_model::deployment::Deployment;
 use run_model::ids::derived_id;
 use run_model::reference::{EstateReference, Mode};

@@ -5,7 +5,7 @@
 
 use super::DeliveryError;
 use async_trait::async_trait;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use records::{Key, StoreError, Version};
 use run_store::states::{RunStateError, RunStates};
 use serde::de::DeserializeOwned;

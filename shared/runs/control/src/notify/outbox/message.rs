@@ -5,7 +5,7 @@ use super::slot::{self, Position};
 use super::{DeliveryError, Sender, announcement, chat_webhook};
 use crate::notify::host_update::{CommentUpdate, HostUpdate, pull_request};
 use crate::notify::recipients::can_write;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use records::StoreError;
 use run_model::artifact::digest;
 use run_store::keys;

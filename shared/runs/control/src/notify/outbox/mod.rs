@@ -30,7 +30,7 @@ use super::sweep_report::SweepReport;
 use async_trait::async_trait;
 use aws_config::SdkConfig;
 use chat::ChatNotifier;
-use engine::environment::clock::moment;
+use engine_model::environment::clock::moment;
 use futures::future::try_join_all;
 use message::{Body, Message};
 use pacing::Pace;

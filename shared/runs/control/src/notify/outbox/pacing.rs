@@ -2,7 +2,7 @@
 //!
 //! Updates wait until no run of the commit can continue without a person. A timer limits that wait.
 
-use engine::record::key::EstateName;
+use engine_model::record_format::key::EstateName;
 use run_model::reference::EstateReference;
 use run_model::status::Status;
 use run_store::states::{RunStateError, RunStates};

@@ -4,7 +4,7 @@ use super::lease::Last;
 use super::pull_request::{Posted, PullRequest, WaitingPlan};
 use super::slot::{self, Progress, Slot};
 use crate::notify::host_update::CommentUpdate;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use std::collections::BTreeMap;

@@ -9,7 +9,7 @@ use super::{DeliveryError, Sender};
 use crate::notify::host_update::{StatusUpdate, pull_request};
 use crate::notify::recipients::can_write;
 use crate::notify::section::Section;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use run_model::source::Commit;
 use run_store::states::{RunStateError, RunStates};
 use run_store::tally::{Event, Note, Tally, TallyId};

@@ -7,7 +7,7 @@ use crate::notify::review_rules::keeps_reviewed_comments;
 use crate::notify::section::{Section, Weight};
 use crate::notify::shared_comment::{CommentInput, SharedComment};
 use async_trait::async_trait;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use records::{Key, StoreError};
 use run_model::artifact::digest;
 use run_model::deployment::HostKind;

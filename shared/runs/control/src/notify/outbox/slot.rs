@@ -6,7 +6,7 @@
 
 use super::DeliveryError;
 use crate::notify::host_update::StatusUpdate;
-use engine::environment::identifiers::RunId;
+use engine_model::environment::identifiers::RunId;
 use records::{Key, StoreError};
 use run_model::artifact::digest;
 use run_model::host_error::HostError;

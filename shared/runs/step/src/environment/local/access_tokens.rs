@@ -1,9 +1,9 @@
 //! Bearer tokens, with one file for each principal.
 
 use super::owner_file::{self, OwnerFileError};
-use engine::environment::identifiers::Principal;
-use engine::environment::random::Random;
-use engine::record::key::encode;
+use engine_model::environment::identifiers::Principal;
+use engine_model::environment::random::Random;
+use engine_model::record_format::key::encode;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

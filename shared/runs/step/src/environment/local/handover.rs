@@ -1,6 +1,6 @@
 //! Hands running work over to a later process.
 
-use engine::Stop;
+use engine_model::environment::stop::Stop;
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// Asks the work in one environment to hand over. As at a deadline, nothing new starts, and calls

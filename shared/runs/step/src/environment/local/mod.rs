@@ -23,7 +23,7 @@ pub use handover::Handover;
 pub use owner_file::OwnerFileError;
 pub use secret_files::SecretFiles;
 
-use engine::record::key::encode;
+use engine_model::record_format::key::encode;
 use mirror_folder::MirrorFolder;
 use project_settings::Project;
 use project_settings::secrets::Secret;

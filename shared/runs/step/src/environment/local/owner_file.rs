@@ -1,6 +1,6 @@
 //! Small files that only their owner may access.
 
-use engine::environment::random::Random;
+use engine_model::environment::random::Random;
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};

@@ -6,8 +6,8 @@ use crate::api::{ADA, DEPLOYMENT, DIGEST, GRACE, SECRET, Scene, Vault, reference
 use crate::reports::fake_host::FakeHost;
 use async_trait::async_trait;
 use aws_config::SdkConfig;
-use engine::environment::clock::{Clock, moment};
-use engine::environment::identifiers::RunId;
+use engine_model::environment::clock::{Clock, moment};
+use engine_model::environment::identifiers::RunId;
 use records::{Key, PutMode};
 use run_api::{Api, ApiRequest, ApiResponse};
 use run_control::notify::{DeliveryInvocation, Outbox, Report};

@@ -1,7 +1,7 @@
 //! A resource's history must not blame a change on the person whose run has only carried or recorded it.
 
 use super::{Estates, url_of, with_input};
-use engine::plan::changes::Action;
+use engine_model::plan::changes::Action;
 use run_model::reference::RunReference;
 use serde_json::{Value, json};
 

@@ -3,8 +3,8 @@
 
 use super::{Estates, ONLY_SERVICE};
 
-use engine::object::StoredIdentity;
-use engine::plan::Plan;
+use engine_model::object::StoredIdentity;
+use engine_model::plan::Plan;
 
 use run_control::notify::{Report, comment};
 use run_store::catalog::ObjectIdentity;

@@ -2,9 +2,9 @@
 
 use crate::steps::{DEPLOYMENT, PLUMB, Scene, scene, success};
 use async_trait::async_trait;
-use engine::environment::identifiers::{Principal, RunId};
-use engine::plan::changes::{Action, ResourceInstanceChange};
-use engine::saved_plan::SavedPlan;
+use engine_model::environment::identifiers::{Principal, RunId};
+use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::saved_plan::SavedPlan;
 use project_settings::secrets::{Secret, SecretError, Secrets};
 use run_api::{Api, ApiRequest, ApiResponse};
 use run_control::notify::Report;

@@ -154,7 +154,7 @@ async fn the_value_to_configure_is_escaped_and_never_sensitive() {
 #[tokio::test]
 async fn an_edit_in_a_module_warns_of_its_other_uses() {
     let (estate, mut edits) = (Estate::applied("", MAIN).await, Vec::new());
-    let drifted = |plan: &mut engine::saved_plan::SavedPlan| {
+    let drifted = |plan: &mut engine_model::saved_plan::SavedPlan| {
         add_drift(plan, "written", "one configured");
         for address in ["terraform_data.written", "module.m[\"a\"].terraform_data.written"] {
             let mut plan = plan.clone();

@@ -2,9 +2,9 @@
 
 use super::estate::{Estate, add_drift, changed};
 use crate::steps::success;
-use engine::plan::actions::{ActionInvocation, InvocationTrigger};
-use engine::plan::changes::Action;
-use engine::saved_plan::SavedPlan;
+use engine_model::plan::actions::{ActionInvocation, InvocationTrigger};
+use engine_model::plan::changes::Action;
+use engine_model::saved_plan::SavedPlan;
 use run_model::author::Author;
 use run_model::reference::{Answer, Mode, Outcome, RunReference};
 use run_model::status::Status;

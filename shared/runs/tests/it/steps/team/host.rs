@@ -4,7 +4,7 @@ use super::git::{Git, Person, position, sha};
 use crate::reports::fake_host::response;
 use async_trait::async_trait;
 use bytes::Bytes;
-use engine::environment::clock::{Clock, moment};
+use engine_model::environment::clock::{Clock, moment};
 use http::{Request, Response};
 use providers::https::{Https, HttpsError};
 use serde_json::{Value, json};

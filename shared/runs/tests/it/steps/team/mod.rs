@@ -15,8 +15,8 @@ mod stopping;
 
 use super::live::LOG_INTERVAL;
 use super::{Scene, scene};
-use engine::environment::clock::Clock;
-use engine::environment::identifiers::Principal;
+use engine_model::environment::clock::Clock;
+use engine_model::environment::identifiers::Principal;
 use git::{ESTATES, GUARDED, Inputs, Person, REVIEWED, position};
 use host::{Host, address};
 use jiff::Timestamp;

@@ -7,7 +7,7 @@ use super::host::{Merge, PullRequest, Review, Verdict};
 use super::machine::{SECRET, Stage};
 use super::oracle::Command;
 use crate::api::webhooks::{delivery, signature};
-use engine::environment::clock::{Clock, moment};
+use engine_model::environment::clock::{Clock, moment};
 use run_api::ApiError;
 use run_model::reference::{Outcome, RunReference};
 use run_store::approval::ApprovalError;

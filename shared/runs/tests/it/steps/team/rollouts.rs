@@ -4,7 +4,7 @@ use super::git::{BROKEN, Commit, ESTATES, GUARDED, OPEN, Person, REVIEWED, Tree,
 use super::machine::{Next, Stage};
 use super::people::Method;
 use super::{APPROVER, Faults, MERGER, PLANNER, STACK, Stages, Team, process};
-use engine::environment::identifiers::Principal;
+use engine_model::environment::identifiers::Principal;
 use run_api::{ApiError, ApiRequest};
 use run_model::reference::RunReference;
 use serde_json::{Value, json};

@@ -8,8 +8,8 @@ use super::property_flows::{Flow, Reach, STEP_PREFIX, Source};
 use super::property_trials::{COVERING_SEEDS, Planned, apply, for_seeds, plan};
 use crate::estate::Estate;
 use crate::soak;
-use engine::plan::changes::Action;
-use engine::saved_plan::UnverifiedPlan;
+use engine_model::plan::changes::Action;
+use engine_model::saved_plan::UnverifiedPlan;
 use std::collections::BTreeMap;
 
 const SOURCES: &[Source] = &[

@@ -1,0 +1,107 @@
+//! Lists the objects that a create without a key may have made. They are only shown, and never adopted.
+
+use crate::applying::adoption::{
+    CreationTime, Objection, PlannedObject, UnansweredCreate, contradicts,
+};
+use crate::applying::blank::is_blank;
+use crate::applying::lookup::{Found, aws, in_region, text, with_attributes};
+use crate::applying::settling::Settling;
+use engine_evaluate::objects::codec::mark_by_schema;
+use engine_model::object::Object;
+use engine_model::record_format::body::Candidate;
+use providers::{ListRequest, ListedObject};
+use std::ops::ControlFlow;
+use std::time::Duration;
+use values::Value;
+use values::address::ResourceInstance;
+
+/// How many objects are examined, and for how long. A provider may read each one.
+const MAX_LISTED: i64 = 1000;
+const MAX_LISTING_TIME: Duration = Duration::from_secs(30);
+
+const MAX_SHOWN: usize = 5;
+
+impl Settling<'_> {
+    /// The configuration that lists all objects of the type, if the provider can do that without arguments.
+    pub(crate) fn list_config(&self, region: Option<&String>) -> Option<Value> {
+        let schemas = self.context.pool.schema(&self.configured.provider)?;
+        let block = &schemas.lists.get(&self.address.resource.ty)?.block;
+        if block.attributes.values().any(|attribute| attribute.required) {
+            return None;
+        }
+        let region = region.filter(|_| block.attributes.contains_key(aws::REGION));
+        Some(with_attributes(&block.empty_value(), region.map(|r| (aws::REGION, Value::string(r)))))
+    }
+
+    /// The unrecorded objects that do not contradict the configuration, closest first. A listing that fails shows fewer.
+    pub(crate) async fn list_candidates(&self, create: &UnansweredCreate<'_>) -> Vec<Candidate> {
+        let planned = create.planned.filter(|_| create.claim.can_be_looked_up());
+        let Some(planned) = planned else { return Vec::new() };
+        let region = text(&planned.config, aws::REGION);
+        let Some(config) = self.list_config(region.as_ref()) else { return Vec::new() };
+        let ty = self.address.resource.ty.clone();
+        let request = ListRequest { ty, config, include_resource: true, limit: MAX_LISTED };
+        let mut similar = Vec::new();
+        let mut take = |listed: ListedObject| {
+            let is_new = |o: &Value| !CreationTime::of(self.schema, o).precedes(create.started());
+            let object = listed.object.filter(is_new);
+            similar.extend(object.and_then(|o| Some((missing_arguments(&o, planned)?, o))));
+            ControlFlow::Continue(())
+        };
+        tokio::select! {
+            biased;
+            _ = self.provider.list(request, &mut take) => {}
+            () = self.context.environment.clock.sleep(MAX_LISTING_TIME) => {}
+        }
+        similar.sort_by_key(|(missing, _)| *missing);
+        let recorded = self.recorded_ids();
+        let unrecorded = similar.into_iter().filter_map(|(_, object)| {
+            let id = text(&object, "id").filter(|id| !recorded.contains(id))?;
+            let object = Object::of(mark_by_schema(self.schema, &object));
+            Some(Found { object, id: Some(in_region(id, region.as_ref())) })
+        });
+        let shown = unrecorded.take(MAX_SHOWN);
+        shown.map(|found| Objection::HasNoKey.against(found.shown_id(create.claim))).collect()
+    }
+
+    fn recorded_ids(&self) -> engine_model::hashing::HashSet<String> {
+        self.recorded().filter_map(|(_, it)| Some(it.get("id")?.as_str()?.to_owned())).collect()
+    }
+
+    /// The other instance that records this object. Objects of different regions can have the same ID, but not the same ARN.
+    pub(crate) fn recorded_elsewhere(&self, object: &Value) -> Option<String> {
+        let (id, arn) = (text(object, "id")?, text(object, "arn"));
+        let is_same = |other: &serde_json::Value| {
+            let of = |name| other.get(name).and_then(serde_json::Value::as_str);
+            of("id") == Some(&id) && (arn.is_none() || of("arn") == arn.as_deref())
+        };
+        let mut others = self.recorded().filter(|(address, _)| *address != self.address);
+        others.find(|(_, other)| is_same(other)).map(|(address, _)| address.to_string())
+    }
+
+    /// The attributes of the recorded objects of this type.
+    fn recorded(&self) -> impl Iterator<Item = (&ResourceInstance, serde_json::Value)> {
+        let resource = &self.address.resource;
+        let same_type = self.prior.instances.iter().filter(|(address, _)| {
+            (address.resource.mode, &address.resource.ty) == (resource.mode, &resource.ty)
+        });
+        same_type.flat_map(|(address, own)| {
+            let objects = own.current.iter().chain(own.deposed.values());
+            objects
+                .filter_map(move |it| Some((address, serde_json::from_str(&it.attributes).ok()?)))
+        })
+    }
+}
+
+/// How many configured arguments an object lacks. `None` if it contradicts one.
+fn missing_arguments(object: &Value, create: &PlannedObject) -> Option<usize> {
+    let mut missing = 0;
+    for (name, _) in create.config.as_map()?.iter().filter(|(_, value)| !is_blank(value)) {
+        let (found, planned) = (object.attribute(name)?, create.planned.attribute(name)?);
+        if !planned.is_null() && contradicts(&found, &planned) {
+            return None;
+        }
+        missing += usize::from(is_blank(&found));
+    }
+    Some(missing)
+}

@@ -1,0 +1,158 @@
+//! Compares a found object with the plan.
+//!
+//! A contradiction is something that the object has and the plan does not: another value, an extra
+//! tag or an extra element. A blank value is not a contradiction, because the create may not have
+//! set it yet.
+
+use super::PlannedObject;
+use super::unreadable::Reread;
+use crate::applying::blank::is_blank;
+use crate::applying::settling::Settling;
+use std::sync::Arc;
+use values::{Kind, Value};
+
+/// Whether `found` has a value that `planned` does not. Sensitivity marks must have been removed from both.
+pub(crate) fn contradicts(found: &Value, planned: &Value) -> bool {
+    if !found.is_known() || !planned.is_known() || is_blank(found) || found == planned {
+        return false;
+    }
+    match (found.kind(), planned.kind()) {
+        (Kind::Object(found), Kind::Object(planned))
+        | (Kind::Map(_, found), Kind::Map(_, planned)) => found
+            .iter()
+            .any(|(name, found)| planned.get(name).is_none_or(|own| contradicts(found, own))),
+        (Kind::List(_, found), Kind::List(_, planned))
+        | (Kind::Tuple(found), Kind::Tuple(planned)) => {
+            found.len() > planned.len()
+                || found.iter().zip(planned.iter()).any(|(found, own)| contradicts(found, own))
+        }
+        (Kind::Set(_, found), Kind::Set(_, planned)) => {
+            found.iter().any(|found| planned.iter().all(|own| contradicts(found, own)))
+        }
+        (Kind::String(found), Kind::String(planned)) => !is_same_document(found, planned),
+        _ => true,
+    }
+}
+
+/// The planned values whose absence makes a found object suspect, although it contradicts nothing: configured content that cannot be read,
+/// such as a public key, and the tags that hashicorp/aws sends with the create itself.
+pub(super) fn unconfirmed(reread: &Reread, found: &Value, create: &PlannedObject) -> Vec<Arc<str>> {
+    let is_content = |name: &&Arc<str>| {
+        create.config.attribute(name).is_some_and(|configured| {
+            !matches!(configured.kind(), Kind::Null(_) | Kind::Bool(_) | Kind::Number(_))
+        })
+    };
+    let unread = reread.unread.iter().map(|(name, _)| name).filter(is_content).cloned();
+    let has_tags = |object: &Value| {
+        let tags = object.attribute("tags_all").map(|tags| tags.unmark_deep());
+        tags.is_some_and(|tags| tags.is_known() && !is_blank(&tags))
+    };
+    unread.chain((has_tags(&create.planned) && !has_tags(found)).then(|| "tags".into())).collect()
+}
+
+/// The code of a Lambda function cannot be read back, but its checksum can.
+pub(super) fn other_code(config: &Value, found: &Value) -> Option<Arc<str>> {
+    let text = |object: &Value, name| Some(object.attribute(name)?.unmark().as_str()?.to_owned());
+    let (planned, found) = (text(config, "source_code_hash")?, text(found, "code_sha256")?);
+    (planned != found).then(|| "source_code_hash".into())
+}
+
+fn is_same_document(first: &str, second: &str) -> bool {
+    let document = |text| serde_json::from_str::<serde_json::Map<_, _>>(text).ok();
+    document(first).is_some_and(|first| Some(first) == document(second))
+}
+
+impl Settling<'_> {
+    /// The top-level attributes in which `found` contradicts the plan. `updated` is the provider's plan from `found` to the
+    /// configuration: a difference that the provider would not change, such as the form of a policy, does not count.
+    pub(super) fn contradictions(
+        &self,
+        found: &Value,
+        create: &PlannedObject,
+        updated: &Value,
+    ) -> Vec<Arc<str>> {
+        let differs = |name: &str, found: &Value| {
+            let (config, planned) =
+                (create.config.attribute(name)?, create.planned.attribute(name)?);
+            let (found, updated) = (self.without_initial(name, found), updated.attribute(name)?);
+            let is_computed = self.schema.block.attributes.get(name).is_some_and(|a| a.computed);
+            Some(if is_blank(&config) && self.starts_empty(name) {
+                !is_blank(&found)
+            } else if config.is_null() && is_computed {
+                // The provider chose the value, as it does for default tags. In a takeover, the
+                // provider may be configured differently.
+                !is_blank(&planned)
+                    && (contradicts(&found, &planned) || contradicts(&updated, &planned))
+            } else {
+                contradicts(&found, &planned)
+                    && (!updated.is_known() || contradicts(&found, &updated))
+            })
+        };
+        let attributes = found.as_map().into_iter().flatten();
+        let differing = attributes.filter(|(name, value)| differs(name, value).unwrap_or(true));
+        differing.map(|(name, _)| name.clone()).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use values::Type;
+
+    fn tags(pairs: &[(&str, &str)]) -> Value {
+        Value::map(Type::String, pairs.iter().map(|(key, text)| (*key, Value::string(text))))
+    }
+
+    fn set(items: &[&str]) -> Value {
+        Value::set(Type::String, items.iter().map(Value::string).collect())
+    }
+
+    #[test]
+    fn configured_content_that_cannot_be_read_and_missing_tags_are_unconfirmed() {
+        let (text, unset) = (Value::string, Value::null(Type::String));
+        let object = |delay: Value, tags_all: Value| {
+            let flag = ("force_destroy", Value::from(true));
+            Value::object([("key", text("ssh")), flag, ("delay", delay), ("tags_all", tags_all)])
+        };
+        let planned = object(text("300"), tags(&[("a", "1")]));
+        let create = PlannedObject::new(&object(unset.clone(), tags(&[])), &planned);
+        let unread = ["delay", "force_destroy", "key"].map(|name| (name.into(), unset.clone()));
+        let reread = Reread {
+            object: engine_model::object::Object::of(planned.clone()),
+            unread: unread.into(),
+        };
+        let names = |found: &Value| unconfirmed(&reread, found, &create).join(" ");
+        assert_eq!(names(&planned), "key");
+        assert_eq!(names(&object(unset.clone(), tags(&[]))), "key tags");
+    }
+
+    #[test]
+    fn a_function_with_another_checksum_has_other_code() {
+        let config = Value::object([("source_code_hash", Value::string("ours"))]);
+        let found = |checksum| Value::object([("code_sha256", Value::string(checksum))]);
+        assert_eq!(other_code(&config, &found("ours")), None);
+        assert_eq!(other_code(&config, &found("theirs")).as_deref(), Some("source_code_hash"));
+    }
+
+    #[test]
+    fn only_what_the_object_has_and_the_plan_does_not_is_a_contradiction() {
+        let text = Value::string;
+        for (found, planned, expected) in [
+            (tags(&[]), tags(&[("a", "1")]), false),
+            (tags(&[("a", "1")]), tags(&[("a", "1"), ("b", "2")]), false),
+            (tags(&[("a", "2")]), tags(&[("a", "1")]), true),
+            (tags(&[("a", "1"), ("b", "")]), tags(&[("a", "1")]), true),
+            (tags(&[("a", "1")]), Value::null(Type::map(Type::String)), true),
+            (set(&["a"]), set(&["a", "b"]), false),
+            (set(&["a", "c"]), set(&["a", "b"]), true),
+            (Value::number(0_i64), Value::number(30_i64), false),
+            (Value::number(7_i64), Value::number(30_i64), true),
+            (Value::from(true), Value::from(false), true),
+            (text("x"), Value::unknown(Type::String), false),
+            (text(r#"{"a": 1, "b": 2}"#), text(r#"{"b":2,"a":1}"#), false),
+            (text(r#"{"a": 1}"#), text(r#"{"a": 2}"#), true),
+        ] {
+            assert_eq!(contradicts(&found, &planned), expected, "{found:?} {planned:?}");
+        }
+    }
+}

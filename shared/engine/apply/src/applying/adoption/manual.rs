@@ -1,0 +1,50 @@
+//! Prepares the object that a person names in `plumb adopt`. It sends no change to the provider.
+
+use super::PlannedObject;
+use super::unreadable::Seeding;
+use crate::applying::settling::Settling;
+use engine_evaluate::objects::codec::mark_by_configuration;
+use engine_model::object::Object;
+use language::diagnostics::Diagnostic;
+use values::Value;
+
+/// The imported object with the configured values of the arguments that an import cannot read, and without write-only values.
+/// Also returns warnings about what the person has to check.
+pub(crate) async fn complete_adopted(
+    settling: &Settling<'_>,
+    imported: &Object,
+    config: &Value,
+) -> Result<(Object, Vec<Diagnostic>), Vec<Diagnostic>> {
+    // The plan of a create adds the defaults. As for an import, the configuration may be too incomplete to be planned.
+    let nothing = Object::of(settling.schema.null());
+    let plan = settling.plan_update(&nothing, &config.unmark_deep()).await;
+    let create = PlannedObject::new(config, plan.as_ref().map_or(config, |plan| &plan.planned));
+    let reread = settling.read_as_planned(imported, &create, Seeding::KeepingNames).await?;
+    let (address, mut warnings) = (settling.address, Vec::new());
+    let unread = reread.unread.iter().map(|(name, _)| &**name);
+    let is_configured = |name: &&str| config.attribute(name).is_some_and(|value| !value.is_null());
+    let unread: Vec<&str> = unread.filter(is_configured).collect();
+    if !unread.is_empty() {
+        let detail = format!(
+            "The provider cannot read these arguments of {address}, so they are recorded as configured: {}. If the interrupted create had not set one of them yet, no plan will show that.",
+            unread.join(", ")
+        );
+        warnings.push(Diagnostic::warning("Some arguments could not be checked", detail));
+    }
+    let write_only = super::write_only::configured_names(&create.config, settling.schema);
+    if !write_only.is_empty() {
+        let detail = format!(
+            "{address} keeps the value of {} that the interrupted apply sent. If other resources must have the same value and it differs in each apply, raise the version of that argument before you apply.",
+            write_only.join(", ")
+        );
+        warnings.push(Diagnostic::warning("A write-only value was not sent again", detail));
+    }
+    if let Some(name) = settling.leftover(&create.config, &reread.object.value) {
+        let detail = format!(
+            "The {name} of {address} still has the default element that a finished create removes. No plan will show it, so remove it yourself."
+        );
+        warnings.push(Diagnostic::warning("The create had not finished", detail));
+    }
+    let value = mark_by_configuration(settling.schema, config, &reread.object.value);
+    Ok((Object { value, ..reread.object }, warnings))
+}

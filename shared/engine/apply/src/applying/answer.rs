@@ -1,0 +1,245 @@
+//! Checks and records a provider's response to a create or update.
+
+use super::ApplyWalk;
+use super::adoption::Objection;
+use super::lookup::Lookup;
+use super::target::{FinalPlan, Target};
+use engine_evaluate::change_rules::{
+    assert_object_compatible, assert_write_only_null, without_unknowns, without_write_only,
+};
+use engine_evaluate::objects::codec::mark_by_configuration;
+use engine_evaluate::provider::diagnostics::CallFailure;
+use engine_model::durations::has_remote_effects;
+use engine_model::environment::stop::{StopCause, StopLevel};
+use engine_model::object::{ObjectStatus, StoredObject};
+use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use providers::{ApplyResourceResponse, ProviderError, Response};
+use std::future::Future;
+use std::sync::Arc;
+use values::Value;
+
+/// A provider's response. `None` if the call was abandoned.
+pub(super) type Answer = Option<Result<Response<ApplyResourceResponse>, ProviderError>>;
+
+/// The error that hooks get for a call that we stopped.
+pub(super) const STOPPED: &str =
+    "stopped before it finished; the next attempt of this apply resumes it";
+
+const INVALID_RESULT: &str = "Provider returned invalid result object after apply";
+
+/// The result of a change.
+pub(super) struct Taken {
+    pub(super) ok: bool,
+    /// The object's value after the call.
+    pub(super) value: Value,
+    /// An error, for hooks.
+    pub(super) error: Option<String>,
+}
+
+impl Taken {
+    fn failed(value: Value, error: impl Into<String>) -> Taken {
+        Taken { ok: false, value, error: Some(error.into()) }
+    }
+}
+
+impl ApplyWalk {
+    /// Waits for a provider's response, or returns `None` at a hard stop.
+    pub(super) async fn answer<T>(&self, call: impl Future<Output = T>) -> Option<T> {
+        tokio::select! {
+            biased;
+            answer = call => Some(answer),
+            () = self.context.stop.reached(StopLevel::Hard) => None,
+        }
+    }
+
+    /// Whether providers were asked to cancel their calls.
+    pub(super) fn has_cancelled(&self) -> bool {
+        self.context.stop.level() >= StopLevel::Graceful
+    }
+
+    /// Whether calls were cancelled because the deadline is near.
+    pub(super) fn has_cut_short(&self) -> bool {
+        self.has_cancelled() && self.context.stop.cause() == Some(StopCause::Deadline)
+    }
+}
+
+impl Target {
+    /// Checks and records what the provider returned.
+    pub(super) async fn take_answer(
+        self: &Arc<Self>,
+        change: &ResourceInstanceChange,
+        plan: &FinalPlan,
+        answer: Answer,
+    ) -> Taken {
+        let cut_short = self.walk.has_cut_short();
+        let (mut ok, error, returned) = match answer {
+            None => return self.put_off(plan),
+            Some(Err(_)) if cut_short => return self.put_off(plan),
+            Some(Err(e)) => {
+                let (text, in_flight) = (e.to_string(), e.leaves_doubt());
+                self.report_failure(CallFailure::Call(e));
+                if in_flight {
+                    return self.leave_in_flight(plan, text);
+                }
+                (false, Some(text), None)
+            }
+            Some(Ok(response)) => {
+                let first = response.diagnostics.iter().find(|d| d.is_error());
+                let error = first.map(|d| d.summary.clone());
+                let state = response.value.as_ref().and_then(|value| value.new_state.as_ref());
+                let has_result = state.is_some_and(|state| !state.is_null())
+                    && has_remote_effects(&change.provider.provider);
+                if error.is_some() && cut_short {
+                    // Without an object it is unknown whether the request arrived.
+                    if !has_result {
+                        return self.put_off(plan);
+                    }
+                    self.fail_at_deadline(change);
+                }
+                let is_remote_create =
+                    plan.creates() && has_remote_effects(&change.provider.provider);
+                if error.is_some() && !has_result && is_remote_create && self.walk.has_cancelled() {
+                    return self.put_off(plan);
+                }
+                self.report(response.diagnostics);
+                (error.is_none(), error, response.value)
+            }
+        };
+        let legacy = returned.as_ref().is_some_and(|value| value.legacy_type_system);
+        let (new_state, private, identity) = match returned {
+            Some(value) => (value.new_state, value.private, value.identity),
+            None => (None, plan.private.clone(), None),
+        };
+        let identity =
+            identity.as_ref().filter(|given| !given.is_null()).or(plan.identity.as_ref());
+        let Some(state) = new_state else {
+            self.settle_without_result(change, plan).await;
+            let error = error.unwrap_or_else(|| "no object returned".into());
+            return Taken::failed(plan.prior.clone(), error);
+        };
+        let mut state = mark_by_configuration(&self.schema, &plan.config, &state);
+        if !ok && cut_short {
+            state = without_unknowns(&state);
+        }
+        if !state.is_wholly_known() {
+            self.fail(
+                INVALID_RESULT,
+                format!("After the apply operation, the provider still indicated an unknown value for {}. All values \
+                    must be known after apply, so this is always a bug in the provider and should be reported in \
+                    the provider's own repository. The other values were still recorded.", self.address),
+            );
+            state = without_unknowns(&state);
+            ok = false;
+        }
+        for violation in assert_write_only_null(&self.schema.block, &state) {
+            let what = format!(
+                "returned an invalid value for {}{violation}. The object is recorded without it",
+                self.address
+            );
+            self.report_failure(CallFailure::invalid(
+                "Provider produced invalid object",
+                &*self.provider,
+                &what,
+            ));
+            state = without_write_only(&self.schema.block, &state);
+            ok = false;
+        }
+        if ok && !legacy {
+            let violations = assert_object_compatible(&self.schema.block, &plan.planned, &state);
+            for violation in &violations {
+                self.fail(
+                    "Provider produced inconsistent result after apply",
+                    format!(
+                        "When applying changes to {}, provider {:?} produced an unexpected new value: {violation}.\n\nThis is a bug in the provider, which should be reported in the provider's own issue tracker.",
+                        self.address,
+                        self.provider_name(),
+                    ),
+                );
+            }
+            ok = violations.is_empty();
+        }
+        // The legacy SDK may contradict its plan, but not lose the object.
+        if ok && state.is_null() {
+            let what = format!("returned no object for {}, and no error", self.address);
+            self.report_failure(CallFailure::invalid(INVALID_RESULT, &*self.provider, &what));
+            ok = false;
+        }
+        let error = error.or_else(|| (!ok).then(|| INVALID_RESULT.to_owned()));
+        if state.is_null() {
+            self.settle_without_result(change, plan).await;
+            return Taken { ok: false, value: state, error };
+        }
+        let status = match !ok && change.action != Action::Update {
+            true => ObjectStatus::Tainted,
+            false => ObjectStatus::Ready,
+        };
+        let object = self.object(change, self.answered(state.clone(), private, identity), status);
+        if !ok {
+            self.record(&object, self.walk.members.step(&self.address, false)).await;
+            return Taken { ok: false, value: state, error };
+        }
+        match self.record_made(change, object).await {
+            Ok(()) => Taken { ok: true, value: state, error },
+            Err(unprovisioned) => Taken { ok: false, value: state, error: unprovisioned },
+        }
+    }
+
+    /// Ends a call that failed and returned no object. An error does not prove that a create made
+    /// nothing, so its key is looked up. The lookup is immediate, so that an ordinary failure is
+    /// not delayed.
+    async fn settle_without_result(&self, change: &ResourceInstanceChange, plan: &FinalPlan) {
+        let settling = self.settling(change);
+        let claim = self.walk.recorder.claim(&self.address).filter(|claim| {
+            // A setting exists before its create too, and the next apply overwrites it.
+            plan.creates() && (claim.token.is_some() || !settling.is_repeatable(claim))
+        });
+        let Some(claim) = claim else { return self.restore(plan.creates()).await };
+        if self.walk.keys.fail(&self.address.resource.ty, &claim) {
+            return self.restore(true).await;
+        }
+        match self.walk.answer(settling.look_up(&claim)).await {
+            Some(Lookup::Absent | Lookup::NoKey | Lookup::Refused(_)) => self.restore(true).await,
+            // The request token proves which create made the object, so leave the call in flight: the recovery that follows may adopt
+            // it.
+            _ if claim.token.is_some() => self.walk.members.leave_in_flight(&self.address),
+            // A create also fails if the provider's own retry or another client took the name, and
+            // their object may be identical.
+            Some(Lookup::Found(found)) => {
+                let candidate = Objection::CreateFailed.against(found.shown_id(&claim));
+                self.doubt(&claim, vec![candidate]).await;
+            }
+            Some(Lookup::Inconclusive(_) | Lookup::Failed(_)) | None => {
+                self.doubt(&claim, Vec::new()).await;
+            }
+        }
+    }
+
+    /// Handles a call that was stopped without returning an object. Its record still shows it as in
+    /// flight, and the next invocation settles it.
+    fn put_off(&self, plan: &FinalPlan) -> Taken {
+        self.walk.leave();
+        Taken::failed(plan.prior.clone(), STOPPED)
+    }
+
+    /// Handles a call that the provider may or may not have carried out. Its record still shows it
+    /// as in flight, until the next invocation or the end of the transaction settles it.
+    fn leave_in_flight(&self, plan: &FinalPlan, error: String) -> Taken {
+        self.walk.members.leave_in_flight(&self.address);
+        Taken::failed(plan.prior.clone(), error)
+    }
+
+    /// Records a failed call that created nothing. An object that was deposed for it becomes
+    /// current again.
+    pub(super) async fn restore(&self, creates: bool) {
+        let step = self.walk.members.step(&self.address, false);
+        let aside = self.walk.deposed_key(&self.address).filter(|_| creates);
+        let records = &self.walk.records;
+        let written = records.write(&*self.walk.recorder, &self.address, step, |state| {
+            let aside: Option<StoredObject> = aside.and_then(|key| state.deposed.remove(key));
+            state.current = state.current.take().or(aside);
+        });
+        if let Err(e) = written.await {
+            self.fail(&e.summary, e.detail);
+        }
+    }
+}

@@ -1,0 +1,172 @@
+//! Divides an apply into groups of calls that must run in one invocation. It can pause only between groups.
+//!
+//! Three things do not survive a pause: an ephemeral value, a file that a call has written, and working infrastructure in the
+//! middle of a replacement.
+
+mod costs;
+mod ephemeral_users;
+mod ties;
+mod timeline;
+
+pub(super) use costs::Costs;
+pub(super) use ephemeral_users::shared_values;
+pub(super) use ties::is_file;
+
+use costs::Cost;
+use engine_evaluate::graph::vertex::Vertex;
+use engine_evaluate::graph::{Graph, VertexId};
+use engine_model::durations::{Bond, GroupEstimate};
+use engine_model::plan::Plan;
+use language::module::Configuration;
+use std::time::Duration;
+use ties::{Ties, has_effects};
+use timeline::Timeline;
+
+/// Every vertex of the apply graph is in one group, and most groups have one vertex.
+#[derive(Default)]
+pub(super) struct CallGroups {
+    pub(super) groups: Vec<Group>,
+    /// The index of each vertex's group.
+    group_of: Vec<usize>,
+    /// How long the whole walk may take.
+    pub(super) duration: Duration,
+}
+
+#[derive(Default)]
+pub(super) struct Group {
+    /// The sum of the estimates of its calls.
+    pub(super) work: Duration,
+    is_limited: bool,
+    /// The indexes of the groups that this one waits for directly. `dependents` has those that wait for this one.
+    pub(super) prerequisites: Vec<usize>,
+    pub(super) dependents: Vec<usize>,
+    /// `None` unless the group has several calls that must run in one invocation.
+    pub(super) estimate: Option<GroupEstimate>,
+    /// The vertex with the longest estimate.
+    pub(super) slowest: Option<VertexId>,
+}
+
+impl CallGroups {
+    /// `costs` has the estimate of what is left to do at each vertex.
+    pub(super) fn new(
+        configuration: &Configuration,
+        plan: &Plan,
+        graph: &Graph<Vertex>,
+        costs: &Costs<'_>,
+    ) -> CallGroups {
+        let ties = Ties::of(configuration, plan, graph);
+        let mut groups = CallGroups::of_cycles(&ties.graph);
+        let timeline = Timeline::of(graph, costs);
+        groups.duration = timeline.ends.iter().copied().max().unwrap_or_default();
+        groups.estimate(ties, graph, costs, &timeline);
+        groups
+    }
+
+    pub(super) fn index_of(&self, id: VertexId) -> usize {
+        self.group_of[id.index()]
+    }
+
+    /// Why a vertex must run in one invocation with others, if it must.
+    pub(super) fn bond_of(&self, id: VertexId) -> Option<&Bond> {
+        self.groups[self.index_of(id)].estimate.as_ref().map(|estimate| &estimate.bond)
+    }
+
+    /// Marks these groups and all that they wait for, by index.
+    pub(super) fn reachable(&self, indexes: impl Iterator<Item = usize>) -> Vec<bool> {
+        let (mut pending, mut seen) = (Vec::from_iter(indexes), vec![false; self.groups.len()]);
+        while let Some(index) = pending.pop() {
+            if !std::mem::replace(&mut seen[index], true) {
+                pending.extend(&self.groups[index].prerequisites);
+            }
+        }
+        seen
+    }
+
+    fn of_cycles(tied: &Graph<usize>) -> CallGroups {
+        let cycles = tied.cycles();
+        let mut in_cycle = vec![None; tied.len()];
+        for (index, cycle) in cycles.iter().enumerate() {
+            cycle.iter().for_each(|id| in_cycle[id.index()] = Some(index));
+        }
+        let mut count = cycles.len();
+        let mut own_group = || {
+            count += 1;
+            count - 1
+        };
+        let group_of: Vec<usize> =
+            in_cycle.into_iter().map(|index| index.unwrap_or_else(&mut own_group)).collect();
+        let mut groups: Vec<Group> = std::iter::repeat_with(Group::default).take(count).collect();
+        for id in tied.ids() {
+            let own = group_of[id.index()];
+            for other in tied.dependencies(id).map(|on| group_of[on.index()]) {
+                if other != own {
+                    groups[own].prerequisites.push(other);
+                    groups[other].dependents.push(own);
+                }
+            }
+        }
+        CallGroups { groups, group_of, duration: Duration::ZERO }
+    }
+
+    fn estimate(
+        &mut self,
+        ties: Ties,
+        graph: &Graph<Vertex>,
+        costs: &Costs<'_>,
+        timeline: &Timeline,
+    ) {
+        let count = self.groups.len();
+        let (mut calls, mut ends) = (vec![0; count], vec![Duration::ZERO; count]);
+        // The longest chain of calls within its group that ends at each vertex, and the longest of each group.
+        let mut chain_to = vec![Cost::default(); graph.len()];
+        let mut chains = vec![Cost::default(); count];
+        for id in timeline.order.iter().copied() {
+            let (own, cost) = (self.index_of(id), costs.of(id));
+            let earlier = graph.dependencies(id).filter(|on| self.index_of(*on) == own);
+            let before = earlier.map(|on| chain_to[on.index()]).max_by_key(|chain| chain.duration);
+            let before = before.unwrap_or_default();
+            chain_to[id.index()] = Cost {
+                duration: before.duration.saturating_add(cost.duration),
+                work: before.work.saturating_add(cost.work),
+                ..cost
+            };
+            chains[own] = std::cmp::max_by_key(chains[own], chain_to[id.index()], |it| it.duration);
+            ends[own] = ends[own].max(timeline.ends[id.index()]);
+            calls[own] += usize::from(has_effects(graph.vertex(id)));
+            let group = &mut self.groups[own];
+            group.work = group.work.saturating_add(cost.work);
+            group.is_limited |= cost.is_limited;
+            let is_slower = |other| costs.of(other).duration < cost.duration;
+            if has_effects(graph.vertex(id))
+                && !cost.duration.is_zero()
+                && group.slowest.is_none_or(is_slower)
+            {
+                group.slowest = Some(id);
+            }
+        }
+        let timed = graph.ids().filter(|id| !costs.of(*id).duration.is_zero());
+        let mut follows_a_call = vec![false; count];
+        for (index, follows) in ties.graph.depending(timed.collect()).into_iter().enumerate() {
+            follows_a_call[self.group_of[index]] |= follows;
+        }
+        for (id, bond) in ties.bonds {
+            let own = self.index_of(id);
+            let group = &mut self.groups[own];
+            let is_tied = calls[own] > 1 || matches!(bond, Bond::WrittenFile(_));
+            if group.estimate.is_some() || !is_tied {
+                continue;
+            }
+            let awaited = group.prerequisites.iter().filter(|other| follows_a_call[**other]);
+            let with_prerequisites = awaited.map(|other| ends[*other].max(ends[own])).max();
+            group.estimate = Some(GroupEstimate {
+                bond,
+                chain: chains[own].duration,
+                chain_work: chains[own].work,
+                work: group.work,
+                is_limited: group.is_limited,
+                parallelism: costs.parallelism,
+                with_prerequisites,
+            });
+        }
+    }
+}

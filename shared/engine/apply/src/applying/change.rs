@@ -1,0 +1,444 @@
+//! Applies one change: a create, an update or a data source read.
+
+use super::adoption::PlannedObject;
+use super::lookup::{NewObject, Search};
+use super::members::{Part, Place};
+use super::target::{FinalPlan, Target};
+use super::visit_permit::VisitPermit;
+use super::{ApplyWalk, Pass, request_token};
+use engine_evaluate::evaluation::report_unread_data;
+use engine_evaluate::graph::Walked;
+use engine_evaluate::graph::vertex::Vertex;
+use engine_evaluate::objects::codec::paths_beyond_schema;
+use engine_evaluate::provider::diagnostics::{CallFailure, accepted};
+use engine_model::durations::{CallKind, PlannedCall, has_remote_effects};
+use engine_model::environment::hooks::HookObject;
+use engine_model::environment::stop::StopCause;
+use engine_model::object::{Object, ObjectStatus, StoredIdentity};
+use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::plan::deferral::Deferral;
+use engine_model::record_format::body::{ClaimedAction, ClaimedObject, CreateIntent};
+use engine_plan::planner::{read_data_source, unread};
+use engine_transaction::recorder::{Call, CallRefused, Step};
+use providers::{ApplyResourceRequest, ProviderSchema};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use values::Value;
+use values::address::{ResourceInstance, ResourceMode};
+
+pub(crate) async fn visit(walk: Arc<ApplyWalk>, address: ResourceInstance) -> Walked {
+    let _turn = walk.members.turn(&address).await;
+    let permit = walk.permit(walk.change(&address), Part::Change).await;
+    let Some(permit) = permit else { return Walked::Failed };
+    if !walk.may_begin() || walk.members.is_left_in_flight(&address) {
+        return Walked::Failed;
+    }
+    walk.schedule.ready(walk.context.environment.clock.now());
+    let done = change(&walk, &address, &permit).await;
+    walk.members.end_part(&address);
+    if done { Walked::Done } else { Walked::Failed }
+}
+
+async fn change(walk: &Arc<ApplyWalk>, address: &ResourceInstance, permit: &VisitPermit) -> bool {
+    let Some(target) = Target::of(walk, address).map(Arc::new) else { return false };
+    let Some(change) = walk.change(address) else { return false };
+    let place = walk.place(change, Part::Change);
+    match (place, address.resource.mode) {
+        (Place::Failed, _) => {
+            walk.note_earlier_failure(address);
+            false
+        }
+        (Place::ToDo { .. } | Place::ToProvision, _) if walk.pass == Pass::Recovery => false,
+        // The data source of a check block may have no record.
+        (Place::Done, ResourceMode::Data) if walk.records.get(address).current.is_none() => true,
+        (Place::Done, _) => target.take_recorded(change).await,
+        (Place::ToProvision, _) => target.provision_left(change).await,
+        (Place::Provisioning(claim), _) => {
+            target.provisioners_were_cut_off(&claim).await;
+            false
+        }
+        (place, ResourceMode::Managed) => target.apply(change, place, permit).await,
+        _ => walk.admit_read(&Vertex::Change(address.clone())) && target.read(change, permit).await,
+    }
+}
+
+/// The remaining work of a change.
+pub(super) enum Work {
+    /// A provider call.
+    Call { plan: FinalPlan, config: Value, token: Option<String> },
+    /// Record this object without a call, because an earlier call made it or only its sensitivity
+    /// changes.
+    Accept(Box<Object>),
+    /// No change: the values that were unknown during planning turned out to equal the current
+    /// ones.
+    Nothing(FinalPlan),
+}
+
+impl Target {
+    async fn read(self: &Arc<Self>, change: &ResourceInstanceChange, permit: &VisitPermit) -> bool {
+        let this = self;
+        let Some(config) = this.configuration().await else { return false };
+        let environment = &this.walk.context.environment;
+        environment.hook(|h| h.pre_read(&this.address));
+        // Arguments that were unknown during planning have not been validated yet.
+        let valid = this
+            .provider
+            .validate_data_config(&this.address.resource.ty, &config.unmark_deep())
+            .await;
+        let answer = match accepted(valid) {
+            Ok(_) => {
+                permit.mark_used();
+                this.walk.schedule.read_started(&this.address);
+                read_data_source(
+                    &*this.provider,
+                    &this.schema,
+                    &this.address,
+                    &config,
+                    Deferral::Refused,
+                )
+                .await
+            }
+            Err(failure) => Err(failure),
+        };
+        let value = match answer {
+            Ok((value, warnings)) => {
+                this.report(warnings);
+                value
+            }
+            Err(failure) => {
+                environment.hook(|h| h.post_read(&this.address, Err(&failure.summary())));
+                if this.walk.has_cut_short() {
+                    // A read changes nothing, so the next invocation repeats it.
+                    this.walk.leave();
+                    return false;
+                }
+                let diagnostics =
+                    failure.into_diagnostics(this.body(), this.place(), &this.address.to_string());
+                let context = &this.walk.context;
+                let Some(check) = this.block().and_then(|b| b.check.as_ref()) else {
+                    context.report(diagnostics);
+                    return false;
+                };
+                report_unread_data(context, &this.address.module, check, diagnostics);
+                let value = unread(&this.schema, &config);
+                context.working.set_instance(&this.address, value.clone());
+                // As in Terraform, the data source's arguments are recorded only if planning also tried to read it.
+                let tried = this.walk.plan.refreshed.contains_key(&this.address);
+                return this
+                    .record_current(tried.then(|| read_object(value, change)).as_ref(), Step::Done)
+                    .await;
+            }
+        };
+        environment.hook(|h| h.post_read(&this.address, Ok(&value)));
+        if !this.record(&read_object(value.clone(), change), Step::Done).await {
+            return false;
+        }
+        this.walk.context.working.set_instance(&this.address, value.clone());
+        this.postconditions(value).await
+    }
+
+    pub(super) async fn record(&self, object: &Object, step: Step) -> bool {
+        self.record_current(Some(object), step).await
+    }
+
+    pub(super) async fn record_current(&self, object: Option<&Object>, step: Step) -> bool {
+        let Some(change) = self.change() else { return false };
+        let written = self.walk.record(change, &self.schema, None, object, step).await;
+        match written {
+            Ok(()) => {
+                self.walk.schedule.read_recorded(&self.address);
+                true
+            }
+            Err(e) => {
+                self.fail(&e.summary, e.detail);
+                false
+            }
+        }
+    }
+
+    /// Loads the result of a change that an earlier invocation made, for its dependents.
+    async fn take_recorded(self: &Arc<Self>, change: &ResourceInstanceChange) -> bool {
+        let Ok(recorded) = self.recorded().await else { return false };
+        let Some(object) = recorded else {
+            self.is_gone().await;
+            return false;
+        };
+        self.made(change, object.value).await
+    }
+
+    fn count(&self, change: &ResourceInstanceChange) {
+        self.walk.count(|summary| match change.action {
+            Action::Read => {}
+            Action::Update => summary.change += 1,
+            _ => summary.add += 1,
+        });
+    }
+
+    async fn apply(
+        self: &Arc<Self>,
+        change: &ResourceInstanceChange,
+        place: Place,
+        permit: &VisitPermit,
+    ) -> bool {
+        let kind = if change.action.creates() { CallKind::Create } else { CallKind::Update };
+        let call = self.walk.planned_call(change, kind);
+        if matches!(place, Place::ToDo { .. }) && !self.admit(&call) {
+            return false;
+        }
+        let Some(config) = self.configuration().await else { return false };
+
+        let work = match place {
+            Place::ToDo { again } => {
+                if again && !self.is_as_planned(change, &config, permit).await {
+                    return false;
+                }
+                if !(self.walk.invoke_before(&self.address).await && self.admit(&call)) {
+                    return false;
+                }
+                self.as_planned(change, &config, None).await
+            }
+            Place::InFlight(claim) => {
+                permit.mark_used();
+                self.resume(change, &config, &claim, &call).await
+            }
+            Place::Unfinished => {
+                permit.mark_used();
+                self.fail_unfinished(change).await;
+                None
+            }
+            Place::Done | Place::Failed | Place::ToProvision | Place::Provisioning(_) => None,
+        };
+        match work {
+            None => false,
+            Some(Work::Call { plan, config, token }) => {
+                permit.mark_used();
+                self.call(change, &config, plan, token, &call).await
+            }
+            Some(Work::Accept(object)) => self.accept(change, *object).await,
+            Some(Work::Nothing(plan)) => self.keep(change, plan).await,
+        }
+    }
+
+    /// Plans the change again with the values known now, and returns the work that is left.
+    pub(super) async fn as_planned(
+        &self,
+        change: &ResourceInstanceChange,
+        config: &Value,
+        token: Option<String>,
+    ) -> Option<Work> {
+        let plan = self.final_plan(change, config).await?;
+        if change.action != Action::Update || !plan.changes_nothing() {
+            return Some(Work::Call { plan, config: config.clone(), token });
+        }
+        // No call is made, so the private data that the provider planned does not apply.
+        let plan = FinalPlan { private: self.refreshed()?.private.clone(), ..plan };
+        Some(match plan.is_no_change() {
+            true => Work::Nothing(plan),
+            // Only the sensitive marks differ. They are stored in the record, and the provider
+            // never sees them.
+            false => Work::Accept(Box::new(self.answered(
+                plan.planned,
+                plan.private,
+                plan.identity.as_ref(),
+            ))),
+        })
+    }
+
+    /// Records a change that needs no call.
+    async fn accept(self: &Arc<Self>, change: &ResourceInstanceChange, found: Object) -> bool {
+        let action = match change.action {
+            Action::Update => Action::Update,
+            _ => Action::Create,
+        };
+        let hooked = HookObject { address: &self.address, deposed: None };
+        let environment = &self.walk.context.environment;
+        environment.hook(|h| h.pre_apply(&hooked, action, &change.before, &found.value));
+        let object = self.object(change, found, ObjectStatus::Ready);
+        let value = object.value.clone();
+        let made = self.record_made(change, object).await;
+        let error = made.as_ref().err().and_then(Option::as_deref);
+        environment.hook(|h| h.post_apply(&hooked, action, &value, error));
+        made.is_ok() && self.made(change, value).await
+    }
+
+    /// Records an unchanged object, without notifying hooks.
+    async fn keep(self: &Arc<Self>, change: &ResourceInstanceChange, plan: FinalPlan) -> bool {
+        let kept = self.answered(plan.planned.clone(), plan.private, plan.identity.as_ref());
+        let object = self.object(change, kept, ObjectStatus::Ready);
+        if self.record_made(change, object).await.is_err() {
+            return false;
+        }
+        self.walk
+            .context
+            .working
+            .set_instance(&self.address, self.for_dependents(change, &plan.planned));
+        self.postconditions(plan.planned).await
+    }
+
+    /// Counts a recorded change, publishes its value to dependents and checks its postconditions.
+    pub(super) async fn made(
+        self: &Arc<Self>,
+        change: &ResourceInstanceChange,
+        value: Value,
+    ) -> bool {
+        self.count(change);
+        self.walk.context.working.set_instance(&self.address, self.for_dependents(change, &value));
+        self.postconditions(value).await
+    }
+
+    /// Records that a call is about to start. Returns `false` if it must not be made.
+    pub(super) async fn begin(&self, call: &Call) -> bool {
+        // An interrupt may have arrived while the call was prepared, and would otherwise have to
+        // wait for the whole call.
+        if self.walk.context.stop.cause() == Some(StopCause::Interrupt) {
+            self.walk.leave();
+            return false;
+        }
+        match self.walk.recorder.begin(&self.address, call).await {
+            Ok(()) => true,
+            Err(CallRefused::Unrecorded(e)) => {
+                self.fail(&e.summary, e.detail);
+                false
+            }
+            Err(_) => {
+                self.walk.leave();
+                false
+            }
+        }
+    }
+
+    async fn call(
+        self: &Arc<Self>,
+        change: &ResourceInstanceChange,
+        config: &Value,
+        plan: FinalPlan,
+        token: Option<String>,
+        planned: &PlannedCall,
+    ) -> bool {
+        let Some(schemas) = self.walk.context.pool.schema(&change.provider.provider) else {
+            return false;
+        };
+        let call = match self.described(change, &plan, planned, &schemas, token).await {
+            Ok(call) => call,
+            Err(failure) => {
+                self.report_failure(failure);
+                return false;
+            }
+        };
+        if !self.begin(&call).await {
+            return false;
+        }
+        if let Some(claim) = self.walk.recorder.claim(&self.address).filter(|_| plan.creates()) {
+            self.walk.keys.begin(&self.address.resource.ty, &claim);
+        }
+        if let Some(key) = &call.put_aside {
+            self.walk.records.put_aside(&self.address, key);
+        }
+        let action = if plan.creates() { Action::Create } else { Action::Update };
+        let object = HookObject { address: &self.address, deposed: None };
+        let environment = &self.walk.context.environment;
+        environment.hook(|h| h.pre_apply(&object, action, &plan.prior, &plan.planned));
+        let is_findable = call.token.is_some() || call.import_identity.is_some();
+        let stopwatch = self.walk.stopwatch(planned);
+        let request = ApplyResourceRequest {
+            ty: self.address.resource.ty.clone(),
+            prior_state: plan.prior.unmark_deep(),
+            planned_state: plan.planned.unmark_deep(),
+            config: config.unmark_deep(),
+            planned_private: plan.private.clone(),
+            provider_meta: call.token.and_then(|token| request_token::meta(&schemas, &token)),
+            planned_identity: plan.identity.clone(),
+        };
+        let answer = self.walk.answer(self.provider.apply_resource(request)).await;
+        let taken = self.take_answer(change, &plan, answer).await;
+        stopwatch.stop(taken.ok);
+        if is_findable && self.walk.members.is_left_in_flight(&self.address) {
+            self.walk.needs_recovery.store(true, Ordering::SeqCst);
+        }
+        environment.hook(|h| h.post_apply(&object, action, &taken.value, taken.error.as_deref()));
+        taken.ok && self.made(change, taken.value).await
+    }
+
+    /// Describes a call for its claim, with everything needed to find its outcome later.
+    async fn described(
+        &self,
+        change: &ResourceInstanceChange,
+        plan: &FinalPlan,
+        planned: &PlannedCall,
+        schemas: &ProviderSchema,
+        token: Option<String>,
+    ) -> Result<Call, CallFailure> {
+        let update = Call {
+            provider: Some(change.provider.clone()),
+            provisioners: self.provisioners_standing(change),
+            reaches_outside: self.provider.reaches_outside()
+                && has_remote_effects(&change.provider.provider),
+            sensitive_paths: paths_beyond_schema(&self.schema, &plan.config),
+            ..Call::new(ClaimedObject::Current, ClaimedAction::Update)
+        };
+        if !plan.creates() {
+            return Ok(update);
+        }
+        let random = &*self.walk.context.environment.random;
+        let token =
+            token.or_else(|| request_token::is_known(schemas).then(|| request_token::new(random)));
+        let replaced = (change.action == Action::CreateThenDelete).then_some(&change.before);
+        let (config, facts) = (&plan.config, &self.walk.facts);
+        let new = NewObject { config, planned: &plan.planned, replaced, facts };
+        let search = match token.is_none() && update.reaches_outside {
+            true => self.settling(change).search_for(&new).await,
+            false => Search::Impossible,
+        };
+        let intent = |key| {
+            let estimate = self.walk.schedule.estimator().estimate_for_adoption(planned);
+            let estimate = Some(estimate.duration.as_secs());
+            let values = PlannedObject::store(&self.schema, config, &plan.planned);
+            CreateIntent { key, estimate, started: None, values }.to_json()
+        };
+        let import_identity = match search {
+            Search::Key(key) => Some(intent(Some(key))),
+            Search::Listing => Some(intent(None)),
+            Search::Impossible => token.is_some().then(|| intent(None)),
+            Search::Unavailable(failure) => return Err(failure),
+        };
+        let current = self.walk.records.get(&self.address).current;
+        let put_aside =
+            current.and(replaced).and_then(|_| self.walk.deposed_key(&self.address).cloned());
+        Ok(Call { action: ClaimedAction::Create, put_aside, token, import_identity, ..update })
+    }
+
+    /// Builds an object from a provider's response.
+    pub(super) fn answered(
+        &self,
+        value: Value,
+        private: Arc<[u8]>,
+        identity: Option<&Value>,
+    ) -> Object {
+        Object {
+            private,
+            identity: StoredIdentity::of(&self.schema, identity),
+            ..Object::of(value)
+        }
+    }
+
+    /// An object to be recorded for this change.
+    pub(super) fn object(
+        &self,
+        change: &ResourceInstanceChange,
+        found: Object,
+        status: ObjectStatus,
+    ) -> Object {
+        Object {
+            dependencies: change.dependencies.clone(),
+            create_before_destroy: change.create_before_destroy,
+            prevent_destroy: self.block().and_then(|b| b.lifecycle.prevent_destroy) == Some(true),
+            status,
+            ..found
+        }
+    }
+}
+
+/// The object to record for a data source.
+fn read_object(value: Value, change: &ResourceInstanceChange) -> Object {
+    Object { dependencies: change.dependencies.clone(), ..Object::of(value) }
+}

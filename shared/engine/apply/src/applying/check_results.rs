@@ -1,0 +1,107 @@
+//! Collects the results of all conditions after an apply, and checks those of unchanged instances
+//! that were unknown in the plan.
+
+use super::ApplyWalk;
+use engine_evaluate::evaluation::{CheckedObject, check_rules};
+use engine_evaluate::graph::Walked;
+use engine_model::checks::{
+    BlockResult, CheckResult, CheckResults, CheckStatus, CheckedBlock, CheckedInstance,
+    CheckedName, blocks_with_rules,
+};
+use engine_model::plan::changes::Action;
+use engine_model::plan::{Plan, PlanMode};
+use engine_transaction::transaction::ClaimStatus;
+use std::collections::{BTreeMap, HashSet};
+use values::address::{ConfigResource, ResourceInstance, ResourceMode};
+
+/// Unchanged instances whose conditions depend on something that changes.
+pub(super) type Unchecked = BTreeMap<ConfigResource, Vec<ResourceInstance>>;
+
+pub(super) fn unchecked(plan: &Plan) -> Unchecked {
+    let mut unknown = HashSet::new();
+    for (block, result) in &plan.checks {
+        let CheckedName::Resource(resource) = &block.name else { continue };
+        if resource.mode != ResourceMode::Managed || plan.mode != PlanMode::Normal {
+            continue;
+        }
+        let instances = result.instances.iter().flatten();
+        let instances = instances.filter(|(_, result)| result.status == CheckStatus::Unknown);
+        unknown.extend(instances.map(|(instance, _)| {
+            resource.absolute(&instance.module).instance(instance.key.clone())
+        }));
+    }
+    let mut found = Unchecked::new();
+    if unknown.is_empty() {
+        return found;
+    }
+    let current = plan.changes.resources.iter().filter(|change| change.deposed.is_none());
+    for change in current.filter(|change| change.action == Action::NoOp) {
+        if unknown.contains(&change.address) {
+            found.entry(change.address.config()).or_default().push(change.address.clone());
+        }
+    }
+    found
+}
+
+/// Evaluates the conditions of instances that stay as they are, once all that they refer to is known.
+pub(super) fn check_unchanged(walk: &ApplyWalk, resource: &ConfigResource) -> Walked {
+    let context = &walk.context;
+    let Some(block) = context.configuration.resource(resource) else { return Walked::Done };
+    let (before, after) = (&block.lifecycle.preconditions, &block.lifecycle.postconditions);
+    let mut hold = true;
+    for address in walk.unchecked(resource) {
+        let Some(expansion) = context.working.expansion(&address.containing()) else { continue };
+        let (module, data) = (&address.module, expansion.data(&address.key));
+        let this = context.working.instance(address);
+        let precondition = CheckedObject::ResourcePrecondition(address);
+        let postcondition = CheckedObject::ResourcePostcondition(address);
+        hold &= check_rules(context, module, &data, None, precondition, before)
+            && check_rules(context, module, &data, this.as_ref(), postcondition, after);
+    }
+    if hold { Walked::Done } else { Walked::Failed }
+}
+
+/// The check results after an apply, for the objects that the plan lists.
+pub(super) fn results(walk: &ApplyWalk) -> CheckResults {
+    let plan = &walk.plan;
+    if plan.mode == PlanMode::RefreshOnly {
+        // Nothing changes, so the plan's results are final.
+        return plan.checks.clone();
+    }
+    let rules = blocks_with_rules(&walk.context.configuration);
+    let result = |(block, planned): (&CheckedBlock, &BlockResult)| {
+        let rules = rules.get(block).copied().unwrap_or_default();
+        let instances = planned.instances.as_ref().map(|instances| {
+            let found = |(instance, planned): (&CheckedInstance, &CheckResult)| {
+                let object = block.checkable(instance);
+                let found = walk.context.checks.result(&instance.module, object, rules);
+                let result = found.unwrap_or_else(|| not_evaluated(walk, block, instance, planned));
+                (instance.clone(), result)
+            };
+            instances.iter().map(found).collect()
+        });
+        (block.clone(), BlockResult { instances })
+    };
+    plan.checks.iter().map(result).collect()
+}
+
+/// The result for conditions that this invocation did not evaluate.
+fn not_evaluated(
+    walk: &ApplyWalk,
+    block: &CheckedBlock,
+    instance: &CheckedInstance,
+    planned: &CheckResult,
+) -> CheckResult {
+    let CheckedName::Resource(resource) = &block.name else { return CheckResult::unknown() };
+    let address = resource.absolute(&instance.module).instance(instance.key.clone());
+    let Some(change) = walk.change(&address) else { return CheckResult::unknown() };
+    if change.action == Action::NoOp {
+        return planned.clone();
+    }
+    let members = walk.members.resumed().map(|progress| &progress.members);
+    match members.and_then(|members| members.get(&address)).map(|member| &member.standing) {
+        // A failed condition would have made the earlier invocation mark the change as failed.
+        Some(ClaimStatus::Done { failed: false }) => CheckResult::default(),
+        _ => CheckResult::unknown(),
+    }
+}

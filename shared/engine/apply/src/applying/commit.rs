@@ -1,0 +1,151 @@
+//! The end of an apply: writes the outputs and the refreshed values of unchanged instances.
+
+use super::instance_records::stored;
+use super::{ApplyWalk, outputs};
+use crate::applying::resource::schema;
+use engine_model::applied::Ending;
+use engine_model::object::concealment::{mark_like, without_concealed};
+use engine_model::plan::PlanMode;
+use engine_model::plan::changes::Action;
+use engine_model::state::InstanceState;
+use language::diagnostics::Diagnostic;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use values::Value;
+use values::address::{ConfigResource, ResourceInstance, ResourceMode};
+
+/// Writes refreshed values and outputs. Returns the outputs if they could be evaluated.
+pub(crate) async fn commit(
+    walk: &Arc<ApplyWalk>,
+    ending: Ending,
+) -> Option<BTreeMap<Arc<str>, Value>> {
+    write_refreshed(walk).await;
+    follow_moves(walk).await;
+    outputs::write(walk, ending).await
+}
+
+/// Updates the recorded dependencies of instances that a partial plan left out. Otherwise they
+/// would name a moved resource by its old address, and would not keep it from being deleted.
+async fn follow_moves(walk: &ApplyWalk) {
+    let plan = &walk.plan;
+    if !plan.is_partial()
+        || plan.moves.is_empty()
+        || plan.moves.keys().any(|now| walk.is_unmoved(now))
+    {
+        return;
+    }
+    for (address, renamed) in &plan.prior.instances {
+        let left_out = !plan.refreshed.contains_key(address) && !walk.records.is_touched(address);
+        let differs = |recorded: &Arc<InstanceState>| {
+            recorded.current != renamed.current || recorded.deposed != renamed.deposed
+        };
+        if left_out && plan.recorded(address).is_some_and(differs) {
+            refresh(walk, address, (**renamed).clone()).await;
+        }
+    }
+}
+
+async fn write_refreshed(walk: &ApplyWalk) {
+    let plan = &walk.plan;
+    let needed = (plan.mode == PlanMode::Destroy).then(|| dependencies_of_survivors(walk));
+    let is_dropped = |address: &ResourceInstance| {
+        address.resource.mode == ResourceMode::Data
+            && !plan.is_partial()
+            && match &needed {
+                Some(needed) => !needed.contains(&address.config()),
+                None => !plan.refreshed.contains_key(address),
+            }
+    };
+    // Drop the records of data sources that are no longer read. They have no remote object.
+    for address in walk.plan.prior.instances.keys().filter(|address| is_dropped(address)) {
+        if !walk.records.is_touched(address) {
+            refresh(walk, address, InstanceState::default()).await;
+        }
+    }
+    for (address, refreshed) in &walk.plan.refreshed {
+        let (change, is_touched) = (walk.change(address), walk.records.is_touched(address));
+        // A move, an import or the deletion of a deposed object writes the record without its
+        // configured settings, so those are still written here.
+        let stays = change.is_some_and(|change| change.action == Action::NoOp);
+        if (is_touched && !stays) || walk.is_unmoved(address) || is_dropped(address) {
+            continue;
+        }
+        let written = is_touched.then(|| Arc::new(walk.records.get(address)));
+        let recorded = written.as_ref().or_else(|| walk.plan.recorded(address));
+        let Some(schema) = schema(walk, address, &refreshed.provider.provider) else { continue };
+        let mut state = InstanceState::default();
+        let mut encoded = true;
+        if let Some(object) = &refreshed.current {
+            let mut object = object.clone();
+            if let Some(change) = change.filter(|c| !c.after.is_null()) {
+                // If the change was not made, the object keeps its old dependencies.
+                if change.action == Action::NoOp {
+                    object.dependencies = change.dependencies.clone();
+                    // Hiding values that come from another state's secrets causes no update, so record here which values are hidden.
+                    let plain = without_concealed(&object.value);
+                    object.value = mark_like(&plain, &change.after, values::Marks::CONCEALED);
+                }
+                object.create_before_destroy = change.create_before_destroy;
+            }
+            if let Some(block) = walk.context.configuration.resource(&address.config()) {
+                object.prevent_destroy = block.lifecycle.prevent_destroy == Some(true);
+            }
+            match stored(&refreshed.provider, &schema, &object) {
+                Ok(object) => state.current = Some(object),
+                Err(_) => encoded = false,
+            }
+        }
+        for (key, object) in &refreshed.deposed {
+            match stored(&refreshed.provider, &schema, object) {
+                Ok(object) => {
+                    state.deposed.insert(key.clone(), object);
+                }
+                Err(_) => encoded = false,
+            }
+        }
+        if let Some(written) = &written {
+            state.deposed.clone_from(&written.deposed);
+        }
+        let same =
+            recorded.is_some_and(|r| r.current == state.current && r.deposed == state.deposed);
+        if encoded && !same {
+            refresh(walk, address, state).await;
+        }
+    }
+}
+
+/// The transitive dependencies of the objects that survived a destroy. Their records are kept,
+/// because they order the next destroy.
+fn dependencies_of_survivors(walk: &ApplyWalk) -> BTreeSet<&ConfigResource> {
+    let (mut pending, mut behind) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+    for (address, instance) in &walk.plan.prior.instances {
+        let objects = instance.current.iter().chain(instance.deposed.values());
+        let dependencies = objects.flat_map(|object| object.dependencies.iter());
+        if address.resource.mode == ResourceMode::Data {
+            behind.entry(address.config()).or_default().extend(dependencies);
+            continue;
+        }
+        let left = walk.records.get(address);
+        if left.current.is_some() || !left.deposed.is_empty() {
+            pending.extend(dependencies);
+        }
+    }
+    let mut found = BTreeSet::new();
+    while let Some(resource) = pending.pop() {
+        found.insert(resource);
+        pending.extend(behind.remove(resource).unwrap_or_default());
+    }
+    found
+}
+
+async fn refresh(walk: &ApplyWalk, address: &ResourceInstance, mut state: InstanceState) {
+    // A record that moved here has a version that the plan could not know.
+    if !walk.plan.moves.contains_key(address) {
+        let recorded = walk.plan.previous.instances.get(address);
+        let version = recorded.and_then(|recorded| recorded.version.clone());
+        state.version = Some(version.unwrap_or_default());
+    }
+    if let Err(e) = walk.recorder.refresh(address, &state).await {
+        walk.context.report([Diagnostic::error(e.summary, e.detail)]);
+    }
+}

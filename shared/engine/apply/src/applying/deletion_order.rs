@@ -1,0 +1,248 @@
+//! Orders deletions against other work, by both recorded and configured dependencies, direct or
+//! transitive.
+//!
+//! A dependent is deleted before its dependencies. A dependency is changed after its dependents are
+//! deleted, and deleted before its dependents are changed. With `create_before_destroy`, the
+//! deletion waits for those changes, unless they in turn wait for it.
+
+use engine_evaluate::graph::vertex::{Instances, Replaced, Vertex, Work};
+use engine_evaluate::graph::{Graph, VertexId};
+use engine_model::hashing::{HashMap, HashSet};
+use engine_model::plan::Plan;
+use engine_model::plan::changes::ResourceInstanceChange;
+use std::collections::{BTreeMap, BTreeSet};
+use values::address::{ConfigResource, InstanceKey, ProviderConfigAddress, ResourceInstance};
+
+const DELETED_FIRST: Work = Work::Deletion(Replaced::After);
+const DELETED_LAST: Work = Work::Deletion(Replaced::Before);
+
+/// Pairs of (work on a dependency, work on its dependent that it waits for).
+const DEPENDENCY_WAITS: [(Work, Work); 6] = [
+    (DELETED_FIRST, DELETED_FIRST),
+    (DELETED_FIRST, DELETED_LAST),
+    (DELETED_LAST, DELETED_FIRST),
+    (DELETED_LAST, DELETED_LAST),
+    (DELETED_LAST, Work::Change),
+    (Work::Change, DELETED_FIRST),
+];
+
+/// Pairs of (work on a dependent, work on its dependency that it waits for).
+const DEPENDENT_WAITS: [(Work, Work); 1] = [(Work::Change, DELETED_FIRST)];
+
+/// Pairs of (work on a dependent, work on its dependency that it waits for unless that creates a cycle). A dependent that has left the
+/// configuration no longer makes its dependency `create_before_destroy`, so it has to be deleted before the dependency is replaced.
+const DEPENDENT_PREFERS: [(Work, Work); 1] = [(DELETED_LAST, Work::Change)];
+
+/// A vertex that changes or deletes an object.
+pub(super) struct Part<'a> {
+    pub(super) id: VertexId,
+    pub(super) work: Work,
+    pub(super) change: &'a ResourceInstanceChange,
+}
+
+/// The work on some instances of one resource.
+struct Group<'a> {
+    parts: BTreeMap<Work, Vec<VertexId>>,
+    provider: &'a ProviderConfigAddress,
+}
+
+type Groups<'a> = BTreeMap<Instances, Group<'a>>;
+type Edges = Vec<(VertexId, VertexId)>;
+type Neighbours = HashMap<ConfigResource, BTreeSet<ConfigResource>>;
+
+/// The dependencies between resources, in both directions.
+#[derive(Default)]
+struct Relations {
+    dependencies: Neighbours,
+    dependents: Neighbours,
+}
+
+impl Relations {
+    /// Adds dependencies, and returns whether any is new.
+    fn add(&mut self, address: &ResourceInstance, dependencies: &[ConfigResource]) -> bool {
+        let mut is_new = false;
+        for dependency in dependencies {
+            if self.dependencies.entry(address.config()).or_default().insert(dependency.clone()) {
+                self.dependents.entry(dependency.clone()).or_default().insert(address.config());
+                is_new = true;
+            }
+        }
+        is_new
+    }
+}
+
+/// Adds the edges that order deletions. The graph must already have all other edges.
+pub(super) fn order(graph: &mut Graph<Vertex>, plan: &Plan, parts: &[Part<'_>]) {
+    if parts.iter().all(|part| part.work == Work::Change) {
+        return;
+    }
+    let (groups, mut relations) = (grouped(parts), Relations::default());
+    for (address, instance) in &plan.prior.instances {
+        for object in instance.current.iter().chain(instance.deposed.values()) {
+            relations.add(address, &object.dependencies);
+        }
+    }
+    let mut where_possible = deposed_after_change(graph, parts);
+    let mut preferred = Vec::new();
+    for (dependent, dependency) in pairs(&relations, &groups) {
+        let (required, optional) = edges(graph, &groups, dependent, dependency);
+        match groups[dependent].provider.without_key() == groups[dependency].provider.without_key()
+        {
+            true => {
+                required.into_iter().for_each(|(from, on)| graph.connect(from, on));
+                preferred.extend(optional);
+            }
+            // If a provider's configuration comes from a replaced resource, these edges may form a
+            // cycle. The provider's own edges then take priority.
+            false => where_possible.extend(required.into_iter().chain(optional)),
+        }
+    }
+    // The configuration may have reversed a dependency. The recorded direction then takes priority.
+    let mut has_new = false;
+    for change in &plan.changes.resources {
+        has_new |= relations.add(&change.address, &change.dependencies);
+    }
+    if has_new {
+        for (dependent, dependency) in pairs(&relations, &groups) {
+            let (required, optional) = edges(graph, &groups, dependent, dependency);
+            where_possible.extend(required.into_iter().chain(optional));
+        }
+    }
+    where_possible.extend(modules_after_deletions(graph, parts));
+    preferred.extend(where_possible);
+    graph.connect_where_acyclic(&preferred);
+}
+
+/// An object that an earlier apply deposed may be the only one that works, so it is kept until its
+/// successor is in place.
+fn deposed_after_change(graph: &Graph<Vertex>, parts: &[Part<'_>]) -> Vec<(VertexId, VertexId)> {
+    let deposed = parts.iter().filter(|part| part.change.deposed.is_some());
+    deposed
+        .filter_map(|part| Some((part.id, graph.id(&Vertex::Change(part.change.address.clone()))?)))
+        .collect()
+}
+
+/// A dependent of a whole module also waits for the deletion of resources that were removed from
+/// it.
+fn modules_after_deletions(graph: &Graph<Vertex>, parts: &[Part<'_>]) -> Vec<(VertexId, VertexId)> {
+    let deletions =
+        parts.iter().filter(|part| part.work == DELETED_FIRST && part.change.after.is_null());
+    deletions
+        .filter_map(|part| {
+            Some((graph.id(&Vertex::WholeModule(part.change.address.module.path()))?, part.id))
+        })
+        .collect()
+}
+
+/// The required and the preferred edges between two groups.
+fn edges(
+    graph: &mut Graph<Vertex>,
+    groups: &Groups<'_>,
+    dependent: &Instances,
+    dependency: &Instances,
+) -> (Edges, Edges) {
+    let mut between = |waiting: &Instances, awaited: &Instances, works: &[(Work, Work)]| {
+        let mut edges = Edges::new();
+        for (own, other) in works {
+            if let (Some(waiters), Some(all)) =
+                (groups[waiting].parts.get(own), groups[awaited].parts.get(other))
+            {
+                let done = joined(graph, Vertex::Done(awaited.clone(), *other), all);
+                edges.extend(waiters.iter().map(|waiter| (*waiter, done)));
+            }
+        }
+        edges
+    };
+    let mut required = between(dependency, dependent, &DEPENDENCY_WAITS);
+    required.extend(between(dependent, dependency, &DEPENDENT_WAITS));
+    (required, between(dependent, dependency, &DEPENDENT_PREFERS))
+}
+
+/// A join vertex for `parts`, so that m vertices can wait for n with m + n edges.
+fn joined(graph: &mut Graph<Vertex>, vertex: Vertex, parts: &[VertexId]) -> VertexId {
+    graph.id(&vertex).unwrap_or_else(|| {
+        let id = graph.add(vertex);
+        parts.iter().for_each(|part| graph.connect(id, *part));
+        id
+    })
+}
+
+/// Groups the changes and deletions by resource. Those in a module with `count` or `for_each` are also grouped by module instance.
+fn grouped<'a>(parts: &[Part<'a>]) -> Groups<'a> {
+    let mut groups = Groups::new();
+    let modules = parts.iter().map(|part| &part.change.address.module);
+    let keyed = modules.filter(|module| module.0.iter().any(|step| step.key != InstanceKey::None));
+    let keyed: HashSet<_> = keyed.map(|module| module.path()).collect();
+    for Part { id, work, change } in parts {
+        let module = &change.address.module;
+        let repeated = keyed.contains(&module.path());
+        for module in [None].into_iter().chain(repeated.then(|| Some(module.clone()))) {
+            let group = groups
+                .entry(Instances { resource: change.address.config(), module })
+                .or_insert_with(|| Group { parts: BTreeMap::new(), provider: &change.provider });
+            group.parts.entry(*work).or_default().push(*id);
+        }
+    }
+    groups
+}
+
+/// Dependents with their dependencies, where one of the two has deletions.
+fn pairs<'g>(
+    relations: &Relations,
+    groups: &'g Groups<'_>,
+) -> BTreeSet<(&'g Instances, &'g Instances)> {
+    let Relations { dependencies, dependents } = relations;
+    let in_module_instances = groups.keys().filter(|instances| instances.module.is_some());
+    let search = Search { groups, repeated: in_module_instances.map(|of| &of.resource).collect() };
+    let mut pairs = BTreeSet::new();
+    for (own, group) in groups {
+        for work in group.parts.keys().filter(|work| **work != Work::Change) {
+            pairs.extend(
+                search.around(own, *work, dependencies).into_iter().map(|other| (own, other)),
+            );
+            pairs.extend(
+                search.around(own, *work, dependents).into_iter().map(|other| (other, own)),
+            );
+        }
+    }
+    pairs
+}
+
+struct Search<'g, 'a> {
+    groups: &'g Groups<'a>,
+    /// Resources that have groups by module instance.
+    repeated: HashSet<&'g ConfigResource>,
+}
+
+impl<'g> Search<'g, '_> {
+    /// The groups reachable in one direction from a deletion. The search stops at deletions of the
+    /// same kind, which have their own edges, so a chain of n costs O(n).
+    fn around(
+        &self,
+        own: &Instances,
+        deletion: Work,
+        neighbours: &Neighbours,
+    ) -> Vec<&'g Instances> {
+        let next_to = |resource| neighbours.get(resource).into_iter().flatten();
+        let mut seen = HashSet::from_iter([&own.resource]);
+        let mut pending: Vec<&ConfigResource> = next_to(&own.resource).collect();
+        let mut found = Vec::new();
+        while let Some(resource) = pending.pop() {
+            if !seen.insert(resource) {
+                continue;
+            }
+            // Instances of one module do not depend on each other, so each is ordered separately.
+            let repeated = self.repeated.contains(resource);
+            let by_instance = repeated && resource.module == own.resource.module;
+            let other = Instances { resource: resource.clone(), module: own.module.clone() };
+            let met =
+                self.groups.get_key_value(&other).filter(|_| by_instance == own.module.is_some());
+            found.extend(met.map(|(other, _)| other));
+            let leads_further = met.is_some_and(|(_, group)| group.parts.contains_key(&deletion));
+            if !(leads_further && by_instance == repeated) {
+                pending.extend(next_to(resource));
+            }
+        }
+        found
+    }
+}

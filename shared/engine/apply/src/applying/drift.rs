@@ -1,0 +1,137 @@
+//! Checks whether an object was changed by somebody else before a resumed apply changes it.
+//!
+//! The apply's own changes alter other objects too: deleting a rule changes its security group, and detaching a volume changes
+//! the instance. Such differences must not stop it, so only those that it cannot have caused are compared.
+
+use super::ApplyWalk;
+use engine_model::hashing::HashSet;
+use engine_model::object::{DeposedKey, Object};
+use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::plan::reads::LookedAt;
+use engine_model::plan::{Plan, Seen};
+use engine_model::saved_plan::configurable_attributes;
+use engine_model::verdict::{RejectCode, Stage, Verdict};
+use engine_plan::planner::ignored_paths;
+use engine_plan::validation::Subject;
+use language::diagnostics::Diagnostic;
+use providers::TypedSchema;
+use values::address::{ConfigResource, ResourceInstance};
+use values::remedy::PLUMB;
+use values::schema::Block;
+use values::{Path, Value};
+
+/// The resources that depend on an object which the plan deletes, or on which such an object depends. A delete can change any
+/// of their arguments, such as the instance of an Elastic IP.
+#[derive(Default)]
+pub(super) struct NextToDeletes(HashSet<ConfigResource>);
+
+impl NextToDeletes {
+    pub(super) fn of(plan: &Plan) -> NextToDeletes {
+        let dependencies = |change: &ResourceInstanceChange| {
+            let instance = plan.prior.instances.get(&change.address).into_iter();
+            let objects = instance.flat_map(|it| it.current.iter().chain(it.deposed.values()));
+            objects.flat_map(|object| object.dependencies.iter())
+        };
+        let changes = || plan.changes.resources.iter().filter(|it| it.action != Action::NoOp);
+        let deletes = || changes().filter(|change| deletes(change.action));
+        let deleted: HashSet<_> = deletes().map(|change| change.address.config()).collect();
+        let dependents = changes().filter(|it| dependencies(it).any(|on| deleted.contains(on)));
+        let dependents = dependents.map(|change| change.address.config());
+        NextToDeletes(deletes().flat_map(dependencies).cloned().chain(dependents).collect())
+    }
+}
+
+fn deletes(action: Action) -> bool {
+    action == Action::Delete || action.is_replace()
+}
+
+/// The next operation on an object.
+#[derive(Clone, Copy)]
+pub(super) enum Intent<'a> {
+    /// An update to this configuration.
+    Update(&'a Value),
+    /// A delete or a replacement, of the current or a deposed object.
+    Delete(Option<&'a DeposedKey>),
+}
+
+impl ApplyWalk {
+    /// Whether somebody else has changed an object since the plan read it. Reports the differences if so.
+    pub(super) fn has_drifted(
+        &self,
+        address: &ResourceInstance,
+        intent: Intent<'_>,
+        schema: &TypedSchema,
+        planned: &Object,
+        now: Option<&Object>,
+    ) -> bool {
+        let resource = address.config();
+        let (deposed, mut ignored) = match (intent, self.change(address)) {
+            // Deleting one object can delete others, and the plan wants this one gone anyway.
+            (Intent::Delete(_), _) if now.is_none() => return false,
+            (Intent::Delete(deposed), _) => (deposed, filled_by_others(&schema.block)),
+            (Intent::Update(config), change) => {
+                (None, change.map(|it| not_determined(config, &it.after)).unwrap_or_default())
+            }
+        };
+        if let Some(block) = self.context.configuration.resource(&resource) {
+            let ignore_changes = &block.lifecycle.ignore_changes;
+            ignored.extend(ignored_paths(ignore_changes, &schema.block, &planned.value));
+        }
+        let subject = Subject {
+            stage: Stage::Resources,
+            code: RejectCode::Drifted,
+            address,
+            thing: "the object",
+            looked_at: &LookedAt::Whole,
+            is_changed: true,
+            is_deleted: matches!(intent, Intent::Delete(_)),
+            block: Some(&schema.block),
+            ignored: &ignored,
+            waivers: &self.waivers,
+            effects: None,
+        };
+        let seen = self.plan.refreshed.get(address).map(|refreshed| refreshed.seen);
+        let values = seen == Some(Seen::InTheWorld) && !self.next_to_deletes.0.contains(&resource);
+        // A computed-only attribute may change by itself. Changes that use one were checked before the apply began.
+        let configurable = |object: &Object| Object {
+            value: configurable_attributes(&schema.block, &object.value),
+            ..object.clone()
+        };
+        let (planned, now) = (configurable(planned), now.map(configurable));
+        let verdicts = subject.objects(deposed, Some(&planned), now.as_ref(), values);
+        let mut rejects = verdicts.iter().filter(|verdict| verdict.is_reject()).peekable();
+        let has_drifted = rejects.peek().is_some();
+        self.context.report(rejects.map(drift_error));
+        has_drifted
+    }
+}
+
+/// The arguments that another resource may manage: computed attributes and all nested blocks, since the schema does not say which
+/// blocks are computed.
+fn filled_by_others(block: &Block) -> Vec<Path> {
+    let computed = block.attributes.iter().filter(|(_, it)| it.computed).map(|(name, _)| name);
+    computed.chain(block.blocks.keys()).map(|name| Path::attribute(&**name)).collect()
+}
+
+/// The arguments that the configuration leaves to other resources, or takes from the results of this apply.
+fn not_determined(config: &Value, planned: &Value) -> Vec<Path> {
+    let (config, planned) = (config.unmark_deep(), planned.unmark_deep());
+    let open = config.as_map().into_iter().flatten().filter(|(name, value)| {
+        let is_unset = value.is_null() || value.as_slice().is_some_and(<[Value]>::is_empty);
+        is_unset || planned.attribute(name).is_some_and(|planned| !planned.is_wholly_known())
+    });
+    open.map(|(name, _)| Path::attribute(&**name)).collect()
+}
+
+fn drift_error(verdict: &Verdict) -> Diagnostic {
+    let path = verdict.path.as_deref().unwrap_or_default();
+    let address = verdict.address.clone().unwrap_or_default();
+    let mut detail = format!("{address}{path}: {}", verdict.message);
+    if let (Some(planned), Some(actual)) = (&verdict.planned, &verdict.actual) {
+        detail.push_str(&format!(" (planned {planned}, found {actual})"));
+    }
+    detail.push_str(&format!(". This resource and its dependents were skipped; the other changes continue. Run \"{PLUMB} plan\" to see what \
+         is left."),
+    );
+    Diagnostic::error("Remote object changed since the plan", detail).for_address(address)
+}

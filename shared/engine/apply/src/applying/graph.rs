@@ -1,0 +1,290 @@
+//! Builds the graph of an apply. Changes follow their references, deletions go in the opposite
+//! order, and replacements combine both.
+
+use super::actions::add_invocations;
+use super::check_results::unchecked;
+use super::deletion_order::{self, Part};
+use super::members::put_aside;
+use engine_evaluate::evaluation::EvalContext;
+use engine_evaluate::graph::vertex::{
+    ConfigurationEdges, Replaced, Vertex, Work, direct_resources,
+};
+use engine_evaluate::graph::{Graph, VertexId};
+use engine_model::hashing::{HashMap, HashSet};
+use engine_model::object::DeposedKey;
+use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::plan::deferral::Deferred;
+use engine_model::plan::{Plan, PlanMode};
+use engine_plan::planner::leading_instance;
+use engine_transaction::transaction::Progress;
+use language::module::Configuration;
+use std::collections::BTreeSet;
+use values::address::{ConfigResource, InstanceKey, ResourceInstance, ResourceMode};
+
+/// The graph, and the deposed keys of the objects that create-first replacements will delete.
+pub(crate) struct ApplyGraph {
+    pub(crate) graph: Graph<Vertex>,
+    pub(crate) deposed: HashMap<ResourceInstance, DeposedKey>,
+}
+
+/// Builds the graph. If an earlier invocation has already deposed an object, its key is reused.
+pub(crate) fn build(context: &EvalContext, plan: &Plan, resumed: Option<&Progress>) -> ApplyGraph {
+    let random = &context.environment.random;
+    assemble(&context.configuration, plan, resumed, || {
+        let mut bytes = [0; 4];
+        random.fill(&mut bytes);
+        DeposedKey::new(bytes)
+    })
+}
+
+/// The graph with placeholder deposed keys. It is for analysing a plan, and must not be walked to
+/// apply one.
+pub(crate) fn rehearse(configuration: &Configuration, plan: &Plan) -> Graph<Vertex> {
+    assemble(configuration, plan, None, || DeposedKey::new([0; 4])).graph
+}
+
+fn assemble(
+    configuration: &Configuration,
+    plan: &Plan,
+    resumed: Option<&Progress>,
+    new_key: impl Fn() -> DeposedKey,
+) -> ApplyGraph {
+    let mut graph = Graph::new();
+    add_keyed(&mut graph, plan);
+    let mut edges = ConfigurationEdges { configuration, graph: &mut graph };
+    let destroying = plan.mode == PlanMode::Destroy;
+    edges.add_named_values();
+    if !destroying {
+        edges.complete_modules();
+    }
+    let unchecked = unchecked(plan);
+    // As in Terraform, conditions are checked even on values that nothing uses.
+    let checks_all = !destroying && !plan.is_partial();
+    let changed: BTreeSet<ConfigResource> = plan
+        .changes
+        .resources
+        .iter()
+        .filter(|change| is_change(change.action))
+        .map(|change| change.address.config())
+        .chain(unchecked.keys().cloned())
+        .collect();
+    add_resources(&mut edges, &changed);
+    let mut parts = Vec::new();
+    let mut deposed = HashMap::default();
+    for change in &plan.changes.resources {
+        if change.action == Action::NoOp {
+            continue;
+        }
+        let aside = resumed
+            .and_then(|progress| progress.members.get(&change.address))
+            .and_then(|member| put_aside(&member.standing));
+        let key =
+            (change.action == Action::CreateThenDelete).then(|| aside.unwrap_or_else(&new_key));
+        add_change(&mut edges, plan, change, key.clone(), &mut parts);
+        if let Some(key) = key {
+            deposed.insert(change.address.clone(), key);
+        }
+    }
+    add_invocations(&mut edges, plan);
+    follow_leading_instances(configuration, &mut graph);
+    // The data sources of checks are read after all deletions, so no deletion can wait for them.
+    parts.retain(|part| !is_in_check(configuration, &part.change.address));
+    deletion_order::order(&mut graph, plan, &parts);
+    settle_before_checks(configuration, &mut graph);
+    if !changed.is_empty() {
+        order_through_unchanged(configuration, &mut graph, &changed);
+    }
+    let wanted: Vec<VertexId> = graph
+        .ids()
+        .filter(|id| match graph.vertex(*id) {
+            Vertex::Change(_)
+            | Vertex::Destroy(..)
+            | Vertex::InvokedAfter(_)
+            | Vertex::Invoked(_) => true,
+            // A partial plan evaluates only the outputs that it planned.
+            Vertex::Output(module, name) => {
+                let planned = plan.changes.outputs.contains_key(name);
+                let output = configuration.get(module).and_then(|n| n.module.outputs.get(name));
+                let checked = output.is_some_and(|output| !output.preconditions.is_empty());
+                match module.is_root() {
+                    true => planned && !destroying,
+                    false => checked && checks_all,
+                }
+            }
+            Vertex::Check(..) | Vertex::Validation(..) => checks_all,
+            // As in Terraform, unused ephemeral resources are opened too, because their conditions
+            // may fail.
+            Vertex::Resource(resource) if resource.resource.mode == ResourceMode::Ephemeral => {
+                checks_all
+            }
+            Vertex::Resource(resource) => unchecked.contains_key(resource),
+            _ => false,
+        })
+        .collect();
+    let keep = graph.reachable(wanted);
+    ApplyGraph { graph: graph.retain(&keep), deposed }
+}
+
+/// Adds vertices that let a reference wait only for the instances of one key, if all of those
+/// change. Unchanged instances get their values only when their whole resource is finished.
+fn add_keyed(graph: &mut Graph<Vertex>, plan: &Plan) {
+    let changes = plan.changes.resources.iter().filter(|change| is_change(change.action));
+    let changing = changes.map(|change| &change.address).filter(|a| a.key != InstanceKey::None);
+    let all: HashSet<&ResourceInstance> = changing.clone().collect();
+    let keyed = |address: &ResourceInstance| Vertex::Keyed(address.config(), address.key.clone());
+    let staying = plan.refreshed.keys().filter(|a| a.key != InstanceKey::None && !all.contains(a));
+    let staying: HashSet<Vertex> = staying.map(keyed).collect();
+    for address in changing.filter(|address| !staying.contains(&keyed(address))) {
+        let (id, change) = (graph.add(keyed(address)), graph.add(Vertex::Change(address.clone())));
+        graph.connect(id, change);
+    }
+}
+
+/// Adds a vertex for every resource, and the dependencies of those that have changes.
+pub(super) fn add_resources(
+    edges: &mut ConfigurationEdges<'_>,
+    changed: &BTreeSet<ConfigResource>,
+) {
+    let configuration = edges.configuration;
+    for node in configuration.modules() {
+        for resource in node.module.resources.keys() {
+            let resource = resource.in_module(&node.path);
+            let whole = edges.graph.add(Vertex::Resource(resource.clone()));
+            if resource.resource.mode == ResourceMode::Ephemeral {
+                // The plan does not store an ephemeral resource, so it is opened again.
+                edges.add_resource_edges(whole, &resource);
+                if let Some(address) = configuration.provider_for(&resource) {
+                    let provider = edges.add_provider(&address);
+                    edges.graph.connect(whole, provider);
+                }
+                continue;
+            }
+            let expansion = edges.graph.add(Vertex::Expansion(resource.clone()));
+            edges.graph.connect(whole, expansion);
+            let module = edges.module_vertex(&node.path);
+            edges.after(expansion, module);
+            // An unchanged resource is not evaluated. Its values come from the plan.
+            if changed.contains(&resource) {
+                edges.add_resource_edges(expansion, &resource);
+                if let Some(address) = configuration.provider_for(&resource) {
+                    let provider = edges.add_provider(&address);
+                    edges.graph.connect(expansion, provider);
+                }
+            }
+        }
+    }
+}
+
+/// Makes the dependents of an unchanged resource wait for that resource's dependencies. These edges
+/// cause nothing to be evaluated, started or opened, and the order of deletions takes priority.
+fn order_through_unchanged(
+    configuration: &Configuration,
+    graph: &mut Graph<Vertex>,
+    changed: &BTreeSet<ConfigResource>,
+) {
+    let mut references = Graph::new();
+    let mut edges = ConfigurationEdges { configuration, graph: &mut references };
+    edges.add_named_values();
+    edges.complete_modules();
+    let mut unchanged = Vec::new();
+    for id in graph.ids() {
+        if let Vertex::Resource(resource) = graph.vertex(id)
+            && !changed.contains(resource)
+        {
+            let referring = edges.graph.add(Vertex::Resource(resource.clone()));
+            edges.add_resource_edges(referring, resource);
+            unchanged.extend(
+                (resource.resource.mode != ResourceMode::Ephemeral).then_some((id, referring)),
+            );
+        }
+    }
+    let mut waits = Vec::new();
+    for (id, referring) in unchanged {
+        let dependencies = direct_resources(&references, referring)
+            .into_iter()
+            .filter(|on| on.resource.mode != ResourceMode::Ephemeral);
+        waits.extend(dependencies.filter_map(|on| Some((id, graph.id(&Vertex::Resource(on))?))));
+    }
+    graph.connect_where_acyclic(&waits);
+}
+
+/// Makes instances that reference a sibling instance wait for it.
+fn follow_leading_instances(configuration: &Configuration, graph: &mut Graph<Vertex>) {
+    for id in graph.ids() {
+        if let Vertex::Change(address) = graph.vertex(id)
+            && let Some(key) = configuration.resource(&address.config()).and_then(leading_instance)
+            && key != address.key
+            && let Some(leading) = graph.id(&Vertex::Change(address.containing().instance(key)))
+        {
+            graph.connect(id, leading);
+        }
+    }
+}
+
+/// Makes the data sources of check blocks wait for all changes, so that they see the result.
+fn settle_before_checks(configuration: &Configuration, graph: &mut Graph<Vertex>) {
+    let in_check = |address| is_in_check(configuration, address);
+    let (reads, changes): (Vec<VertexId>, Vec<VertexId>) = graph
+        .ids()
+        .filter(|id| matches!(graph.vertex(*id), Vertex::Change(_) | Vertex::Destroy(..)))
+        .partition(|id| matches!(graph.vertex(*id), Vertex::Change(address) if in_check(address)));
+    if reads.is_empty() {
+        return;
+    }
+    let settled = graph.add(Vertex::Settled);
+    for change in changes {
+        graph.connect(settled, change);
+    }
+    for read in reads {
+        graph.connect(read, settled);
+    }
+}
+
+fn is_in_check(configuration: &Configuration, address: &ResourceInstance) -> bool {
+    configuration.resource(&address.config()).is_some_and(|block| block.check.is_some())
+}
+
+fn is_change(action: Action) -> bool {
+    !matches!(action, Action::NoOp | Action::Delete | Action::Forget)
+}
+
+fn add_change<'a>(
+    edges: &mut ConfigurationEdges<'_>,
+    plan: &Plan,
+    change: &'a ResourceInstanceChange,
+    key: Option<DeposedKey>,
+    parts: &mut Vec<Part<'a>>,
+) {
+    let address = &change.address;
+    let changed = is_change(change.action).then(|| {
+        let id = edges.graph.add(Vertex::Change(address.clone()));
+        let expansion = edges.graph.add(Vertex::Expansion(address.config()));
+        edges.graph.connect(id, expansion);
+        let whole = edges.graph.add(Vertex::Resource(address.config()));
+        edges.graph.connect(whole, id);
+        parts.push(Part { id, work: Work::Change, change });
+        id
+    });
+    if matches!(change.action, Action::Create | Action::Update | Action::Read | Action::NoOp) {
+        return;
+    }
+    if key.is_some() && plan.changes.deferred.contains_key(&Deferred::Deposed(address.clone())) {
+        return;
+    }
+    let object = key.or_else(|| change.deposed.clone());
+    let deletion = edges.graph.add(Vertex::Destroy(address.clone(), object));
+    let provider = edges.add_provider(&change.provider);
+    edges.graph.connect(deletion, provider);
+    let first = match change.action {
+        Action::CreateThenDelete => Replaced::Before,
+        Action::Delete if change.create_before_destroy => Replaced::Before,
+        _ => Replaced::After,
+    };
+    parts.push(Part { id: deletion, work: Work::Deletion(first), change });
+    if let Some(changed) = changed {
+        match change.action {
+            Action::CreateThenDelete => edges.graph.connect(deletion, changed),
+            _ => edges.graph.connect(changed, deletion),
+        }
+    }
+}

@@ -1,0 +1,155 @@
+//! The current records of the instances that an apply touches.
+
+use engine_evaluate::objects::codec::encode;
+use engine_model::hashing::HashMap;
+use engine_model::object::{DeposedKey, Object, StoredObject};
+use engine_model::plan::Plan;
+use engine_model::state::InstanceState;
+use engine_transaction::recorder::{RecordError, Recorder, Step};
+use engine_transaction::transaction::Progress;
+use providers::TypedSchema;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use values::address::{ProviderConfigAddress, ResourceInstance};
+
+/// The in-memory records of an apply, which start from those in the plan.
+pub(crate) struct InstanceRecords {
+    plan: Arc<Plan>,
+    /// Records that a move or import wrote before the first call.
+    begun: Mutex<HashMap<ResourceInstance, InstanceState>>,
+    touched: Mutex<HashMap<ResourceInstance, InstanceState>>,
+}
+
+impl InstanceRecords {
+    /// Instances that earlier invocations worked on start from the records that those wrote.
+    pub(crate) fn new(plan: Arc<Plan>, resumed: Option<&Progress>) -> InstanceRecords {
+        let touched = resumed.into_iter().flat_map(|progress| &progress.members);
+        let touched = touched.filter(|(_, member)| member.is_begun());
+        let touched = touched.map(|(address, member)| (address.clone(), (*member.state).clone()));
+        InstanceRecords { plan, begun: Mutex::default(), touched: Mutex::new(touched.collect()) }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, HashMap<ResourceInstance, InstanceState>> {
+        self.touched.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The instance's record as it is now.
+    pub(crate) fn get(&self, address: &ResourceInstance) -> InstanceState {
+        if let Some(state) = self.lock().get(address) {
+            return state.clone();
+        }
+        let begun = self.begun.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(state) = begun.get(address) {
+            return state.clone();
+        }
+        drop(begun);
+        let recorded = self.plan.prior.instances.get(address);
+        let mut state = recorded.map(|s| (**s).clone()).unwrap_or_default();
+        // Objects that the refresh found missing need no deletion.
+        if let Some(refreshed) = self.plan.refreshed.get(address) {
+            if refreshed.current.is_none() {
+                state.current = None;
+            }
+            state.deposed.retain(|key, _| refreshed.deposed.contains_key(key));
+        }
+        state
+    }
+
+    /// The instance as the plan refreshed it. It replaces the record after an import or a move from
+    /// another type.
+    pub(crate) fn as_planned(
+        &self,
+        address: &ResourceInstance,
+    ) -> Result<InstanceState, RecordError> {
+        let mut state = InstanceState::default();
+        let Some(found) = self.plan.refreshed.get(address) else { return Ok(state) };
+        let (ty, provider) = (&address.resource.ty, &found.provider.provider);
+        let Some(schema) = self.plan.schemas.get(provider, address.resource.mode, ty) else {
+            return Ok(state);
+        };
+        let schema = TypedSchema::from((**schema).clone());
+        if let Some(object) = &found.current {
+            state.current = Some(stored(&found.provider, &schema, object)?);
+        }
+        for (key, object) in &found.deposed {
+            state.deposed.insert(key.clone(), stored(&found.provider, &schema, object)?);
+        }
+        Ok(state)
+    }
+
+    /// The current object after moves and imports, and before any other change.
+    pub(crate) fn at_first(&self, address: &ResourceInstance) -> Option<StoredObject> {
+        match self.plan.is_taken_over(address) {
+            true => self.as_planned(address).ok()?.current,
+            false => self.plan.prior.instances.get(address)?.current.clone(),
+        }
+    }
+
+    /// Sets the record that an instance's changes start from.
+    pub(crate) fn begin_with(&self, address: &ResourceInstance, state: InstanceState) {
+        self.begun.lock().unwrap_or_else(PoisonError::into_inner).insert(address.clone(), state);
+    }
+
+    /// Notes that the current object was deposed under `key`. The stored record already shows this.
+    pub(crate) fn put_aside(&self, address: &ResourceInstance, key: &DeposedKey) {
+        let mut state = self.get(address);
+        if let Some(object) = state.current.take() {
+            state.deposed.insert(key.clone(), object);
+        }
+        self.lock().insert(address.clone(), state);
+    }
+
+    /// Notes that the record no longer has a current object.
+    pub(crate) fn drop_current(&self, address: &ResourceInstance) {
+        let state = InstanceState { current: None, ..self.get(address) };
+        self.lock().insert(address.clone(), state);
+    }
+
+    /// Whether this apply has changed the instance.
+    pub(crate) fn is_touched(&self, address: &ResourceInstance) -> bool {
+        self.lock().contains_key(address)
+    }
+
+    /// Changes the record and writes it.
+    pub(crate) async fn write(
+        &self,
+        recorder: &dyn Recorder,
+        address: &ResourceInstance,
+        step: Step,
+        change: impl FnOnce(&mut InstanceState),
+    ) -> Result<(), RecordError> {
+        let mut state = self.get(address);
+        change(&mut state);
+        // Memory must match the remote object, even if the write fails.
+        self.lock().insert(address.clone(), state.clone());
+        recorder.write(address, &state, step).await
+    }
+}
+
+/// Encodes an object for its record.
+pub(crate) fn stored(
+    provider: &ProviderConfigAddress,
+    schema: &TypedSchema,
+    object: &Object,
+) -> Result<StoredObject, RecordError> {
+    encode(provider, schema, object).map_err(|e| RecordError {
+        summary: "Object cannot be recorded".into(),
+        detail: format!("The object that the provider returned cannot be encoded: {e}."),
+    })
+}
+
+/// Sets or removes an object of an instance.
+pub(crate) fn put(
+    state: &mut InstanceState,
+    deposed: Option<&DeposedKey>,
+    object: Option<StoredObject>,
+) {
+    match (deposed, object) {
+        (None, object) => state.current = object,
+        (Some(key), Some(object)) => {
+            state.deposed.insert(key.clone(), object);
+        }
+        (Some(key), None) => {
+            state.deposed.remove(key);
+        }
+    }
+}

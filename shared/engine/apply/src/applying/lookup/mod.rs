@@ -1,0 +1,397 @@
+//! Finds the object of a create whose response was lost.
+//!
+//! Before the create, [`Settling::search_for`] works out a key from the configuration and checks that no object has it. The claim
+//! stores the key. An object that has it afterwards may have been made by that create: [`super::adoption`] decides.
+
+pub(crate) mod aws;
+mod found;
+mod initial;
+mod locator;
+mod shared_keys;
+
+pub(super) use found::{Found, Lookup};
+
+pub(super) use shared_keys::SharedKeys;
+
+use super::request_token;
+use super::settling::Settling;
+use engine_evaluate::objects::codec;
+use engine_evaluate::provider::diagnostics::{CallFailure, accepted, not_deferred};
+use engine_model::hashing::HashMap;
+use engine_model::object::Object;
+use engine_model::record_format::body::{Claim, CreateIntent};
+use locator::Locator;
+use providers::{ImportResourceRequest, ProviderDiagnostic, ReadDataSourceRequest};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use values::address::ProviderConfigAddress;
+use values::{Type, Value};
+
+/// How to find an object of a type whose identity is missing, or chosen by the remote system.
+#[derive(Clone, Copy)]
+struct Rule {
+    method: Method,
+    /// Whether the create is idempotent, so that it can simply be sent again.
+    is_repeatable: bool,
+    /// A set that the remote system fills on creation and the provider then empties.
+    cleared: Option<&'static str>,
+    /// Whether the object is read by its id without an import, because the import refuses ids of
+    /// custom endpoints.
+    skips_import: bool,
+}
+
+#[derive(Clone, Copy)]
+enum Method {
+    /// Import with the first of these templates whose `{placeholders}` all have values.
+    ImportId(&'static [&'static str]),
+    /// Read the data source of the same type with these attributes, and import by its attribute `id`. A data source can report
+    /// absence only by an error, which contains one of `not_found`.
+    DataSource {
+        arguments: &'static [&'static str],
+        id: &'static str,
+        not_found: &'static [&'static str],
+    },
+}
+
+/// A value that a data source reports about a provider configuration.
+struct Fact {
+    name: &'static str,
+    data_source: &'static str,
+    attribute: &'static str,
+    /// An argument to set to `true`.
+    flag: Option<&'static str>,
+}
+
+/// A cache of the values, such as the account id, that one apply has read from data sources to build import ids.
+#[derive(Default)]
+pub(super) struct Facts(Mutex<HashMap<FactKey, String>>);
+
+/// Provider configuration, name of the fact, and the resource's own region.
+type FactKey = (ProviderConfigAddress, &'static str, Option<String>);
+
+impl Facts {
+    fn known(&self) -> MutexGuard<'_, HashMap<FactKey, String>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// How the object of a create can be found if the response is lost.
+pub(super) enum Search {
+    /// By this key, which no object has yet.
+    Key(serde_json::Value),
+    /// The object has no key. It can only be suggested to the user from a listing of all objects of its type.
+    Listing,
+    Impossible,
+    /// The provider has stopped responding, so the create must not be announced.
+    Unavailable(CallFailure),
+}
+
+/// An object that is about to be created.
+pub(super) struct NewObject<'a> {
+    pub(super) config: &'a Value,
+    pub(super) planned: &'a Value,
+    /// The object that it replaces, if that still exists.
+    pub(super) replaced: Option<&'a Value>,
+    pub(super) facts: &'a Facts,
+}
+
+impl NewObject<'_> {
+    fn region(&self) -> Option<String> {
+        text(self.config, aws::REGION)
+    }
+}
+
+pub(super) fn text(object: &Value, name: &str) -> Option<String> {
+    let value = object.attribute(name)?.unmark();
+    value.as_str().filter(|text| !text.is_empty()).map(str::to_owned)
+}
+
+pub(super) fn in_region(id: String, region: Option<&String>) -> String {
+    region.map_or_else(|| id.clone(), |region| format!("{id}@{region}"))
+}
+
+impl Settling<'_> {
+    fn rule(&self) -> Option<Rule> {
+        (&*self.configured.provider.ty == "aws").then(|| aws::rule(&self.address.resource.ty))?
+    }
+
+    /// Whether an unanswered create can be sent again without making a second object.
+    pub(super) fn is_repeatable(&self, claim: &Claim) -> bool {
+        let is_named = CreateIntent::of(claim).key.is_some();
+        claim.token.is_some() || is_named && self.rule().is_some_and(|rule| rule.is_repeatable)
+    }
+
+    /// The configuration that makes a found object equal to a newly created one.
+    pub(super) fn adoption_config(&self, config: &Value) -> Value {
+        let unset = self.rule().and_then(|rule| rule.cleared).and_then(|name| {
+            let value = config.attribute(name).filter(Value::is_null)?;
+            let Type::Set(element) = &value.ty() else { return None };
+            Some((name, Value::set(Type::clone(element), Vec::new())))
+        });
+        match unset {
+            Some(empty) => with_attributes(config, [empty]),
+            None => config.clone(),
+        }
+    }
+
+    /// Works out how to find the object, before its create. A key that an object has already is useless, because that object
+    /// would be mistaken for the new one.
+    pub(super) async fn search_for(&self, new: &NewObject<'_>) -> Search {
+        let rule = self.rule();
+        let locator = match rule {
+            Some(rule) => self.locator_by(rule.method, new).await,
+            None => Locator::identity(self.schema, new.config),
+        };
+        let is_repeatable = rule.is_some_and(|rule| rule.is_repeatable);
+        let Some(locator) = locator else {
+            // Do not list for an idempotent create, such as that of a setting. Earlier releases would mistake its claim for one with a
+            // key, and send the create again.
+            let can_list = !is_repeatable && self.list_config(None).is_some();
+            return if can_list { Search::Listing } else { Search::Impossible };
+        };
+        let is_usable = match rule {
+            Some(_) if is_repeatable => Ok(true),
+            Some(_) => self.exists(&locator).await.map(|exists| !exists),
+            None => self.is_unused_identity(&locator, new).await,
+        };
+        match is_usable {
+            Ok(true) => locator.into_claim().map_or(Search::Impossible, Search::Key),
+            Err(CallFailure::Call(error)) if error.leaves_doubt() => {
+                Search::Unavailable(CallFailure::Call(error))
+            }
+            Ok(false) | Err(_) => Search::Impossible,
+        }
+    }
+
+    async fn is_unused_identity(
+        &self,
+        locator: &Locator,
+        new: &NewObject<'_>,
+    ) -> Result<bool, CallFailure> {
+        let replaced = new.replaced.and_then(|old| Locator::identity(self.schema, old));
+        if replaced.as_ref() == Some(locator) {
+            return Ok(false);
+        }
+        match self.import_by(locator).await {
+            Ok(Some(imported)) => Ok(!self.is_readable(&imported).await?),
+            // Some providers report a missing object by failing the import.
+            Ok(None) | Err(CallFailure::Refused(_)) => Ok(true),
+            Err(failure) => Err(failure),
+        }
+    }
+
+    async fn locator_by(&self, method: Method, new: &NewObject<'_>) -> Option<Locator> {
+        match method {
+            Method::ImportId(templates) => {
+                for template in templates {
+                    if let Some(id) = self.fill(template, new).await {
+                        return Some(Locator::ImportId(in_region(id, new.region().as_ref())));
+                    }
+                }
+                None
+            }
+            Method::DataSource { arguments, .. } => {
+                let mut values = BTreeMap::new();
+                for name in arguments {
+                    values.insert((*name).to_owned(), self.placeholder(name, new).await?);
+                }
+                values.extend(new.region().map(|region| (aws::REGION.to_owned(), region)));
+                Some(Locator::DataSource(values))
+            }
+        }
+    }
+
+    async fn fill(&self, template: &str, new: &NewObject<'_>) -> Option<String> {
+        let (mut id, mut rest) = (String::new(), template);
+        while let Some((literal, tail)) = rest.split_once('{') {
+            let (name, tail) = tail.split_once('}')?;
+            id.push_str(literal);
+            id.push_str(&self.placeholder(name, new).await?);
+            rest = tail;
+        }
+        Some(id + rest)
+    }
+
+    /// The value for `{name}` in an import id: the planned attribute of that name, or else a value from a data source, such as the
+    /// account id.
+    async fn placeholder(&self, name: &str, new: &NewObject<'_>) -> Option<String> {
+        if let Some(planned) = text(new.planned, name) {
+            return Some(planned);
+        }
+        let fact = aws::FACTS.iter().find(|fact| fact.name == name)?;
+        let region = new.region().filter(|_| fact.flag.is_some());
+        let key = (self.configured.clone(), fact.name, region.clone());
+        if let Some(known) = new.facts.known().get(&key) {
+            return Some(known.clone());
+        }
+        let arguments = (fact.flag.map(|flag| (flag, Value::from(true))).into_iter())
+            .chain(region.map(|region| (aws::REGION, Value::string(region))));
+        let read = self.read_data(fact.data_source, arguments.collect()).await.ok()?;
+        let value = text(&read, fact.attribute)?;
+        new.facts.known().insert(key, value.clone());
+        Some(value)
+    }
+
+    async fn exists(&self, locator: &Locator) -> Result<bool, CallFailure> {
+        match self.import_by(locator).await? {
+            Some(imported) => self.is_readable(&imported).await,
+            None => Ok(false),
+        }
+    }
+
+    /// An import may succeed without contacting the remote system, so only a read proves that the
+    /// object exists.
+    async fn is_readable(&self, imported: &Object) -> Result<bool, CallFailure> {
+        Ok(self.read_quietly(imported).await?.is_some())
+    }
+
+    /// Looks for an object with the request token or the key of a claim.
+    pub(super) async fn look_up(&self, claim: &Claim) -> Lookup {
+        let locator = match (&claim.token, CreateIntent::of(claim).key) {
+            (Some(token), _) => Locator::ImportId(request_token::import_id(token)),
+            (None, Some(json)) => Locator::from_claim(&json),
+            (None, None) => return Lookup::NoKey,
+        };
+        let imported = match (self.import_by(&locator).await, &locator) {
+            (Ok(Some(imported)), _) => imported,
+            (Ok(None), _) => return Lookup::Absent,
+            (Err(failure @ CallFailure::Refused(_)), Locator::Identity(_)) => {
+                return Lookup::Refused(self.diagnostics(failure));
+            }
+            (Err(failure @ CallFailure::Refused(_)), Locator::ImportId(_))
+                if claim.token.is_none() =>
+            {
+                return Lookup::Inconclusive(self.diagnostics(failure));
+            }
+            (Err(failure), _) => return Lookup::Failed(self.diagnostics(failure)),
+        };
+        let object = match self.read_quietly(&imported).await {
+            Ok(Some(object)) => object,
+            Ok(None) => return Lookup::Absent,
+            Err(failure) => return Lookup::Failed(self.diagnostics(failure)),
+        };
+        let own_id = text(&object.value, "id");
+        let id = match locator {
+            Locator::ImportId(id) if claim.token.is_some() => own_id.or(Some(id)),
+            Locator::ImportId(id) => Some(id),
+            Locator::DataSource(arguments) => {
+                // The import may take another attribute than `id`.
+                let imported_by = match self.rule().map(|rule| rule.method) {
+                    Some(Method::DataSource { id, .. }) => text(&object.value, id),
+                    _ => None,
+                };
+                imported_by.or(own_id).map(|id| in_region(id, arguments.get(aws::REGION)))
+            }
+            Locator::Identity(_) => own_id,
+        };
+        Lookup::Found(Box::new(Found { object, id }))
+    }
+
+    async fn import_by(&self, locator: &Locator) -> Result<Option<Object>, CallFailure> {
+        match locator {
+            Locator::ImportId(id) => self.import(id, None).await,
+            Locator::Identity(json) => {
+                let identity = self.schema.identity().and_then(|schema| {
+                    values::json::from_json(json.to_string().as_bytes(), &schema.ty).ok()
+                });
+                self.import("", Some(identity.ok_or_else(unsupported)?)).await
+            }
+            Locator::DataSource(arguments) => match self.search(arguments).await? {
+                Some(id) => self.import(&in_region(id, arguments.get(aws::REGION)), None).await,
+                None => Ok(None),
+            },
+        }
+    }
+
+    /// The import id of the object that the type's data source finds.
+    async fn search(
+        &self,
+        arguments: &BTreeMap<String, String>,
+    ) -> Result<Option<String>, CallFailure> {
+        let Some(Method::DataSource { id, not_found, .. }) = self.rule().map(|rule| rule.method)
+        else {
+            return Err(unsupported());
+        };
+        let is_not_found = |reported: &ProviderDiagnostic| {
+            not_found
+                .iter()
+                .any(|words| reported.summary.contains(words) || reported.detail.contains(words))
+        };
+        let arguments = arguments.iter().map(|(name, text)| (&**name, Value::string(text)));
+        match self.read_data(&self.address.resource.ty, arguments.collect()).await {
+            Ok(found) => text(&found, id).map(Some).ok_or_else(unsupported),
+            Err(CallFailure::Refused(reported)) if reported.iter().any(is_not_found) => Ok(None),
+            Err(failure) => Err(failure),
+        }
+    }
+
+    async fn read_data(
+        &self,
+        ty: &str,
+        arguments: Vec<(&str, Value)>,
+    ) -> Result<Value, CallFailure> {
+        let schemas = self.context.pool.schema(&self.configured.provider);
+        let schema = schemas.as_ref().and_then(|schemas| schemas.data_sources.get(ty));
+        let has_arguments = |schema: &&providers::TypedSchema| {
+            arguments.iter().all(|(name, _)| schema.block.attributes.contains_key(*name))
+        };
+        let empty = schema.filter(has_arguments).ok_or_else(unsupported)?.block.empty_value();
+        let request = ReadDataSourceRequest {
+            ty: ty.into(),
+            config: with_attributes(&empty, arguments),
+            provider_meta: None,
+            deferral_allowed: false,
+        };
+        let (answer, _) = accepted(self.provider.read_data_source(request).await)?;
+        not_deferred(answer.deferred)?;
+        Ok(answer.state)
+    }
+
+    async fn import(
+        &self,
+        id: &str,
+        identity: Option<Value>,
+    ) -> Result<Option<Object>, CallFailure> {
+        if self.rule().is_some_and(|rule| rule.skips_import) && identity.is_none() {
+            let (id, region) =
+                id.split_once('@').map_or((id, None), |(id, region)| (id, Some(region)));
+            let known = [("id", id)].into_iter().chain(region.map(|region| (aws::REGION, region)));
+            let known = known.map(|(name, text)| (name, Value::string(text)));
+            return Ok(Some(Object::of(with_attributes(&self.schema.block.empty_value(), known))));
+        }
+        let request = ImportResourceRequest {
+            ty: self.address.resource.ty.clone(),
+            id: id.into(),
+            identity,
+            deferral_allowed: false,
+        };
+        let (answer, _) = accepted(self.provider.import_resource(request).await)?;
+        not_deferred(answer.deferred)?;
+        match <[_; 1]>::try_from(answer.imported) {
+            Ok([imported]) if imported.ty == self.address.resource.ty => {
+                Ok((!imported.state.is_null()).then(|| codec::imported(self.schema, imported)))
+            }
+            Err(none) if none.is_empty() => Ok(None),
+            Ok(_) | Err(_) => Err(CallFailure::Refused(vec![ProviderDiagnostic::error(
+                "Import returned unexpected objects",
+                "The provider was asked for the object that it may have created, and returned several objects or one of another type.",
+            )])),
+        }
+    }
+}
+
+pub(super) fn with_attributes<'a>(
+    object: &Value,
+    changes: impl IntoIterator<Item = (&'a str, Value)>,
+) -> Value {
+    let mut attributes: BTreeMap<Arc<str>, Value> = object.as_map().cloned().unwrap_or_default();
+    attributes.extend(changes.into_iter().map(|(name, value)| (name.into(), value)));
+    Value::object(attributes).with_marks(object.marks())
+}
+
+fn unsupported() -> CallFailure {
+    CallFailure::Refused(vec![ProviderDiagnostic::error(
+        "Cannot look up the object",
+        "This version of the provider does not support the lookup that was recorded before the create. Use the version that started the create.",
+    )])
+}

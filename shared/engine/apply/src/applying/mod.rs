@@ -1,0 +1,549 @@
+//! Applying a plan: each change is made and recorded, in the order of the graph.
+
+mod actions;
+mod adoption;
+mod answer;
+mod blank;
+mod call_groups;
+mod change;
+mod check_results;
+mod commit;
+mod deletion;
+mod deletion_order;
+mod drift;
+mod graph;
+mod instance_records;
+mod lookup;
+mod lost_inputs;
+mod members;
+mod outputs;
+mod pausing;
+mod placement;
+mod planned_calls;
+mod provisioning;
+mod rebase;
+mod relocation;
+mod remaining;
+mod reporting;
+mod request_token;
+mod resource;
+mod resuming;
+mod scheduling;
+mod settling;
+mod split_groups;
+pub(crate) mod takeover;
+mod target;
+mod validated_updates;
+mod visit_permit;
+
+pub(crate) use adoption::complete_adopted;
+use engine_evaluate::removed::RemovedProvisioners;
+use engine_model::applied::{Applied, Ending};
+pub(crate) use graph::rehearse;
+pub use placement::{TimeBudget, long_calls};
+pub(crate) use settling::Settling;
+pub(crate) use takeover::{Takeover, asked, settle, settle_without_provider};
+pub(crate) use validated_updates::ValidatedUpdates;
+use values::remedy::PLUMB;
+
+use actions::Invoked;
+use check_results::Unchecked;
+use drift::NextToDeletes;
+use engine_evaluate::ephemeral;
+use engine_evaluate::evaluation::cycles::has_cycles;
+use engine_evaluate::evaluation::named_values::named_value;
+use engine_evaluate::evaluation::{EvalContext, declared_action, evaluating};
+use engine_evaluate::graph::lifetimes::end_after_use;
+use engine_evaluate::graph::vertex::Vertex;
+use engine_evaluate::graph::{Visit, Walked, walk};
+use engine_model::checks::CheckResults;
+use engine_model::durations::{CallSchedule, PlanFacts};
+use engine_model::environment::in_flight::InFlightCalls;
+use engine_model::environment::stop::{Deadline, StopCause, StopLevel};
+use engine_model::hashing::HashMap;
+use engine_model::object::{DeposedKey, Object};
+use engine_model::plan::changes::{Action, ResourceInstanceChange, Summary};
+use engine_model::plan::{Plan, PlanMode};
+use engine_model::record_format::body::Claim;
+use engine_model::waiver::Waiver;
+use engine_plan::planner::fresh_inputs::{FreshInputs, ProviderInputs};
+use engine_transaction::recorder::{RecordError, Recorder, Step};
+use engine_transaction::transaction::{Progress, StoredImpureValues, TransactionError};
+use instance_records::{InstanceRecords, put, stored};
+use language::diagnostics::{Diagnostic, Diagnostics};
+use lookup::{Facts, SharedKeys};
+use lost_inputs::LostInputs;
+use members::{Members, Part, Place};
+use pausing::Pausing;
+use planned_calls::PlannedCalls;
+use providers::TypedSchema;
+use relocation::Relocation;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+use values::address::{ConfigResource, ResourceInstance, ResourceMode};
+
+/// The options of an apply.
+#[derive(Clone, Debug, Default)]
+pub struct ApplyOptions {
+    /// When this invocation must return. Work that cannot start in time is left to the next one.
+    pub deadline: Option<Deadline>,
+    /// The progress of earlier invocations with this plan. `None` in the first.
+    pub resumed: Option<Progress>,
+    /// Has no effect: interrupted calls are not polled.
+    pub progressless_attempts: u32,
+    /// For each earlier attempt, the time in seconds since the epoch until which its requests may
+    /// still take effect. Its calls in flight are not settled before then.
+    pub settle_not_before: BTreeMap<u32, i64>,
+    /// Instances that may have an unrecorded object.
+    pub in_doubt: BTreeSet<ResourceInstance>,
+    /// The drift that the user has accepted.
+    pub waivers: Vec<Waiver>,
+    /// Has no effect: interrupted calls are not polled.
+    pub patience: PollConfig,
+}
+
+/// Polling intervals. They have no effect, and remain for programs that set them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PollConfig {
+    /// The interval between the first two reads.
+    pub shortest_pause: Duration,
+    /// The longest interval between two reads.
+    pub longest_pause: Duration,
+    /// How long an object had to stay unchanged before its missing work was requested again.
+    pub quiet: Duration,
+    /// The number of calls without progress, each at least `quiet` long, after which an object was
+    /// in doubt.
+    pub attempts: u32,
+}
+
+impl Default for PollConfig {
+    fn default() -> PollConfig {
+        PollConfig {
+            shortest_pause: Duration::from_millis(500),
+            longest_pause: Duration::from_secs(10),
+            quiet: Duration::from_secs(30),
+            attempts: 5,
+        }
+    }
+}
+
+/// Which walk of the apply graph this is. An invocation walks it a second time to recover from a provider's crash.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Pass {
+    /// The only walk: no recovery follows if a provider dies.
+    Only,
+    /// The normal walk. A recovery walk follows if a provider dies during a create whose object can be looked up.
+    Main,
+    /// Settles the calls that were in flight when a provider died, and starts no other change.
+    Recovery,
+}
+
+/// The state that an invocation's normal walk of the graph shares with the recovery walk after a provider's crash.
+#[derive(Clone, Default)]
+pub(crate) struct Invocation {
+    pub(crate) schedule: Arc<CallSchedule>,
+    pub(crate) impure: Option<Arc<StoredImpureValues>>,
+    /// How many consecutive invocations before this one made no progress.
+    pub(crate) attempts_without_progress: u32,
+    pub(crate) validated: Arc<ValidatedUpdates>,
+}
+
+/// The state of one apply walk.
+pub(crate) struct ApplyWalk {
+    pub(crate) context: Arc<EvalContext>,
+    pub(crate) plan: Arc<Plan>,
+    pub(crate) recorder: Arc<dyn Recorder>,
+    pub(crate) records: InstanceRecords,
+    /// The index of each change in the plan.
+    changes: HashMap<(ResourceInstance, Option<DeposedKey>), usize>,
+    /// Resources that have changes or unchecked conditions.
+    changed: BTreeSet<ConfigResource>,
+    unchecked: Unchecked,
+    instances: HashMap<ConfigResource, Vec<ResourceInstance>>,
+    /// The destroy-time provisioners of `removed` blocks.
+    removed: RemovedProvisioners,
+    plan_facts: PlanFacts,
+    deposed: HashMap<ResourceInstance, DeposedKey>,
+    /// Instances whose move or import could not be recorded.
+    unmoved: BTreeSet<ResourceInstance>,
+    summary: Mutex<Summary>,
+    /// Actions that this process has invoked.
+    invoked: Invoked,
+    /// The progress of each instance.
+    pub(crate) members: Members,
+    pub(crate) waivers: Vec<Waiver>,
+    /// Reads again the data sources that provider blocks use. `None` if providers are configured with planned values.
+    fresh_inputs: Option<Arc<FreshInputs>>,
+    validated: Arc<ValidatedUpdates>,
+    schedule: Arc<CallSchedule>,
+    /// Decides where the apply pauses. `None` without a deadline.
+    pausing: Option<Pausing>,
+    lost: LostInputs,
+    next_to_deletes: NextToDeletes,
+    impure: Option<Arc<StoredImpureValues>>,
+    pass: Pass,
+    facts: Facts,
+    keys: SharedKeys,
+    /// Whether a provider died during a create whose object can be looked up.
+    needs_recovery: AtomicBool,
+    settle_not_before: BTreeMap<u32, i64>,
+    pub(crate) in_doubt: BTreeSet<ResourceInstance>,
+    /// Whether work is left for another invocation.
+    left: AtomicBool,
+}
+
+impl ApplyWalk {
+    /// Whether new work may start. If not, notes that work is left.
+    pub(crate) fn may_begin(&self) -> bool {
+        let may = !self.context.stop.is_stopping() && self.recorder.may_begin().is_ok();
+        if !may {
+            self.leave();
+        }
+        may
+    }
+
+    /// The progress of one step of a change, such as the delete of a replacement.
+    pub(crate) fn place(&self, change: &ResourceInstanceChange, part: Part<'_>) -> Place {
+        self.members.place(change, part, || self.records.at_first(&change.address))
+    }
+    /// The time after which no request of a claim's attempt can arrive, in seconds since the epoch.
+    fn quiet_from(&self, claim: &Claim) -> i64 {
+        self.settle_not_before.get(&claim.attempt).copied().unwrap_or_default()
+    }
+    /// Waits until the time `quiet`, after which an unanswered call can no longer take effect. Returns `false` if the
+    /// deadline comes first.
+    async fn outlast(&self, address: &ResourceInstance, quiet: i64) -> bool {
+        let environment = &self.context.environment;
+        let unanswered = InFlightCalls::until(address, environment.clock.now(), quiet);
+        let stopping = self.context.stop.reached(StopLevel::Draining);
+        let outlasted = unanswered.outlast(environment, None, stopping).await;
+        if !outlasted {
+            self.leave();
+        }
+        outlasted && self.may_begin()
+    }
+    /// Notes a change that had failed before this walk. A recovery walk skips this, because the normal walk has reported the error.
+    fn note_earlier_failure(&self, address: &ResourceInstance) {
+        if self.pass != Pass::Recovery {
+            self.members.note_earlier_failure(address);
+        }
+    }
+    /// Records the new value of a change's current or deposed object.
+    pub(crate) async fn record(
+        &self,
+        change: &ResourceInstanceChange,
+        schema: &TypedSchema,
+        deposed: Option<&DeposedKey>,
+        object: Option<&Object>,
+        step: Step,
+    ) -> Result<(), RecordError> {
+        let object = object.map(|object| stored(&change.provider, schema, object)).transpose()?;
+        let put = |state: &mut _| put(state, deposed, object);
+        self.records.write(&*self.recorder, &change.address, step, put).await
+    }
+    /// Stores what impure functions have used since the last call. Returns `false` after an error.
+    async fn store_impure_inputs(&self) -> bool {
+        let Some(impure) = &self.impure else { return true };
+        match impure.store().await {
+            Ok(()) => return true,
+            Err(TransactionError::TakenOver { .. }) => self.leave(),
+            Err(error) => {
+                let detail = format!(
+                    "The results of timestamp() and uuid() must stay the same if this apply is resumed, but the transaction could not be written: {error}. The changes that use them were skipped. Plan and apply again."
+                );
+                self.context
+                    .report([Diagnostic::error("Could not store generated values", detail)]);
+            }
+        }
+        false
+    }
+    /// Notes that work is left for another invocation.
+    pub(crate) fn leave(&self) {
+        self.left.store(true, Ordering::SeqCst);
+        self.schedule.postpone();
+    }
+    /// The planned change of an instance's current object.
+    pub(crate) fn change(&self, address: &ResourceInstance) -> Option<&ResourceInstanceChange> {
+        self.change_of(address, None)
+    }
+    /// The planned change of the current or a deposed object.
+    pub(crate) fn change_of(
+        &self,
+        address: &ResourceInstance,
+        deposed: Option<&DeposedKey>,
+    ) -> Option<&ResourceInstanceChange> {
+        let index = self.changes.get(&(address.clone(), deposed.cloned()))?;
+        self.plan.changes.resources.get(*index)
+    }
+    /// The deposed key of the object that a create-first replacement will delete.
+    pub(crate) fn deposed_key(&self, address: &ResourceInstance) -> Option<&DeposedKey> {
+        self.deposed.get(address)
+    }
+    /// The resource's unchanged instances whose conditions were unknown in the plan.
+    fn unchecked(&self, resource: &ConfigResource) -> &[ResourceInstance] {
+        self.unchecked.get(resource).map_or(&[], Vec::as_slice)
+    }
+    /// Whether this apply evaluates the resource's block.
+    pub(crate) fn is_changed(&self, resource: &ConfigResource) -> bool {
+        self.changed.contains(resource)
+    }
+    /// The planned instances of a resource, in the order of their module instances.
+    pub(crate) fn instances(&self, resource: &ConfigResource) -> &[ResourceInstance] {
+        self.instances.get(resource).map_or(&[], Vec::as_slice)
+    }
+    pub(crate) fn is_unmoved(&self, address: &ResourceInstance) -> bool {
+        self.unmoved.contains(address)
+    }
+    /// The changes that this invocation has finished.
+    fn summary(&self) -> Summary {
+        *self.summary.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+    pub(crate) fn count(&self, count: impl FnOnce(&mut Summary)) {
+        count(&mut self.summary.lock().unwrap_or_else(PoisonError::into_inner));
+    }
+}
+
+/// Applies a plan. Each result is recorded at once, so a later failure cannot lose it. Returns no
+/// `Applied` if a [recovery](Pass::Recovery) must follow.
+pub(crate) async fn apply(
+    mut context: EvalContext,
+    plan: Arc<Plan>,
+    recorder: Arc<dyn Recorder>,
+    options: ApplyOptions,
+    Invocation { schedule, impure, attempts_without_progress, validated }: Invocation,
+    pass: Pass,
+    inputs: ProviderInputs,
+) -> (Option<Applied>, Diagnostics) {
+    context.impure = impure.as_ref().map(|impure| impure.values.clone());
+    let graph::ApplyGraph { mut graph, deposed } =
+        graph::build(&context, &plan, options.resumed.as_ref());
+    let fresh_inputs = (inputs == ProviderInputs::Fresh).then(|| {
+        let inputs = FreshInputs::new(&context.configuration, &plan, options.waivers.clone());
+        inputs.attach_to_apply(&mut graph);
+        Arc::new(inputs)
+    });
+    let mut changes = HashMap::default();
+    let mut changed = BTreeSet::new();
+    let mut instances = HashMap::<ConfigResource, Vec<ResourceInstance>>::default();
+    for (index, change) in plan.changes.resources.iter().enumerate() {
+        changes.insert((change.address.clone(), change.deposed.clone()), index);
+        if change.deposed.is_some() {
+            continue;
+        }
+        let resource = change.address.config();
+        if !matches!(change.action, Action::NoOp | Action::Delete | Action::Forget) {
+            changed.insert(resource.clone());
+        }
+        instances.entry(resource).or_default().push(change.address.clone());
+    }
+    let unchecked = check_results::unchecked(&plan);
+    changed.extend(unchecked.keys().cloned());
+    for address in plan.refreshed.keys() {
+        if !changes.contains_key(&(address.clone(), None)) {
+            instances.entry(address.config()).or_default().push(address.clone());
+        }
+    }
+    for addresses in instances.values_mut() {
+        addresses.sort_by(|a, b| a.module.cmp(&b.module));
+    }
+    let parts = graph.ids().filter_map(|id| match graph.vertex(id) {
+        Vertex::Change(address) | Vertex::Destroy(address, _) => Some(address.clone()),
+        _ => None,
+    });
+    let members = Members::new(options.resumed, parts);
+    let records = InstanceRecords::new(plan.clone(), members.resumed());
+    let (mut pausing, mut lost, mut next_to_deletes) = Default::default();
+    if schedule.has_deadline() || members.resumed().is_some() {
+        let planned = PlannedCalls::new(&context.configuration, &plan);
+        let remaining =
+            remaining::remaining(&graph, &planned, &members, &records, &*recorder).await;
+        if members.resumed().is_some() {
+            lost = LostInputs::new(&context.configuration, &graph, &remaining);
+            next_to_deletes = NextToDeletes::of(&plan);
+        }
+        if schedule.has_deadline() {
+            let new = Pausing::new(&context, &plan, &graph, &remaining, schedule.clone());
+            split_groups::finish_first(
+                &mut graph,
+                new.groups(),
+                &remaining,
+                attempts_without_progress,
+            );
+            pausing = Some(if attempts_without_progress > 0 { new.without_waiting() } else { new });
+        }
+    }
+    let relocation = Relocation {
+        context: &context,
+        plan: &plan,
+        recorder: &*recorder,
+        records: &records,
+        members: &members,
+    };
+    let removed = RemovedProvisioners::find(&context.configuration);
+    let mut unmoved = relocation.record_moves().await;
+    let unimported = relocation.record_imports().await;
+    let import = plan.imports.len() - unimported.len();
+    unmoved.extend(unimported);
+    let walk_state = Arc::new(ApplyWalk {
+        context: Arc::new(context),
+        plan_facts: PlanFacts::of(&plan),
+        plan,
+        recorder,
+        records,
+        changes,
+        changed,
+        unchecked,
+        instances,
+        removed,
+        deposed,
+        unmoved,
+        summary: Mutex::new(Summary { import, ..Summary::default() }),
+        left: AtomicBool::new(false),
+        invoked: Invoked::default(),
+        members,
+        waivers: options.waivers,
+        fresh_inputs,
+        validated,
+        schedule,
+        pausing,
+        lost,
+        next_to_deletes,
+        impure,
+        pass,
+        facts: Facts::default(),
+        keys: SharedKeys::default(),
+        needs_recovery: AtomicBool::new(false),
+        settle_not_before: options.settle_not_before,
+        in_doubt: options.in_doubt,
+    });
+    if !has_cycles(&walk_state.context, &graph) {
+        end_after_use(&mut graph, walk_state.context.environment.parallelism);
+        walk(graph, &walk_state, walk_state.context.width(), visit, Vertex::role).await;
+    }
+    walk_state.context.report(walk_state.lost.errors());
+    walk_state.report_failures_and_doubts();
+    let left = walk_state.left.load(Ordering::SeqCst);
+    let ending = match (left, walk_state.context.stop.cause()) {
+        (false, _) => Ending::Done,
+        (true, Some(StopCause::Interrupt)) => Ending::Interrupted,
+        (true, _) => Ending::Continue,
+    };
+    let recovers = pass == Pass::Main && walk_state.needs_recovery.load(Ordering::SeqCst);
+    if recovers && ending == Ending::Done && !walk_state.context.stop.is_stopping() {
+        return (None, walk_state.context.take_diagnostics());
+    }
+    let outputs = match ending {
+        Ending::Continue => None,
+        Ending::Done | Ending::Interrupted => commit::commit(&walk_state, ending).await,
+    };
+    let mut diagnostics = walk_state.context.take_diagnostics();
+    if walk_state.plan.targeted {
+        diagnostics.push(incomplete());
+    }
+    if !walk_state.plan.changes.deferred.is_empty() {
+        let detail = "The plan deferred changes that could not be planned yet, and outputs that depend on them were \
+            not updated. Plan and apply again until nothing is deferred.";
+        diagnostics.push(Diagnostic::warning("Some changes were deferred", detail));
+    }
+    let summary = walk_state.summary();
+    let checks = check_results::results(&walk_state);
+    if ending != Ending::Continue {
+        // A successful destroy clears the stored check results.
+        let gone = walk_state.plan.mode == PlanMode::Destroy && !diagnostics.has_errors();
+        let none = CheckResults::new();
+        let written = walk_state.recorder.write_checks(if gone { &none } else { &checks }).await;
+        diagnostics.extend(written.err().map(|e| Diagnostic::warning(e.summary, e.detail)));
+    }
+    (Some(Applied { summary, outputs, checks, ending }), diagnostics)
+}
+
+/// Reports cycles between deletions and changes, which would keep the plan from being applied.
+pub(crate) fn check_order(context: &EvalContext, plan: &Plan) -> Diagnostics {
+    let deletes = |change: &ResourceInstanceChange| {
+        change.action == Action::Delete || change.action.is_replace()
+    };
+    // References cannot form a cycle, or planning would have failed. Only deletions and actions add
+    // edges.
+    if plan.changes.resources.iter().any(deletes) || !plan.changes.actions.all.is_empty() {
+        has_cycles(context, &graph::rehearse(&context.configuration, plan));
+    }
+    context.take_diagnostics()
+}
+
+/// The warning after applying a targeted plan.
+fn incomplete() -> Diagnostic {
+    Diagnostic::warning(
+        "Applied changes may be incomplete",
+        format!(
+            "The plan was created with the -target or -exclude option in effect, so some changes requested in the configuration may have been ignored and the output values may not be fully updated. Run the following command to verify that no other changes are pending:\n    {PLUMB} plan\n\nNote that the -target option is not suitable for routine use, and is provided only for exceptional situations such as recovering from errors or mistakes, or when Plumbline specifically suggests to use it as part of an error message."
+        ),
+    )
+}
+
+fn visit(walk: Arc<ApplyWalk>, vertex: Vertex) -> Visit {
+    Box::pin(async move {
+        let walked = visit_vertex(walk.clone(), vertex.clone()).await;
+        let walked = if walk.store_impure_inputs().await { walked } else { Walked::Failed };
+        if let Some(pausing) = &walk.pausing {
+            pausing.ended(&vertex, walked);
+        }
+        walked
+    })
+}
+
+async fn visit_vertex(walk: Arc<ApplyWalk>, vertex: Vertex) -> Walked {
+    match vertex {
+        Vertex::Done(..) | Vertex::Keyed(..) | Vertex::Settled | Vertex::SplitGroupsEnded => {
+            Walked::Done
+        }
+        Vertex::Retire(address) => {
+            walk.context.pool.retire(&address).await;
+            Walked::Done
+        }
+        Vertex::Close(resource) => ephemeral::close(&walk.context, &resource).await,
+        _ if !walk.may_begin() => Walked::Failed,
+        Vertex::Change(address) | Vertex::Destroy(address, _) if walk.is_unmoved(&address) => {
+            Walked::Failed
+        }
+        Vertex::Provider(address) => {
+            let walked = match &walk.fresh_inputs {
+                Some(inputs) => Box::pin(inputs.configure(&walk.context, &address)).await,
+                None => {
+                    engine_evaluate::evaluation::provider_configuration::provider(
+                        &walk.context,
+                        &address,
+                    )
+                    .await
+                }
+            };
+            // Keep the apply resumable: a provider failure here must not abandon work that an
+            // earlier invocation started.
+            if matches!(walked, Walked::Failed) && walk.members.resumed().is_some() {
+                walk.leave();
+            }
+            walked
+        }
+        Vertex::Action(action) => declared_action::visit(&walk.context, &action).await,
+        Vertex::InvokedAfter(resource) => Box::pin(actions::visit_after(walk, resource)).await,
+        Vertex::Invoked(action) => Box::pin(actions::visit(walk, action)).await,
+        Vertex::Expansion(resource) => resource::expand(walk, resource).await,
+        Vertex::Resource(resource) if resource.resource.mode == ResourceMode::Ephemeral => {
+            let walked = match &walk.fresh_inputs {
+                Some(inputs) => Box::pin(inputs.open(&walk.context, &resource)).await,
+                None => ephemeral::open(&walk.context, &resource).await,
+            };
+            // Keep the apply resumable: a failure here must not abandon work that an earlier invocation started.
+            if matches!(walked, Walked::Failed) && walk.members.resumed().is_some() {
+                walk.leave();
+            }
+            walked
+        }
+        Vertex::Resource(resource) => resource::finish(walk, resource).await,
+        Vertex::Change(address) if Box::pin(walk.has_lost_file(&address)).await => Walked::Failed,
+        Vertex::Change(address) => change::visit(walk, address).await,
+        Vertex::Destroy(address, deposed) => deletion::visit(walk, address, deposed).await,
+        vertex => evaluating(move || named_value(&walk.context, &vertex)).await,
+    }
+}

@@ -1,0 +1,115 @@
+//! Decides whether a plan fits into invocations of some length, before anything is written.
+
+use super::call_groups::{CallGroups, Costs};
+use super::graph::rehearse;
+use super::planned_calls::PlannedCalls;
+use engine_evaluate::graph::VertexId;
+use engine_model::durations::{Estimate, Estimator, LongCall, PlannedCall};
+use engine_model::environment::stop::Deadline;
+use engine_model::plan::Plan;
+use jiff::Timestamp;
+use language::module::Configuration;
+use providers::limits::CallLimit;
+use std::time::Duration;
+
+/// Terraform's default.
+const DEFAULT_PARALLELISM: usize = 10;
+
+/// The time that one invocation has for calls.
+#[derive(Clone, Copy, Debug)]
+pub struct TimeBudget {
+    /// The time for a single call, which may continue into the reserve before the deadline.
+    call: Duration,
+    /// The time for a sequence of calls. The last must start before the time that is reserved ahead of the deadline.
+    calls: Duration,
+    parallelism: usize,
+    may_pause: bool,
+}
+
+impl TimeBudget {
+    /// The budget of a running invocation.
+    pub fn until(deadline: Deadline, started: Timestamp, parallelism: usize) -> TimeBudget {
+        let until = |end: Timestamp| end.duration_since(started).try_into().unwrap_or_default();
+        let (call, calls) = (until(deadline.calls_end()), until(deadline.starts_end()));
+        TimeBudget { call, calls, parallelism, may_pause: true }
+    }
+
+    /// The budget of a future invocation. Calls may continue into the reserve before the deadline, which makes up for
+    /// the time that starting providers takes.
+    pub fn of_length(invocation: Duration, parallelism: usize) -> TimeBudget {
+        let calls = invocation - Deadline::threshold_of(invocation);
+        TimeBudget { call: calls, calls, parallelism, may_pause: true }
+    }
+
+    /// Requires the whole plan to fit into one invocation.
+    #[must_use]
+    pub fn without_pause(self) -> TimeBudget {
+        TimeBudget { may_pause: false, ..self }
+    }
+
+    /// The calls, and the groups of calls, that do not fit, longest first.
+    pub fn exceeded_by(
+        self,
+        configuration: &Configuration,
+        plan: &Plan,
+        estimator: &Estimator,
+        limits: &[CallLimit],
+    ) -> Vec<LongCall> {
+        let (graph, calls) =
+            (rehearse(configuration, plan), PlannedCalls::new(configuration, plan));
+        let estimated = |id: VertexId| -> Vec<(Estimate, PlannedCall)> {
+            let all = calls.all(graph.vertex(id)).into_iter();
+            all.map(|call| (estimator.estimate(&call), call)).collect()
+        };
+        let slowest = |id: VertexId| {
+            let (estimate, call) = estimated(id).into_iter().max_by_key(|(it, _)| it.duration)?;
+            Some(LongCall::new(&call, estimate))
+        };
+        let (mut long, mut costs) = (Vec::new(), Costs::new(self.parallelism, limits));
+        for id in graph.ids() {
+            let (vertex, mut duration) = (graph.vertex(id), Duration::ZERO);
+            for (estimate, call) in estimated(id) {
+                duration = duration.saturating_add(estimate.duration);
+                long.extend(
+                    (estimate.duration > self.call).then(|| LongCall::new(&call, estimate)),
+                );
+            }
+            costs.push(duration, calls.limited_change(vertex));
+        }
+        let groups = CallGroups::new(configuration, plan, &graph, &costs);
+        for group in &groups.groups {
+            if let Some(estimate) = &group.estimate
+                && estimate.duration(Duration::ZERO) > self.calls
+                && let Some(call) = group.slowest.and_then(slowest)
+                // Otherwise the group's one long call has already been listed.
+                && (call.needs <= self.call || estimate.duration(Duration::ZERO) > call.needs)
+            {
+                long.push(call.with_group(estimate));
+            }
+        }
+        if long.is_empty() && !self.may_pause && groups.duration > self.calls {
+            // A limited read has a cost, but is no call that a message could name.
+            let named = graph.ids().filter(|id| !calls.all(graph.vertex(*id)).is_empty());
+            let call = named.max_by_key(|id| costs.of(*id).duration).and_then(slowest);
+            let is_limited = graph.ids().any(|id| costs.of(id).is_limited);
+            long.extend(call.map(|call| call.with_plan(groups.duration, is_limited)));
+        }
+        LongCall::sorted(long)
+    }
+}
+
+/// The calls of a plan that cannot finish in an invocation of this length, longest first. Calls that must run in one invocation
+/// count as one. It assumes the default parallelism and no limits on calls.
+pub fn long_calls(
+    configuration: &Configuration,
+    plan: &Plan,
+    estimator: &Estimator,
+    invocation: Duration,
+) -> Vec<LongCall> {
+    TimeBudget::of_length(invocation, DEFAULT_PARALLELISM).exceeded_by(
+        configuration,
+        plan,
+        estimator,
+        &[],
+    )
+}

@@ -1,0 +1,101 @@
+//! Starts the updates of a validated plan from the objects as they are now.
+//!
+//! Many providers send the whole object with an update. A value under `ignore_changes`, or one that the configuration does
+//! not set, may have changed since the plan without refusing it. An update from the object that the plan read would then
+//! write the old value back.
+
+use engine_evaluate::change_rules::{Untouched, changed_unset_paths, ignore_changes, is_empty};
+use engine_model::object::Object;
+use engine_model::plan::changes::ResourceInstanceChange;
+use engine_model::saved_plan::configurable_attributes;
+use engine_model::value_paths::restore_path;
+use values::schema::Block;
+use values::{Path, PathStep, Value};
+
+/// The values that one update takes from a fresh read. There is always at least one.
+pub(super) struct Rebase<'a> {
+    schema: &'a Block,
+    change: &'a ResourceInstanceChange,
+    fresh: &'a Object,
+    /// The paths under `ignore_changes` that have changed. Their fresh values are always used.
+    ignored: Vec<Path>,
+    /// The unset paths that have changed, and how the saved update treats them. Computed-only attributes are included,
+    /// because a provider may derive them from the other values.
+    unset: Vec<(Path, Untouched)>,
+}
+
+impl<'a> Rebase<'a> {
+    /// `None` if no ignored or unset argument has changed.
+    pub(super) fn new(
+        schema: &'a Block,
+        change: &'a ResourceInstanceChange,
+        config: &Value,
+        ignored: &[Path],
+        fresh: &'a Object,
+    ) -> Option<Rebase<'a>> {
+        let (old, new) = (change.before.unmark_deep(), fresh.value.unmark_deep());
+        let has_changed =
+            |path: &&Path| ignore_changes(&new, &old, std::slice::from_ref(*path)) != old;
+        let ignored: Vec<Path> = ignored.iter().filter(has_changed).cloned().collect();
+        let unset = changed_unset_paths(schema, config, &old, &new).into_iter();
+        let unset = unset.filter(|path| !ignored.iter().any(|other| path.starts_with(other)));
+        let unset = unset.filter_map(|path| {
+            let untouched = Untouched::at(&path, &old, &change.after)?;
+            Some((path, untouched))
+        });
+        let unset = unset.collect();
+        Rebase { schema, change, fresh, ignored, unset }.if_needed()
+    }
+
+    /// If only computed-only attributes have changed, the plan's are used: a provider may rely on a revision or an entity
+    /// tag to detect a concurrent change.
+    fn if_needed(self) -> Option<Self> {
+        let [old, new] = [&self.change.before, &self.prior().value]
+            .map(|value| configurable_attributes(self.schema, &value.unmark_deep()));
+        (old != new).then_some(self)
+    }
+
+    /// The object that the update starts from. Other differences, such as accepted drift, keep their planned values.
+    pub(super) fn prior(&self) -> Object {
+        let fresh = &self.fresh.value;
+        let value = ignore_changes(fresh, &self.change.before, &self.ignored);
+        let value =
+            self.unset.iter().fold(value, |value, (path, _)| restore_path(&value, fresh, path));
+        Object { value, ..self.fresh.clone() }
+    }
+
+    /// The saved update's planned values, changed to those that the provider may plan from [`Rebase::prior`].
+    pub(super) fn expected(&self, planned: &Value) -> Value {
+        let mut expected = ignore_changes(planned, &self.change.after, &self.ignored);
+        for path in &self.ignored {
+            // A map that has lost its only key may be planned as null or as empty.
+            let Some((PathStep::Key(_), map)) = path.0.split_last() else { continue };
+            let map = Path(map.to_vec());
+            if [&expected, planned].iter().all(|value| map.get(value).is_some_and(is_empty)) {
+                expected = restore_path(&expected, planned, &map);
+            }
+        }
+        let kept = self.unset.iter().filter(|(_, untouched)| *untouched == Untouched::Kept);
+        kept.fold(expected, |expected, (path, _)| restore_path(&expected, &self.fresh.value, path))
+    }
+
+    /// Whether the update still uses a fresh value for an argument that the configuration does not set. A retry could do without it.
+    pub(super) fn can_narrow(&self) -> bool {
+        !self.unset.is_empty()
+    }
+
+    /// The fresh values to try next, after the provider has planned an update that differs from the saved one. Drops those of the unset
+    /// arguments that the provider did not carry over into its plan, or, if it carried all over, those of all unset arguments. Returns
+    /// `None` if no fresh value is left.
+    pub(super) fn narrowed(mut self, planned: &Value) -> Option<Self> {
+        let count = self.unset.len();
+        self.unset.retain(|(path, untouched)| {
+            let now = Untouched::at(path, &self.fresh.value, planned);
+            now == Some(Untouched::Kept) || now == Some(*untouched)
+        });
+        if self.unset.len() == count {
+            self.unset.clear();
+        }
+        self.if_needed()
+    }
+}

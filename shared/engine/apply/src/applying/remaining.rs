@@ -1,0 +1,69 @@
+//! Finds the calls that earlier invocations have left at each vertex of the apply graph.
+
+use super::instance_records::InstanceRecords;
+use super::members::{Members, Part, Place};
+use super::planned_calls::PlannedCalls;
+use engine_evaluate::graph::Graph;
+use engine_evaluate::graph::vertex::Vertex;
+use engine_model::durations::PlannedCall;
+use engine_model::plan::changes::ResourceInstanceChange;
+use engine_model::record_format::body::transaction::InvocationStanding;
+use engine_transaction::recorder::Recorder;
+
+/// The remaining work at one vertex.
+#[derive(Default)]
+pub(super) struct Remaining<'a> {
+    /// The calls that this invocation may make.
+    pub(super) calls: Vec<PlannedCall>,
+    /// Set if an object is still to be changed, or a data source to be read.
+    pub(super) change: Option<&'a ResourceInstanceChange>,
+    /// Whether an earlier invocation has started one of its calls.
+    pub(super) has_begun: bool,
+}
+
+/// The remaining work, by vertex. Vertices that depend on a failure have none.
+pub(super) async fn remaining<'a>(
+    graph: &Graph<Vertex>,
+    planned: &PlannedCalls<'a>,
+    members: &Members,
+    records: &InstanceRecords,
+    recorder: &dyn Recorder,
+) -> Vec<Remaining<'a>> {
+    let (mut all, mut failed) = (Vec::new(), Vec::new());
+    for id in graph.ids() {
+        let (vertex, mut own) = (graph.vertex(id), Remaining::default());
+        for invocation in planned.invocations(vertex) {
+            let standing = recorder.invocation(&invocation.id()).await;
+            own.has_begun |= standing.is_some();
+            match standing {
+                None => own.calls.push(PlannedCall::of_action(&invocation)),
+                Some(InvocationStanding::Done) => {}
+                Some(_) => failed.push(id),
+            }
+        }
+        if let Some(change) = planned.change(vertex) {
+            let part = match vertex {
+                Vertex::Destroy(_, deposed) => Part::Destroy(deposed.as_ref()),
+                _ => Part::Change,
+            };
+            let place = members.place(change, part, || records.at_first(&change.address));
+            own.has_begun |= !matches!(place, Place::ToDo { .. });
+            match place {
+                Place::Done => {}
+                Place::Failed => failed.push(id),
+                _ => {
+                    own.calls.extend(planned.resource_call(vertex));
+                    own.change = planned.limited_change(vertex);
+                }
+            }
+        }
+        all.push(own);
+    }
+    for (own, is_skipped) in all.iter_mut().zip(graph.depending(failed)) {
+        if is_skipped {
+            own.calls.clear();
+            own.change = None;
+        }
+    }
+    all
+}

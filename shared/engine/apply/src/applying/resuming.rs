@@ -1,0 +1,301 @@
+//! Resumes a create or update whose response was never recorded.
+//!
+//! An interrupted call is never counted as done, because a read cannot show whether an object is
+//! ready, and providers do more work after their own wait. The exception is a create whose object
+//! is found and [adopted](super::adoption).
+
+use super::Pass;
+use super::adoption::{
+    Decision, Finishing, Objection, PlannedObject, UnansweredCreate, Unfinished,
+};
+use super::change::Work;
+use super::settling::{Outcome, Settling};
+use super::target::Target;
+use engine_evaluate::objects::codec::mark_by_configuration;
+use engine_model::durations::{PlannedCall, has_remote_effects};
+use engine_model::object::{Object, ObjectStatus};
+use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::record_format::body::{
+    Candidate, Claim, ClaimedAction, ClaimedObject, CreateIntent,
+};
+use engine_transaction::recorder::Call;
+use language::diagnostics::Diagnostic;
+use providers::ProviderDiagnostic;
+use std::sync::atomic::Ordering;
+use values::Value;
+use values::quote::shell_quoted;
+use values::remedy::PLUMB;
+
+const INTERRUPTED: &str = "A provider call was interrupted";
+
+/// Explains the state that an interrupted change leaves, and how to fix it.
+fn consequence(change: &ResourceInstanceChange) -> String {
+    match change.action {
+        Action::Update => format!(
+            "The update may be incomplete or still in progress, so resources that depend on it were skipped. Once the object is idle, run \"{PLUMB} plan\" to see what is left."
+        ),
+        _ => format!(
+            "The object exists but may be incomplete, so it is recorded as tainted and resources that depend on it were skipped. The next plan replaces it. If you have checked that it is complete, run \"{PLUMB} untaint {}\" instead.",
+            shell_quoted(&change.address)
+        ),
+    }
+}
+
+impl Target {
+    pub(super) fn settling<'a>(&'a self, change: &'a ResourceInstanceChange) -> Settling<'a> {
+        Settling {
+            context: &self.walk.context,
+            provider: &*self.provider,
+            schema: &self.schema,
+            configured: &change.provider,
+            address: &self.address,
+            prior: &self.walk.plan.prior,
+        }
+    }
+
+    /// Finds out what became of the call that `claim` announced, and what is left to do.
+    pub(super) async fn resume(
+        &self,
+        change: &ResourceInstanceChange,
+        config: &Value,
+        claim: &Claim,
+        call: &PlannedCall,
+    ) -> Option<Work> {
+        let (walk, settling) = (&self.walk, self.settling(change));
+        let creates = claim.action == ClaimedAction::Create;
+        // A call that crashed its provider would probably do so again.
+        let may_repeat = walk.pass != Pass::Recovery;
+        if may_repeat && !has_remote_effects(&change.provider.provider) {
+            return self.repeat(change, config, claim, call).await;
+        }
+        if may_repeat && creates && settling.is_repeatable(claim) {
+            walk.outlast(&self.address, walk.quiet_from(claim)).await.then_some(())?;
+            return self.repeat(change, config, claim, call).await;
+        }
+        if creates {
+            return self.resume_create(change, config, claim, call).await;
+        }
+        walk.outlast(&self.address, walk.quiet_from(claim)).await.then_some(())?;
+        if self.doubt_found_object(claim).await {
+            return None;
+        }
+        let recorded = walk.records.get(&self.address).current;
+        match settling.settle_change(recorded.as_ref()).await {
+            Outcome::There(mut object) => {
+                object.value = mark_by_configuration(&self.schema, config, &object.value);
+                self.fail_unanswered(change, *object).await;
+            }
+            Outcome::NotThere => self.is_gone().await,
+            Outcome::NotNow(errors) => {
+                walk.context.report(errors);
+                match may_repeat {
+                    // The next invocation reads it again.
+                    true => walk.leave(),
+                    false => walk.members.leave_in_flight(&self.address),
+                }
+            }
+        }
+        None
+    }
+
+    async fn resume_create(
+        &self,
+        change: &ResourceInstanceChange,
+        config: &Value,
+        claim: &Claim,
+        call: &PlannedCall,
+    ) -> Option<Work> {
+        let (walk, is_recovery) = (&self.walk, self.walk.pass == Pass::Recovery);
+        if !has_remote_effects(&change.provider.provider) {
+            self.restore(true).await;
+            return None;
+        }
+        let (intent, estimator) = (CreateIntent::of(claim), walk.schedule.estimator());
+        let mut estimate = estimator.estimate_for_adoption(call);
+        if let Some(claimed) = intent.estimate.filter(|own| *own > estimate.duration.as_secs()) {
+            estimate = estimator.estimate_as_claimed(&self.address.resource.ty, claimed);
+        }
+        let from = match claim.token.is_some() || intent.key.is_some() {
+            true => estimate.lookup_from(claim.started, walk.quiet_from(claim)),
+            false => walk.quiet_from(claim),
+        };
+        walk.outlast(&self.address, from).await.then_some(())?;
+        // The stored plan is the one that was sent. Only the current configuration has the
+        // write-only values.
+        let stored = intent.values.and_then(|values| PlannedObject::load(&self.schema, &values));
+        let planned = match stored {
+            Some(stored) => Some(stored.planned),
+            None if !claim.can_be_looked_up() => None,
+            None => self.final_plan(change, config).await.map(|plan| plan.planned),
+        };
+        let planned = planned.map(|planned| PlannedObject::new(config, &planned));
+        let create = UnansweredCreate { claim, estimate, planned: planned.as_ref() };
+        // Another plan may have recorded an object of this name in the meantime.
+        let records = walk.recorder.records_now().await.map_err(|_| walk.leave()).ok()?.state;
+        let settling = Settling { prior: &records, ..self.settling(change) };
+        match settling.settle_create(&create).await {
+            Decision::Adopt(object) => return Some(self.adopted(config, *object)),
+            Decision::Finish(finishing) => {
+                let object = self.finish(change, &create, &finishing, call).await?;
+                return Some(self.adopted(config, object));
+            }
+            Decision::NotMade if is_recovery || self.has_lost_value() => self.restore(true).await,
+            Decision::NotMade => return self.repeat(change, config, claim, call).await,
+            Decision::NotNow(errors) => {
+                walk.context.report(errors);
+                match is_recovery && !walk.context.stop.is_stopping() {
+                    true => self.doubt(claim, Vec::new()).await,
+                    false => walk.leave(),
+                }
+            }
+            Decision::Doubt(candidates, errors) => {
+                walk.context.report(errors);
+                self.doubt(claim, candidates).await;
+            }
+        }
+        None
+    }
+
+    /// Repeats a call that is known to be safe to repeat.
+    async fn repeat(
+        &self,
+        change: &ResourceInstanceChange,
+        config: &Value,
+        claim: &Claim,
+        call: &PlannedCall,
+    ) -> Option<Work> {
+        self.admit(call).then_some(())?;
+        self.as_planned(change, config, claim.token.clone()).await
+    }
+
+    fn adopted(&self, config: &Value, found: Object) -> Work {
+        if self.walk.pass == Pass::Recovery {
+            let detail = format!(
+                "The create of {} ended without a result. The object was found, so it is not created again.",
+                self.address
+            );
+            self.report(vec![ProviderDiagnostic::warning(
+                "Recovered an interrupted create",
+                detail,
+            )]);
+        }
+        let value = mark_by_configuration(&self.schema, config, &found.value);
+        Work::Accept(Box::new(Object { value, ..found }))
+    }
+
+    /// Updates a found object to complete its create. The update is claimed as that create again,
+    /// so that it is settled in the same way if it is interrupted too.
+    async fn finish(
+        &self,
+        change: &ResourceInstanceChange,
+        create: &UnansweredCreate<'_>,
+        finishing: &Finishing,
+        call: &PlannedCall,
+    ) -> Option<Object> {
+        let (walk, claim) = (&self.walk, create.claim);
+        self.admit(call).then_some(())?;
+        let intent = CreateIntent { started: create.started(), ..CreateIntent::of(claim) };
+        let sensitive = claim.sensitive_paths.iter().filter_map(|path| path.to_path().ok());
+        let announced = Call {
+            provider: Some(change.provider.clone()),
+            sensitive_paths: sensitive.collect(),
+            token: claim.token.clone(),
+            import_identity: Some(intent.to_json()),
+            ..Call::new(ClaimedObject::Current, ClaimedAction::Create)
+        };
+        self.begin(&announced).await.then_some(())?;
+        match walk.answer(self.settling(change).finish(finishing)).await {
+            Some(Ok(object)) => return Some(object),
+            None => walk.leave(),
+            Some(Err(_)) if walk.has_cancelled() => walk.leave(),
+            Some(Err(Unfinished::Unanswered(errors))) if walk.pass == Pass::Main => {
+                walk.context.report(errors);
+                walk.members.leave_in_flight(&self.address);
+                walk.needs_recovery.store(true, Ordering::SeqCst);
+            }
+            Some(Err(Unfinished::Unanswered(errors) | Unfinished::Failed(errors))) => {
+                walk.context.report(errors);
+                let candidate = Objection::UpdateFailed.against(finishing.id.clone());
+                self.doubt(claim, vec![candidate]).await;
+            }
+        }
+        None
+    }
+
+    /// Puts an object in doubt if an earlier release recorded it only because its name matched.
+    /// Returns whether there was one.
+    async fn doubt_found_object(&self, claim: &Claim) -> bool {
+        let current = self.walk.records.get(&self.address).current;
+        let Some(candidate) = claim.found_object(current.as_ref()) else { return false };
+        self.walk.records.drop_current(&self.address);
+        self.doubt(claim, vec![candidate]).await;
+        true
+    }
+
+    /// Fails a change whose object an earlier release recorded before its call had finished.
+    pub(super) async fn fail_unfinished(&self, change: &ResourceInstanceChange) {
+        if let Some(claim) = self.walk.recorder.claim(&self.address)
+            && self.doubt_found_object(&claim).await
+        {
+            return;
+        }
+        match self.recorded().await {
+            Ok(Some(object)) => self.fail_unanswered(change, object).await,
+            Ok(None) => self.is_gone().await,
+            Err(_) => self.walk.leave(),
+        }
+    }
+
+    /// Records the object as it is, tainted if it is new, and fails the change.
+    async fn fail_unanswered(&self, change: &ResourceInstanceChange, found: Object) {
+        let (status, verb) = match change.action {
+            Action::Update => (ObjectStatus::Ready, "update"),
+            _ => (ObjectStatus::Tainted, "create"),
+        };
+        let object = self.object(change, found, status);
+        self.record(&object, self.walk.members.step(&self.address, false)).await;
+        let (address, consequence) = (&self.address, consequence(change));
+        self.fail(
+            INTERRUPTED,
+            format!("The {verb} of {address} ended without a result, because Plumbline or the provider was stopped. {consequence}"),
+        );
+    }
+
+    /// Reports a change that its provider gave up when the deadline came.
+    pub(super) fn fail_at_deadline(&self, change: &ResourceInstanceChange) {
+        let verb = if change.action == Action::Update { "update" } else { "create" };
+        self.walk.context.report([stopped_at_deadline(change, verb, &consequence(change))]);
+    }
+
+    /// Fails a change whose object no longer exists, and removes the object from the record.
+    pub(super) async fn is_gone(&self) {
+        self.record_current(None, self.walk.members.step(&self.address, false)).await;
+        self.fail(
+            "The object is gone",
+            format!("A provider call for {} was interrupted, and the object no longer exists. It was removed from the state. Run \"{PLUMB} plan\" to see what is left.", self.address),
+        );
+    }
+
+    /// Records that the create may have made an object, which the user has to identify.
+    pub(super) async fn doubt(&self, claim: &Claim, candidates: Vec<Candidate>) {
+        let recorder = &self.walk.recorder;
+        self.walk.members.step(&self.address, false);
+        if let Err(e) = recorder.doubt_with(&self.address, claim, candidates).await {
+            self.fail(&e.summary, e.detail);
+        }
+        self.walk.members.note_doubt(&self.address);
+    }
+}
+
+/// The error for a call that took longer than its estimate and ran into the deadline.
+pub(super) fn stopped_at_deadline(
+    change: &ResourceInstanceChange,
+    verb: &str,
+    consequence: &str,
+) -> Diagnostic {
+    let (address, ty) = (&change.address, &change.address.resource.ty);
+    let detail = format!(
+        "The {verb} of {address} took longer than expected and was stopped at the deadline. {consequence}\n\nFrom now on this call counts as slow and starts only if there is time for it. If [durations] sets {ty}, raise that value."
+    );
+    Diagnostic::error(INTERRUPTED, detail).for_address(address.to_string())
+}

@@ -1,0 +1,241 @@
+//! Settles the calls that another, dead transaction had in flight, from its claims and with our own provider configurations.
+
+use super::adoption::{Decision, Objection, PlannedObject, UnansweredCreate, Unfinished};
+use super::settling::{Outcome, Settling};
+use engine_evaluate::evaluation::EvalContext;
+use engine_evaluate::evaluation::provider_instances::matches_block;
+use engine_evaluate::evaluation::provider_meta::running_for;
+use engine_evaluate::objects::codec::{encode, mark_by_schema};
+use engine_evaluate::provider::schemas::resource_schema;
+use engine_model::durations::{Estimate, has_remote_effects};
+use engine_model::environment::stop::Deadline;
+use engine_model::object::{DeposedKey, Object, StoredObject};
+use engine_model::plan::changes::Action;
+use engine_model::plan::{Plan, PlanMode};
+use engine_model::record_format::body::{
+    Claim, ClaimedAction, ClaimedObject, CreateIntent, SharedAddresses,
+};
+use engine_model::state::InstanceState;
+use engine_plan::planner::with_providers;
+use engine_transaction::transaction::{InFlight, Reservation, Settled, Settlement};
+use language::diagnostics::Diagnostic;
+use language::module::Configuration;
+use values::Marks;
+use values::address::{ProviderConfigAddress, ResourceInstance};
+
+/// One call to settle.
+pub(crate) struct Takeover<'a> {
+    pub(crate) in_flight: &'a InFlight,
+    /// The estimate of the call, if it is a create.
+    pub(crate) estimate: Estimate,
+    pub(crate) deadline: Option<Deadline>,
+    /// Grants the right to update a found object. `None` if no update may be sent.
+    pub(crate) reservation: Option<&'a dyn Reservation>,
+}
+
+impl Takeover<'_> {
+    /// The time from which the call's outcome can be determined, in seconds since the epoch.
+    pub(crate) fn not_before(&self) -> i64 {
+        let InFlight { claim, quiet, .. } = self.in_flight;
+        let has_key = claim.token.is_some() || CreateIntent::of(claim).key.is_some();
+        match claim.action == ClaimedAction::Create && has_key {
+            true => self.estimate.lookup_from(claim.started, *quiet),
+            false => *quiet,
+        }
+    }
+
+    async fn settle_create(&self, settling: &Settling<'_>, mode: PlanMode) -> Settlement {
+        let InFlight { claim, recorded, .. } = self.in_flight;
+        let values = CreateIntent::of(claim).values;
+        let planned = values.and_then(|values| PlannedObject::load(settling.schema, &values));
+        let create = UnansweredCreate { claim, estimate: self.estimate, planned: planned.as_ref() };
+        let finishing = match settling.settle_create(&create).await {
+            Decision::NotMade => return Settled::Known(Box::new(not_made(recorded, claim))).into(),
+            Decision::Adopt(object) => return self.record(settling, *object).into(),
+            Decision::Doubt(candidates, _) => return Settlement::doubt(candidates),
+            Decision::NotNow(errors) => return not_now(errors).into(),
+            Decision::Finish(finishing) => finishing,
+        };
+        let candidate = |objection: Objection| objection.against(finishing.id.clone());
+        // The create of a setting does not check first that none exists, so the one found may
+        // belong to another owner.
+        let was_free = claim.token.is_some() || !settling.is_repeatable(claim);
+        let may_update = was_free && mode != PlanMode::RefreshOnly;
+        let Some(reservation) = self.reservation.filter(|_| may_update) else {
+            return Settlement::doubt(vec![candidate(Objection::NeedsUpdate)]);
+        };
+        let (context, needs) = (settling.context, self.estimate.duration);
+        let end = context.environment.clock.now().checked_add(needs);
+        let has_time = self.deadline.is_none_or(|d| end.is_ok_and(|end| end <= d.calls_end()));
+        if !has_time
+            || context.stop.is_stopping()
+            || !reservation.reserve(candidate(Objection::NeedsUpdate), needs).await
+        {
+            let reason = "its object needs an update, which this run cannot start any more";
+            return Settled::NotNow(reason.into()).into();
+        }
+        match settling.finish(&finishing).await {
+            Ok(object) => self.record(settling, object).into(),
+            Err(Unfinished::Unanswered(errors)) => not_now(errors).into(),
+            Err(Unfinished::Failed(_)) => {
+                Settlement::doubt(vec![candidate(Objection::UpdateFailed)])
+            }
+        }
+    }
+
+    async fn settle_change(&self, settling: &Settling<'_>, plan: &Plan) -> Settled {
+        let (key, object) = subject(self.in_flight);
+        match settling.settle_change(object).await {
+            Outcome::NotNow(errors) => not_now(errors),
+            Outcome::There(object) => self.record(settling, *object),
+            // Our provider may be configured for another account or region than the call was. The object therefore stays recorded
+            // until a plan shows that it is gone or deletes it.
+            Outcome::NotThere if !removes(plan, &self.in_flight.address, key.as_ref()) => {
+                Settled::InDoubt
+            }
+            Outcome::NotThere => {
+                let mut state = self.in_flight.recorded.clone();
+                super::instance_records::put(&mut state, key.as_ref(), None);
+                Settled::Known(Box::new(state))
+            }
+        }
+    }
+
+    /// The instance's record with `object` as the claimed current or deposed object.
+    fn record(&self, settling: &Settling<'_>, object: Object) -> Settled {
+        let value = mark_by_schema(settling.schema, &object.value);
+        let object = as_claimed(Object { value, ..object }, &self.in_flight.claim);
+        match encode(settling.configured, settling.schema, &object) {
+            Ok(stored) => {
+                let mut state = self.in_flight.recorded.clone();
+                super::instance_records::put(
+                    &mut state,
+                    subject(self.in_flight).0.as_ref(),
+                    Some(stored),
+                );
+                Settled::Known(Box::new(state))
+            }
+            Err(error) => Settled::NotNow(error.to_string()),
+        }
+    }
+}
+
+/// Whether the plan deletes this current or deposed object, or its refresh found it deleted.
+fn removes(plan: &Plan, address: &ResourceInstance, deposed: Option<&DeposedKey>) -> bool {
+    let mut changes = plan.changes.resources.iter().chain(&plan.drift);
+    changes.any(|change| {
+        matches!(
+            change.action,
+            Action::Delete | Action::DeleteThenCreate | Action::CreateThenDelete
+        ) && change.deposed.as_ref() == deposed
+            && (change.address == *address || change.previous_address.as_ref() == Some(address))
+    })
+}
+
+fn not_now(errors: impl IntoIterator<Item = Diagnostic>) -> Settled {
+    let lines = errors.into_iter().map(|error| format!("{}: {}", error.summary, error.detail));
+    Settled::NotNow(lines.collect::<Vec<_>>().join("; "))
+}
+
+/// The key and the object, if one is recorded, that a call is about.
+fn subject(in_flight: &InFlight) -> (Option<DeposedKey>, Option<&StoredObject>) {
+    match &in_flight.claim.object {
+        ClaimedObject::Current => (None, in_flight.recorded.current.as_ref()),
+        ClaimedObject::Deposed(key) => {
+            let key = DeposedKey::from_stored(key);
+            let object = in_flight.recorded.deposed.get(&key);
+            (Some(key), object)
+        }
+    }
+}
+
+/// The provider configuration that received the call. `None` if neither the claim, the record nor
+/// the configuration names one.
+pub(crate) fn asked(
+    configuration: &Configuration,
+    in_flight: &InFlight,
+) -> Option<ProviderConfigAddress> {
+    let (_, object) = subject(in_flight);
+    let any = object.or_else(|| in_flight.recorded.deposed.values().next());
+    let declared = || configuration.provider_for(&in_flight.address.config());
+    let claimed = in_flight.claim.provider.as_ref().and_then(|text| text.parse().ok());
+    let recorded = claimed.or_else(|| any.map(|object| object.provider.clone()));
+    let current = |recorded: ProviderConfigAddress| ProviderConfigAddress {
+        provider: configuration.current_provider(&recorded.provider),
+        ..recorded
+    };
+    recorded.map(current).or_else(declared)
+}
+
+/// Settles a create without a provider call, if it cannot be looked up or its provider has no
+/// remote effects.
+pub(crate) fn settle_without_provider(
+    provider: &ProviderConfigAddress,
+    in_flight: &InFlight,
+) -> Option<Settled> {
+    let InFlight { claim, recorded, .. } = in_flight;
+    match (claim.action, !has_remote_effects(&provider.provider)) {
+        (ClaimedAction::Create, true) => Some(Settled::Known(Box::new(not_made(recorded, claim)))),
+        (ClaimedAction::Create, false) if !claim.can_be_looked_up() => Some(Settled::InDoubt),
+        _ => None,
+    }
+}
+
+/// Finds the outcome of a call whose request cannot arrive any more.
+pub(crate) async fn settle(
+    context: EvalContext,
+    plan: &Plan,
+    takeover: &Takeover<'_>,
+    provider_address: &ProviderConfigAddress,
+) -> Settlement {
+    let InFlight { address, claim, .. } = takeover.in_flight;
+    let reading = with_providers(context, plan, [provider_address].into()).await;
+    let context = &reading.walk.context;
+    let errors = context.take_diagnostics();
+    let pool = &context.pool;
+    let provider = running_for(context, provider_address, &address.module.path())
+        .filter(|_| !errors.has_errors() && matches_block(context, provider_address));
+    let schemas = pool.schema(&provider_address.provider);
+    let schema = schemas
+        .as_ref()
+        .and_then(|schemas| resource_schema(schemas, address.resource.mode, &address.resource.ty));
+    let (Some(provider), Some(schema)) = (provider, schema) else {
+        // With no error, the current configuration lacks this provider, so a retry would not help.
+        return match errors.has_errors() || context.stop.is_stopping() {
+            true => not_now(errors).into(),
+            false => Settled::InDoubt.into(),
+        };
+    };
+    let (provider, configured) = (&*provider, provider_address);
+    let prior = takeover.reservation.map_or(&*plan.prior, Reservation::records);
+    let settling = Settling { context, provider, schema, configured, address, prior };
+    match claim.action {
+        ClaimedAction::Create => takeover.settle_create(&settling, plan.mode).await,
+        _ => takeover.settle_change(&settling, plan).await.into(),
+    }
+}
+
+/// The record after a create that made nothing. An object that was deposed for it is current again.
+fn not_made(recorded: &InstanceState, claim: &Claim) -> InstanceState {
+    let mut state = recorded.clone();
+    let aside = claim.put_aside.as_deref().map(DeposedKey::from_stored);
+    let aside = aside.and_then(|key| state.deposed.remove(&key));
+    state.current = state.current.take().or(aside);
+    state
+}
+
+/// Adds to a created object the facts that only its claim has, such as dependencies and sensitive
+/// paths.
+fn as_claimed(mut object: Object, claim: &Claim) -> Object {
+    if claim.action == ClaimedAction::Create {
+        let mut addresses = SharedAddresses::default();
+        let named = claim.dependencies.iter().filter_map(|text| addresses.resource(text));
+        object.dependencies = named.collect();
+        let sensitive: Vec<_> =
+            claim.sensitive_paths.iter().filter_map(|path| path.to_path().ok()).collect();
+        object.value =
+            object.value.mark_paths(sensitive.iter().map(|path| (path, Marks::SENSITIVE)));
+        object.create_before_destroy = claim.put_aside.is_some();
+    }
+    object
+}

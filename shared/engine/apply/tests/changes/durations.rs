@@ -1,0 +1,286 @@
+//! Where the estimate of a call comes from, for types of real providers.
+
+use crate::harness::TestEstate;
+use engine_apply::applying::long_calls;
+use engine_model::durations::{Estimator, RecordedDurations};
+use engine_model::plan::PlanMode;
+use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use language::files::Memory;
+use language::module::{LoadOptions, load};
+use language::source::Sources;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+use values::address::ProviderAddress;
+use values::{Type, Value};
+
+const DECLARED: &str = r#"{"e2bfb730-ecaa-11e6-8f88-34363bc7c4c0":{"create":1200000000000}}"#;
+
+type Attributes = Vec<(&'static str, Value)>;
+
+/// One planned change, of the provider that its type names.
+#[derive(Clone, Default)]
+struct Change {
+    ty: &'static str,
+    /// `None` for a create.
+    before: Option<Attributes>,
+    /// `None` for a delete.
+    after: Option<Attributes>,
+    private: &'static str,
+    /// The content of its resource block.
+    block: &'static str,
+    recorded: &'static str,
+    setting: Option<u64>,
+    /// The other changes of the plan.
+    others: Vec<Change>,
+}
+
+impl Change {
+    /// The estimate with its source; empty if it is zero.
+    async fn estimate(&self) -> String {
+        let plain = [("main.tf", "resource \"terraform_data\" \"a\" {}")];
+        let (_, mut plan, _) = TestEstate::new().plan_in(&plain, &[], PlanMode::Normal).await;
+        let template = plan.changes.resources.remove(0);
+        plan.changes.resources.push(self.planned(&template));
+        plan.changes.resources.extend(self.others.iter().map(|other| other.planned(&template)));
+        let text = format!("resource \"{}\" \"a\" {{\n{}\n}}", self.ty, self.block);
+        let files: Memory = [("main.tf", text.as_str())].into_iter().collect();
+        let (configuration, _) =
+            load(&files, Path::new("."), Arc::new(Sources::new()), LoadOptions::default());
+        let setting =
+            self.setting.map(|seconds| (self.ty.to_owned(), Duration::from_secs(seconds)));
+        let recorded: RecordedDurations =
+            serde_json::from_str(&format!("{{{}}}", self.recorded)).unwrap();
+        let estimator = Estimator::new(setting.into_iter().collect(), recorded);
+        let calls = long_calls(&configuration, &plan, &estimator, Duration::ZERO);
+        let call = calls.iter().find(|call| call.ty == self.ty);
+        call.map_or_else(String::new, |call| {
+            let shown = call.to_string();
+            let source = shown.split_once(" (").unwrap().1;
+            format!("{} ({source}", engine_model::durations::format(call.needs))
+        })
+    }
+
+    /// The estimate without its source.
+    async fn needs(&self) -> String {
+        self.estimate().await.split(' ').next().unwrap().to_owned()
+    }
+
+    fn planned(&self, template: &ResourceInstanceChange) -> ResourceInstanceChange {
+        let mut change = template.clone();
+        if self.ty != "terraform_data" {
+            change.address.resource.ty = self.ty.into();
+            change.provider.provider = ProviderAddress::implied(self.ty.split('_').next().unwrap());
+        }
+        change.action = match (&self.before, &self.after) {
+            (None, _) => Action::Create,
+            (_, None) => Action::Delete,
+            _ => Action::Update,
+        };
+        let object = |attributes: &Option<Attributes>| {
+            attributes.clone().map_or(template.before.clone(), Value::object)
+        };
+        (change.before, change.after) = (object(&self.before), object(&self.after));
+        change.private = self.private.as_bytes().into();
+        change
+    }
+
+    fn after_history(self, recorded: &'static str) -> Change {
+        Change { recorded, ..self }
+    }
+}
+
+fn create(ty: &'static str, after: &[(&'static str, Value)]) -> Change {
+    Change { ty, after: Some(after.to_vec()), ..Change::default() }
+}
+
+fn delete(ty: &'static str, before: &[(&'static str, Value)]) -> Change {
+    Change { ty, before: Some(before.to_vec()), ..Change::default() }
+}
+
+/// An update from "old" to the values in `changed`, which keeps those in `same`.
+fn update(
+    ty: &'static str,
+    changed: &[(&'static str, Value)],
+    same: &[(&'static str, Value)],
+) -> Change {
+    let old = changed.iter().map(|(name, _)| (*name, Value::string("old")));
+    let before = Some(old.chain(same.iter().cloned()).collect());
+    Change { ty, before, after: Some([changed, same].concat()), ..Change::default() }
+}
+
+fn text(name: &'static str) -> (&'static str, Value) {
+    (name, Value::string("new"))
+}
+
+fn unknown(name: &'static str) -> (&'static str, Value) {
+    (name, Value::unknown(Type::String))
+}
+
+fn blocks(name: &'static str, count: usize) -> (&'static str, Value) {
+    (name, Value::tuple(vec![Value::empty_object(); count]))
+}
+
+fn timeout(operation: &'static str, duration: &str) -> (&'static str, Value) {
+    ("timeouts", Value::object([(operation, Value::string(duration))]))
+}
+
+#[tokio::test]
+async fn each_source_overrides_those_after_it() {
+    let mut call = create("aws_unlisted", &[]);
+    assert_eq!(call.estimate().await, "1h (no duration is known for this type yet)");
+    call.private = DECLARED;
+    assert_eq!(call.estimate().await, "20m (the provider's default timeout)");
+    call.ty = "aws_s3_bucket";
+    assert_eq!(call.estimate().await, "30s (the built-in estimate for this type)");
+    call.recorded = r#""aws_s3_bucket": {"create": {"*": 4, "timeouts": 3}}"#;
+    assert_eq!(call.estimate().await, "8s (twice as long as earlier calls took)");
+    call.after = Some(vec![timeout("create", "1h30m")]);
+    assert_eq!(call.estimate().await, "1h30m (its timeouts block)");
+    call.setting = Some(5);
+    assert_eq!(call.estimate().await, "5s (set in [durations])");
+}
+
+#[tokio::test]
+async fn the_table_matches_the_longest_prefix_and_the_attributes_that_are_set() {
+    let table = |attribute| create("aws_dynamodb_table", &[attribute]);
+    assert_eq!(table(blocks("replica", 0)).needs().await, "3m");
+    assert_eq!(table(blocks("replica", 1)).needs().await, "1h");
+    assert_eq!(table(unknown("global_secondary_index")).needs().await, "3m");
+    let block = "restore_source_table_arn = uuid()";
+    assert_eq!(Change { block, ..table(unknown("restore_source_table_arn")) }.needs().await, "4h");
+    assert_eq!(create("aws_s3_bucket_policy", &[]).needs().await, "30s");
+    assert_eq!(create("aws_s3_bucket_lifecycle_configuration", &[]).needs().await, "3m");
+    assert_eq!(create("aws_cloudfront_distribution", &[]).needs().await, "1h30m");
+}
+
+#[tokio::test]
+async fn aws_types_without_a_judged_estimate_get_the_limit_of_their_waiters() {
+    let without_waiter = Change { private: DECLARED, ..create("aws_athena_named_query", &[]) };
+    assert_eq!(without_waiter.needs().await, "30s");
+    assert_eq!(create("aws_dsql_cluster", &[]).needs().await, "30m");
+    // The type's row in `table.txt` only marks it as depending on size.
+    assert_eq!(create("aws_msk_cluster", &[]).needs().await, "2h");
+    // For this type, an argument of the resource sets the time limit.
+    assert_eq!(create("aws_elastic_beanstalk_environment", &[]).needs().await, "1h");
+}
+
+#[tokio::test]
+async fn history_makes_a_call_with_new_attributes_slower_but_never_faster() {
+    let call = create("aws_nat_gateway", &[text("private_ip")]);
+    let quick = call.clone().after_history(r#""aws_nat_gateway": {"create": {"*": 20}}"#);
+    assert_eq!(quick.estimate().await, "6m (the built-in estimate for this type)");
+    let slow = call.after_history(r#""aws_nat_gateway": {"create": {"*": 3600}}"#);
+    assert_eq!(slow.estimate().await, "2h (twice as long as earlier calls took)");
+}
+
+#[tokio::test]
+async fn history_raises_but_never_lowers_a_timeout_or_an_estimate_that_depends_on_size() {
+    let configured = update("other_thing", &[text("size")], &[timeout("update", "6h")]);
+    let quick = configured.clone().after_history(r#""other_thing": {"update": {"size": 1}}"#);
+    assert_eq!(quick.needs().await, "6h");
+    let slow = configured.after_history(r#""other_thing": {"update": {"size": 14400}}"#);
+    assert_eq!(slow.needs().await, "8h");
+
+    let database = create("aws_db_instance", &[]);
+    let quick = database.after_history(r#""aws_db_instance": {"create": {"*": 1}}"#);
+    assert_eq!(quick.needs().await, "1h");
+
+    let index = update("aws_dynamodb_table", &[text("global_secondary_index")], &[]);
+    let quick = r#""aws_dynamodb_table": {"update": {"global_secondary_index": 1}}"#;
+    assert_eq!(index.after_history(quick).needs().await, "4h");
+}
+
+#[tokio::test]
+async fn a_timeout_that_is_unknown_counts_as_slow() {
+    let timeouts = ("timeouts", Value::object([unknown("create")]));
+    assert_eq!(create("aws_s3_bucket", &[timeouts]).needs().await, "1h");
+}
+
+#[tokio::test]
+async fn an_update_of_tags_alone_is_fast_unless_the_table_or_a_setting_says_otherwise() {
+    let retag = |ty| update(ty, &[text("tags"), unknown("tags_all")], &[timeout("update", "1h")]);
+    for (ty, expected) in [
+        ("aws_db_instance", "2m"),
+        ("aws_dynamodb_table", "3m"),
+        ("aws_iam_role", "30s"),
+        ("other_thing", "2m"),
+        ("aws_cloudformation_stack", "1h"),
+        ("aws_elastic_beanstalk_environment", "1h"),
+        ("azurerm_api_management", "1h"),
+    ] {
+        assert_eq!(retag(ty).needs().await, expected, "{ty}");
+    }
+    assert_eq!(update("aws_autoscaling_group", &[text("tag")], &[]).needs().await, "2m");
+    assert_eq!(update("other_thing", &[text("tag")], &[]).needs().await, "1h");
+    assert_eq!(Change { setting: Some(600), ..retag("aws_db_instance") }.needs().await, "10m");
+
+    // An update that changed tags together with something slow says nothing about tags alone.
+    let mixed = r#""aws_db_instance": {"update": {"tags": 900, "instance_class": 900}}"#;
+    assert_eq!(retag("aws_db_instance").after_history(mixed).needs().await, "2m");
+    let slow = r#""aws_db_instance": {"update": {"*tags": 900}}"#;
+    assert_eq!(retag("aws_db_instance").after_history(slow).needs().await, "30m");
+}
+
+#[tokio::test]
+async fn an_unknown_attribute_belongs_to_an_update_of_tags_only_if_the_provider_computes_it() {
+    let call =
+        |block| Change { block, ..update("other_thing", &[text("tags"), unknown("x")], &[]) };
+    assert_eq!(call("").needs().await, "2m");
+    for block in ["x = uuid()", "x {}", "dynamic \"x\" {\nfor_each = []\ncontent {}\n}"] {
+        assert_eq!(call(block).needs().await, "1h", "{block}");
+    }
+    assert_eq!(update("other_thing", &[unknown("x")], &[]).needs().await, "1h");
+    assert_eq!(update("other_thing", &[text("tags"), text("x")], &[]).needs().await, "1h");
+}
+
+#[tokio::test]
+async fn a_delete_depends_on_the_old_object() {
+    let bucket = |force| {
+        delete("aws_s3_bucket", &[("force_destroy", Value::bool(force))])
+            .after_history(r#""aws_s3_bucket": {"delete": {"*": 1, "*conditional": 1}}"#)
+    };
+    assert_eq!(bucket(false).needs().await, "2s");
+    assert_eq!(bucket(true).needs().await, "1h");
+    let vpc = |pool| delete("aws_vpc", &[("ipv4_ipam_pool_id", Value::string(pool))]);
+    assert_eq!(vpc("").needs().await, "3m");
+    assert_eq!(vpc("ipam-pool-1").needs().await, "35m");
+}
+
+#[tokio::test]
+async fn a_network_is_slow_to_delete_if_the_plan_takes_a_function_out_of_a_vpc() {
+    let function = "aws_lambda_function";
+    let (attached, detached) = (blocks("vpc_config", 1), blocks("vpc_config", 0));
+    let attach = Change {
+        before: Some(vec![detached.clone()]),
+        ..create(function, std::slice::from_ref(&attached))
+    };
+    for (other, is_slow) in [
+        (delete(function, std::slice::from_ref(&attached)), true),
+        (update(function, &[unknown("vpc_config")], &[]), true),
+        (update(function, &[text("handler")], &[attached]), false),
+        (delete(function, &[detached]), false),
+        (attach, false),
+    ] {
+        for ty in ["aws_security_group", "aws_subnet"] {
+            let call =
+                Change { others: vec![other.clone()], ..delete(ty, &[timeout("delete", "6m")]) };
+            assert_eq!(call.needs().await, if is_slow { "45m" } else { "6m" }, "{ty}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn resources_without_remote_effects_take_only_their_sleep_or_provisioner() {
+    for ty in ["terraform_data", "null_resource", "random_id", "tls_private_key", "time_static"] {
+        assert_eq!(create(ty, &[]).estimate().await, "", "{ty}");
+    }
+    let sleep = create("time_sleep", &[("create_duration", Value::string("1.5m"))]);
+    assert_eq!(sleep.estimate().await, "1m30s (its configured sleep)");
+
+    let block = "provisioner \"local-exec\" {\n command = \"make\"\n}";
+    let mut provisioned = Change { block, ..create("terraform_data", &[]) };
+    assert!(provisioned.estimate().await.starts_with("1h (it runs a provisioner"));
+    provisioned.recorded = r#""terraform_data.a": {"create": {"*": 20}}"#;
+    assert_eq!(provisioned.needs().await, "40s");
+}

@@ -1,0 +1,42 @@
+//! Evaluates expressions during a graph walk, from the values that are known so far.
+
+mod check_results;
+mod check_rules;
+mod checks;
+mod context;
+pub mod cycles;
+pub mod declared;
+pub mod declared_action;
+pub mod deferrals;
+mod deprecations;
+mod expansion;
+mod expressions;
+pub mod fingerprints;
+mod impure;
+pub mod input_tracking;
+pub mod named_values;
+mod permits;
+pub mod provider_configuration;
+mod provider_functions;
+pub mod provider_instances;
+pub mod provider_meta;
+mod read_logs;
+mod reported;
+mod scope;
+mod threads;
+mod working;
+
+pub use check_results::planned_checks;
+pub use check_rules::{CheckedObject, check_rules, check_rules_for, validate_conditions};
+pub(crate) use checks::check;
+pub use checks::report_unread_data;
+pub use context::{EvalContext, Operation};
+pub(crate) use expansion::evaluate_expansion_in_parts;
+pub use expansion::{Expansion, RepetitionData, evaluate_expansion, evaluate_import_for_each};
+pub use impure::Site;
+pub use permits::Permit;
+pub use read_logs::Reader;
+pub use scope::{ModuleScope, unsupported_attribute, unsupported_in_block};
+pub use threads::evaluating;
+pub use threads::worker_threads;
+pub use working::{Named, Working};

@@ -1,0 +1,33 @@
+//! The diagnostics of a walk.
+
+use crate::provider::diagnostics::without_repeated_crashes;
+use language::diagnostics::{Diagnostic, Diagnostics};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+/// Clones share one list, so that it outlives a walk that is abandoned.
+#[derive(Clone, Default)]
+pub struct ReportedDiagnostics(Arc<Mutex<Diagnostics>>);
+
+impl ReportedDiagnostics {
+    pub(super) fn add(&self, diagnostics: impl IntoIterator<Item = Diagnostic>) -> bool {
+        let (mut all, mut errors) = (self.lock(), false);
+        for diagnostic in diagnostics {
+            errors |= diagnostic.is_error();
+            all.push(diagnostic);
+        }
+        errors
+    }
+
+    pub(super) fn add_first(&self, diagnostics: impl IntoIterator<Item = Diagnostic>) {
+        let mut all = self.lock();
+        *all = diagnostics.into_iter().chain(std::mem::take(&mut *all)).collect();
+    }
+
+    pub fn take(&self) -> Diagnostics {
+        without_repeated_crashes(std::mem::take(&mut *self.lock()))
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Diagnostics> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

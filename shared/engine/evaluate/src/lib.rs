@@ -1,0 +1,15 @@
+//! What every walk of a configuration needs: its graph, the scopes of its expressions, and the pool of providers.
+//!
+//! This crate is internal: its interface may change in any release. `engine` re-exports the stable items.
+
+#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
+
+pub mod change_rules;
+pub mod ephemeral;
+pub mod evaluation;
+pub mod graph;
+pub mod inspection;
+pub mod objects;
+pub mod provider;
+pub mod provisioning;
+pub mod removed;

@@ -1,0 +1,144 @@
+//! Converts provider errors and warnings to diagnostics with source locations.
+
+use engine_model::hashing::HashSet;
+use language::diagnostics::{Diagnostic, Diagnostics};
+use language::source::Span;
+use language::syntax::ast::Body;
+use providers::{Deferred, Provider, ProviderDiagnostic, ProviderError, Response};
+use values::remedy::PLUMB;
+use values::{Path, PathStep};
+
+/// A provider's diagnostics, located at the attributes of `body` that they name.
+pub fn in_body(
+    diagnostics: impl IntoIterator<Item = ProviderDiagnostic>,
+    body: Option<&Body>,
+    block: Option<Span>,
+    address: &str,
+) -> Vec<Diagnostic> {
+    diagnostics
+        .into_iter()
+        .map(|d| {
+            let mut diagnostic = match d.is_error() {
+                true => Diagnostic::error(d.summary, d.detail),
+                false => Diagnostic::warning(d.summary, d.detail),
+            };
+            let place = body
+                .and_then(|body| locate(body, d.attribute.as_ref()?))
+                .or(body.map(|b| b.end_span).filter(|_| d.attribute.is_some()))
+                .or(block);
+            if let Some(place) = place {
+                diagnostic = diagnostic.at(place);
+            }
+            diagnostic.for_address(address)
+        })
+        .collect()
+}
+
+/// Why a provider call did not succeed.
+#[derive(Debug)]
+pub enum CallFailure {
+    /// The call itself failed, as on a crash or a transport error.
+    Call(ProviderError),
+    /// The provider returned error diagnostics.
+    Refused(Vec<ProviderDiagnostic>),
+    /// The provider deferred the request until other changes are applied.
+    Deferred(Deferred),
+}
+
+impl CallFailure {
+    /// The failure for a response that breaks the protocol's rules. `what` continues a sentence
+    /// that starts with the provider's name.
+    pub fn invalid(summary: &str, provider: &dyn Provider, what: &str) -> CallFailure {
+        let detail = format!(
+            "Provider {:?} {what}.\n\nThis is a bug in the provider, which should be reported in the provider's own issue tracker.",
+            provider.address().to_string()
+        );
+        CallFailure::Refused(vec![ProviderDiagnostic::error(summary, detail)])
+    }
+
+    /// One line for hooks.
+    pub fn summary(&self) -> String {
+        match self {
+            CallFailure::Deferred(_) => "deferred".into(),
+            CallFailure::Call(_) => "the provider could not be called".into(),
+            CallFailure::Refused(errors) => {
+                errors.first().map_or_else(String::new, |error| error.summary.clone())
+            }
+        }
+    }
+
+    /// The diagnostics to show, located at the attributes of `body` that the provider names.
+    pub fn into_diagnostics(
+        self,
+        body: Option<&Body>,
+        block: Option<Span>,
+        address: &str,
+    ) -> Vec<Diagnostic> {
+        match self {
+            CallFailure::Deferred(_) => {
+                let error = ProviderDiagnostic::error(
+                    "Provider deferred changes when Terraform did not allow deferrals",
+                    format!(
+                        "The provider deferred this change although deferrals are not enabled. To plan the other \
+                     changes, run \"{PLUMB} plan -allow-deferral\"."
+                    ),
+                );
+                in_body([error], body, block, address)
+            }
+            CallFailure::Call(error) => vec![failed_call(&error, block, address)],
+            CallFailure::Refused(errors) => in_body(errors, body, block, address),
+        }
+    }
+}
+
+/// A provider's response and its warnings, unless the call failed or returned errors.
+pub fn accepted<T>(
+    answer: Result<Response<T>, ProviderError>,
+) -> Result<(T, Vec<ProviderDiagnostic>), CallFailure> {
+    answer.map_err(CallFailure::Call)?.into_result().map_err(CallFailure::Refused)
+}
+
+/// Fails if a response is deferred, because it then says nothing about the object.
+pub fn not_deferred(deferred: Option<Deferred>) -> Result<(), CallFailure> {
+    deferred.map_or(Ok(()), |reason| Err(CallFailure::Deferred(reason)))
+}
+
+const NO_RESPONSE: &str = "Plugin did not respond";
+
+/// Keeps one error for each crash of a provider. Every call in flight fails with it, and the copies would hide all other errors.
+pub(crate) fn without_repeated_crashes(diagnostics: Diagnostics) -> Diagnostics {
+    let mut seen = HashSet::default();
+    let is_new = |d: &Diagnostic| d.summary != NO_RESPONSE || seen.insert(d.detail.clone());
+    diagnostics.into_iter().filter(is_new).collect()
+}
+
+/// The diagnostic for a crash, a transport error or a protocol error.
+pub fn failed_call(error: &ProviderError, place: Option<Span>, address: &str) -> Diagnostic {
+    let summary = match error {
+        ProviderError::Died { .. } | ProviderError::Transport { .. } => NO_RESPONSE,
+        ProviderError::Protocol { .. } => "Provider produced invalid object",
+        ProviderError::Unsupported { .. } => "Operation not supported by the provider",
+        _ => "Provider call failed",
+    };
+    let diagnostic = Diagnostic::error(summary, error.to_string()).for_address(address);
+    match place {
+        Some(place) => diagnostic.at(place),
+        None => diagnostic,
+    }
+}
+
+/// The span of the argument at a path, or of the deepest block on that path that the body has.
+pub fn locate(body: &Body, path: &Path) -> Option<Span> {
+    let (first, rest) = path.0.split_first()?;
+    let PathStep::Attribute(name) = first else { return None };
+    if let Some(attribute) = body.attributes.iter().find(|a| a.name == *name) {
+        return Some(attribute.expression.span);
+    }
+    let mut blocks = body.blocks.iter().filter(|b| *b.type_name == **name);
+    let (block, rest) = match rest.split_first() {
+        Some((PathStep::Index(i), rest)) => (blocks.nth(*i)?, rest),
+        Some((PathStep::Key(_) | PathStep::Element(_), rest)) => (blocks.next()?, rest),
+        _ => (blocks.next()?, rest),
+    };
+    locate(&block.body, &Path(rest.to_vec())).or(Some(block.type_span))
+}

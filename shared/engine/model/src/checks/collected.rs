@@ -1,0 +1,96 @@
+//! Collects the results of conditions from concurrent vertices.
+
+use super::{CheckResult, CheckStatus};
+use language::diagnostics::Checkable;
+use std::collections::{BTreeMap, HashMap};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use values::address::ModuleInstance;
+
+/// One condition of an object, by its index among those of its kind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Rule {
+    Validation(usize),
+    Precondition(usize),
+    Postcondition(usize),
+    Assertion(usize),
+}
+
+/// The results so far for one object.
+#[derive(Default)]
+struct Found {
+    rules: BTreeMap<Rule, (CheckStatus, Option<String>)>,
+    /// Why the data source of a check block could not be read.
+    unread: Vec<String>,
+}
+
+/// The results by module instance and object. If a condition is evaluated again, the last result
+/// wins.
+#[derive(Default)]
+pub struct Collected(Mutex<HashMap<(ModuleInstance, Checkable), Found>>);
+
+impl Collected {
+    fn lock(&self) -> MutexGuard<'_, HashMap<(ModuleInstance, Checkable), Found>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Adds the result of a condition.
+    pub fn add(
+        &self,
+        module: &ModuleInstance,
+        object: Checkable,
+        rule: Rule,
+        status: CheckStatus,
+        problem: Option<String>,
+    ) {
+        let mut all = self.lock();
+        let found = all.entry((module.clone(), object)).or_default();
+        found.rules.insert(rule, (status, problem));
+    }
+
+    /// Moves in the results of `other` for objects that have none here.
+    pub fn add_missing(&self, other: &Collected) {
+        let mut all = self.lock();
+        for (object, found) in std::mem::take(&mut *other.lock()) {
+            all.entry(object).or_insert(found);
+        }
+    }
+
+    /// Adds why the data source of a check block could not be read.
+    pub fn add_unread(&self, module: &ModuleInstance, check: Checkable, problem: String) {
+        let mut all = self.lock();
+        let found = all.entry((module.clone(), check)).or_default();
+        if !found.unread.contains(&problem) {
+            found.unread.push(problem);
+        }
+    }
+
+    /// Whether a check block's data source could not be read, so that there is nothing to assert.
+    pub fn is_unread(&self, module: &ModuleInstance, check: Checkable) -> bool {
+        self.lock().get(&(module.clone(), check)).is_some_and(|found| !found.unread.is_empty())
+    }
+
+    /// The combined result of an object that has `rules` conditions. `None` if none was evaluated.
+    pub fn result(
+        &self,
+        module: &ModuleInstance,
+        object: Checkable,
+        rules: usize,
+    ) -> Option<CheckResult> {
+        let all = self.lock();
+        let found = all.get(&(module.clone(), object))?;
+        let mut result = CheckResult::default();
+        if found.rules.len() < rules {
+            result.status = CheckStatus::Unknown;
+        }
+        if !found.unread.is_empty() {
+            result.status = CheckStatus::Fail;
+            result.problems.extend(found.unread.iter().cloned());
+        }
+        for (status, problem) in found.rules.values() {
+            result.status = result.status.max(*status);
+            result.problems.extend(problem.clone());
+        }
+        result.problems.sort_unstable();
+        Some(result)
+    }
+}

@@ -1,0 +1,141 @@
+//! A call, a group of calls or a plan that does not fit into an invocation, as messages name it.
+
+use super::call::PlannedCall;
+use super::call_kind::CallKind;
+use super::estimate::{Estimate, SLOW, Source};
+use super::{Bond, GroupEstimate, format};
+use std::fmt;
+use std::time::Duration;
+use values::address::ResourceInstance;
+
+/// A provider call that an invocation is too short for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LongCall {
+    /// The address of the resource instance or action. Empty, like `ty`, if the time went into no particular one.
+    pub address: String,
+    /// The resource type or action type, which is the key of its setting.
+    pub ty: String,
+    /// How long the call may take.
+    pub needs: Duration,
+    subject: Subject,
+    /// Set if `needs` is the time of several calls, of which this is the slowest.
+    among: Option<Among>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Subject {
+    Call(CallKind, Source),
+    /// The read of a data source, which has no estimate.
+    Read,
+    /// The work that each invocation does before its changes.
+    Preparation,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Among {
+    /// Why the calls must run in one invocation. `None` if they are the whole plan.
+    bond: Option<Bond>,
+    own_duration: Duration,
+    /// Whether a user's limit has lengthened the estimate.
+    is_limited: bool,
+}
+
+impl LongCall {
+    pub fn new(call: &PlannedCall, estimate: Estimate) -> LongCall {
+        LongCall {
+            address: call.address.clone(),
+            ty: call.ty.to_string(),
+            needs: estimate.duration,
+            subject: Subject::Call(call.kind, estimate.source),
+            among: None,
+        }
+    }
+
+    /// A read that did not succeed.
+    pub(super) fn of_read(address: &ResourceInstance) -> LongCall {
+        let (address, ty) = (address.to_string(), address.resource.ty.to_string());
+        LongCall { address, ty, needs: SLOW, subject: Subject::Read, among: None }
+    }
+
+    /// Stands for the changes that could not start, if none of them can be named.
+    pub(super) fn of_preparation() -> LongCall {
+        let (address, ty) = (String::new(), String::new());
+        LongCall { address, ty, needs: SLOW, subject: Subject::Preparation, among: None }
+    }
+
+    /// Whether `[durations]` can set its estimate.
+    pub fn has_estimate(&self) -> bool {
+        matches!(self.subject, Subject::Call(..))
+    }
+
+    /// Makes this describe a group of calls that must run in one invocation, of which this call is the slowest.
+    pub fn with_group(self, group: &GroupEstimate) -> LongCall {
+        self.among(Some(group.bond.clone()), group.duration(Duration::ZERO), group.is_limited)
+    }
+
+    /// Makes this describe a whole plan that takes `duration`, of which this call is the slowest.
+    pub fn with_plan(self, duration: Duration, is_limited: bool) -> LongCall {
+        self.among(None, duration, is_limited)
+    }
+
+    fn among(self, bond: Option<Bond>, needs: Duration, is_limited: bool) -> LongCall {
+        LongCall {
+            needs,
+            among: Some(Among { bond, own_duration: self.needs, is_limited }),
+            ..self
+        }
+    }
+
+    /// Longest first, without repetitions.
+    pub fn sorted(mut calls: Vec<LongCall>) -> Vec<LongCall> {
+        calls.sort_by(|a, b| b.needs.cmp(&a.needs).then_with(|| a.address.cmp(&b.address)));
+        calls.dedup();
+        calls
+    }
+}
+
+impl fmt::Display for LongCall {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (kind, source) = match self.subject {
+            Subject::Call(kind, source) => (kind, source),
+            Subject::Read => {
+                let address = &self.address;
+                return write!(
+                    f,
+                    "{address} failed or did not finish, in invocations that made no progress"
+                );
+            }
+            Subject::Preparation => {
+                return f.write_str("the remaining changes, none of which finished in the last invocations (slow provider blocks, ephemeral resources or the wait for an interrupted call can cause this)");
+            }
+        };
+        let source = match source {
+            Source::Setting => "set in [durations]",
+            Source::Recorded => "twice as long as earlier calls took",
+            Source::Interrupted => "an earlier call was interrupted at a deadline",
+            Source::Sleep => "its configured sleep",
+            Source::Provisioner => "it runs a provisioner whose duration is not recorded yet",
+            Source::ConfiguredTimeout => "its timeouts block",
+            Source::Table => "the built-in estimate for this type",
+            Source::TagUpdate => "the built-in estimate for an update of tags",
+            Source::ConditionalRow => "the built-in estimate for such an object in this plan",
+            Source::DeclaredTimeout => "the provider's default timeout",
+            Source::Unknown => "no duration is known for this type yet",
+        };
+        let mut own = self.needs;
+        if let Some(Among { bond, own_duration, is_limited }) = &self.among {
+            let total = format(self.needs);
+            match bond {
+                Some(bond) => write!(f, "{bond} cannot be split, and may take {total}")?,
+                None => write!(f, "the plan as a whole may take {total}")?,
+            }
+            if *is_limited {
+                f.write_str(" under the [[limits]] in plumb.toml")?;
+            }
+            f.write_str("; among these calls, ")?;
+            own = *own_duration;
+        }
+        let (address, verb, own) = (&self.address, kind.as_str(), format(own));
+        write!(f, "{address} may take {own} to {verb} ({source})")
+    }
+}

@@ -1,0 +1,27 @@
+//! The engine's data: state, plans, saved plans and the format of records. It starts no process and opens no store or
+//! connection. The clock, files and hooks are traits of [`environment`].
+//!
+//! This crate is internal: its interface may change in any release. `engine` re-exports the stable items.
+
+#![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
+
+pub mod applied;
+pub mod checks;
+pub mod difference;
+pub mod durations;
+pub mod environment;
+pub mod hashing;
+pub mod impure_inputs;
+pub mod locking;
+pub mod object;
+pub mod plan;
+pub mod record_format;
+pub mod saved_plan;
+pub mod stack;
+pub mod state;
+pub mod state_file;
+pub mod target;
+pub mod upstream_secrets;
+pub mod value_paths;
+pub mod verdict;
+pub mod waiver;

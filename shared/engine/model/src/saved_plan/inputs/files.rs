@@ -1,0 +1,152 @@
+//! Digests of the files that functions such as `file` and `fileset` read for a plan.
+
+use crate::locking::write;
+use crate::saved_plan::input_digest::{InputDigest, Parts};
+use language::files::{DirectoryEntry, FileKind, FileSystem};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use std::collections::BTreeSet;
+use std::io;
+use std::path::Path;
+use std::sync::RwLock;
+use values::remedy::PLUMB;
+
+/// The result of each request to the file system, by path.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct FileDigests {
+    contents: Parts,
+    listings: Parts,
+    kinds: Parts,
+    /// The function calls that read a content, each with its path.
+    calls: BTreeSet<String>,
+}
+
+impl FileDigests {
+    /// The paths at which the same request has another result now.
+    pub fn changed(&self, files: &dyn FileSystem) -> Vec<String> {
+        let changed = |planned: &Parts, now: &dyn Fn(&Path) -> InputDigest| {
+            let changed = planned.iter().filter(|(path, digest)| now(Path::new(path)) != **digest);
+            changed.map(|(path, _)| path.clone()).collect::<Vec<_>>()
+        };
+        [
+            changed(&self.contents, &|path| of_content(&files.read(path))),
+            changed(&self.listings, &|path| of_listing(&files.read_directory(path))),
+            changed(&self.kinds, &|path| of_kind(&files.kind(path))),
+        ]
+        .concat()
+    }
+
+    /// Whether a function read the content of this file.
+    pub(super) fn has_content(&self, path: &str) -> bool {
+        self.contents.contains_key(&key(Path::new(path)))
+    }
+}
+
+/// A path without a leading `./`, unless that is all of it.
+fn key(path: &Path) -> String {
+    let plain = path.strip_prefix(".").ok().filter(|rest| !rest.as_os_str().is_empty());
+    plain.unwrap_or(path).to_string_lossy().into_owned()
+}
+
+/// The digest that is stored for a request that failed.
+fn failure() -> InputDigest {
+    InputDigest(String::new())
+}
+
+pub(super) fn of_bytes(bytes: &[u8]) -> InputDigest {
+    InputDigest(hex::encode(Sha256::digest(bytes)))
+}
+
+fn of_content(content: &io::Result<Vec<u8>>) -> InputDigest {
+    content.as_deref().map_or_else(|_| failure(), of_bytes)
+}
+
+fn of_listing(entries: &io::Result<Vec<DirectoryEntry>>) -> InputDigest {
+    let line = |it: &DirectoryEntry| [it.name.as_encoded_bytes(), &[0, it.kind as u8]].concat();
+    let lines = |all: &Vec<DirectoryEntry>| of_bytes(&Vec::from_iter(all.iter().flat_map(line)));
+    entries.as_ref().map_or_else(|_| failure(), lines)
+}
+
+fn of_kind(kind: &io::Result<FileKind>) -> InputDigest {
+    kind.as_ref().map_or_else(|_| failure(), |kind| of_bytes(&[*kind as u8]))
+}
+
+/// Identifies a function call and the path that it reads.
+fn call_key(site: &str, path: &str) -> String {
+    format!("{site} {path}")
+}
+
+/// The file system as one function call sees it while planning. It records a digest of the first result of each request.
+pub struct RecordedFiles<'a> {
+    pub files: &'a dyn FileSystem,
+    pub digests: &'a RwLock<FileDigests>,
+    pub site: String,
+}
+
+impl RecordedFiles<'_> {
+    fn keep<T>(
+        &self,
+        table: fn(&mut FileDigests) -> &mut Parts,
+        path: &Path,
+        result: T,
+        digest: fn(&T) -> InputDigest,
+    ) -> T {
+        let path = key(path);
+        if !table(&mut write(self.digests)).contains_key(&path) {
+            let digest = digest(&result);
+            table(&mut write(self.digests)).entry(path).or_insert(digest);
+        }
+        result
+    }
+}
+
+impl FileSystem for RecordedFiles<'_> {
+    fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
+        let content =
+            self.keep(|all| &mut all.contents, path, self.files.read(path), of_content)?;
+        write(self.digests).calls.insert(call_key(&self.site, &key(path)));
+        Ok(content)
+    }
+
+    fn read_directory(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>> {
+        self.keep(|all| &mut all.listings, path, self.files.read_directory(path), of_listing)
+    }
+
+    fn kind(&self, path: &Path) -> io::Result<FileKind> {
+        self.keep(|all| &mut all.kinds, path, self.files.kind(path), of_kind)
+    }
+}
+
+/// The file system as one function call sees it during an apply. A file that the same call read while planning must not have changed,
+/// since validation cannot see an edit that is made later.
+pub struct GuardedFiles<'a> {
+    pub files: &'a dyn FileSystem,
+    pub planned: &'a FileDigests,
+    /// The paths at which validation has found a change that does not matter.
+    pub exempt: &'a BTreeSet<String>,
+    pub site: String,
+}
+
+impl FileSystem for GuardedFiles<'_> {
+    fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
+        let (content, path) = (self.files.read(path)?, key(path));
+        let is_guarded = self.planned.calls.contains(&call_key(&self.site, &path))
+            && !self.exempt.contains(&path);
+        match self.planned.contents.get(&path) {
+            Some(planned) if is_guarded && *planned != of_bytes(&content) => {
+                Err(io::Error::other(format!(
+                    "the file has changed since the plan was made; run `{PLUMB} plan` again to use its new content"
+                )))
+            }
+            _ => Ok(content),
+        }
+    }
+
+    fn read_directory(&self, path: &Path) -> io::Result<Vec<DirectoryEntry>> {
+        self.files.read_directory(path)
+    }
+
+    fn kind(&self, path: &Path) -> io::Result<FileKind> {
+        self.files.kind(path)
+    }
+}

@@ -1,0 +1,138 @@
+//! The inputs of a plan's changes that its planned values do not show.
+//!
+//! Planning records them as digests. Validation computes them again and compares, and review once compares those of two
+//! plans, so both have the same definition of "the same changes".
+
+pub mod effects;
+pub mod files;
+pub mod provider_arguments;
+
+pub use effects::{WrittenFile, WrittenState};
+pub use provider_arguments::{ArgumentDifferences, Providers, differences};
+
+use crate::saved_plan::input_digest::Parts;
+use crate::saved_plan::{Bundle, ChangeKey, SavedPlan, SavedPlanError};
+use files::FileDigests;
+use language::evaluate::residual::Digest;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use values::address::{ProviderConfigAddress, ResourceInstance};
+
+/// The inputs are a file of the plan's bundle, so the format of plan files is the same with and without them.
+const BUNDLED_PATH: &str = ".terraform/plumbline-inputs.json";
+
+/// The recorded inputs of one plan.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct PlanInputs {
+    /// The digests of each change's unknown and write-only arguments and its provisioners, by [`ChangeKey`]. A change
+    /// without any is left out.
+    pub changes: BTreeMap<String, Parts>,
+    pub outputs: Parts,
+    /// The provider configurations that changes and invocations use.
+    pub providers: Providers,
+    pub files: FileDigests,
+    /// By data source instance: the files that were written while planning and that are used.
+    pub written: BTreeMap<String, WrittenFile>,
+    /// Types of data source that the user has declared to have effects.
+    pub read_once: BTreeSet<String>,
+    pub directories: UsedDirectories,
+    /// Whether the changes depend on files that only the apply can find, so that no digest covers them.
+    pub has_unknown_files: bool,
+}
+
+impl PlanInputs {
+    /// The inputs in a plan's bundle, or `None` if the plan was made without them.
+    ///
+    /// # Errors
+    /// If they cannot be read.
+    pub fn of(bundle: &Bundle) -> Result<Option<PlanInputs>, SavedPlanError> {
+        let stored = bundle.files.get(BUNDLED_PATH).map(|json| serde_json::from_slice(json));
+        let damaged = |_| SavedPlanError::Damaged { problem: "its inputs cannot be read".into() };
+        stored.transpose().map_err(damaged)
+    }
+
+    /// Adds the inputs to a plan's bundle.
+    pub fn store(&self, bundle: &mut Bundle) {
+        // Maps with string keys always have a JSON form.
+        let json = serde_json::to_vec(self).unwrap_or_default();
+        bundle.files.insert(BUNDLED_PATH.into(), json.into());
+    }
+}
+
+/// One digest for each change, over all its recorded inputs.
+pub struct InputsByChange {
+    /// The digest of each change, by the names that [`SavedPlan::digests_by_change`] uses. It includes the provider's
+    /// configuration and version.
+    pub changes: BTreeMap<String, [u8; 32]>,
+    /// The digest of each root output, by name.
+    pub outputs: BTreeMap<String, [u8; 32]>,
+}
+
+impl SavedPlan {
+    /// The recorded inputs, or `None` if the plan was made without them. Parsing a plan file has checked that they can be read.
+    pub fn inputs(&self) -> Option<PlanInputs> {
+        PlanInputs::of(&self.bundle).ok().flatten()
+    }
+
+    /// Declares that data sources of these types have effects, so that neither validation nor the apply reads them again.
+    pub fn read_once(&mut self, types: &[String]) {
+        if !types.is_empty()
+            && let Some(mut inputs) = self.inputs()
+        {
+            inputs.read_once.extend(types.iter().cloned());
+            inputs.store(&mut self.bundle);
+        }
+    }
+
+    /// The inputs in the form in which two plans are compared. The digests are not keyed, so they must not be published.
+    /// `None` if not all inputs are recorded.
+    pub fn inputs_by_change(&self) -> Option<InputsByChange> {
+        let inputs = self.inputs().filter(|inputs| !inputs.has_unknown_files)?;
+        let mut providers = BTreeMap::new();
+        let mut digest = |key: ChangeKey, provider: &ProviderConfigAddress, files: Vec<Digest>| {
+            let provider = *providers.entry(provider.clone()).or_insert_with(|| {
+                let version = self.providers.get(&provider.provider).map(|it| &it.version);
+                digest_of(&(version, inputs.providers.get(&provider.to_string())))
+            });
+            let key = key.to_string();
+            let own = digest_of(&inputs.changes.get(&key));
+            (key, Digest::of("", [provider, own].into_iter().chain(files)).0)
+        };
+        let mut written = BTreeMap::<_, Vec<_>>::new();
+        for (address, file) in inputs.written_files().filter(|(_, file)| file.reaches_change) {
+            written.entry(address.config()).or_default().push(file.digest());
+        }
+        let written: BTreeMap<_, _> =
+            written.iter().map(|(at, all)| (at, digest_of(all))).collect();
+        let mut changes = BTreeMap::new();
+        for change in self.plan.effective_changes() {
+            let files = change.dependencies.iter().filter_map(|on| written.get(on).copied());
+            changes.extend([digest(ChangeKey::of(change), &change.provider, files.collect())]);
+        }
+        for invocation in &self.plan.changes.actions.all {
+            let key = ChangeKey::Invocation(invocation.id());
+            changes.extend([digest(key, &invocation.provider, Vec::new())]);
+        }
+        let outputs = inputs.outputs.iter().map(|(name, it)| (name.clone(), digest_of(it).0));
+        Some(InputsByChange { changes, outputs: outputs.collect() })
+    }
+}
+
+impl PlanInputs {
+    /// The files that data sources wrote while planning.
+    pub fn written_files(&self) -> impl Iterator<Item = (ResourceInstance, &WrittenFile)> {
+        self.written.iter().filter_map(|(address, file)| Some((address.parse().ok()?, file)))
+    }
+}
+
+fn digest_of(part: &impl Serialize) -> Digest {
+    Digest::of(&serde_json::to_string(part).unwrap_or_default(), [])
+}
+
+/// Which directories, such as the working directory, a plan's expressions have asked for. Only those paths are left out of its digests,
+/// since any other text that looks like one of them is the same on every machine.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UsedDirectories {
+    pub working: bool,
+    pub home: bool,
+}

@@ -1,0 +1,145 @@
+//! Digests of the inputs of changes, action invocations and outputs.
+
+use super::tracer::{Place, Tracer, for_each};
+use engine_evaluate::evaluation::{EvalContext, Expansion, Named, RepetitionData};
+use engine_evaluate::removed::RemovedProvisioners;
+use engine_model::plan::Plan;
+use engine_model::plan::actions::ActionInvocation;
+use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::saved_plan::ChangeKey;
+use engine_model::saved_plan::input_digest::{InputDigest, Parts};
+use language::decode::interpreted;
+use language::evaluate::residual::{Digest, Secrets};
+use language::module::{Provisioner, ProvisionerWhen};
+use language::syntax::ast::Body;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use values::Value;
+use values::address::{InstanceKey, ModuleInstance};
+use values::schema::{Attribute, AttributeType, Block};
+
+pub(crate) struct ChangeInputs {
+    /// The input digests of each change, by [`ChangeKey`]. A change without inputs is left out.
+    pub(crate) parts: BTreeMap<String, Parts>,
+    /// Whether a change will read a file whose path is unknown.
+    pub(super) reads_unknown_file: bool,
+}
+
+/// The inputs of changes that `context` has just planned. `plan` supplies the schemas.
+pub(crate) fn of_changes<'c>(
+    context: &EvalContext,
+    plan: &Plan,
+    changes: impl IntoIterator<Item = &'c ResourceInstanceChange>,
+    invocations: &[ActionInvocation],
+) -> ChangeInputs {
+    let tracer = &Tracer::new(context, Secrets::Included);
+    let removed = RemovedProvisioners::find(&context.configuration);
+    let changes = changes.into_iter().map(|change| {
+        let mut parts = of_block(tracer, plan, change).unwrap_or_default();
+        if (change.action == Action::Delete || change.action.is_replace())
+            && let Some((module, all)) =
+                removed.before_destroy(&context.configuration, &change.address)
+        {
+            let data = &RepetitionData::of_key(&change.address.key);
+            let place = Place { this: Some(&change.before), ..Place::new(&module, data, None) };
+            parts.extend(provisioners(tracer, place, "destroy_provisioner", &all));
+        }
+        (ChangeKey::of(change).to_string(), parts)
+    });
+    let invocations = invocations
+        .iter()
+        .map(|one| (one.id(), of_invocation(tracer, plan, one).unwrap_or_default()));
+    let parts = changes.chain(invocations).filter(|(_, parts)| !parts.is_empty()).collect();
+    ChangeInputs { parts, reads_unknown_file: tracer.reads_unknown_file.get() }
+}
+
+/// The root outputs that a plan has evaluated, as `context` has them.
+pub(crate) fn of_outputs(context: &EvalContext, plan: &Plan) -> Parts {
+    let tracer = Tracer::new(context, Secrets::Included);
+    let evaluated = plan.changes.outputs.iter().filter(|(_, it)| it.action != Action::Delete);
+    let digests = evaluated.map(|(name, _)| {
+        let output = tracer.named(&ModuleInstance::root(), Named::Output(name.clone()));
+        (name.to_string(), tracer.digester.digest(&output).into())
+    });
+    digests.collect()
+}
+
+fn of_block(tracer: &Tracer<'_>, plan: &Plan, change: &ResourceInstanceChange) -> Option<Parts> {
+    if matches!(change.action, Action::NoOp | Action::Delete | Action::Forget) {
+        return None;
+    }
+    let (context, address) = (tracer.context, &change.address);
+    let block = context.configuration.resource(&address.config())?;
+    let resource = &address.resource;
+    let schema = plan.schemas.get(&change.provider.provider, resource.mode, &resource.ty)?;
+    let data = &data(context.working.expansion(&address.containing()), &address.key);
+    let place = Place::new(&address.module, data, for_each(&block.repetition));
+    let mut parts = arguments(tracer, place, &block.config, &schema.block, &change.after)?;
+    if change.action.creates() {
+        let created = block.provisioners.iter().filter(|it| it.when == ProvisionerWhen::Create);
+        let place = Place { this: Some(&change.after), ..place };
+        parts.extend(provisioners(tracer, place, "provisioner", created));
+    }
+    Some(parts)
+}
+
+fn of_invocation(tracer: &Tracer<'_>, plan: &Plan, invocation: &ActionInvocation) -> Option<Parts> {
+    let (context, address) = (tracer.context, &invocation.address);
+    let block = context.configuration.action(&address.config())?;
+    let schema = plan.changes.actions.schema(invocation)?;
+    let data = &data(context.working.action_expansion(&address.containing()), &address.key);
+    let place = Place::new(&address.module, data, for_each(&block.repetition));
+    arguments(tracer, place, &block.config, &schema.block, &invocation.config)
+}
+
+fn data(expansion: Option<Arc<Expansion>>, key: &InstanceKey) -> RepetitionData {
+    expansion.map_or_else(|| RepetitionData::of_key(key), |expansion| expansion.data(key))
+}
+
+/// The arguments that the planned object does not show in full: unknown and write-only ones.
+fn arguments(
+    tracer: &Tracer<'_>,
+    place: Place<'_>,
+    body: &Body,
+    schema: &Block,
+    planned: &Value,
+) -> Option<Parts> {
+    let unknown = |name: &str| planned.attribute(name).filter(|value| !value.is_wholly_known());
+    let is_wanted = |name: &str| unknown(name).is_some() || is_write_only(schema, name);
+    let all = tracer.reduce(place, |it| it.body(&interpreted(body, schema), &is_wanted))?;
+    let parts = all.members()?.into_iter().filter_map(|(name, argument)| {
+        let digest = match unknown(&name).filter(|_| !is_write_only(schema, &name)) {
+            None => tracer.digester.digest(&argument),
+            // Only attributes that the provider computes are unknown.
+            Some(planned) if planned.is_known() && argument.value.is_wholly_known() => return None,
+            Some(planned) => argument.converted(planned, &tracer.digester).pending.digest(),
+        };
+        Some((name.to_string(), digest.into()))
+    });
+    Some(parts.collect())
+}
+
+/// Whether an argument or a type of block is write-only, or has write-only attributes.
+fn is_write_only(schema: &Block, name: &str) -> bool {
+    fn has_write_only(attribute: &Attribute) -> bool {
+        attribute.write_only
+            || matches!(&attribute.ty, AttributeType::Nested(it) if it.attributes.values().any(has_write_only))
+    }
+    schema.attributes.get(name).is_some_and(has_write_only)
+        || schema.blocks.get(name).is_some_and(|it| it.block.any_attribute(&|it| it.write_only))
+}
+
+fn provisioners<'p>(
+    tracer: &Tracer<'_>,
+    place: Place<'_>,
+    name: &str,
+    all: impl IntoIterator<Item = &'p Provisioner>,
+) -> Parts {
+    let parts = all.into_iter().enumerate().filter_map(|(at, provisioner)| {
+        let arguments = tracer.reduce(place, |it| it.body(&provisioner.config, &|_| true))?;
+        let header = format!("{} {}", provisioner.kind, provisioner.on_failure as u8);
+        let digest = Digest::of(&header, [tracer.digester.digest(&arguments)]);
+        Some((format!("{name}[{at}]"), InputDigest::from(digest)))
+    });
+    parts.collect()
+}

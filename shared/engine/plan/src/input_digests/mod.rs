@@ -1,0 +1,42 @@
+//! Computes the digests of a plan's inputs from the walk that made it.
+
+pub(crate) mod changes;
+pub(crate) mod provider_arguments;
+mod tracer;
+
+use changes::{of_changes, of_outputs};
+use engine_evaluate::evaluation::EvalContext;
+use engine_model::locking::{read, write};
+use engine_model::plan::Plan;
+use engine_model::saved_plan::inputs::{PlanInputs, effects};
+use provider_arguments::with_credential_sources;
+use std::collections::BTreeSet;
+
+/// Records the inputs of a plan after its walk, if the operation asks for them.
+pub(crate) fn record(context: &EvalContext, plan: &Plan) {
+    let Some(recording) = &context.inputs.recording else { return };
+    let mut inputs = digests(context, plan);
+    // Expressions that the walk has left to the apply may ask for further directories, and read further files.
+    while inputs.directories != context.inputs.directories() {
+        inputs = digests(context, plan);
+    }
+    inputs.files = read(&recording.files).clone();
+    inputs.written = effects::written_by(plan, &*context.environment.files, &inputs.files);
+    *write(&recording.result) = Some(inputs);
+}
+
+fn digests(context: &EvalContext, plan: &Plan) -> PlanInputs {
+    let invocations = &plan.changes.actions.all;
+    let used = plan.effective_changes().map(|change| &change.provider);
+    let used: BTreeSet<_> = used.chain(invocations.iter().map(|one| &one.provider)).collect();
+    let directories = context.inputs.directories();
+    let changes = of_changes(context, plan, plan.effective_changes(), invocations);
+    PlanInputs {
+        directories,
+        changes: changes.parts,
+        has_unknown_files: changes.reads_unknown_file || effects::writes_during_apply(plan),
+        outputs: of_outputs(context, plan),
+        providers: with_credential_sources(context, &used),
+        ..PlanInputs::default()
+    }
+}

@@ -1,0 +1,142 @@
+//! Digests of the arguments of provider blocks. Credentials may differ in every run, so their values are left out.
+
+use super::tracer::{Place, Tracer};
+use engine_evaluate::evaluation::provider_instances::module_of_provider;
+use engine_evaluate::evaluation::{EvalContext, Expansion, RepetitionData, evaluate_expansion};
+use engine_model::saved_plan::input_digest::InputDigest;
+use engine_model::saved_plan::inputs::provider_arguments::{ProviderArguments, Providers};
+use language::decode::interpreted;
+use language::evaluate::residual::{Residual, Secrets};
+use language::module::Repetition;
+use language::syntax::ast::with_stack;
+use language::syntax::is_identifier;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use values::address::{InstanceKey, ProviderConfigAddress};
+use values::schema::{Attribute, AttributeType, Block, NestedBlock};
+
+/// The arguments of all instances of a provider block, whose references `context` has evaluated.
+pub(crate) fn of_provider(context: &EvalContext, block: &ProviderConfigAddress) -> Providers {
+    let all = instances(&Tracer::new(context, Secrets::Ignored), block).unwrap_or_default();
+    all.into_iter().map(|(address, arguments)| (address.to_string(), arguments)).collect()
+}
+
+/// The arguments of the provider instances that a plan uses, with the configuration behind their credentials.
+pub(super) fn with_credential_sources(
+    context: &EvalContext,
+    used: &BTreeSet<&ProviderConfigAddress>,
+) -> Providers {
+    let tracer = Tracer::new(context, Secrets::Ignored);
+    let blocks: BTreeSet<_> = used.iter().map(|address| address.without_key()).collect();
+    let all = blocks.iter().flat_map(|block| instances(&tracer, block).unwrap_or_default());
+    let with_source = all.filter(|(address, _)| used.contains(address)).map(|(address, it)| {
+        let credential_source = credential_source(tracer.source(), &address, &it);
+        (address.to_string(), ProviderArguments { credential_source, ..it })
+    });
+    with_source.collect()
+}
+
+fn credential_source(
+    source: &Tracer<'_>,
+    address: &ProviderConfigAddress,
+    arguments: &ProviderArguments,
+) -> Option<InputDigest> {
+    let block = source.context.configuration.provider_config(address)?;
+    let names = arguments.credentials.iter().filter_map(|path| path.split(['.', '[']).nth(1));
+    let names: BTreeSet<_> = names.collect();
+    let (module, data) = (&module_of_provider(address), &RepetitionData::default());
+    let place = Place::new(module, data, block.for_each.as_ref());
+    let credentials =
+        source.reduce(place, |it| it.body(&block.config, &|it| names.contains(it)))?;
+    Some(source.digester.digest(&credentials).into())
+}
+
+fn instances(
+    tracer: &Tracer<'_>,
+    address: &ProviderConfigAddress,
+) -> Option<Vec<(ProviderConfigAddress, ProviderArguments)>> {
+    let (context, module) = (tracer.context, &module_of_provider(address));
+    let block = context.configuration.provider_config(address)?;
+    let schemas = context.pool.schema(&address.provider)?;
+    let schema = &schemas.provider.block;
+    let expansion = match &block.for_each {
+        None => Expansion::Single,
+        Some(for_each) => context.evaluate(module, &RepetitionData::default(), None, |it| {
+            evaluate_expansion(it, &Repetition::ForEach(for_each.clone()), true)
+        })??,
+    };
+    let body = interpreted(&block.config, schema);
+    let instance = |key: InstanceKey| {
+        let data = &expansion.data(&key);
+        let place = Place::new(module, data, block.for_each.as_ref());
+        let mut arguments = ProviderArguments::default();
+        for (name, argument) in tracer.reduce(place, |it| it.body(&body, &|_| true))?.members()? {
+            add(
+                &mut arguments,
+                tracer,
+                format!(".{name}"),
+                &argument,
+                Shape::of(schema).member(&name),
+            );
+        }
+        match key {
+            InstanceKey::String(key) => Some((address.with_key(key), arguments)),
+            _ => Some((address.clone(), arguments)),
+        }
+    };
+    expansion.keys().into_iter().map(instance).collect()
+}
+
+/// Adds the digests of an argument at `path`, or its path if it is a credential.
+fn add(
+    to: &mut ProviderArguments,
+    tracer: &Tracer<'_>,
+    path: String,
+    argument: &Residual,
+    schema: Shape<'_>,
+) {
+    if matches!(schema, Shape::Sensitive) || tracer.digester.hides(&argument.value) {
+        to.credentials.insert(path);
+        return;
+    }
+    let Some(members) = argument.members().filter(|members| !members.is_empty()) else {
+        to.values.insert(path, tracer.digester.digest(argument).into());
+        return;
+    };
+    for (name, member) in members {
+        let path = match argument.value.as_slice() {
+            Some(_) => format!("{path}[{name}]"),
+            None if is_identifier(&name) => format!("{path}.{name}"),
+            None => format!("{path}[{name:?}]"),
+        };
+        with_stack(|| add(to, tracer, path, &member, schema.member(&name)));
+    }
+}
+
+/// The part of a provider's schema that describes a value.
+#[derive(Clone, Copy)]
+enum Shape<'a> {
+    /// An object with these attributes and nested blocks, or a collection of such objects.
+    Members(&'a BTreeMap<Arc<str>, Attribute>, Option<&'a BTreeMap<Arc<str>, NestedBlock>>),
+    Sensitive,
+    Plain,
+}
+
+impl<'a> Shape<'a> {
+    fn of(block: &'a Block) -> Shape<'a> {
+        Shape::Members(&block.attributes, Some(&block.blocks))
+    }
+
+    fn member(self, name: &str) -> Shape<'a> {
+        let Shape::Members(attributes, blocks) = self else { return self };
+        match (attributes.get(name), blocks.and_then(|blocks| blocks.get(name))) {
+            (Some(Attribute { sensitive: true, .. }), _) => Shape::Sensitive,
+            (Some(Attribute { ty: AttributeType::Nested(nested), .. }), _) => {
+                Shape::Members(&nested.attributes, None)
+            }
+            (Some(_), _) => Shape::Plain,
+            (None, Some(nested)) => Shape::of(&nested.block),
+            (None, None) => self,
+        }
+    }
+}

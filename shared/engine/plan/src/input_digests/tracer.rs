@@ -1,0 +1,413 @@
+//! Follows unknown values through locals, variables, module outputs and `each.value`, after a walk has evaluated them.
+//!
+//! Ephemeral values count as unknown. They may differ in every run, so only the configuration that produces them is digested.
+
+use engine_evaluate::evaluation::{EvalContext, Expansion, ModuleScope, Named, RepetitionData};
+use engine_model::hashing::HashMap;
+use language::diagnostics::{Diagnostic, Diagnostics};
+use language::evaluate::Memo;
+use language::evaluate::residual::{
+    Digest, Digester, Pending, Reducer, Residual, ResidualCache, ResidualScope, Secrets, step_name,
+};
+use language::files::{FileSystem, Memory};
+use language::functions::{CallError, FunctionContext};
+use language::module::Repetition;
+use language::reference::{Reference, Subject};
+use language::scope::{ProviderFunction, ProviderFunctionName, Scope};
+use language::source::{Sources, Span};
+use language::syntax::ast::{Expression, TraversalStep, with_stack};
+use language::typeexpr::{Defaults, TypeConstraint};
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
+use std::sync::Arc;
+use values::address::{InstanceKey, ModuleInstance, Resource, ResourceMode};
+use values::json::type_to_json;
+use values::{Kind, Type, Value};
+
+/// Evaluates the known parts of expressions after a graph walk has finished. Each variable, local and output is processed once.
+pub(super) struct Tracer<'a> {
+    pub(super) context: &'a EvalContext,
+    pub(super) digester: Digester,
+    /// Whether a reduced expression will read a file whose path is unknown.
+    pub(super) reads_unknown_file: Cell<bool>,
+    view: View<'a>,
+    memo: Memo,
+    caches: RefCell<HashMap<ModuleInstance, Rc<ResidualCache>>>,
+    definitions: RefCell<HashMap<(ModuleInstance, Definition), Pending>>,
+}
+
+enum View<'a> {
+    /// Uses the values from the graph walk. Ephemeral values are traced by `source`, which sees only the configuration.
+    Evaluated { source: Box<Tracer<'a>> },
+    /// Only the configuration and the root variables, which are the same for as long as a plan exists.
+    Source { no_files: Memory },
+}
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+enum Definition {
+    Named(Named),
+    Ephemeral(Resource),
+}
+
+/// The module instance and the block instance that an expression belongs to.
+#[derive(Clone, Copy)]
+pub(super) struct Place<'p> {
+    pub(super) module: &'p ModuleInstance,
+    pub(super) data: &'p RepetitionData,
+    pub(super) for_each: Option<&'p Expression>,
+    /// The value of `self`, in a provisioner.
+    pub(super) this: Option<&'p Value>,
+}
+
+impl<'p> Place<'p> {
+    pub(super) fn new(
+        module: &'p ModuleInstance,
+        data: &'p RepetitionData,
+        for_each: Option<&'p Expression>,
+    ) -> Place<'p> {
+        Place { module, data, for_each, this: None }
+    }
+}
+
+pub(super) fn for_each(repetition: &Repetition) -> Option<&Expression> {
+    repetition.expression().filter(|_| matches!(repetition, Repetition::ForEach(_)))
+}
+
+impl<'a> Tracer<'a> {
+    pub(super) fn new(context: &'a EvalContext, secrets: Secrets) -> Tracer<'a> {
+        let source = View::Source { no_files: Memory::new() };
+        let source = Box::new(Tracer::with_view(context, Secrets::Included, source));
+        Tracer::with_view(context, secrets, View::Evaluated { source })
+    }
+
+    fn with_view(context: &'a EvalContext, secrets: Secrets, view: View<'a>) -> Tracer<'a> {
+        let environment = &context.environment;
+        let used = context.inputs.directories();
+        let working = used.working.then_some(&*environment.working_directory);
+        let home = environment.home_directory.as_deref().filter(|_| used.home);
+        Tracer {
+            context,
+            digester: Digester::new(secrets, working, home),
+            reads_unknown_file: Cell::default(),
+            view,
+            memo: Memo::default(),
+            caches: RefCell::default(),
+            definitions: RefCell::default(),
+        }
+    }
+
+    /// The tracer that sees only the configuration and the root variables.
+    pub(super) fn source(&self) -> &Tracer<'a> {
+        match &self.view {
+            View::Evaluated { source } => source,
+            View::Source { .. } => self,
+        }
+    }
+
+    fn is_source(&self) -> bool {
+        matches!(self.view, View::Source { .. })
+    }
+
+    /// `None` if the module is not in the configuration.
+    pub(super) fn reduce(
+        &self,
+        place: Place<'_>,
+        reduce: impl FnOnce(&mut Reducer<'_>) -> Residual,
+    ) -> Option<Residual> {
+        let node = self.context.node(&place.module.path())?;
+        let inner = ModuleScope::new(self.context, node, place.module, place.data, None);
+        let scope = TracingScope { tracer: self, place, inner };
+        let cache = self.caches.borrow_mut().entry(place.module.clone()).or_default().clone();
+        Some(with_stack(|| reduce(&mut Reducer::new(&scope, &self.digester, &cache))))
+    }
+
+    /// The residual of a variable, a local or an output: its expression with the known parts evaluated.
+    pub(super) fn named(&self, module: &ModuleInstance, name: Named) -> Residual {
+        let value = self.named_value(module, &name);
+        match value.is_wholly_known() {
+            true => Residual::known(value),
+            false => Residual { value, pending: self.definition(module, Definition::Named(name)) },
+        }
+    }
+
+    fn named_value(&self, module: &ModuleInstance, name: &Named) -> Value {
+        let value = match name {
+            _ if !self.is_source() => self.context.working.named(module, name.clone()),
+            Named::Variable(name) if module.is_root() => {
+                let declared = self.context.configuration.root.module.variables.get(name);
+                let given = self.context.variables.get(name).map(|given| given.value.clone());
+                declared.filter(|it| !it.ephemeral).and_then(|it| given.or(it.default.clone()))
+            }
+            _ => None,
+        };
+        value.as_ref().map_or_else(Value::dynamic, without_ephemeral)
+    }
+
+    fn definition(&self, module: &ModuleInstance, definition: Definition) -> Pending {
+        let key = (module.clone(), definition);
+        if let Some(pending) = self.definitions.borrow().get(&key) {
+            return pending.clone();
+        }
+        // The placeholder also ends a reference cycle, which only an invalid configuration has.
+        let unresolved = Pending::of("unresolved", []);
+        self.definitions.borrow_mut().insert(key.clone(), unresolved.clone());
+        let pending = match &key.1 {
+            Definition::Named(name) => self.follow_named(module, name),
+            Definition::Ephemeral(resource) => self.follow_ephemeral(module, resource),
+        };
+        let pending = pending.unwrap_or(unresolved);
+        self.definitions.borrow_mut().insert(key, pending.clone());
+        pending
+    }
+
+    fn follow_named(&self, module: &ModuleInstance, name: &Named) -> Option<Pending> {
+        let declarations = &self.context.node(&module.path())?.module;
+        let data = &RepetitionData::default();
+        let here = Place::new(module, data, None);
+        let (residual, conversion) = match name {
+            Named::Local(name) => {
+                let expression = &declarations.locals.get(name)?.expression;
+                (self.reduce(here, |it| it.expression(expression))?, Vec::new())
+            }
+            Named::Output(name) => {
+                let output = declarations.outputs.get(name)?;
+                let ty = output.constraint.as_ref().and_then(|it| self.constraint(it));
+                (self.reduce(here, |it| it.expression(&output.expression))?, Vec::from_iter(ty))
+            }
+            Named::Variable(name) if module.is_root() => return Some(Pending::of(name, [])),
+            Named::Variable(name) => {
+                let variable = declarations.variables.get(name)?;
+                let default = variable.default.as_ref();
+                let for_null = default.filter(|_| !variable.nullable);
+                let for_null = for_null.map(|value| self.digester.value(value));
+                let given =
+                    self.argument(module, name).or(default.cloned().map(Residual::known))?;
+                (given, self.constraint(&variable.constraint).into_iter().chain(for_null).collect())
+            }
+        };
+        let (is_ephemeral, is_sensitive) = match name {
+            Named::Variable(name) => {
+                declarations.variables.get(name).map(|it| (it.ephemeral, it.sensitive))?
+            }
+            Named::Output(name) => {
+                declarations.outputs.get(name).map(|it| (it.ephemeral, it.sensitive))?
+            }
+            Named::Local(_) => (false, false),
+        };
+        // If part of the value is ephemeral anyway, Terraform requires `ephemeral = true`, so that setting does not show that the rest
+        // of the value is a credential.
+        if is_ephemeral && (is_sensitive || residual.value.is_wholly_known()) && !self.is_source() {
+            return Some(self.source().definition(module, Definition::Named(name.clone())));
+        }
+        let value = self.named_value(module, name);
+        let converted = residual.converted(value, &self.digester).pending;
+        Some(conversion.into_iter().fold(converted, Pending::then))
+    }
+
+    fn argument(&self, module: &ModuleInstance, name: &str) -> Option<Residual> {
+        let parent = module.parent()?;
+        let calls = &self.context.node(&parent.path())?.module.module_calls;
+        let call = calls.get(&module.0.last()?.name)?;
+        let data = &self.context.working.call_data(module);
+        let place = Place::new(&parent, data, for_each(&call.repetition));
+        let expression = &call.config.attribute(name)?.expression;
+        self.reduce(place, |it| it.expression(expression))
+    }
+
+    /// `None` if the constraint changes no value.
+    fn constraint(&self, constraint: &TypeConstraint) -> Option<Digest> {
+        let defaults = constraint.defaults.as_deref().map(|it| self.digest_defaults(it));
+        (constraint.ty != Type::Dynamic)
+            .then(|| Digest::of(&type_to_json(&constraint.ty), defaults))
+    }
+
+    fn digest_defaults(&self, defaults: &Defaults) -> Digest {
+        let below = |name: &str, it| Digest::of(name, [with_stack(|| self.digest_defaults(it))]);
+        match defaults {
+            Defaults::Elements(inner) => below("", inner),
+            Defaults::Tuple(all) => {
+                Digest::of("tuple", all.iter().map(|(at, it)| below(&at.to_string(), it)))
+            }
+            Defaults::Object { values, children } => {
+                let own = self.digester.value(&Value::object(values.clone()));
+                Digest::of("object", children.iter().map(|(name, it)| below(name, it)).chain([own]))
+            }
+        }
+    }
+
+    fn follow_ephemeral(&self, module: &ModuleInstance, resource: &Resource) -> Option<Pending> {
+        let block = self.context.node(&module.path())?.module.resources.get(resource)?;
+        let data = &RepetitionData::default();
+        let place = Place::new(module, data, for_each(&block.repetition));
+        let arguments = self.reduce(place, |it| it.body(&block.config, &|_| true))?;
+        Some(Pending::of(&resource.to_string(), [self.digester.digest(&arguments)]))
+    }
+
+    /// Traces a reference to a module call. Follows only the outputs that the reference selects, since the others may depend on the
+    /// expression that contains it.
+    fn call(
+        &self,
+        parent: &ModuleInstance,
+        name: &Arc<str>,
+        steps: &[TraversalStep],
+    ) -> Option<Pending> {
+        let node = self.context.node(&parent.path())?;
+        let repetition = &node.module.module_calls.get(name)?.repetition;
+        let is_keyed = matches!(repetition, Repetition::Count(_) | Repetition::ForEach(_));
+        let step = |at: usize| steps.get(at).and_then(step_name);
+        let selected = step(usize::from(is_keyed));
+        let names = node.children.get(name)?.module.outputs.keys();
+        let names: Vec<_> = names.filter(|it| selected.as_ref().is_none_or(|s| s == *it)).collect();
+        let outputs = |key: InstanceKey| {
+            let module = parent.child(name.clone(), key);
+            let pending =
+                |name: &Arc<str>| self.named(&module, Named::Output(name.clone())).pending;
+            Pending::of_members(names.iter().map(|name| (Arc::clone(name), pending(name))))
+        };
+        if self.is_source() {
+            return Some(Pending::of("module", [outputs(InstanceKey::None).digest()]));
+        }
+        let expansion = self.context.working.call(parent, name)?;
+        let keys = match (&*expansion, step(0)) {
+            (Expansion::ForEach(_), Some(key)) => vec![InstanceKey::String(key)],
+            (Expansion::Count(_), Some(key)) => vec![InstanceKey::Int(key.parse().ok()?)],
+            _ if is_keyed => expansion.keys(),
+            _ => return Some(outputs(InstanceKey::None)),
+        };
+        Some(Pending::of_members(keys.into_iter().filter_map(|key| {
+            let member = match &key {
+                InstanceKey::String(key) => key.clone(),
+                InstanceKey::Int(index) => index.to_string().into(),
+                InstanceKey::None => return None,
+            };
+            Some((member, outputs(key)))
+        })))
+    }
+}
+
+fn without_ephemeral(value: &Value) -> Value {
+    if !value.deep_marks().is_ephemeral() {
+        return value.clone();
+    }
+    let inner = |value: &Value| with_stack(|| without_ephemeral(value));
+    let stable = match value.kind() {
+        _ if value.marks().is_ephemeral() => return Value::dynamic(),
+        Kind::List(_, items) | Kind::Tuple(items) => {
+            Value::tuple(Vec::from_iter(items.iter().map(inner)))
+        }
+        Kind::Map(_, members) | Kind::Object(members) => {
+            Value::object(members.iter().map(|(name, member)| (name.clone(), inner(member))))
+        }
+        _ => return Value::dynamic(),
+    };
+    stable.with_marks(value.marks())
+}
+
+struct TracingScope<'s, 'a> {
+    tracer: &'s Tracer<'a>,
+    place: Place<'s>,
+    inner: ModuleScope<'s>,
+}
+
+impl TracingScope<'_, '_> {
+    fn each_value(&self) -> Option<Pending> {
+        let (tracer, place, for_each) = (self.tracer, self.place, self.place.for_each?);
+        let outside = Place { for_each: None, ..place };
+        let all = tracer.reduce(outside, |it| it.expression(for_each))?;
+        match place.data.each_key.as_ref().and_then(Value::as_str).filter(|_| !tracer.is_source()) {
+            Some(key) => Some(all.member(key).pending),
+            None => Some(Pending::of("each", [tracer.digester.digest(&all)])),
+        }
+    }
+}
+
+impl Scope for TracingScope<'_, '_> {
+    fn value(&self, reference: &Reference) -> Result<Value, Diagnostics> {
+        let named = |name: Named| self.tracer.named_value(self.place.module, &name);
+        Ok(match &reference.subject {
+            Subject::Variable(name) => named(Named::Variable(name.clone())),
+            Subject::Local(name) => named(Named::Local(name.clone())),
+            Subject::Path(_) | Subject::Terraform(_) => {
+                without_ephemeral(&self.inner.value(reference)?)
+            }
+            Subject::Resource(Resource { mode: ResourceMode::Ephemeral, .. }) => Value::dynamic(),
+            Subject::SelfObject => self.place.this.cloned().unwrap_or_else(Value::dynamic),
+            _ if self.tracer.is_source() => Value::dynamic(),
+            _ => without_ephemeral(&self.inner.value(reference)?),
+        })
+    }
+
+    fn memo(&self) -> Option<&Memo> {
+        Some(&self.tracer.memo)
+    }
+
+    fn provider_function(
+        &self,
+        name: &ProviderFunctionName<'_>,
+    ) -> Result<ProviderFunction, Box<Diagnostic>> {
+        self.inner.provider_function(name)
+    }
+
+    fn call_provider_function(
+        &self,
+        name: &ProviderFunctionName<'_>,
+        arguments: Vec<Value>,
+    ) -> Result<Value, CallError> {
+        self.inner.call_provider_function(name, arguments)
+    }
+
+    fn function_context(&self) -> FunctionContext<'_> {
+        let context = FunctionContext { pure_only: true, ..self.inner.function_context() };
+        match &self.tracer.view {
+            View::Evaluated { .. } => context,
+            View::Source { no_files } => {
+                FunctionContext { files: no_files, plan_timestamp: None, ..context }
+            }
+        }
+    }
+
+    fn context_of_call(&self, function: &str) -> FunctionContext<'_> {
+        // The inner scope notes which directories the function uses.
+        let FunctionContext { random, .. } = self.inner.context_of_call(function);
+        FunctionContext { random, ..self.function_context() }
+    }
+
+    fn files_of_call(&self, site: Span) -> Option<Box<dyn FileSystem + '_>> {
+        self.inner.files_of_call(site).filter(|_| !self.tracer.is_source())
+    }
+
+    fn sources(&self) -> &Sources {
+        self.inner.sources()
+    }
+
+    fn dialect(&self) -> language::Dialect {
+        self.inner.dialect()
+    }
+}
+
+impl ResidualScope for TracingScope<'_, '_> {
+    fn reads_unknown_file(&self) {
+        self.tracer.reads_unknown_file.set(true);
+    }
+
+    fn pending(&self, reference: &Reference) -> Pending {
+        let (tracer, module) = (self.tracer, self.place.module);
+        let followed = match &reference.subject {
+            Subject::Variable(name) => {
+                Some(tracer.named(module, Named::Variable(name.clone())).pending)
+            }
+            Subject::Local(name) => Some(tracer.named(module, Named::Local(name.clone())).pending),
+            Subject::ModuleCall(name) => tracer.call(module, name, reference.remaining()),
+            Subject::EachValue => self.each_value(),
+            Subject::Resource(resource) if resource.mode == ResourceMode::Ephemeral => {
+                Some(tracer.source().definition(module, Definition::Ephemeral(resource.clone())))
+            }
+            // An instance with unknown attributes has a change, whose own inputs are recorded.
+            Subject::Resource(resource) => {
+                Some(Pending::of(&resource.absolute(module).to_string(), []))
+            }
+            _ => None,
+        };
+        followed.unwrap_or_else(|| Pending::of(&reference.subject.to_string(), []))
+    }
+}

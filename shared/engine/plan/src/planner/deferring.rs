@@ -1,0 +1,194 @@
+//! Removes deferred changes from a plan, together with everything that depends on them.
+
+use super::{PlanWalk, replace_triggers};
+use engine_evaluate::evaluation::RepetitionData;
+use engine_evaluate::evaluation::deferrals::Obstacle;
+use engine_evaluate::graph::Graph;
+use engine_evaluate::graph::vertex::Vertex;
+use engine_model::hashing::{HashMap, HashSet};
+use engine_model::object::ObjectStatus;
+use engine_model::plan::changes::Action;
+use engine_model::plan::deferral::{DeferralReason, Deferred, DeferredChanges, reason_of};
+use engine_model::plan::{Plan, PlanMode};
+use language::diagnostics::Diagnostic;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use values::address::{ConfigResource, ModulePath, ResourceInstance};
+use values::quote::shell_quoted;
+use values::remedy::PLUMB;
+
+/// Everything that the walk deferred, and everything that depends on it.
+#[derive(Default)]
+pub(super) struct Behind {
+    deferred: DeferredChanges,
+    /// The root outputs that depend on something deferred.
+    outputs: BTreeSet<Arc<str>>,
+}
+
+impl Behind {
+    pub(super) fn find(walk: &PlanWalk, graph: &Graph<Vertex>) -> Behind {
+        let mut behind = Behind::default();
+        let obstacles = walk.context.deferrals.take();
+        if obstacles.is_empty() {
+            return behind;
+        }
+        let dependents = graph.dependents();
+        let (mut pending, mut reasons) = (Vec::new(), HashMap::default());
+        for (obstacle, reason) in obstacles {
+            match obstacle {
+                Obstacle::Vertex(vertex) => {
+                    pending.extend(graph.id(&vertex));
+                    reasons.insert(vertex, reason);
+                }
+                // The resource's other instances are still planned, because this one may be waiting
+                // for one of them.
+                Obstacle::Instance(address) => {
+                    let resource = graph.id(&Vertex::Resource(address.config()));
+                    pending.extend(resource.iter().flat_map(|id| &dependents[id.index()]));
+                    behind.deferred.insert(Deferred::Instance(address), reason);
+                }
+            }
+        }
+        let mut seen = HashSet::default();
+        while let Some(id) = pending.pop() {
+            if !seen.insert(id) {
+                continue;
+            }
+            pending.extend(&dependents[id.index()]);
+            match graph.vertex(id) {
+                vertex @ Vertex::Resource(resource) => {
+                    let mut modules =
+                        std::iter::successors(Some(resource.module.clone()), ModulePath::parent);
+                    let own = reasons
+                        .get(vertex)
+                        .or_else(|| modules.find_map(|path| reasons.get(&Vertex::Module(path))));
+                    let reason = own.copied().unwrap_or(DeferralReason::DeferredPrerequisite);
+                    behind.deferred.insert(Deferred::Resource(resource.clone()), reason);
+                }
+                // If a change's actions are deferred, so is the change.
+                Vertex::Triggers(resource) => {
+                    pending.extend(graph.id(&Vertex::Resource(resource.clone())))
+                }
+                Vertex::Module(path) if reasons.contains_key(graph.vertex(id)) => {
+                    behind.deferred.insert(
+                        Deferred::Module(path.clone()),
+                        DeferralReason::InstanceCountUnknown,
+                    );
+                }
+                Vertex::Output(module, name) if module.is_root() => {
+                    behind.outputs.insert(name.clone());
+                }
+                _ => {}
+            }
+        }
+        behind.refuse_forgotten_replacements(walk);
+        behind
+    }
+
+    /// Refuses to defer a replacement caused by `-replace` or `replace_triggered_by`, because the
+    /// next plan would not know about it.
+    fn refuse_forgotten_replacements(&self, walk: &PlanWalk) {
+        for (address, recorded) in &walk.prior.instances {
+            let untainted = recorded
+                .current
+                .as_ref()
+                .is_some_and(|object| object.status != ObjectStatus::Tainted);
+            let triggered = || {
+                replace_triggers::triggered(walk, address, &RepetitionData::of_key(&address.key))
+            };
+            if untainted
+                && reason_of(&self.deferred, address).is_some()
+                && (walk.options.replace.contains(address) || triggered() == Some(true))
+            {
+                let detail = format!(
+                    "{address} must be replaced because of -replace or replace_triggered_by, but cannot be planned \
+                     yet, and a later plan would not know about the replacement. Mark it for replacement, then \
+                     plan again:\n  {PLUMB} taint {quoted}",
+                    quoted = shell_quoted(&address)
+                );
+                walk.fail(address, Diagnostic::error("Replacement cannot be deferred", detail));
+            }
+        }
+    }
+
+    /// Removes everything deferred from the plan. Returns an error for each move that would have to
+    /// be deferred.
+    pub(super) fn leave_out(self, plan: &mut Plan) -> Vec<Diagnostic> {
+        let Behind { mut deferred, outputs } = self;
+        if deferred.is_empty() {
+            return Vec::new();
+        }
+        let still_used = still_used(plan, &deferred);
+        let planned = plan
+            .changes
+            .resources
+            .iter()
+            .filter(|change| reason_of(&deferred, &change.address).is_none());
+        let held_back = planned
+            .filter(|change| still_used.contains(&change.address.config()))
+            .filter_map(|change| match (change.action, &change.deposed) {
+                (Action::Delete, None) => Some(Deferred::Instance(change.address.clone())),
+                (Action::Delete | Action::CreateThenDelete, _) => {
+                    Some(Deferred::Deposed(change.address.clone()))
+                }
+                _ => None,
+            });
+        let held_back: Vec<Deferred> = held_back.collect();
+        deferred
+            .extend(held_back.into_iter().map(|what| (what, DeferralReason::DeferredPrerequisite)));
+        let keeps_deposed =
+            |address: &ResourceInstance| deferred.contains_key(&Deferred::Deposed(address.clone()));
+        let stays = |address: &ResourceInstance| reason_of(&deferred, address).is_none();
+        let changes = &mut plan.changes;
+        changes.resources.retain(|change| {
+            stays(&change.address) && !(change.deposed.is_some() && keeps_deposed(&change.address))
+        });
+        changes
+            .actions
+            .all
+            .retain(|action| action.lifecycle().is_none_or(|trigger| stays(&trigger.resource)));
+        changes
+            .outputs
+            .retain(|name, change| change.action != Action::Delete && !outputs.contains(name));
+        plan.drift.retain(|change| stays(&change.address));
+        // A destroy plan keeps these values, because provider blocks may reference objects whose
+        // deletion is deferred.
+        plan.refreshed.retain(|address, _| stays(address) || plan.mode == PlanMode::Destroy);
+        plan.imports.retain(|address, _| stays(address));
+        let unmovable = plan.moves.iter().filter(|(now, _)| !stays(now)).map(|(now, was)| {
+            let detail = format!(
+                "{was} moves to {now}, which cannot be planned yet, so the plan cannot include the move. Move it \
+                 first, then plan again:\n  {PLUMB} state mv {quoted_was} {quoted_now}",
+                quoted_was = shell_quoted(&was),
+                quoted_now = shell_quoted(&now)
+            );
+            Diagnostic::error("Moved resource instance cannot be deferred", detail)
+        });
+        let unmovable = unmovable.collect();
+        plan.changes.deferred = deferred;
+        unmovable
+    }
+}
+
+/// The transitive dependencies of the deferred instances' recorded objects. Those objects stay as
+/// they are, so their dependencies must not be deleted yet. Replacements are still created, because
+/// they are often what the deferred instances wait for.
+fn still_used(plan: &Plan, deferred: &DeferredChanges) -> HashSet<ConfigResource> {
+    let mut direct = HashMap::<ConfigResource, BTreeSet<&ConfigResource>>::default();
+    let mut pending = Vec::new();
+    for (address, instance) in &plan.prior.instances {
+        let objects = instance.current.iter().chain(instance.deposed.values());
+        let dependencies = objects.flat_map(|object| object.dependencies.iter());
+        match reason_of(deferred, address) {
+            Some(_) => pending.extend(dependencies),
+            None => direct.entry(address.config()).or_default().extend(dependencies),
+        }
+    }
+    let mut used = HashSet::default();
+    while let Some(resource) = pending.pop() {
+        if used.insert(resource.clone()) {
+            pending.extend(direct.get(resource).into_iter().flatten());
+        }
+    }
+    used
+}

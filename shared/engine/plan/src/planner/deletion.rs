@@ -1,0 +1,315 @@
+//! Plans the deletion of deposed objects and of instances that are no longer declared.
+
+use super::refresh::{self, Refreshed, note_drift, refresh};
+use super::{PlanWalk, needed_reads, removal, type_change};
+use crate::planner::removal::provider_of;
+use engine_evaluate::evaluation::declared::{Declared, provider_is_configured};
+use engine_evaluate::evaluation::provider_instances;
+use engine_evaluate::evaluation::provider_meta::running_at;
+use engine_evaluate::provider::diagnostics::{CallFailure, accepted, not_deferred};
+use engine_evaluate::provider::schemas::resource_schema;
+use engine_model::environment::hooks::HookObject;
+use engine_model::object::{DeposedKey, Object, StoredObject};
+use engine_model::plan::changes::{Action, ActionReason, ResourceInstanceChange};
+use engine_model::plan::{PlanMode, RefreshedInstance, Seen};
+use engine_model::state::InstanceState;
+use language::diagnostics::Diagnostic;
+use language::source::Span;
+use providers::{PlanResourceRequest, Provider, TypedSchema};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use values::Value;
+use values::address::{ConfigResource, ProviderConfigAddress, ResourceInstance, ResourceMode};
+
+/// Plans the deletion of a recorded instance and its deposed objects. Returns whether it succeeded.
+pub(crate) async fn plan(
+    walk: &PlanWalk,
+    address: &ResourceInstance,
+    reason: Option<ActionReason>,
+) -> bool {
+    let Some(mut stored) = walk.prior.instances.get(address).cloned() else { return true };
+    if address.resource.mode == ResourceMode::Data {
+        // A data source has no remote object. Its record is removed at commit.
+        return true;
+    }
+    let selected = walk.rehearsed.refreshed.get(address).map(|rehearsed| &rehearsed.provider);
+    let first = stored.current.iter().chain(stored.deposed.values()).next();
+    let Some(provider) = first.map(|object| provider_of(walk, address, object, selected)) else {
+        return true;
+    };
+    let Some(_permit) = needed_reads::turn(walk, address, &provider, false).await else {
+        return false;
+    };
+    let origin = walk.moves.origin(address);
+    if origin.is_some() && walk.context.configuration.resource(&address.config()).is_some() {
+        let Some(declared) = Declared::of(&walk.context, &address.config()) else { return false };
+        let converted = type_change::of_own_type(walk, &declared, address, (*stored).clone());
+        let Some(converted) = Box::pin(converted).await else { return false };
+        stored = Arc::new(converted);
+    } else if let Some(origin) = origin.filter(|origin| origin.resource.ty != address.resource.ty) {
+        // The move's target is not declared, so no provider is known that could convert the object.
+        type_change::refuse(walk, address, &address.resource.implied_provider());
+        tracing::debug!(%origin, %address, "moved to a resource type that is not declared");
+        return false;
+    }
+    let Some(deposed) = plan_deposed(walk, address, &stored, selected).await else { return false };
+    let mut now = None;
+    if let Some(object) = &stored.current {
+        let Some(target) = Target::of(walk, provider_of(walk, address, object, selected), address)
+        else {
+            return false;
+        };
+        let Some(found) = target.find(walk, address, None, object).await else {
+            return false;
+        };
+        note_drift(walk, &target.address, &target.schema, address, &found);
+        now = found.now;
+        if walk.options.mode == PlanMode::RefreshOnly {
+            if let Some(object) = &now {
+                walk.context.working.keep_instance(address, object.value.clone());
+            }
+        } else if let Some(object) = &now
+            && !target.plan(walk, address, None, object, reason).await
+        {
+            return false;
+        }
+    }
+    if let Some(object) = stored.current.iter().chain(stored.deposed.values()).next() {
+        let provider = provider_of(walk, address, object, selected);
+        if let (PlanMode::Destroy, Some(object)) = (walk.options.mode, &now) {
+            walk.context.working.set_instance(address, object.value.clone());
+        }
+        let instance = RefreshedInstance {
+            provider,
+            seen: match removal::action(walk, address) {
+                Action::Forget => Seen::Recorded,
+                _ => walk.seen(),
+            },
+            configuration: None,
+            current: now,
+            deposed,
+        };
+        walk.outcome.refreshed(address.clone(), instance);
+    }
+    true
+}
+
+/// Adds the schemas of recorded data sources to a destroy plan, which reads few of them and shows
+/// the rest as recorded. Targeted data sources that were not read are marked as gone.
+pub(super) fn drop_data_sources(walk: &PlanWalk) {
+    for (address, instance) in &walk.prior.instances {
+        let (mode, ty) = (address.resource.mode, &address.resource.ty);
+        if mode == ResourceMode::Data
+            && let Some(object) = &instance.current
+            && let provider = walk.context.configuration.current_provider(&object.provider.provider)
+            && let Some(schemas) = walk.context.pool.schema(&provider)
+            && let Some(schema) = resource_schema(&schemas, mode, ty)
+        {
+            walk.outcome.schema(&provider, mode, ty, schema);
+            if walk.plan_graph.targeting.names(address)
+                && walk.context.working.instance(address).is_none()
+            {
+                let gone = RefreshedInstance {
+                    provider: object.provider.clone(),
+                    seen: Seen::Recorded,
+                    configuration: None,
+                    current: None,
+                    deposed: DeposedObjects::new(),
+                };
+                walk.outcome.refreshed(address.clone(), gone);
+            }
+        }
+    }
+}
+
+/// Plans the deletion of an instance's deposed objects. Returns those that still exist, or `None`
+/// after an error.
+pub(crate) async fn plan_deposed(
+    walk: &PlanWalk,
+    address: &ResourceInstance,
+    stored: &InstanceState,
+    selected: Option<&ProviderConfigAddress>,
+) -> Option<DeposedObjects> {
+    let mut found = DeposedObjects::new();
+    for (key, object) in &stored.deposed {
+        let target = Target::of(walk, provider_of(walk, address, object, selected), address)?;
+        let refreshed = target.find(walk, address, Some(key), object).await?;
+        let Some(now) = refreshed.now else { continue };
+        if walk.options.mode != PlanMode::RefreshOnly
+            && walk.plan_graph.targeting.includes_deposed(address)
+            && !target.plan(walk, address, Some(key), &now, None).await
+        {
+            return None;
+        }
+        found.insert(key.clone(), now);
+    }
+    Some(found)
+}
+
+/// The resources that must be deleted after this object: its recorded dependencies and, in a
+/// destroy plan, its configured ones too.
+fn dependencies(
+    walk: &PlanWalk,
+    address: &ResourceInstance,
+    object: &Object,
+) -> Arc<[ConfigResource]> {
+    match walk.rehearsed.dependencies.get(&address.config()) {
+        Some(configured) if *configured != object.dependencies => {
+            let both: BTreeSet<_> = configured.iter().chain(&*object.dependencies).collect();
+            both.into_iter().cloned().collect()
+        }
+        _ => object.dependencies.clone(),
+    }
+}
+
+/// The provider and schema of a recorded object, whether or not its resource is still declared.
+struct Target {
+    address: ProviderConfigAddress,
+    provider: Arc<dyn Provider>,
+    schema: TypedSchema,
+    plan_destroy: bool,
+}
+
+impl Target {
+    fn of(
+        walk: &PlanWalk,
+        provider_address: ProviderConfigAddress,
+        address: &ResourceInstance,
+    ) -> Option<Target> {
+        let context = &walk.context;
+
+        if !provider_is_configured(context, &provider_address, address)
+            || !provider_instances::is_present(context, &provider_address, address)
+        {
+            return None;
+        }
+        let provider = running_at(context, &provider_address, address)?;
+        let schemas = context.pool.schema(&provider_address.provider)?;
+        let ty = &address.resource.ty;
+        let Some(schema) = resource_schema(&schemas, address.resource.mode, ty).cloned() else {
+            walk.fail(
+                address,
+                Diagnostic::error(
+                    "Missing resource schema from provider",
+                    format!("The provider {provider_address} does not support the resource type {:?}, so the object \
+                        recorded for {address} cannot be read or deleted. Use the provider version that created it.", &**ty),
+                ),
+            );
+            return None;
+        };
+        walk.outcome.schema(&provider_address.provider, address.resource.mode, ty, &schema);
+        Some(Target {
+            address: provider_address,
+            provider,
+            schema,
+            plan_destroy: schemas.capabilities.plan_destroy,
+        })
+    }
+
+    /// Refreshes the object. An object that is only forgotten is not read, because the user may no
+    /// longer have permission to read it.
+    async fn find(
+        &self,
+        walk: &PlanWalk,
+        address: &ResourceInstance,
+        deposed: Option<&DeposedKey>,
+        stored: &StoredObject,
+    ) -> Option<Refreshed> {
+        let (provider, schema) = (&*self.provider, &self.schema);
+        if removal::action(walk, address) != Action::Forget {
+            return refresh(walk, provider, schema, address, deposed, stored).await;
+        }
+        let recorded = refresh::recorded(walk, provider, schema, address, stored).await?;
+        Some(Refreshed { now: Some(recorded.clone()), recorded })
+    }
+
+    async fn plan(
+        &self,
+        walk: &PlanWalk,
+        address: &ResourceInstance,
+        deposed: Option<&DeposedKey>,
+        object: &Object,
+        reason: Option<ActionReason>,
+    ) -> bool {
+        let block = walk.context.configuration.resource(&address.config());
+        let action = removal::action(walk, address);
+        // If the block was deleted, the recorded `prevent_destroy` still applies.
+        let prevented =
+            block.map_or(object.prevent_destroy, |b| b.lifecycle.prevent_destroy == Some(true));
+        // A test destroys everything that it created.
+        let is_cleanup =
+            walk.options.mode == PlanMode::Destroy && walk.context.pool.doubles.is_test();
+        if prevented && !is_cleanup && deposed.is_none() && action == Action::Delete {
+            refuse_prevented(walk, address, block.map(|b| b.span));
+            return false;
+        }
+        walk.context.environment.hook(|h| h.pre_diff(&HookObject { address, deposed }));
+        let mut private = object.private.clone();
+        if self.plan_destroy && action == Action::Delete {
+            let null = self.schema.null();
+            let request = PlanResourceRequest {
+                ty: address.resource.ty.clone(),
+                prior_state: object.value.unmark_deep(),
+                proposed_new_state: null.clone(),
+                config: null,
+                prior_private: private.clone(),
+                provider_meta: None,
+                prior_identity: object.identity_value(&self.schema),
+                deferral_allowed: walk.context.deferrals.are_allowed(),
+            };
+            let answer = accepted(self.provider.plan_resource(request).await).and_then(
+                |(answer, warnings)| {
+                    not_deferred(answer.deferred)?;
+                    if !answer.planned_state.is_null() {
+                        let what = format!("planned a non-null destroy value for {address}");
+                        return Err(CallFailure::invalid(
+                            "Provider produced invalid plan",
+                            &*self.provider,
+                            &what,
+                        ));
+                    }
+                    Ok((answer.planned_private, warnings))
+                },
+            );
+            let Some(planned) = refresh::answered(walk, address, answer) else { return false };
+            private = planned;
+        }
+        let change = ResourceInstanceChange {
+            address: address.clone(),
+            previous_address: walk.origin(address),
+            deposed: deposed.cloned(),
+            provider: self.address.clone(),
+            action,
+            reason,
+            before: object.value.clone(),
+            after: Value::null(self.schema.ty().clone()),
+            requires_replace: Vec::new(),
+            private,
+            dependencies: dependencies(walk, address, object),
+            create_before_destroy: object.create_before_destroy || deposed.is_some(),
+        };
+        walk.context.environment.hook(|h| h.post_diff(&change));
+        walk.outcome.change(change);
+        true
+    }
+}
+
+/// Reports that `prevent_destroy` forbids the deletion.
+pub(crate) fn refuse_prevented(walk: &PlanWalk, address: &ResourceInstance, place: Option<Span>) {
+    let detail = match place {
+        Some(_) => format!(
+            "Resource {address} has lifecycle.prevent_destroy set, but the plan calls for this resource to be destroyed. To avoid this error and continue with the plan, either disable lifecycle.prevent_destroy or reduce the scope of the plan using the -target option."
+        ),
+        None => format!(
+            "Resource {address} had lifecycle.prevent_destroy set when it was last applied, and deleting its block \
+             does not remove that protection. To destroy it, restore the block without prevent_destroy and apply \
+             before deleting it. To keep the object, add a \"removed\" block with destroy = false."
+        ),
+    };
+    let mut diagnostic = Diagnostic::error("Instance cannot be destroyed", detail);
+    diagnostic.subject = place;
+    walk.fail(address, diagnostic);
+}
+
+/// The deposed objects of an instance, by key.
+pub(crate) type DeposedObjects = BTreeMap<engine_model::object::DeposedKey, Object>;

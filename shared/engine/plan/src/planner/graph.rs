@@ -1,0 +1,295 @@
+//! The graph of a planning walk.
+
+use super::targeting::Targeting;
+use super::{PlanOptions, actions, generated};
+use engine_evaluate::evaluation::{EvalContext, Operation};
+use engine_evaluate::graph::references::references_of_block;
+use engine_evaluate::graph::vertex::{
+    ConfigurationEdges, Vertex, direct_resources, provider_exists,
+};
+use engine_evaluate::graph::{Graph, VertexId};
+use engine_model::hashing::{HashMap, HashSet};
+use engine_model::plan::PlanMode;
+use engine_model::plan::dependents::SelfReferringModules;
+use engine_model::state::State;
+use language::module::{Configuration, Import};
+use language::reference::{Reference, Subject};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, RwLock};
+use values::address::{ConfigResource, ProviderConfigAddress, ResourceInstance, ResourceMode};
+
+/// Facts that planning derives from the dependency graph.
+pub struct PlanGraph {
+    /// Recorded instances by resource.
+    pub(crate) recorded: BTreeMap<ConfigResource, Vec<ResourceInstance>>,
+    /// The resources that each resource references, without following references through other
+    /// resources.
+    pub(crate) dependencies: HashMap<ConfigResource, Arc<[ConfigResource]>>,
+    /// A cache of the dependencies to store in records, for the resources planned so far.
+    pub(super) dependencies_to_record: RwLock<HashMap<ConfigResource, Arc<[ConfigResource]>>>,
+    /// Resources that set `create_before_destroy`, or inherit it from a dependent.
+    pub(crate) create_before_destroy: HashSet<ConfigResource>,
+    /// Like `create_before_destroy`, but also inherited from dependents that targeting leaves out.
+    /// Records store this value, and it orders later deletions.
+    pub(super) create_before_destroy_to_record: HashSet<ConfigResource>,
+    /// For each data source, the managed resources whose pending changes postpone its read until
+    /// the apply.
+    pub(crate) data_depends_on: HashMap<ConfigResource, BTreeSet<ConfigResource>>,
+    /// Modules of the configuration whose instances may refer to each other.
+    pub(super) self_referring_modules: SelfReferringModules,
+    /// The effect of `-target` and `-exclude`.
+    pub(crate) targeting: Targeting,
+    /// For each resource, the indices of its import blocks in the root module.
+    imports: HashMap<ConfigResource, Vec<usize>>,
+}
+
+impl PlanGraph {
+    /// The import blocks of a resource.
+    pub(crate) fn imports<'a>(
+        &'a self,
+        configuration: &'a Configuration,
+        resource: &ConfigResource,
+    ) -> impl Iterator<Item = &'a Import> + use<'a> {
+        self.imports
+            .get(resource)
+            .into_iter()
+            .flatten()
+            .filter_map(|at| configuration.root.module.imports.get(*at))
+    }
+}
+
+pub fn build(
+    context: &EvalContext,
+    options: &PlanOptions,
+    previous: &State,
+) -> (PlanGraph, Graph<Vertex>) {
+    let (mode, targets) = (options.mode, &*options.targets);
+    let configuration = &*context.configuration;
+    let mut graph = Graph::new();
+    let mut recorded = BTreeMap::<ConfigResource, Vec<ResourceInstance>>::new();
+    for address in previous.instances.keys() {
+        recorded.entry(address.config()).or_default().push(address.clone());
+    }
+    let declared: Vec<ConfigResource> = configuration
+        .modules()
+        .flat_map(|node| node.module.resources.keys().map(|r| r.in_module(&node.path)))
+        .collect();
+    let destroying = mode == PlanMode::Destroy;
+    let mut edges = ConfigurationEdges { configuration, graph: &mut graph };
+    edges.add_named_values();
+    let mut resources = Vec::new();
+    for resource in &declared {
+        let id = edges.graph.add(Vertex::Resource(resource.clone()));
+        // A destroy plan does not evaluate managed resource blocks. It does evaluate data sources
+        // and ephemeral resources, because provider blocks may reference them.
+        if !destroying || resource.resource.mode != ResourceMode::Managed {
+            edges.add_resource_edges(id, resource);
+        }
+        // A missing provider configuration is reported when its resources are planned.
+        let provider = configuration.provider_for(resource);
+        if let Some(address) = provider.filter(|address| provider_exists(configuration, address)) {
+            let provider = edges.add_provider(&address);
+            edges.graph.connect(id, provider);
+        }
+    }
+    if !destroying {
+        edges.add_import_edges();
+        edges.complete_modules();
+        let imports = generated::without_resource(configuration);
+        let providers = imports.filter_map(|i| generated::provider_of(configuration, i));
+        for provider in providers.filter(|address| provider_exists(configuration, address)) {
+            edges.add_provider(&provider);
+        }
+    }
+    // As in Terraform, a resource that refers to itself is refused when it is planned.
+    if context.operation == Operation::Validate {
+        for id in edges.graph.ids() {
+            if matches!(edges.graph.vertex(id), Vertex::Resource(_)) {
+                edges.graph.disconnect(id, id);
+            }
+        }
+    }
+    actions::add_vertices(&mut edges, context.operation, mode, options.invoke.as_ref());
+    for (resource, instances) in &recorded {
+        let vertex = Vertex::Resource(resource.clone());
+        let is_declared = edges.graph.id(&vertex).is_some();
+        let id = edges.graph.add(vertex);
+        let only_deletes = !is_declared || destroying;
+        resources.extend(only_deletes.then_some(id));
+        // The apply graph orders deletions. Planning them needs only the provider.
+        let providers: BTreeSet<&ProviderConfigAddress> = instances
+            .iter()
+            .filter_map(|address| previous.instances.get(address))
+            .flat_map(|i| i.current.iter().chain(i.deposed.values()))
+            .map(|object| &object.provider)
+            // If a provider with `for_each` created the object, the same provider instance deletes it, whatever its resource uses now.
+            .filter(|provider| only_deletes || provider.has_key())
+            .collect();
+        let providers =
+            providers.into_iter().map(|address| configuration.recorded_provider(address));
+        for address in providers.filter(|address| provider_exists(configuration, address)) {
+            let provider = edges.add_provider(&address);
+            edges.graph.connect(id, provider);
+        }
+    }
+    let dependencies: HashMap<_, _> = declared
+        .iter()
+        .filter_map(|resource| {
+            let id = graph.id(&Vertex::Resource(resource.clone()))?;
+            Some((resource.clone(), Arc::from(direct_resources(&graph, id))))
+        })
+        .collect();
+    if !destroying {
+        add_orphans_to_modules(&mut graph, &resources);
+    }
+    let data_depends_on = data_depends_on(context, &mut graph, &declared);
+    let mut imports = HashMap::<_, Vec<_>>::default();
+    for (at, import) in configuration.root.module.imports.iter().enumerate() {
+        imports.entry(import.target.clone()).or_default().push(at);
+    }
+    let self_referring_modules = self_referring_modules(configuration, &graph);
+    let create_before_destroy_to_record = create_before_destroy(context, &graph, &declared);
+    let mut targeting = Targeting::default();
+    if !targets.is_empty() {
+        let keep;
+        (targeting, keep) = Targeting::select(targets, &graph, mode, previous);
+        graph = graph.retain(&keep);
+    } else if !options.excludes.is_empty() {
+        let keep;
+        (targeting, keep) = Targeting::exclude(&options.excludes, &graph, mode, previous);
+        graph = graph.retain(&keep);
+    } else if destroying && context.operation == Operation::Plan {
+        graph = for_deletions(graph, resources);
+    }
+    let plan_graph = PlanGraph {
+        imports,
+        recorded,
+        dependencies,
+        dependencies_to_record: RwLock::default(),
+        create_before_destroy: create_before_destroy(context, &graph, &declared),
+        create_before_destroy_to_record,
+        data_depends_on,
+        self_referring_modules,
+        targeting,
+    };
+    (plan_graph, graph)
+}
+
+/// Makes each module wait for the resources that were removed from it, so that a data source that
+/// depends on the module sees their deletion as a pending change.
+fn add_orphans_to_modules(graph: &mut Graph<Vertex>, orphans: &[VertexId]) {
+    let edges = orphans.iter().filter_map(|id| {
+        let Vertex::Resource(resource) = graph.vertex(*id) else { return None };
+        Some((graph.id(&Vertex::WholeModule(resource.module.clone()))?, *id))
+    });
+    graph.connect_where_acyclic(&edges.collect::<Vec<_>>());
+}
+
+/// Reduces the graph to the vertices needed to plan the deletion of these resources.
+fn for_deletions(graph: Graph<Vertex>, resources: Vec<VertexId>) -> Graph<Vertex> {
+    // A data source has nothing to delete. It is read only if a provider needs it.
+    let deleting = resources.into_iter().filter(|id| match graph.vertex(*id) {
+        Vertex::Resource(r) => r.resource.mode == ResourceMode::Managed,
+        _ => false,
+    });
+    // Root variables are validated in a destroy plan too, as users expect.
+    let variables = graph.ids().filter(|id| match graph.vertex(*id) {
+        Vertex::Variable(path, _) | Vertex::Validation(path, _) => path.is_root(),
+        _ => false,
+    });
+    let keep = graph.reachable(deleting.chain(variables));
+    graph.retain(&keep)
+}
+
+fn self_referring_modules(
+    configuration: &Configuration,
+    graph: &Graph<Vertex>,
+) -> SelfReferringModules {
+    let repeated = configuration.modules().flat_map(|caller| {
+        let calls = caller.module.module_calls.iter();
+        let repeated = calls.filter(|(_, call)| call.count().or(call.for_each()).is_some());
+        repeated.filter_map(|(name, _)| caller.children.get(name))
+    });
+    let self_referring = repeated.filter(|node| {
+        let variables = node
+            .module
+            .variables
+            .keys()
+            .filter_map(|name| graph.id(&Vertex::Variable(node.path.clone(), name.clone())));
+        graph
+            .reached(variables)
+            .any(|vertex| matches!(vertex, Vertex::Output(module, _) if *module == node.path))
+    });
+    self_referring.map(|node| &node.path).collect()
+}
+
+fn create_before_destroy(
+    context: &EvalContext,
+    graph: &Graph<Vertex>,
+    declared: &[ConfigResource],
+) -> HashSet<ConfigResource> {
+    let asked = declared.iter().filter(|resource| {
+        let block = context.configuration.resource(resource);
+        block.is_some_and(|b| b.lifecycle.create_before_destroy == Some(true))
+    });
+    let asked: Vec<VertexId> =
+        asked.filter_map(|r| graph.id(&Vertex::Resource(r.clone()))).collect();
+    graph
+        .reached(asked)
+        .filter_map(|vertex| match vertex {
+            Vertex::Resource(r) if r.resource.mode == ResourceMode::Managed => Some(r.clone()),
+            _ => None,
+        })
+        .collect()
+}
+
+fn data_depends_on(
+    context: &EvalContext,
+    graph: &mut Graph<Vertex>,
+    declared: &[ConfigResource],
+) -> HashMap<ConfigResource, BTreeSet<ConfigResource>> {
+    let configuration = &*context.configuration;
+    let mut found = HashMap::default();
+    for resource in declared.iter().filter(|r| r.resource.mode == ResourceMode::Data) {
+        let Some(node) = configuration.get(&resource.module) else { continue };
+        let Some(block) = node.module.resources.get(&resource.resource) else { continue };
+        let edges = ConfigurationEdges { configuration, graph };
+        let (mut direct, mut through) = (BTreeSet::new(), Vec::new());
+        for named in block.depends_on.iter() {
+            match Reference::parse(named).map(|reference| reference.subject) {
+                Ok(Subject::Resource(on)) => {
+                    direct.insert(on.in_module(&node.path));
+                }
+                _ => through.extend(edges.depended(node, std::slice::from_ref(named))),
+            }
+        }
+        // Unlike the data source's own `depends_on`, an enclosing module's includes transitive
+        // dependencies.
+        for (caller, named) in edges.module_depends_on(&resource.module) {
+            through.extend(edges.depended(&caller, &named));
+        }
+        // A referenced attribute, such as a name, may be known before the object exists.
+        direct.extend(references_of_block(block).iter().filter_map(|reference| {
+            match &reference.subject {
+                Subject::Resource(on) => Some(on.in_module(&node.path)),
+                _ => None,
+            }
+        }));
+        let lifecycle = &block.lifecycle;
+        if !(lifecycle.preconditions.is_empty() && lifecycle.postconditions.is_empty()) {
+            // A change to any transitive dependency may decide whether a condition holds.
+            through.push(Vertex::Resource(resource.clone()));
+        }
+        let reached = graph.reached(through.iter().filter_map(|vertex| graph.id(vertex)));
+        let reached = reached.filter_map(|vertex| match vertex {
+            Vertex::Resource(r) => Some(r.clone()),
+            _ => None,
+        });
+        direct.extend(reached);
+        direct.retain(|r| r.resource.mode == ResourceMode::Managed);
+        if !direct.is_empty() {
+            found.insert(resource.clone(), direct);
+        }
+    }
+    found
+}

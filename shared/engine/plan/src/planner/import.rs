@@ -1,0 +1,384 @@
+//! Evaluates `import` blocks and reads the objects that they name.
+
+use super::refresh::{self, Refreshed, answered};
+use super::{PlanWalk, import_key, import_targets};
+use engine_evaluate::evaluation::declared::Declared;
+use engine_evaluate::evaluation::{Reader, RepetitionData, evaluate_import_for_each, evaluating};
+use engine_evaluate::graph::references::written_key;
+use engine_evaluate::objects::codec;
+use engine_evaluate::provider::diagnostics::{accepted, not_deferred};
+use engine_model::plan::{ImportKey, PlanMode};
+use engine_model::target::Target;
+use language::diagnostics::{Diagnostic, Diagnostics};
+use language::evaluate::Evaluation;
+use language::module::{Configuration, Import};
+use language::reads::PartReads;
+use language::reference::references_in;
+use language::syntax::ast::{Expression, ExpressionKind, TraversalStep};
+use providers::{ImportResourceRequest, ImportedResource};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use values::address::{
+    ConfigResource, InstanceKey, ModuleInstance, ModuleStep, Resource, ResourceInstance,
+    ResourceMode,
+};
+use values::remedy::PLUMB;
+use values::{Kind, Value};
+
+/// The ID or identity to import, by target instance.
+pub(crate) type ImportedObjects = BTreeMap<ResourceInstance, ImportKey>;
+
+/// The objects to import into a resource's instances, except those that are already managed. `None`
+/// after an error.
+pub(super) async fn targets(
+    walk: &Arc<PlanWalk>,
+    resource: &ConfigResource,
+) -> Option<ImportedObjects> {
+    let asked = walk.options.imports.iter().filter(|(address, _)| {
+        let recorded = walk.prior.instances.get(address);
+        address.config() == *resource && recorded.is_none_or(|state| state.current.is_none())
+    });
+    let asked: ImportedObjects =
+        asked.map(|(a, id)| (a.clone(), ImportKey::Id(id.clone()))).collect();
+    // Import blocks apply only in normal mode. Imports that a command requests apply in every mode.
+    if walk.options.mode != PlanMode::Normal {
+        return Some(asked);
+    }
+    if walk.plan_graph.imports(&walk.context.configuration, resource).next().is_none() {
+        return Some(asked);
+    }
+    let (walk, resource) = (walk.clone(), resource.clone());
+    evaluating(move || {
+        let mut found = asked.clone();
+        let is_taken = |address: &ResourceInstance| {
+            walk.prior.instances.contains_key(address) || asked.contains_key(address)
+        };
+        for import in walk.plan_graph.imports(&walk.context.configuration, &resource) {
+            let (repetitions, all) = repetitions(&walk, import)?;
+            for data in repetitions {
+                check_element(&walk, import, &data)?;
+                let (address, key, reads) =
+                    walk.context.evaluate(&ModuleInstance::root(), &data, None, |evaluation| {
+                        let address = address(evaluation, &import.to)?;
+                        let key = import_key::evaluate(evaluation, &import.by)?;
+                        Some((address, key, std::mem::take(&mut evaluation.reads)))
+                    })??;
+                let reader = Reader::Import(address.clone());
+                walk.context.keep_reads(reader.clone(), all.clone());
+                walk.context.logs.add(&reader, reads);
+                if is_taken(&address) {
+                    continue;
+                }
+                if found.insert(address.clone(), key).is_some() {
+                    let detail = format!(
+                        "An import block for the resource {address:?} was already declared. A resource can have only one import block."
+                    );
+                    let summary = format!("Duplicate import configuration for {address:?}");
+                    walk.context.report([Diagnostic::error(summary, detail).at(import.span)]);
+                    return None;
+                }
+            }
+        }
+        Some(found)
+    })
+    .await
+}
+
+/// Validates a resource's import blocks as far as possible without planning. Returns `false` after
+/// reporting an error.
+pub(super) async fn validate(walk: &Arc<PlanWalk>, resource: &ConfigResource) -> bool {
+    if walk.plan_graph.imports(&walk.context.configuration, resource).next().is_none() {
+        return true;
+    }
+    let (walk, resource) = (walk.clone(), resource.clone());
+    evaluating(move || {
+        let mut imports = walk.plan_graph.imports(&walk.context.configuration, &resource);
+        imports.all(|import| validate_block(&walk, import).is_some())
+    })
+    .await
+}
+
+fn validate_block(walk: &PlanWalk, import: &Import) -> Option<()> {
+    let (context, root) = (&walk.context, ModuleInstance::root());
+    // This error was already reported before the walk.
+    if import_targets::objection(&context.configuration, import).is_some() {
+        return None;
+    }
+    let data = RepetitionData::default();
+    if let Some(for_each) = &import.for_each
+        && !context.evaluate(&root, &data, None, |e| e.expression(for_each))?.is_wholly_known()
+    {
+        return Some(());
+    }
+    repetitions(walk, import)?.0.iter().try_for_each(|data| {
+        check_element(walk, import, data)?;
+        context.evaluate(&root, data, None, |e| import_key::validate(e, &import.by))
+    })
+}
+
+/// Checks the address's keys and the ID's references for one `for_each` element. Planning does this
+/// too, because validation skips a `for_each` that is unknown.
+fn check_element(walk: &PlanWalk, import: &Import, data: &RepetitionData) -> Option<()> {
+    walk.context.evaluate(&ModuleInstance::root(), data, None, |evaluation| {
+        import_targets::validate_keys(evaluation, &walk.context.configuration, import);
+        for reference in references_in(import.by.expression()).into_iter().flatten() {
+            let refused = evaluation.scope().check_generated(&reference);
+            evaluation.diagnostics.extend(refused);
+        }
+    })
+}
+
+/// Expands an import block's `for_each`. Also returns the values that the expression read.
+fn repetitions(walk: &PlanWalk, import: &Import) -> Option<(Vec<RepetitionData>, PartReads)> {
+    let Some(for_each) = &import.for_each else {
+        return Some((vec![RepetitionData::default()], PartReads::default()));
+    };
+    let (root, data) = (ModuleInstance::root(), RepetitionData::default());
+    let (repetitions, reads) = walk.context.evaluate(&root, &data, None, |evaluation| {
+        evaluate_import_for_each(evaluation, for_each)
+    })?;
+    Some((repetitions?, reads.merged()))
+}
+
+/// Evaluates the target instance and the ID or identity.
+pub(super) fn target(
+    evaluation: &mut Evaluation<'_>,
+    import: &Import,
+) -> Option<(ResourceInstance, ImportKey)> {
+    let address = address(evaluation, &import.to)?;
+    Some((address, import_key::evaluate(evaluation, &import.by)?))
+}
+
+/// One name or evaluated key of an address.
+enum Step {
+    Name(Arc<str>),
+    Key(InstanceKey),
+}
+
+/// The address that `to` gives, with its keys evaluated.
+fn address(evaluation: &mut Evaluation<'_>, to: &Expression) -> Option<ResourceInstance> {
+    let mut steps = Vec::new();
+    let parsed = collect(evaluation, to, &mut steps).and_then(|()| assemble(steps));
+    if parsed.is_none() && !evaluation.diagnostics.iter().any(Diagnostic::is_error) {
+        evaluation.diagnostics.push(
+            Diagnostic::error(
+                "Invalid import address expression",
+                "The import block 'to' argument does not resolve to a single resource instance.",
+            )
+            .at(to.span),
+        );
+    }
+    parsed
+}
+
+fn collect(evaluation: &mut Evaluation<'_>, at: &Expression, steps: &mut Vec<Step>) -> Option<()> {
+    match &at.kind {
+        ExpressionKind::ScopeTraversal(traversal) => {
+            steps.push(Step::Name(traversal.root.clone()));
+            append(&traversal.steps, steps)
+        }
+        ExpressionKind::RelativeTraversal(relative) => {
+            collect(evaluation, &relative.source, steps)?;
+            append(&relative.steps, steps)
+        }
+        ExpressionKind::Index(index) => {
+            collect(evaluation, &index.collection, steps)?;
+            let key = evaluation.expression(&index.key);
+            steps.push(Step::Key(computed(&key)?));
+            Some(())
+        }
+        _ => None,
+    }
+}
+
+fn append(from: &[TraversalStep], steps: &mut Vec<Step>) -> Option<()> {
+    for step in from {
+        steps.push(written(step)?);
+    }
+    Some(())
+}
+
+fn written(step: &TraversalStep) -> Option<Step> {
+    match step {
+        TraversalStep::Attribute { name, .. } => Some(Step::Name(name.clone())),
+        step => written_key(step).map(Step::Key),
+    }
+}
+
+fn computed(key: &Value) -> Option<InstanceKey> {
+    match key.unmark().kind() {
+        Kind::String(key) => Some(InstanceKey::String(key.clone())),
+        Kind::Number(n) => n.to_u64().map(InstanceKey::Int),
+        _ => None,
+    }
+}
+
+fn assemble(steps: Vec<Step>) -> Option<ResourceInstance> {
+    let mut steps = steps.into_iter().peekable();
+    let mut modules = Vec::new();
+    let name = |step: Option<Step>| match step {
+        Some(Step::Name(name)) => Some(name),
+        _ => None,
+    };
+    let mut first = name(steps.next())?;
+    while &*first == "module" {
+        let call = name(steps.next())?;
+        let key = match steps.next_if(|step| matches!(step, Step::Key(_))) {
+            Some(Step::Key(key)) => key,
+            _ => InstanceKey::None,
+        };
+        modules.push(ModuleStep { name: call, key });
+        first = name(steps.next())?;
+    }
+    let ty = if &*first == "resource" { name(steps.next())? } else { first };
+    let resource = Resource { mode: ResourceMode::Managed, ty, name: name(steps.next())? };
+    let key = match steps.next() {
+        None => InstanceKey::None,
+        Some(Step::Key(key)) => key,
+        Some(Step::Name(_)) => return None,
+    };
+    let module = ModuleInstance(modules.into());
+    steps.next().is_none().then_some(ResourceInstance { module, resource, key })
+}
+
+/// Errors for import blocks whose resource the root module does not declare.
+pub(super) fn without_configuration(
+    configuration: &Configuration,
+    targets: &[Target],
+) -> Diagnostics {
+    let imports = configuration.root.module.imports.iter();
+    let in_root = imports.filter(|import| import.target.module.is_root());
+    let missing = in_root.filter(|import| configuration.resource(&import.target).is_none());
+    let is_planned = |import: &&Import| {
+        targets.is_empty() || targets.iter().any(|target| target.concerns(&import.target))
+    };
+    missing
+        .filter(is_planned)
+        .map(|import| {
+            let target = &import.target;
+            let detail = match import.for_each.is_none() {
+                true => format!(
+                    "The configuration for the given import target {target} does not exist. If you wish to automatically generate config for this resource, use the -generate-config-out option within {PLUMB} plan. Otherwise, make sure the target resource exists within your configuration. For example:\n\n  {PLUMB} plan -generate-config-out=generated.tf"
+                ),
+                false => format!(
+                    "The configuration for the given import target {target} does not exist. All target instances must have an associated configuration to be imported."
+                ),
+            };
+            Diagnostic::error("Configuration for import target does not exist", detail)
+                .at(import.to.span)
+        })
+        .collect()
+}
+
+/// Reports import targets that are not instances of the resource.
+pub(super) fn report_undeclared(walk: &PlanWalk, addresses: &[ResourceInstance]) {
+    walk.context.report(addresses.iter().map(|address| {
+        Diagnostic::error(
+            "Configuration for import target does not exist",
+            format!(
+                "The configuration for the given import {address} does not exist. All target instances must have an associated configuration to be imported."
+            ),
+        )
+    }));
+}
+
+/// The arguments of an instance that a command imports, as far as they can be evaluated. Errors are not reported, because an
+/// import does not need a complete configuration.
+pub(super) async fn requested_configuration(
+    walk: &Arc<PlanWalk>,
+    declared: &Arc<Declared>,
+    address: &ResourceInstance,
+    data: &RepetitionData,
+) -> Option<Value> {
+    if walk.options.mode != PlanMode::RefreshOnly || !walk.options.imports.contains_key(address) {
+        return None;
+    }
+    let (walk, declared, module, data) =
+        (walk.clone(), declared.clone(), address.module.clone(), data.clone());
+    evaluating(move || {
+        let block = declared.block()?;
+        walk.context.evaluate(&module, &data, None, |evaluation| {
+            let config = evaluation.body(&block.config, &declared.schema.block);
+            evaluation.diagnostics = Default::default();
+            config
+        })
+    })
+    .await
+}
+
+/// Imports an object through its provider, then refreshes it. `None` after an error.
+pub(super) async fn read(
+    walk: &PlanWalk,
+    declared: &Declared,
+    address: &ResourceInstance,
+    key: &ImportKey,
+) -> Option<Refreshed> {
+    let fail = |summary: &str, detail: String| {
+        let imports = walk.plan_graph.imports(&walk.context.configuration, &declared.resource);
+        let error = Diagnostic::error(summary, detail);
+        let places: Vec<_> = imports.map(|import| import.by.expression().span).take(2).collect();
+        walk.fail(
+            address,
+            match *places {
+                [only] => error.at(only),
+                _ => error,
+            },
+        );
+        None
+    };
+    let (id, identity) = match key {
+        ImportKey::Id(id) | ImportKey::SensitiveId(id) => (id.clone(), None),
+        ImportKey::Identity(given) => {
+            match import_key::conforming(&given.unmark_deep(), &declared.schema) {
+                Ok(identity) => (Arc::default(), Some(identity)),
+                Err(problem) => return fail(import_key::INVALID_IDENTITY, problem),
+            }
+        }
+    };
+    let request = ImportResourceRequest {
+        ty: address.resource.ty.clone(),
+        id,
+        identity,
+        deferral_allowed: walk.context.deferrals.are_allowed(),
+    };
+    walk.context.environment.hook(|h| h.pre_import(address, key));
+    let provider = declared.provider_of(&walk.context, address);
+    let answer = provider.import_resource(request).await;
+    let answer =
+        accepted(answer).and_then(|answer| not_deferred(answer.0.deferred).map(|()| answer));
+    let answer = answered(walk, address, answer)?;
+    let attempt = format!("While attempting to import {key}, the provider returned");
+    let imported: ImportedResource = match <[_; 1]>::try_from(answer.imported) {
+        Ok([imported]) => imported,
+        Err(none) if none.is_empty() => {
+            return fail("Import returned no resources", format!("{attempt} no instance states."));
+        }
+        Err(_) => {
+            return fail(
+                "Multiple import states not supported",
+                format!(
+                    "{attempt} multiple resource instance states. This is not currently supported."
+                ),
+            );
+        }
+    };
+    if imported.state.is_null() || imported.ty != address.resource.ty {
+        return fail(
+            "Import returned null resource",
+            format!("{attempt} an instance with no state."),
+        );
+    }
+    let object = codec::imported(&declared.schema, imported);
+    let schema = &declared.schema;
+    let found = refresh::read_object(walk, &*provider, schema, address, None, object).await?;
+    let Some(now) = found.now else {
+        return fail(
+            "Cannot import non-existent remote object",
+            format!(
+                "While attempting to import an existing object to \"{address}\", the provider detected that no object exists with the given id. Only pre-existing objects can be imported; check that the id is correct and that it is associated with the provider's configured region or endpoint, or use \"{PLUMB} apply\" to create a new remote object for this resource."
+            ),
+        );
+    };
+    // There is no earlier record, so attributes that the refresh added are not drift.
+    Some(Refreshed { recorded: now.clone(), now: Some(now) })
+}

@@ -1,0 +1,500 @@
+//! Planning: refreshes objects, evaluates the configuration, and decides what must change.
+
+mod actions;
+mod arguments;
+mod data;
+mod deferring;
+mod deletion;
+mod dependencies;
+mod dialect_change;
+mod early_reads;
+pub mod fresh_inputs;
+mod generated;
+mod generated_text;
+mod graph;
+mod ignored;
+mod import;
+mod import_key;
+mod import_targets;
+mod listing;
+mod managed;
+pub mod moves;
+mod needed_reads;
+mod neighbours;
+mod outcome;
+mod planned_values;
+mod read_set;
+mod refresh;
+mod rehearsal;
+mod removal;
+mod replace_triggers;
+pub(crate) mod replanning;
+mod rereading;
+mod resource;
+mod resource_validation;
+mod self_references;
+mod skipping;
+mod targeting;
+mod type_change;
+
+pub use data::{read as read_data_source, unread};
+pub use dialect_change::check as check_dialect_change;
+pub use generated::GeneratedResource;
+pub use generated::generate;
+pub use generated_text::argument_text;
+pub use graph::build as build_graph;
+pub use ignored::ignored_paths;
+pub use import_targets::impossible as impossible_imports;
+pub use listing::query;
+pub use rereading::{by_providers, read_world, with_providers};
+pub use self_references::leading_instance;
+pub use skipping::CleanTracker;
+
+use crate::planner::moves::Moves;
+use deferring::Behind;
+use early_reads::EarlyReads;
+use engine_evaluate::ephemeral;
+use engine_evaluate::evaluation::cycles::has_cycles;
+use engine_evaluate::evaluation::named_values::named_value;
+use engine_evaluate::evaluation::{EvalContext, Named, Operation, evaluating, planned_checks};
+use engine_evaluate::graph::lifetimes::end_after_use;
+use engine_evaluate::graph::vertex::Vertex;
+use engine_evaluate::graph::{Graph, Visit, Walked, walk};
+use engine_model::plan::changes::{Action, Changes, OutputChange};
+use engine_model::plan::deferral::Deferral;
+use engine_model::plan::moves::moved_state;
+use engine_model::plan::query::QueryOptions;
+use engine_model::plan::reads::Reads;
+use engine_model::plan::{Plan, PlanMode, Schemas, Seen};
+use engine_model::state::State;
+use engine_model::target::Target;
+use graph::PlanGraph;
+use language::diagnostics::{Diagnostic, Diagnostics};
+use language::module::Configuration;
+pub(crate) use outcome::Outcome;
+pub(crate) use planned_values::PlannedValues;
+pub(crate) use read_set::Readers;
+pub use rehearsal::{Rehearsed, rehearse};
+pub(crate) use removal::Forgotten;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use values::address::{ActionInstance, ModuleInstance, ModulePath, ResourceInstance};
+use values::{Type, Value};
+
+/// The options of a plan.
+#[derive(Clone, Debug)]
+pub struct PlanOptions {
+    /// Whether this is a normal, refresh-only or destroy plan.
+    pub mode: PlanMode,
+    /// Whether to refresh remote objects first. If not, the records are taken as current.
+    pub refresh: bool,
+    /// Instances to replace even if their provider would not.
+    pub replace: Vec<ResourceInstance>,
+    /// Limits the plan to these targets and their dependencies. Empty means everything.
+    pub targets: Vec<Target>,
+    /// Leaves out these targets and everything that depends on them. It cannot be combined with
+    /// `targets`.
+    pub excludes: Vec<Target>,
+    /// Objects to import, as if by import blocks: the provider's ID for each target instance.
+    pub imports: BTreeMap<ResourceInstance, Arc<str>>,
+    /// Set for a query, which only runs the targeted `list` blocks and produces no plan.
+    pub query: Option<QueryOptions>,
+    /// An action to invoke, with no other changes. Without a key, all its instances are invoked.
+    pub invoke: Option<ActionInstance>,
+    /// How failed conditions are reported.
+    pub conditions: UnmetConditions,
+    /// How a refresh-only plan treats instances that have no object.
+    pub absent: AbsentInstances,
+    /// Whether changes that cannot be planned yet are deferred to a later plan.
+    pub deferral: Deferral,
+}
+
+/// How failed preconditions and postconditions are reported.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum UnmetConditions {
+    /// Warnings in a refresh-only plan, and errors in other plans.
+    #[default]
+    WarnWhereNothingChanges,
+    /// Errors in every plan.
+    Fail,
+}
+
+/// How expressions see an instance that `count` or `for_each` declares but that has no object.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum AbsentInstances {
+    /// It is omitted, as in Terraform, so referencing it is an error.
+    #[default]
+    LeftOut,
+    /// It is unknown, so that it does not stop other objects from being refreshed.
+    Unknown,
+}
+
+impl PlanOptions {
+    /// Whether `targets` or `excludes` limit the plan.
+    fn is_targeted(&self) -> bool {
+        !self.targets.is_empty() || !self.excludes.is_empty()
+    }
+
+    /// Whether the targets come from the user. A query targets its lists and an import targets its
+    /// instance, and neither produces a plan.
+    fn has_named_targets(&self) -> bool {
+        self.query.is_none() && self.imports.is_empty()
+    }
+
+    /// The warning that a plan with these options gives because it leaves something out. It advises against routine use, so a
+    /// program that chooses the targets by itself may remove it.
+    pub fn targeting_warning(&self) -> Option<Diagnostic> {
+        let option = if self.targets.is_empty() { "-exclude" } else { "-target" };
+        (self.has_named_targets() && self.is_targeted()).then(|| targeting::warning(option))
+    }
+
+    /// An error if the options conflict.
+    pub fn contradiction(&self) -> Option<Diagnostic> {
+        if !self.excludes.is_empty() && (!self.targets.is_empty() || self.invoke.is_some()) {
+            let detail = "-exclude cannot be combined with -target or -invoke. Use one of them.";
+            return Some(Diagnostic::error("Invalid combination of arguments", detail));
+        }
+        if self.invoke.is_some() && self.deferral == Deferral::Allowed {
+            let detail = "The -allow-deferral option cannot be used with -invoke, because an invoked action cannot \
+                be deferred.";
+            return Some(Diagnostic::error("Invalid arguments", detail));
+        }
+        // Only no-ops and updates can become replacements, and other modes plan neither.
+        (self.mode != PlanMode::Normal && !self.replace.is_empty()).then(|| {
+            Diagnostic::error(
+                "Unsupported plan mode",
+                "Forcing resource instance replacement (with -replace=...) is allowed only in normal planning mode.",
+            )
+        })
+    }
+
+    /// An error if the action to invoke is not declared.
+    fn undeclared_action(&self, configuration: &Configuration) -> Option<Diagnostic> {
+        let invoke = self.invoke.as_ref()?;
+        configuration.action(&invoke.config()).is_none().then(|| {
+            Diagnostic::error(
+                "No such action",
+                format!("The action {invoke} is not declared in the configuration, so it cannot be invoked."),
+            )
+        })
+    }
+}
+
+impl Default for PlanOptions {
+    fn default() -> PlanOptions {
+        PlanOptions {
+            mode: PlanMode::Normal,
+            refresh: true,
+            replace: Vec::new(),
+            targets: Vec::new(),
+            excludes: Vec::new(),
+            imports: BTreeMap::new(),
+            query: None,
+            invoke: None,
+            conditions: UnmetConditions::default(),
+            absent: AbsentInstances::default(),
+            deferral: Deferral::Refused,
+        }
+    }
+}
+
+/// One planning walk.
+pub struct PlanWalk {
+    pub context: Arc<EvalContext>,
+    pub(crate) options: PlanOptions,
+    /// The records, with moves applied.
+    pub(crate) prior: Arc<State>,
+    pub(crate) moves: Moves,
+    pub(crate) forgotten: Forgotten,
+    pub(crate) plan_graph: PlanGraph,
+    pub(crate) outcome: Outcome,
+    pub(crate) rehearsed: Rehearsed,
+    pub(crate) early: EarlyReads,
+    /// Set if the walk notes the instances that have no drift and no change, and may skip those that an earlier plan found so.
+    clean: Option<Arc<CleanTracker>>,
+}
+
+/// Errors for `removed` and `import` blocks that contradict the declared resources, if a plan with
+/// these options would act on them.
+pub fn contradicting_blocks(configuration: &Configuration, options: &PlanOptions) -> Diagnostics {
+    let mut found = Diagnostics::new();
+    if options.mode == PlanMode::Normal {
+        found.extend(removal::still_declared(configuration));
+        found.extend(import::without_configuration(configuration, &options.targets));
+    }
+    found
+}
+
+/// Makes a plan. After errors the plan is incomplete, and shows only the part that could be
+/// planned.
+pub async fn plan(
+    context: EvalContext,
+    options: PlanOptions,
+    previous: Arc<State>,
+    rehearsed: Rehearsed,
+    clean: Option<Arc<CleanTracker>>,
+) -> (Plan, Diagnostics) {
+    let started = context.plan_timestamp.unwrap_or_else(|| context.environment.clock.now());
+    let variables =
+        context.variables.iter().map(|(name, v)| (name.clone(), v.value.clone())).collect();
+    let mode = options.mode;
+    let Planning { walk: walk_state, errored, behind } =
+        walked(context, options, previous.clone(), rehearsed, clean, end_after_use).await;
+    if walk_state.context.has_too_many_instances() {
+        // Return an empty plan: up to a million planned changes would only bury the error about too many instances.
+        let errors = walk_state.context.take_diagnostics();
+        return (Plan::empty(mode, started.as_second(), previous), errors);
+    }
+    let targeted = walk_state.options.is_targeted();
+    let prior = walk_state.prior.clone();
+    let context = &walk_state.context;
+    let outputs = match errored {
+        true => BTreeMap::new(),
+        false => output_changes(&walk_state),
+    };
+    context.environment.hook(|hook| hook.outputs(&outputs));
+    let mut diagnostics = context.take_diagnostics();
+    if !errored && !walk_state.validating() {
+        diagnostics = with_moves(&walk_state, diagnostics);
+    }
+    if mode == PlanMode::Destroy {
+        deletion::drop_data_sources(&walk_state);
+    }
+    let found = walk_state.outcome.take();
+    let mut plan = Plan {
+        mode,
+        timestamp: started.as_second(),
+        variables,
+        changes: Changes {
+            resources: found.changes,
+            outputs,
+            actions: found.actions,
+            ..Changes::default()
+        },
+        drift: found.drift,
+        imports: found.imports,
+        checks: planned_checks(context, mode),
+        reads: Reads::default(),
+        previous,
+        targeted,
+        moves: walk_state.moves.instances.clone(),
+        prior,
+        refreshed: found.refreshed,
+        schemas: Schemas(found.schemas),
+        complete: false,
+    };
+    diagnostics.extend(behind.leave_out(&mut plan));
+    if !errored && !diagnostics.has_errors() {
+        let changes = &plan.changes;
+        diagnostics.extend(removal::warning(&changes.resources, context.configuration.dialect()));
+        plan.reads = read_set::reads(&walk_state, &plan);
+        let context = context.clone();
+        plan = evaluating(move || {
+            crate::input_digests::record(&context, &plan);
+            Plan { complete: !context.stop.is_stopping(), ..plan }
+        })
+        .await;
+    }
+    (plan, diagnostics)
+}
+
+/// A finished planning walk.
+struct Planning {
+    walk: Arc<PlanWalk>,
+    /// Whether an error, such as a cycle, kept the walk from starting.
+    errored: bool,
+    behind: Behind,
+}
+
+/// Walks the configuration and evaluates every named value. Diagnostics are left in the context.
+/// `close` adds the vertices that close ephemeral resources and providers, unless the caller still
+/// needs them.
+async fn walked(
+    mut context: EvalContext,
+    options: PlanOptions,
+    previous: Arc<State>,
+    rehearsed: Rehearsed,
+    clean: Option<Arc<CleanTracker>>,
+    close: impl FnOnce(&mut Graph<Vertex>, usize),
+) -> Planning {
+    let mode = options.mode;
+    let moves = match context.operation {
+        Operation::Validate => Moves::default(),
+        _ => Moves::find(&context.configuration, &previous),
+    };
+    let forgotten = Forgotten::find(&context.configuration);
+    let prior = moved_state(&previous, &moves.instances);
+    context.conditions_warn = rehearsed.is_under_way
+        || mode == PlanMode::RefreshOnly
+            && options.conditions == UnmetConditions::WarnWhereNothingChanges;
+    context.deferrals.permission = options.deferral;
+    context.provider_fingerprints = clean.is_some().then(Default::default);
+    let (plan_graph, mut graph) = graph::build(&context, &options, &prior);
+    let context = Arc::new(context);
+    let walk_state = Arc::new(PlanWalk {
+        early: EarlyReads::new(context.clone()),
+        context,
+        options,
+        prior,
+        moves,
+        forgotten,
+        plan_graph,
+        outcome: Outcome::default(),
+        rehearsed,
+        clean,
+    });
+    let options = &walk_state.options;
+    let targets = if options.has_named_targets() { &*options.targets } else { &[] };
+    walk_state.context.report(options.targeting_warning());
+    let moved = &walk_state.moves.instances;
+    let excluded = targeting::moves_excluded(targets, moved)
+        .or_else(|| walk_state.plan_graph.targeting.refuse_excluded_moves(moved));
+    let undeclared = walk_state.options.undeclared_action(&walk_state.context.configuration);
+    let errored = walk_state.context.report(excluded.into_iter().chain(undeclared))
+        || has_cycles(&walk_state.context, &graph);
+    if !errored {
+        close(&mut graph, walk_state.context.environment.parallelism);
+    }
+    let graph = Arc::new(graph);
+    if !errored {
+        walk_state.early.expect(&graph, needed_reads::certain(&walk_state));
+        let width = walk_state.context.width();
+        walk(graph.clone(), &walk_state, width, visit_and_read_ahead, Vertex::role).await;
+        walk_state.early.abandon();
+    }
+    Planning { behind: Behind::find(&walk_state, &graph), walk: walk_state, errored }
+}
+
+/// Adds the diagnostics of `moved` blocks. Their errors replace all others, which they may have
+/// caused.
+fn with_moves(walk: &PlanWalk, mut diagnostics: Diagnostics) -> Diagnostics {
+    let found = walk.moves.validate(&walk.context);
+    if found.has_errors() {
+        return found;
+    }
+    diagnostics.extend(found);
+    if !diagnostics.has_errors() {
+        diagnostics.extend(walk.moves.blocked());
+    }
+    diagnostics
+}
+
+fn visit_and_read_ahead(walk: Arc<PlanWalk>, vertex: Vertex) -> Visit {
+    Box::pin(async move {
+        let walked = visit(walk.clone(), vertex.clone()).await;
+        walk.early.visited(&vertex, walked);
+        walked
+    })
+}
+
+async fn visit(walk: Arc<PlanWalk>, vertex: Vertex) -> Walked {
+    match vertex {
+        Vertex::Retire(address) => {
+            walk.context.pool.retire(&address).await;
+            Walked::Done
+        }
+        Vertex::Close(resource) => ephemeral::close(&walk.context, &resource).await,
+        _ if walk.context.stop.is_stopping() => Walked::Failed,
+        // Boxed because this future is by far the largest, and would set the size of every visit.
+        Vertex::Resource(resource) => Box::pin(resource::visit(walk, resource)).await,
+        Vertex::Provider(address) => {
+            engine_evaluate::evaluation::provider_configuration::provider(&walk.context, &address)
+                .await
+        }
+        Vertex::Action(action) => Box::pin(actions::visit(walk, action)).await,
+        Vertex::Triggers(resource) => Box::pin(actions::triggered(walk, resource)).await,
+        vertex => evaluate(walk, vertex).await,
+    }
+}
+
+/// Visits a vertex that needs only evaluation.
+async fn evaluate(walk: Arc<PlanWalk>, vertex: Vertex) -> Walked {
+    evaluating(move || named_value(&walk.context, &vertex)).await
+}
+
+fn output_changes(walk: &PlanWalk) -> BTreeMap<Arc<str>, OutputChange> {
+    let root = &walk.context.configuration.root.module;
+    let mut changes = BTreeMap::new();
+    let destroying = walk.options.mode == PlanMode::Destroy;
+    for (name, output) in &root.outputs {
+        let before = walk.prior.outputs.get(name).map(|o| o.value.clone());
+        if destroying {
+            continue;
+        }
+        let module = ModuleInstance::root();
+        let Some(after) = walk.context.working.named(&module, Named::Output(name.clone())) else {
+            continue;
+        };
+        let sensitive =
+            output.sensitive || before.as_ref().is_some_and(|b| b.deep_marks().is_sensitive());
+        changes.insert(name.clone(), output_change(before, after, sensitive));
+    }
+    // A targeted plan deletes no outputs, because it has not evaluated them all.
+    let recorded = walk.prior.outputs.iter().map(|(name, output)| (name, &output.value));
+    let existing: BTreeMap<_, _> = recorded.chain(&walk.rehearsed.outputs).collect();
+    for (name, before) in existing.into_iter().filter(|_| !walk.options.is_targeted()) {
+        if destroying || !root.outputs.contains_key(name) {
+            if before.is_null() && destroying {
+                continue;
+            }
+            changes.insert(
+                name.clone(),
+                OutputChange {
+                    action: Action::Delete,
+                    sensitive: before.deep_marks().is_sensitive(),
+                    before: before.clone(),
+                    after: Value::null(Type::Dynamic),
+                },
+            );
+        }
+    }
+    changes
+}
+
+fn output_change(before: Option<Value>, after: Value, sensitive: bool) -> OutputChange {
+    let action = match &before {
+        // Null outputs are not recorded.
+        None if after.is_null() => Action::NoOp,
+        None => Action::Create,
+        Some(before) if after.is_null() && before.is_null() => Action::NoOp,
+        Some(before) => {
+            let same = before.unmark_deep() == after.unmark_deep();
+            let marks = before.deep_marks().is_sensitive() == after.deep_marks().is_sensitive();
+            if same && marks { Action::NoOp } else { Action::Update }
+        }
+    };
+    let after = match after.is_null() {
+        true => Value::null(Type::Dynamic).with_marks(after.marks()),
+        false => after,
+    };
+    let before = before.unwrap_or_else(|| Value::null(Type::Dynamic));
+    OutputChange { action, before, after, sensitive }
+}
+
+impl PlanWalk {
+    /// Reports a mistake in the configuration of one instance.
+    pub(crate) fn fail(&self, address: &ResourceInstance, diagnostic: Diagnostic) {
+        self.context.report([diagnostic.for_address(address.to_string())]);
+    }
+
+    /// The address that the instance moved from, if any.
+    pub(crate) fn origin(&self, address: &ResourceInstance) -> Option<ResourceInstance> {
+        self.moves.origin(address).cloned()
+    }
+
+    /// Whether this walk's objects are read from the provider or taken from the records.
+    pub(crate) fn seen(&self) -> Seen {
+        match self.options.refresh {
+            true => Seen::InTheWorld,
+            false => Seen::Recorded,
+        }
+    }
+
+    pub(crate) fn validating(&self) -> bool {
+        self.context.operation == Operation::Validate
+    }
+
+    pub(crate) fn modules(&self, path: &ModulePath) -> Arc<Vec<ModuleInstance>> {
+        self.context.working.module_instances(path)
+    }
+}

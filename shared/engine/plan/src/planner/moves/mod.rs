@@ -1,0 +1,85 @@
+//! `moved` blocks, and the moves implied by adding or removing `count`.
+
+mod endpoint;
+mod execution;
+mod statement;
+mod validation;
+
+use engine_evaluate::evaluation::EvalContext;
+use engine_model::plan::moves::MovedInstances;
+use engine_model::state::State;
+use execution::Addresses;
+use language::diagnostics::{Diagnostic, Diagnostics};
+use language::module::Configuration;
+use language::source::Span;
+use statement::Statement;
+use std::sync::Arc;
+use values::address::ResourceInstance;
+
+/// The moves of one plan.
+#[derive(Default)]
+pub struct Moves {
+    pub instances: Arc<MovedInstances>,
+    statements: Vec<Statement>,
+    blocked: Vec<String>,
+}
+
+impl Moves {
+    /// Finds the configuration's moves. Errors are reported later, by [`Moves::validate`].
+    pub fn find(configuration: &Configuration, previous: &State) -> Moves {
+        let statements = statement::stated(configuration);
+        let implied = statement::implied(configuration, previous, &statements);
+        if statements.is_empty() && implied.is_empty() {
+            return Moves::default();
+        }
+        let mut moves = Moves::default();
+        if let Ok(order) = statement::in_order(&statements) {
+            let mut addresses = Addresses::of(previous);
+            // Implied moves come first, because they use recorded addresses, which a module move
+            // would change.
+            for (from, to) in implied {
+                addresses.move_instance(&from, to);
+            }
+            for statement in order {
+                addresses.carry_out(statement);
+            }
+            moves.blocked = addresses
+                .blocked
+                .iter()
+                .map(|(actual, wanted)| format!("\n  - {actual} could not move to {wanted}"))
+                .collect();
+            moves.instances = Arc::new(addresses.moved());
+        }
+        moves.statements = statements;
+        moves
+    }
+
+    /// The address that the instance moved from, if any.
+    pub(crate) fn origin(&self, address: &ResourceInstance) -> Option<&ResourceInstance> {
+        self.instances.get(address)
+    }
+
+    /// The span of the statement that moves something to this address or to a module that contains
+    /// it.
+    pub(crate) fn statement_of(&self, address: &ResourceInstance) -> Option<Span> {
+        self.statements.iter().find(|s| s.leads_to(address)).map(|s| s.span)
+    }
+
+    /// Validates the `moved` blocks. The configuration must already be expanded.
+    pub(crate) fn validate(&self, context: &EvalContext) -> Diagnostics {
+        validation::validate(context, &self.statements)
+    }
+
+    /// The warning about moves whose destination was occupied.
+    pub(crate) fn blocked(&self) -> Option<Diagnostic> {
+        (!self.blocked.is_empty()).then(|| {
+            Diagnostic::warning(
+                "Unresolved resource instance address changes",
+                format!(
+                    "Plumbline tried to adjust resource instance addresses in the records based on change information recorded in the configuration, but some adjustments did not succeed due to existing objects already at the intended addresses:{}\n\nPlumbline has planned to destroy these objects. If Plumbline's proposed changes aren't appropriate, you must first resolve the conflicts and then create a new plan.",
+                    self.blocked.concat()
+                ),
+            )
+        })
+    }
+}

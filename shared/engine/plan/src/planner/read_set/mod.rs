@@ -1,0 +1,544 @@
+//! Computes a plan's read set from the read logs of its walk. Starting at each change, it follows
+//! locals, variables, outputs, expansions and data sources to resource attributes.
+//!
+//! All changes share one search, which visits each part of each log once. Sets are never copied
+//! from one value to the next, so a chain of n values costs O(n).
+
+mod readers;
+mod secrets;
+
+pub(crate) use readers::{Readers, readers};
+
+use super::PlanWalk;
+use engine_evaluate::evaluation::provider_instances::module_of_provider;
+use engine_evaluate::evaluation::{Expansion, Named, Reader};
+use engine_model::hashing::{HashMap, HashSet};
+use engine_model::plan::Plan;
+use engine_model::plan::actions::ActionInvocation;
+use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::plan::dependents::Leaving;
+use engine_model::plan::reads::{LookedAt, ReadPath, Reads};
+use language::module::ModuleNode;
+use language::reads::{Extent, PartLog, PartReads, ReadStep};
+use language::reference::Subject;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use values::address::{
+    AbsoluteResource, InstanceKey, ModuleInstance, ModuleStep, ProviderConfigAddress,
+    ResourceInstance, ResourceMode,
+};
+use values::{Kind, Path, PathStep, Value};
+
+/// The purpose for which a value was read.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+enum Use {
+    /// It affects a planned change.
+    Planned,
+    /// It configures a provider or is ephemeral, so it does not affect planned changes.
+    Configuring,
+    /// It flows into a sensitive value.
+    Secret,
+}
+
+type Steps = Vec<ReadStep>;
+
+/// A part of a read log that is waiting to be searched.
+struct Visit {
+    reader: Reader,
+    path: Steps,
+    extent: Extent,
+}
+
+/// The reads of one instance that the search has found so far.
+#[derive(Default)]
+struct Found {
+    planned: HashSet<Steps>,
+    configuring: HashSet<Steps>,
+    /// Whether the plan depends on the instance's existence.
+    existence: bool,
+}
+
+struct Search<'a> {
+    walk: &'a PlanWalk,
+    logs: &'a HashMap<Reader, Arc<PartReads>>,
+    visited: HashSet<(Reader, Steps, Extent, Use)>,
+    seen: HashSet<(AbsoluteResource, Steps, Extent, Use)>,
+    seen_calls: HashSet<(ModuleInstance, Arc<str>, Steps, Extent, Use)>,
+    pending: Vec<Visit>,
+    /// Visits for `Use::Configuring`, which run after all others.
+    postponed: Vec<Visit>,
+    purpose: Use,
+    found: BTreeMap<ResourceInstance, Found>,
+    key_sets: BTreeSet<AbsoluteResource>,
+}
+
+/// The read set of a plan's changes, imports and invocations.
+pub(super) fn reads(walk: &PlanWalk, plan: &Plan) -> Reads {
+    let (changes, invocations) = (&plan.changes.resources, &plan.changes.actions.all);
+    let logs = walk.context.logs.take();
+    let mut search = Search::new(walk, &logs, Use::Planned);
+    plan.effective_changes().for_each(|change| search.change(change));
+    invocations.iter().for_each(|invocation| search.invocation(invocation));
+    search.dependents(changes);
+    search.run();
+    search.purpose = Use::Configuring;
+    search.pending = std::mem::take(&mut search.postponed);
+    search.run();
+    let mut reads = search.finish();
+    secrets::mark(walk, &logs, &plan.refreshed, &mut reads);
+    reads
+}
+
+impl<'a> Search<'a> {
+    fn new(
+        walk: &'a PlanWalk,
+        logs: &'a HashMap<Reader, Arc<PartReads>>,
+        purpose: Use,
+    ) -> Search<'a> {
+        Search {
+            walk,
+            logs,
+            visited: HashSet::default(),
+            seen: HashSet::default(),
+            seen_calls: HashSet::default(),
+            pending: Vec::new(),
+            postponed: Vec::new(),
+            purpose,
+            found: BTreeMap::new(),
+            key_sets: BTreeSet::new(),
+        }
+    }
+
+    fn change(&mut self, change: &ResourceInstanceChange) {
+        let address = &change.address;
+        self.configured_by(&change.provider);
+        self.existence_of(&address.module);
+        self.provider_keys_of(&address.module);
+        // If the resource is still declared, its expansion decides whether the instance should
+        // exist.
+        self.visit(Reader::Expansion(address.containing()), Steps::new(), Extent::Keys);
+        if change.deposed.is_none() && !matches!(change.action, Action::Delete | Action::Forget) {
+            self.visit(Reader::Instance(address.clone()), Steps::new(), Extent::Value);
+            self.visit(Reader::Import(address.clone()), Steps::new(), Extent::Value);
+        }
+    }
+
+    fn invocation(&mut self, invocation: &ActionInvocation) {
+        let address = &invocation.address;
+        self.configured_by(&invocation.provider);
+        self.existence_of(&address.module);
+        self.visit(Reader::ActionExpansion(address.containing()), Steps::new(), Extent::Keys);
+        self.visit(Reader::Action(address.clone()), Steps::new(), Extent::Value);
+    }
+
+    /// Adds the dependents of deleted objects, which must not appear or change before the apply.
+    fn dependents(&mut self, changes: &[ResourceInstanceChange]) {
+        let deleted = Leaving::deleted_by(changes, &self.walk.plan_graph.self_referring_modules);
+        if deleted.is_empty() {
+            return;
+        }
+        for (address, instance) in &self.walk.prior.instances {
+            let mut objects = instance.current.iter().chain(instance.deposed.values());
+            if objects.any(|object| {
+                object.dependencies.iter().any(|on| deleted.may_refer_to(address, on))
+            }) {
+                self.found.entry(address.clone()).or_default().existence = true;
+            }
+        }
+    }
+
+    /// The expansion of every call on the way to a module instance.
+    fn existence_of(&mut self, module: &ModuleInstance) {
+        let mut parent = ModuleInstance::root();
+        for ModuleStep { name, key } in module.0.iter() {
+            self.visit(Reader::Call(parent.clone(), name.clone()), Steps::new(), Extent::Keys);
+            parent = parent.child(name.clone(), key.clone());
+        }
+    }
+
+    /// The keys of the provider instances that are passed on the way to a module instance.
+    fn provider_keys_of(&mut self, module: &ModuleInstance) {
+        for depth in 1..=module.0.len() {
+            let called = ModuleInstance(module.0[..depth].into());
+            self.visit(Reader::ProviderKeys(called), Steps::new(), Extent::Value);
+        }
+    }
+
+    fn configured_by(&mut self, provider: &ProviderConfigAddress) {
+        let visit = Visit {
+            reader: Reader::Provider(provider.without_key()),
+            path: Steps::new(),
+            extent: Extent::Value,
+        };
+        match self.purpose {
+            Use::Planned => self.postponed.push(visit),
+            Use::Configuring => self.pending.push(visit),
+            Use::Secret => {}
+        }
+    }
+
+    fn visit(&mut self, reader: Reader, path: Steps, extent: Extent) {
+        if self.purpose == Use::Secret && !secrets::carries_value(&reader, extent) {
+            return;
+        }
+        self.pending.push(Visit { reader, path, extent });
+    }
+
+    fn run(&mut self) {
+        while let Some(visit) = self.pending.pop() {
+            let ephemeral = self.purpose == Use::Planned && self.is_ephemeral(&visit.reader);
+            if ephemeral {
+                self.postponed.push(visit);
+                continue;
+            }
+            self.go_through(visit);
+        }
+    }
+
+    /// Whether a variable or output is declared ephemeral.
+    fn is_ephemeral(&self, reader: &Reader) -> bool {
+        let node = |module: &ModuleInstance| self.walk.context.node(&module.path());
+        match reader {
+            Reader::Named(module, Named::Variable(name)) | Reader::Validation(module, name) => {
+                node(module)
+                    .and_then(|node| node.module.variables.get(name))
+                    .is_some_and(|v| v.ephemeral)
+            }
+            Reader::Named(module, Named::Output(name)) => node(module)
+                .and_then(|node| node.module.outputs.get(name))
+                .is_some_and(|o| o.ephemeral),
+            _ => false,
+        }
+    }
+
+    fn is_visited(&mut self, visit: &Visit) -> bool {
+        let mut key = (visit.reader.clone(), Steps::new(), Extent::Value, Use::Planned);
+        if self.visited.contains(&key) {
+            return true;
+        }
+        key.1 = visit.path.clone();
+        key.2 = visit.extent;
+        if self.visited.contains(&key) {
+            return true;
+        }
+        key.3 = self.purpose;
+        !self.visited.insert(key)
+    }
+
+    fn go_through(&mut self, visit: Visit) {
+        if self.is_visited(&visit) {
+            return;
+        }
+        let Some(log) = self.logs.get(&visit.reader) else { return };
+        let Visit { reader, path, extent } = visit;
+        let Some(attributes) = &log.attributes else {
+            return self.part(&reader, &log.common, &path, extent);
+        };
+        // The set of attributes is static, but their names may come from expressions.
+        self.part(&reader, &log.common, &[], Extent::Value);
+        match path.split_first() {
+            None if extent == Extent::Keys => {}
+            None => {
+                attributes.values().for_each(|part| self.part(&reader, part, &[], Extent::Value));
+            }
+            Some((step, rest)) => {
+                if let Some(part) = attributes.get(&*name_of(step)) {
+                    self.part(&reader, part, rest, extent);
+                }
+            }
+        }
+    }
+
+    /// Follows the reads in one part of a log. `path` is the path that was read within that part.
+    fn part(&mut self, reader: &Reader, part: &PartLog, path: &[ReadStep], extent: Extent) {
+        for (at, read) in part.reads.iter().enumerate() {
+            match part.alias == Some(at) {
+                true => {
+                    let path = read.path.iter().chain(path).cloned().collect();
+                    self.read(reader, &read.subject, path, extent);
+                }
+                false => self.read(reader, &read.subject, read.path.clone(), read.extent),
+            }
+        }
+    }
+
+    fn read(&mut self, reader: &Reader, subject: &Subject, path: Steps, extent: Extent) {
+        let module = module_of(reader);
+        match subject {
+            Subject::Variable(name) => {
+                self.visit(
+                    Reader::Validation(module.clone(), name.clone()),
+                    Steps::new(),
+                    Extent::Value,
+                );
+                let named = Named::Variable(name.clone());
+                self.visit(Reader::Named(module, named), path, extent);
+            }
+            Subject::Local(name) => {
+                self.visit(Reader::Named(module, Named::Local(name.clone())), path, extent);
+            }
+            Subject::ModuleCall(name) => self.call(&module, name, path, extent),
+            Subject::Resource(resource) => {
+                self.resource(resource.absolute(&module), path, extent);
+            }
+            Subject::EachValue => {
+                if let Some((expansion, key)) = each_of(reader) {
+                    let path = std::iter::once(ReadStep::Name(key)).chain(path).collect();
+                    self.visit(expansion, path, extent);
+                }
+            }
+            // References such as `path.*` and `terraform.*` are inputs of the run, or follow from the address. They read no resource.
+            Subject::Path(_)
+            | Subject::Terraform(_)
+            | Subject::CountIndex
+            | Subject::EachKey
+            | Subject::SelfObject
+            | Subject::Output(_)
+            | Subject::Run(_) => {}
+        }
+    }
+
+    /// Follows a read of a module's outputs.
+    fn call(&mut self, parent: &ModuleInstance, name: &Arc<str>, path: Steps, extent: Extent) {
+        let key = (parent.clone(), name.clone(), path.clone(), extent, self.purpose);
+        if !self.seen_calls.insert(key) {
+            return;
+        }
+        let Some(expansion) = self.walk.context.working.call(parent, name) else { return };
+        let Some(child) = self.child(parent, name) else { return };
+        self.visit(Reader::Call(parent.clone(), name.clone()), Steps::new(), Extent::Keys);
+        let (instances, rest) = instances(&expansion, &path);
+        if rest.is_empty() && extent == Extent::Keys {
+            return;
+        }
+        for key in instances {
+            let module = parent.child(name.clone(), key);
+            match rest.split_first() {
+                Some((step, rest)) => {
+                    let named = Named::Output(name_of(step));
+                    self.visit(Reader::Named(module, named), rest.to_vec(), extent);
+                }
+                None => {
+                    for output in child.module.outputs.keys() {
+                        let named = Named::Output(output.clone());
+                        let reader = Reader::Named(module.clone(), named);
+                        self.visit(reader, Steps::new(), Extent::Value);
+                    }
+                }
+            }
+        }
+    }
+
+    fn child(&self, parent: &ModuleInstance, name: &Arc<str>) -> Option<Arc<ModuleNode>> {
+        self.walk.context.node(&parent.path())?.children.get(name).cloned()
+    }
+
+    /// Records a read of a resource's attributes. The search ends here, except at a data source,
+    /// whose result depends on its arguments.
+    fn resource(&mut self, resource: AbsoluteResource, path: Steps, extent: Extent) {
+        if resource.resource.mode == ResourceMode::Ephemeral {
+            return self.ephemeral(&resource);
+        }
+        if !self.seen.insert((resource.clone(), path.clone(), extent, self.purpose)) {
+            return;
+        }
+        let Some(expansion) = self.walk.context.working.expansion(&resource) else { return };
+        let several = !matches!(*expansion, Expansion::Single);
+        let (instances, rest) = instances(&expansion, &path);
+        let data = resource.resource.mode == ResourceMode::Data;
+        let keyed = instances.len() == 1 && rest.len() < path.len();
+        if several && !keyed && !data {
+            self.key_sets.insert(resource.clone());
+        }
+        if data || !keyed {
+            self.visit(Reader::Expansion(resource.clone()), Steps::new(), Extent::Keys);
+        }
+        // If only the keys are read and the path ends at the instance, only its existence matters.
+        // A read inside an instance counts as a read of that value.
+        let existence = rest.is_empty() && extent == Extent::Keys;
+        let rest = rest.to_vec();
+        for key in instances {
+            let address = resource.instance(key);
+            if data {
+                self.visit(Reader::Instance(address.clone()), Steps::new(), Extent::Value);
+                self.provider_keys_of(&address.module);
+                if let Some(provider) =
+                    self.walk.context.configuration.provider_for(&resource.config())
+                {
+                    self.configured_by(&provider);
+                }
+            }
+            let found = self.found.entry(address).or_default();
+            match (existence, self.purpose) {
+                (true, _) => found.existence = true,
+                (false, Use::Planned | Use::Secret) => {
+                    found.planned.insert(rest.clone());
+                }
+                (false, Use::Configuring) => {
+                    found.configuring.insert(rest.clone());
+                }
+            }
+        }
+    }
+
+    /// Follows the arguments of an ephemeral resource. It has no record, and the apply evaluates
+    /// its arguments again to open it.
+    fn ephemeral(&mut self, resource: &AbsoluteResource) {
+        let Some(expansion) = self.walk.context.working.expansion(resource) else { return };
+        if !self.seen.insert((resource.clone(), Steps::new(), Extent::Value, self.purpose)) {
+            return;
+        }
+        let instances = expansion.keys().into_iter().map(|key| resource.instance(key));
+        let readers = instances.map(Reader::Instance);
+        for reader in readers.chain([Reader::Expansion(resource.clone())]) {
+            let visit = Visit { reader, path: Steps::new(), extent: Extent::Value };
+            match self.purpose {
+                Use::Planned => self.postponed.push(visit),
+                Use::Configuring | Use::Secret => self.pending.push(visit),
+            }
+        }
+        if let Some(provider) = self.walk.context.configuration.provider_for(&resource.config()) {
+            self.configured_by(&provider);
+        }
+    }
+
+    fn finish(self) -> Reads {
+        let working = &self.walk.context.working;
+        let instances = self.found.into_iter().map(|(address, found)| {
+            let value = working.instance(&address);
+            let looked_at = found.looked_at(value.as_ref());
+            (address, looked_at)
+        });
+        Reads {
+            instances: instances.collect(),
+            key_sets: self.key_sets,
+            self_referring_modules: self.walk.plan_graph.self_referring_modules.clone(),
+        }
+    }
+}
+
+impl Found {
+    fn looked_at(self, value: Option<&Value>) -> LookedAt {
+        let path = |steps: &Steps| path_in(value, steps);
+        if self.planned.iter().any(Vec::is_empty) {
+            return LookedAt::Whole;
+        }
+        if self.planned.is_empty() && !self.existence {
+            return LookedAt::Configuring(outermost(self.configuring.iter().map(path)));
+        }
+        let read = |path: Path| {
+            let planned = value.and_then(|value| path.get(value));
+            let planned = planned.filter(|planned| !planned.deep_marks().is_ephemeral());
+            ReadPath { path, planned }
+        };
+        let paths = outermost(self.planned.iter().map(path));
+        match paths.first() {
+            Some(first) if first.is_root() => LookedAt::Whole,
+            _ => LookedAt::Paths(paths.into_iter().map(read).collect()),
+        }
+    }
+}
+
+/// Sorts the paths and drops those that are inside another.
+fn outermost(paths: impl Iterator<Item = Path>) -> Vec<Path> {
+    let sorted: BTreeSet<Path> = paths.collect();
+    let mut kept = Vec::<Path>::new();
+    for path in sorted {
+        // A path sorts directly before the paths inside it.
+        if kept.last().is_none_or(|outer| !path.starts_with(outer)) {
+            kept.push(path);
+        }
+    }
+    kept
+}
+
+/// Converts read steps to a path in `value`. The path stops where the value's structure is unknown.
+fn path_in(value: Option<&Value>, steps: &[ReadStep]) -> Path {
+    let mut path = Path::root();
+    let mut at = value.cloned();
+    for step in steps {
+        let Some(value) = at else { break };
+        let next = match value.unmark().kind() {
+            Kind::Object(_) => PathStep::Attribute(name_of(step)),
+            Kind::Map(..) => PathStep::Key(name_of(step)),
+            Kind::List(..) | Kind::Tuple(_) => match position(step) {
+                Some(index) => PathStep::Index(index),
+                None => break,
+            },
+            _ => break,
+        };
+        at = Path(vec![next.clone()]).get(&value);
+        path.0.push(next);
+    }
+    path
+}
+
+fn position(step: &ReadStep) -> Option<usize> {
+    match step {
+        ReadStep::Index(index) => usize::try_from(*index).ok(),
+        ReadStep::Name(name) => name.parse().ok(),
+    }
+}
+
+/// A step as an attribute name. Numbers are converted to strings.
+fn name_of(step: &ReadStep) -> Arc<str> {
+    match step {
+        ReadStep::Name(name) => name.clone(),
+        ReadStep::Index(index) => index.to_string().into(),
+    }
+}
+
+/// Splits a path into the instances that it selects and the remaining steps. If it names no
+/// existing instance, it selects all.
+fn instances<'p>(
+    expansion: &Expansion,
+    path: &'p [ReadStep],
+) -> (Vec<InstanceKey>, &'p [ReadStep]) {
+    let named = match (expansion, path.first()) {
+        (Expansion::Single | Expansion::Unknown(_), _) => return (vec![InstanceKey::None], path),
+        (Expansion::Disabled, _) => None,
+        (Expansion::Count(_), Some(step)) => position(step).map(|at| InstanceKey::Int(at as u64)),
+        (Expansion::ForEach(_), Some(step)) => Some(InstanceKey::String(name_of(step))),
+        (_, None) => None,
+    };
+    match named {
+        Some(key) if expansion.contains(&key) => (vec![key], &path[1..]),
+        _ => (expansion.keys(), &[]),
+    }
+}
+
+/// The module in which a reader's expressions are evaluated.
+fn module_of(reader: &Reader) -> ModuleInstance {
+    match reader {
+        // An argument is evaluated in the calling module.
+        Reader::Named(module, Named::Variable(_)) | Reader::ProviderKeys(module) => {
+            module.parent().unwrap_or_else(ModuleInstance::root)
+        }
+        Reader::Named(module, _) | Reader::Validation(module, _) | Reader::Call(module, _) => {
+            module.clone()
+        }
+        Reader::Expansion(resource) => resource.module.clone(),
+        Reader::Instance(address) => address.module.clone(),
+        Reader::Action(address) => address.module.clone(),
+        Reader::ActionExpansion(action) => action.module.clone(),
+        Reader::Provider(address) => module_of_provider(address),
+        Reader::Import(_) => ModuleInstance::root(),
+    }
+}
+
+/// The expansion that `each.value` is an element of in a reader's expressions, and its key.
+fn each_of(reader: &Reader) -> Option<(Reader, Arc<str>)> {
+    let (expansion, key) = match reader {
+        Reader::Instance(address) => (Reader::Expansion(address.containing()), &address.key),
+        Reader::Action(address) => (Reader::ActionExpansion(address.containing()), &address.key),
+        Reader::Named(module, Named::Variable(_)) | Reader::ProviderKeys(module) => {
+            let (parent, step) = (module.parent()?, module.0.last()?);
+            (Reader::Call(parent, step.name.clone()), &step.key)
+        }
+        _ => return None,
+    };
+    match key {
+        InstanceKey::String(key) => Some((expansion, key.clone())),
+        _ => None,
+    }
+}

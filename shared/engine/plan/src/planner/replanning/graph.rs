@@ -1,0 +1,104 @@
+//! The part of the planning graph that is walked to plan a saved plan's changes again.
+
+use super::{Goal, Work};
+use crate::planner::fresh_inputs::takes_inputs;
+use engine_evaluate::graph::vertex::{ConfigurationEdges, Vertex};
+use engine_evaluate::graph::{Graph, VertexId};
+use engine_model::hashing::HashMap;
+use engine_model::plan::changes::Action;
+use engine_model::plan::{Plan, PlanMode};
+use language::module::Configuration;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use values::address::{ConfigResource, ModulePath, ResourceMode};
+
+impl Work {
+    /// Whether the arguments of the resource's block are evaluated.
+    pub(super) fn evaluates_arguments(&self) -> bool {
+        let mut changes = self.changes.values().flatten();
+        changes.any(|change| !matches!(change.action, Action::Delete | Action::Forget))
+            || self.members.iter().any(|address| address.resource.mode == ResourceMode::Data)
+    }
+}
+
+/// Keeps what the work needs. A resource whose arguments are not evaluated waits only for its `count` or `for_each`, and
+/// for a provider if it is read. Providers and ephemeral resources evaluate their references in scopes of their own.
+pub(super) fn restrict(
+    mut graph: Graph<Vertex>,
+    configuration: &Configuration,
+    plan: &Plan,
+    work: &HashMap<ConfigResource, Work>,
+    goal: Goal,
+) -> Graph<Vertex> {
+    let mut wanted: Vec<VertexId> = Vec::new();
+    for (resource, work) in work.iter().filter(|_| goal == Goal::Changes) {
+        wanted.push(graph.add(Vertex::Resource(resource.clone())));
+        if work.evaluates_arguments() {
+            wanted.extend(graph.id(&Vertex::Triggers(resource.clone())));
+        }
+    }
+    let others: Vec<Vertex> = match goal {
+        Goal::Changes => plan
+            .changes
+            .actions
+            .all
+            .iter()
+            .map(|one| Vertex::Action(one.address.config()))
+            .collect(),
+        Goal::Outputs => {
+            let output = |name: &Arc<str>| Vertex::Output(ModulePath::root(), name.clone());
+            plan.changes.outputs.keys().map(output).collect()
+        }
+    };
+    wanted.extend(others.iter().filter_map(|vertex| graph.id(vertex)));
+    wanted.sort_unstable();
+    let mut edges = ConfigurationEdges { configuration, graph: &mut graph };
+    for id in edges.graph.ids() {
+        let vertex = edges.graph.vertex(id).clone();
+        match &vertex {
+            _ if takes_inputs(&vertex) => disconnect_all(edges.graph, id),
+            Vertex::Resource(resource) => {
+                let work = work.get(resource);
+                if !work.is_some_and(Work::evaluates_arguments) {
+                    disconnect_all(edges.graph, id);
+                    if plan.mode != PlanMode::Destroy {
+                        add_expansion_edges(&mut edges, id, resource);
+                    }
+                }
+                let members = work.iter().flat_map(|work| &work.members);
+                let read = members.filter_map(|address| plan.refreshed.get(address));
+                for provider in read.map(|instance| &instance.provider).collect::<BTreeSet<_>>() {
+                    let provider = edges.graph.add(Vertex::Provider(provider.without_key()));
+                    edges.graph.connect(id, provider);
+                }
+            }
+            _ => {}
+        }
+    }
+    let keep = graph.reachable(wanted);
+    graph.retain(&keep)
+}
+
+fn disconnect_all(graph: &mut Graph<Vertex>, id: VertexId) {
+    for on in graph.dependencies(id).collect::<Vec<_>>() {
+        graph.disconnect(id, on);
+    }
+}
+
+fn add_expansion_edges(
+    edges: &mut ConfigurationEdges<'_>,
+    id: VertexId,
+    resource: &ConfigResource,
+) {
+    let configuration = edges.configuration;
+    let Some((node, block)) =
+        configuration.get(&resource.module).zip(configuration.resource(resource))
+    else {
+        return;
+    };
+    let module = edges.module_vertex(&resource.module);
+    edges.after(id, module);
+    for expression in block.meta_expressions() {
+        edges.refer(id, node, expression);
+    }
+}

@@ -1,0 +1,81 @@
+use super::comparison::Subject;
+use super::upstream::check_upstream;
+use crate::validation::remote_objects::RemoteObjects;
+use engine_model::plan::Seen;
+use engine_model::plan::changes::Action;
+use engine_model::saved_plan::SavedPlan;
+use engine_model::upstream_secrets::is_upstream;
+use engine_model::verdict::{Outcome, PLAN_AGAIN, Stage, Verdict};
+use engine_model::waiver::Waiver;
+use std::collections::BTreeSet;
+use values::address::ResourceInstance;
+use values::remedy::Remedy;
+
+/// Whether the plan's changes are still right for the real infrastructure.
+pub fn check_resources(
+    plan: &SavedPlan,
+    world: RemoteObjects<'_>,
+    waivers: &[Waiver],
+) -> Vec<Verdict> {
+    let Some(actual) = world.readings() else {
+        let message = "the remote objects were not read again";
+        return vec![
+            Verdict::new(Stage::Resources, Outcome::NotChecked, message).remedy(format!(
+                "run `{}` with credentials that have read access",
+                Remedy::Validate
+            )),
+        ];
+    };
+    let changes = &plan.plan.changes.resources;
+    let deleted: BTreeSet<&ResourceInstance> = changes
+        .iter()
+        .filter(|c| c.action == Action::Delete || c.action.is_replace())
+        .map(|c| &c.address)
+        .collect();
+    let forgotten = plan.forgotten();
+    let members = plan.write_set.keys().chain(plan.read_set.keys());
+    let members = members.filter(|address| !forgotten.contains(*address) && !is_upstream(address));
+    let mut verdicts = Vec::new();
+    let (mut compared, mut unseen) = (0, 0);
+    for subject in
+        members.filter_map(|address| Subject::of(plan, address, waivers, world.effects()))
+    {
+        let address = subject.address;
+        let (planned, actual) = (plan.plan.refreshed.get(address), actual.get(address));
+        if planned.is_none() && actual.is_none() {
+            continue;
+        }
+        match planned.is_some_and(|planned| planned.seen == Seen::Recorded) {
+            true => unseen += 1,
+            false => compared += 1,
+        }
+        let subject = Subject { is_deleted: deleted.contains(address), ..subject };
+        verdicts.extend(subject.compare(planned, actual));
+    }
+    if let RemoteObjects::Replanned(replanning) = world {
+        verdicts.extend(replanning.findings.iter().cloned());
+        let upstream = check_upstream(plan, world, waivers);
+        if !verdicts.iter().chain(&upstream).any(Verdict::is_reject) {
+            verdicts.extend(replanning.fallback.iter().cloned());
+        }
+    }
+    let differs = !verdicts.is_empty();
+    if unseen > 0 {
+        let message = format!(
+            "{unseen} instances were planned with `-refresh=false`, so only their existence was checked"
+        );
+        let remedy =
+            format!("{PLAN_AGAIN}, without `-refresh=false`, to check their attributes too");
+        verdicts.push(Verdict::new(Stage::Resources, Outcome::NotChecked, message).remedy(remedy));
+    }
+    if !verdicts.iter().any(Verdict::is_reject) {
+        let message = match differs {
+            false => format!("{compared} instances were read again and match the plan"),
+            true => format!(
+                "{compared} instances were read again; all differences are irrelevant or were accepted"
+            ),
+        };
+        verdicts.push(Verdict::new(Stage::Resources, Outcome::Pass, message));
+    }
+    verdicts
+}

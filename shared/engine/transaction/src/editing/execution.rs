@@ -1,0 +1,96 @@
+//! Writes edits to the records, once those are claimed.
+
+use super::dependencies::Renames;
+use super::{Edit, Edits};
+use crate::recorder::{RecordError, Recorder, Step};
+use crate::transaction::Executing;
+use engine_model::object::{ObjectStatus, StoredObject};
+use engine_model::state::InstanceState;
+use futures::stream::{self, StreamExt};
+use std::sync::Arc;
+use values::address::ResourceInstance;
+
+/// How many records are written at once.
+const PARALLELISM: usize = 16;
+
+impl Edits {
+    /// Writes the edits and returns the errors. One failed edit does not stop the others.
+    pub async fn carry_out(&self, executing: &Executing) -> Vec<RecordError> {
+        let recorder = executing.recorder();
+        let state = &executing.reading().state;
+        if !self.restoration.is_empty() {
+            return self.restoration.carry_out(&*recorder, state).await;
+        }
+        let renames = Renames::of(self, state);
+        // During the move, dependents name both addresses, so that a crash does not lose the order of deletions.
+        let unprepared =
+            relabel(&*recorder, &renames.with_former_names(), state.instances.iter()).await;
+        if !unprepared.is_empty() {
+            return unprepared;
+        }
+        let absent = InstanceState::default();
+        let written: Vec<Result<(), RecordError>> = stream::iter(&self.by_instance)
+            .map(|(address, edit)| {
+                let recorded = state.instances.get(address).map_or(&absent, |instance| &**instance);
+                let recorded = renames.apply(recorded).unwrap_or_else(|| recorded.clone());
+                let recorder = &*recorder;
+                async move { carry_out(recorder, address, edit, recorded).await }
+            })
+            .buffer_unordered(PARALLELISM)
+            .collect()
+            .await;
+        let mut errors: Vec<RecordError> = written.into_iter().filter_map(Result::err).collect();
+        if errors.is_empty() {
+            let others = state
+                .instances
+                .iter()
+                .filter(|(address, _)| !self.by_instance.contains_key(*address));
+            errors = relabel(&*recorder, &renames, others).await;
+        }
+        errors
+    }
+}
+
+/// Rewrites the recorded dependencies of the instances. Returns the errors.
+async fn relabel<'s>(
+    recorder: &dyn Recorder,
+    renames: &Renames,
+    instances: impl Iterator<Item = (&'s ResourceInstance, &'s Arc<InstanceState>)>,
+) -> Vec<RecordError> {
+    let renamed =
+        instances.filter_map(|(address, instance)| Some((address, renames.apply(instance)?)));
+    let written: Vec<Result<(), RecordError>> = stream::iter(renamed)
+        .map(|(address, renamed)| async move {
+            recorder.refresh(address, &InstanceState { version: None, ..renamed }).await
+        })
+        .buffer_unordered(PARALLELISM)
+        .collect()
+        .await;
+    written.into_iter().filter_map(Result::err).collect()
+}
+
+async fn carry_out(
+    recorder: &dyn Recorder,
+    address: &ResourceInstance,
+    edit: &Edit,
+    mut state: InstanceState,
+) -> Result<(), RecordError> {
+    let mark = |object: &mut StoredObject, status| object.status = status;
+    match edit {
+        Edit::Move(to) => {
+            return recorder.write_moved(address, to, &state, Step::Done).await;
+        }
+        Edit::Forget => state = InstanceState::default(),
+        Edit::Taint => state.current.iter_mut().for_each(|o| mark(o, ObjectStatus::Tainted)),
+        Edit::Untaint => state.current.iter_mut().for_each(|o| mark(o, ObjectStatus::Ready)),
+        Edit::ReplaceProvider { from, to } => {
+            for object in state.current.iter_mut().chain(state.deposed.values_mut()) {
+                if object.provider.provider == *from {
+                    object.provider.provider = to.clone();
+                }
+            }
+        }
+        Edit::Import(object) => state.current = Some((**object).clone()),
+    }
+    recorder.write(address, &state, Step::Done).await
+}

@@ -1,0 +1,444 @@
+//! Adopts or dismisses creates in doubt and stray results (results stored separately after a write conflict), at a user's request. Each
+//! decision is journaled before it takes effect. Records are written by compare-and-swap, as in a transaction with an empty read set.
+
+use super::{Estate, EstateError, Swapped, swap_instance};
+use crate::estate::TransactionConfig;
+use crate::estate::history::Checkpoint;
+use engine_model::environment::clock::moment;
+use engine_model::environment::identifiers::{PlanId, Principal, RunId, WriteId, hexadecimal};
+use engine_model::object::StoredObject;
+use engine_model::record_format::body::{
+    ClaimState, Decided, DecisionBody, DoubtDetails, FORMAT, InstanceBody, ObjectBody, Phase,
+    RecordKind, TransactionBody, UnknownFields, WrittenBy, decode, encode,
+};
+use records::{Key, StoreError, Version};
+use values::address::ResourceInstance;
+use values::remedy::{PLUMB, Remedy};
+
+/// An adoption or dismissal failed.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum AdoptionError {
+    /// The instance has neither a result from a write conflict nor a create in doubt.
+    #[error(
+        "there is nothing to resolve for {address}: it has no conflicting result and no create in doubt. To manage \
+         an existing object, use an import block"
+    )]
+    NothingOpen { address: Box<ResourceInstance> },
+    /// Several runs have stored a result for the instance after a write conflict.
+    #[error(
+        "{address} has conflicting results from several runs: {runs}. Choose the one to record with -run=RUN"
+    )]
+    SeveralStrays { address: Box<ResourceInstance>, runs: String },
+    /// The named run has stored no conflicting result for the instance.
+    #[error("{address} has no stored result from run {run}")]
+    NoSuchStray { address: Box<ResourceInstance>, run: RunId },
+    /// A create is in doubt, and the ID of its object is unknown.
+    #[error(
+        "a create of {address} is in doubt, and the ID of its object is unknown. Check whether the object exists. If \
+         it does, run `{adopt}`; if not, run `{dismiss}`",
+        adopt = Remedy::Adopt(.address, Some("ID")),
+        dismiss = Remedy::Dismiss(.address)
+    )]
+    IdentityNeeded { address: Box<ResourceInstance> },
+    /// The instance already has a current object.
+    #[error(
+        "{address} already has a recorded object, which would become unmanaged if you adopted another. If the object \
+         in doubt does not exist or is the recorded one, run `{dismiss}`. If the recorded object is \
+         gone, run `{PLUMB} refresh` first",
+        dismiss = Remedy::Dismiss(.address)
+    )]
+    Occupied { address: Box<ResourceInstance> },
+    /// The object to adopt is already recorded as a deposed object of the instance.
+    #[error(
+        "that is the old object that {address} was replacing, and the next apply would delete it. If no new object \
+         exists, run `{dismiss}` to make the old one current again",
+        dismiss = Remedy::Dismiss(.address)
+    )]
+    Deposed { address: Box<ResourceInstance> },
+    /// A transaction has claimed the instance.
+    #[error(
+        "run {run} by {principal} has claimed {address} and is {phase}. Nothing was changed. Wait for it to finish; \
+         if it crashed, apply its plan again or run `{PLUMB} force-release {plan}`"
+    )]
+    Claimed {
+        address: Box<ResourceInstance>,
+        run: RunId,
+        /// Who started the run that holds the claim.
+        principal: Principal,
+        /// The plan that it applies.
+        plan: PlanId,
+        /// The transaction's phase.
+        phase: Phase,
+    },
+    /// The create in doubt may still complete.
+    #[error(
+        "the in-doubt create of {address} may still complete until {}, which would leave an untracked object. \
+         Nothing was dismissed. Check for the object after that time and, if it does not exist, run `{dismiss}` again",
+        moment(*until),
+        dismiss = Remedy::Dismiss(.address)
+    )]
+    TooEarly {
+        address: Box<ResourceInstance>,
+        /// The earliest time to dismiss it, in seconds since the epoch.
+        until: i64,
+    },
+    /// A takeover may be updating the object in order to adopt it.
+    #[error(
+        "another run began to adopt the object of {address}, and its update may take effect until {}. Nothing was \
+         changed. If the create is still in doubt after that time, run this command again",
+        moment(*until)
+    )]
+    BeingAdopted {
+        address: Box<ResourceInstance>,
+        /// Seconds since the epoch.
+        until: i64,
+    },
+    /// The file is not a result for this instance.
+    #[error("{file} is not a saved result for {address}: {problem}")]
+    OtherFile { address: Box<ResourceInstance>, file: String, problem: String },
+    /// The estate cannot be read or written.
+    #[error(transparent)]
+    Estate(#[from] EstateError),
+}
+
+impl From<StoreError> for AdoptionError {
+    fn from(error: StoreError) -> AdoptionError {
+        AdoptionError::Estate(error.into())
+    }
+}
+impl From<engine_model::record_format::body::BodyError> for AdoptionError {
+    fn from(error: engine_model::record_format::body::BodyError) -> AdoptionError {
+        AdoptionError::Estate(error.into())
+    }
+}
+
+/// The result of an adoption.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Adopted {
+    /// The run id under which the decision is journaled.
+    pub run: RunId,
+    /// The writer of the replaced record, if that had a current object.
+    pub replaced: Option<WrittenBy>,
+}
+
+/// An instance's record as it was read. `body` is `None` if there is no record.
+struct Found {
+    key: Key,
+    body: Option<InstanceBody>,
+    version: Version,
+}
+
+/// A result that is stored next to its instance's record.
+struct Stray {
+    key: Key,
+    body: InstanceBody,
+    version: Version,
+}
+
+impl Estate {
+    /// Replaces the instance's record with a stray result: one that a run stored separately after a write conflict.
+    ///
+    /// # Errors
+    /// If there is no stray result, there are several and `run` is `None`, or a transaction has claimed the instance.
+    pub async fn adopt_stray(
+        &self,
+        address: &ResourceInstance,
+        run: Option<&RunId>,
+        by: &Principal,
+    ) -> Result<Adopted, AdoptionError> {
+        let found = self.found(address).await?;
+        let mut strays = self.strays_of(address, run).await?;
+        let boxed = || Box::new(address.clone());
+        let stray = match (strays.pop(), strays.is_empty()) {
+            (Some(stray), true) => stray,
+            (Some(last), false) => {
+                let all = strays.iter().chain([&last]);
+                let runs = all.map(|s| s.body.written_by.run.to_string()).collect::<Vec<_>>();
+                return Err(AdoptionError::SeveralStrays {
+                    address: boxed(),
+                    runs: runs.join(", "),
+                });
+            }
+            (None, _) if found.body.as_ref().is_some_and(|body| body.doubt.is_some()) => {
+                return Err(AdoptionError::IdentityNeeded { address: boxed() });
+            }
+            (None, _) => return Err(AdoptionError::NothingOpen { address: boxed() }),
+        };
+        let of = stray.body.written_by.run.clone();
+        let adopted = self.take(address, found, stray.body, Decided::AdoptStray(of), by).await?;
+        self.store.delete(&stray.key, &stray.version).await?;
+        Ok(adopted)
+    }
+
+    /// Records a result that was saved to a file because the store could not be written.
+    ///
+    /// # Errors
+    /// If the file is not a result for this instance, or a transaction has claimed the instance.
+    pub async fn adopt_file(
+        &self,
+        address: &ResourceInstance,
+        file: &str,
+        content: &[u8],
+        by: &Principal,
+    ) -> Result<Adopted, AdoptionError> {
+        let other = |problem: String| AdoptionError::OtherFile {
+            address: Box::new(address.clone()),
+            file: file.to_owned(),
+            problem,
+        };
+        let found = self.found(address).await?;
+        let kept: InstanceBody = serde_json::from_slice(content)
+            .map_err(|_| other("it is not a result file written by a run".into()))?;
+        if kept.format != FORMAT {
+            return Err(other(format!(
+                "it has format {}, but this version supports {FORMAT}",
+                kept.format
+            )));
+        }
+        if kept.address != address.to_string() {
+            return Err(other(format!("it belongs to {}", kept.address)));
+        }
+        self.take(address, found, kept, Decided::AdoptFile(file.to_owned()), by).await
+    }
+
+    /// Records an object that a provider has found, for a create that is in doubt. It is never tainted, even if its provisioners did
+    /// not run.
+    ///
+    /// # Errors
+    /// If no create is in doubt, the instance already has an object, or a transaction has claimed it.
+    pub async fn adopt_object(
+        &self,
+        address: &ResourceInstance,
+        id: &str,
+        object: &StoredObject,
+        by: &Principal,
+    ) -> Result<Adopted, AdoptionError> {
+        let found = self.doubtful(address).await?;
+        let mut object = ObjectBody::from_object(&found.key, object)?;
+        let shell = || self.shell(address, self.by(RunId::new(&*self.random), by));
+        let before = found.body.clone().unwrap_or_else(shell);
+        if before.deposed.values().any(|deposed| deposed.has_id_of(&object)) {
+            return Err(AdoptionError::Deposed { address: Box::new(address.clone()) });
+        }
+        if let Some(doubt) = &before.doubt {
+            doubt.complete(&mut object);
+        }
+        let body = InstanceBody { object: Some(object), ..before };
+        self.take(address, found, body, Decided::AdoptObject(id.to_owned()), by).await
+    }
+
+    /// Checks that an object may be adopted: a create of the instance is in doubt, and it has no current object.
+    ///
+    /// # Errors
+    /// If that is not the case, or a transaction has claimed the instance.
+    pub async fn check_doubtful(&self, address: &ResourceInstance) -> Result<(), AdoptionError> {
+        self.doubtful(address).await.map(|_| ())
+    }
+
+    /// Discards the instance's doubt and all results that were stored separately after write conflicts, or only the result of `run`.
+    /// Returns how many were discarded.
+    ///
+    /// # Errors
+    /// If there is nothing to discard, the create in doubt may still complete within the margins of `config`, or a transaction
+    /// has claimed the instance.
+    pub async fn dismiss(
+        &self,
+        address: &ResourceInstance,
+        run: Option<&RunId>,
+        by: &Principal,
+        config: &TransactionConfig,
+    ) -> Result<usize, AdoptionError> {
+        let found = self.found(address).await?;
+        let strays = self.strays_of(address, run).await?;
+        let doubted = found.body.filter(|body| body.doubt.is_some() && run.is_none());
+        if doubted.is_none() && strays.is_empty() {
+            return Err(AdoptionError::NothingOpen { address: Box::new(address.clone()) });
+        }
+        if let Some(doubt) = doubted.as_ref().and_then(|body| body.doubt.as_ref()) {
+            // Allow for clock skew in the process that recorded the doubt, and round up to a whole second.
+            let wait = config.margin.saturating_add(config.skew);
+            let until = doubt.since.saturating_add(wait).saturating_add(i64::from(wait > 0));
+            if self.clock.seconds() < until {
+                return Err(AdoptionError::TooEarly { address: Box::new(address.clone()), until });
+            }
+        }
+        let mut dismissed = 0;
+        if let Some(mut body) = doubted {
+            let run = self.note(address, Decided::DismissDoubt, by).await?;
+            let author = self.by(run, by);
+            // Nothing was created, so the object that was deposed for the replacement becomes current again.
+            let put_aside = body.doubt.take().and_then(|doubt| doubt.put_aside);
+            DoubtDetails::remove(&mut body.unknown);
+            if body.object.is_none()
+                && let Some(object) = put_aside.and_then(|key| body.deposed.remove(&key))
+            {
+                body.object = Some(object);
+                body.revision = hexadecimal(&*self.random);
+                (body.written_by, body.written_at) = (author.clone(), self.clock.seconds());
+            }
+            body.write_id = WriteId::new(&*self.random);
+            let bytes = encode(&found.key, &body)?;
+            self.write_decided(&found.key, bytes, &found.version, &author).await?;
+            dismissed += 1;
+        }
+        for stray in strays {
+            self.note(address, Decided::DismissStray(stray.body.written_by.run), by).await?;
+            self.store.delete(&stray.key, &stray.version).await?;
+            dismissed += 1;
+        }
+        Ok(dismissed)
+    }
+
+    async fn doubtful(&self, address: &ResourceInstance) -> Result<Found, AdoptionError> {
+        let found = self.found(address).await?;
+        match &found.body {
+            Some(body) if body.doubt.is_some() => match body.object {
+                None => Ok(found),
+                Some(_) => Err(AdoptionError::Occupied { address: Box::new(address.clone()) }),
+            },
+            _ => Err(AdoptionError::NothingOpen { address: Box::new(address.clone()) }),
+        }
+    }
+
+    /// Reads the instance's record. Fails if a transaction has claimed it or a takeover has reserved it.
+    async fn found(&self, address: &ResourceInstance) -> Result<Found, AdoptionError> {
+        // Fails if the estate is sealed.
+        self.read_header().await?;
+        let key = self.keys.instance(address)?;
+        let Some(record) = self.store.get(&key).await? else {
+            return Ok(Found { key, body: None, version: Version::absent() });
+        };
+        let body = decode::<InstanceBody>(&key, &record.body)?;
+        if let Some(claim) = &body.claim {
+            let transaction = self.keys.transaction(&claim.transaction)?;
+            if let Some(record) = self.store.get(&transaction).await? {
+                let holder = decode::<TransactionBody>(&transaction, &record.body)?;
+                let ended = match holder.phase {
+                    Phase::Done | Phase::Rejected | Phase::Waiting => true,
+                    Phase::Fenced => claim.state == ClaimState::Done,
+                    Phase::Claiming | Phase::Executing => false,
+                };
+                if !ended {
+                    return Err(AdoptionError::Claimed {
+                        address: Box::new(address.clone()),
+                        run: holder.run,
+                        principal: holder.principal,
+                        plan: holder.plan,
+                        phase: holder.phase,
+                    });
+                }
+            }
+        }
+        let details = DoubtDetails::read(body.doubt.as_ref(), &body.unknown);
+        let reserved = details.and_then(|details| details.reserved_until);
+        if let Some(until) = reserved.filter(|until| self.clock.seconds() < *until) {
+            return Err(AdoptionError::BeingAdopted { address: Box::new(address.clone()), until });
+        }
+        Ok(Found { key, body: Some(body), version: record.version })
+    }
+
+    async fn strays_of(
+        &self,
+        address: &ResourceInstance,
+        run: Option<&RunId>,
+    ) -> Result<Vec<Stray>, AdoptionError> {
+        let mut strays = Vec::new();
+        for (key, record) in self.store.get_all(&self.keys.strays(address)).await? {
+            let body = decode::<InstanceBody>(&key, &record.body)?;
+            if run.is_none_or(|run| *run == body.written_by.run) {
+                strays.push(Stray { key, body, version: record.version });
+            }
+        }
+        match run {
+            Some(run) if strays.is_empty() => Err(AdoptionError::NoSuchStray {
+                address: Box::new(address.clone()),
+                run: run.clone(),
+            }),
+            _ => Ok(strays),
+        }
+    }
+
+    /// Journals the decision and replaces `found` with `body`.
+    async fn take(
+        &self,
+        address: &ResourceInstance,
+        found: Found,
+        body: InstanceBody,
+        decision: Decided,
+        by: &Principal,
+    ) -> Result<Adopted, AdoptionError> {
+        let settles = body.written_by.transaction.clone();
+        let is_object = matches!(decision, Decided::AdoptObject(_));
+        let run = self.note(address, decision, by).await?;
+        let live = body.object.is_some() || !body.deposed.is_empty();
+        let before = found.body;
+        let replaced = before.as_ref().filter(|b| b.object.is_some()).map(|b| b.written_by.clone());
+        // A result resolves the doubt of its own transaction, but not that of another.
+        let doubt = before.as_ref().and_then(|b| b.doubt.clone());
+        let doubt = doubt.filter(|d| !is_object && settles.as_ref() != Some(&d.transaction));
+        let mut adopted = InstanceBody {
+            kind: if live { RecordKind::Live } else { RecordKind::Tombstone },
+            revision: if live { hexadecimal(&*self.random) } else { String::new() },
+            write_id: WriteId::new(&*self.random),
+            written_at: self.clock.seconds(),
+            written_by: self.by(run.clone(), by),
+            claim: None,
+            doubt,
+            moved_from: body.moved_from.clone().or(before.and_then(|b| b.moved_from)),
+            ..body
+        };
+        if adopted.doubt.is_none() {
+            DoubtDetails::remove(&mut adopted.unknown);
+        }
+        let bytes = encode(&found.key, &adopted)?;
+        self.write_decided(&found.key, bytes, &found.version, &adopted.written_by).await?;
+        Ok(Adopted { run, replaced })
+    }
+
+    /// Writes a record, and keeps the states before and after in the history.
+    async fn write_decided(
+        &self,
+        key: &Key,
+        body: bytes::Bytes,
+        expected: &Version,
+        by: &WrittenBy,
+    ) -> Result<(), EstateError> {
+        let history = self.record_start(None, by).await?;
+        if let Swapped::Lost(_) = swap_instance(&*self.store, key, body, expected).await? {
+            return Err(EstateError::Contended { key: key.clone(), attempts: 1 });
+        }
+        let history = self.record_end(Some(history), &Checkpoint::of(by)).await?;
+        self.change_header(self.read_header().await?, |header| history.note_in(header)).await?;
+        Ok(())
+    }
+
+    fn by(&self, run: RunId, principal: &Principal) -> WrittenBy {
+        WrittenBy { transaction: None, run, principal: principal.clone() }
+    }
+
+    async fn note(
+        &self,
+        address: &ResourceInstance,
+        decision: Decided,
+        by: &Principal,
+    ) -> Result<RunId, AdoptionError> {
+        let run = RunId::new(&*self.random);
+        let key = self.keys.journal(&run, 1)?;
+        let body = DecisionBody {
+            format: FORMAT,
+            write_id: WriteId::new(&*self.random),
+            run: run.clone(),
+            principal: by.clone(),
+            decided: self.clock.seconds(),
+            address: address.to_string(),
+            decision,
+            unknown: UnknownFields::new(),
+        };
+        match self.put_journal(&key, encode(&key, &body)?).await? {
+            true => Ok(run),
+            // Unexpected, since the key contains a new run id.
+            false => Err(EstateError::Contended { key, attempts: 1 }.into()),
+        }
+    }
+}

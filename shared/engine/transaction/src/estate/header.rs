@@ -1,0 +1,244 @@
+use super::{Estate, EstateError, Swapped, swap};
+use engine_model::durations::RecordedDurations;
+use engine_model::environment::identifiers::{PlanId, WriteId, hexadecimal};
+use engine_model::plan::dependents::SelfReferringModules;
+use engine_model::record_format::body::{EstateBody, FORMAT, Seal, UnknownFields, decode, encode};
+use engine_model::state::Lineage;
+use engine_model::state::backend_location::BackendLocation;
+use records::contract::{self, ContractError, Note, StoreContract, Waivers};
+use records::{Key, Record, StoreError, Version};
+
+/// How many write conflicts are tolerated before giving up.
+const ATTEMPTS: u32 = 32;
+
+/// The field of the estate's record that holds [`RecordedDurations`].
+const DURATIONS: &str = "durations";
+
+/// The first use of an estate failed.
+#[derive(Debug, thiserror::Error)]
+pub enum FirstContactError {
+    /// The store's settings violate its contract.
+    #[error(transparent)]
+    Refused(#[from] ContractError),
+    /// The estate's record cannot be written.
+    #[error(transparent)]
+    Estate(#[from] EstateError),
+}
+
+impl From<StoreError> for FirstContactError {
+    fn from(error: StoreError) -> FirstContactError {
+        FirstContactError::Estate(error.into())
+    }
+}
+
+/// The content of the estate's own record.
+#[derive(Clone, Debug, PartialEq)]
+pub struct EstateHeader {
+    /// The estate's identity.
+    pub lineage: Lineage,
+    /// Raised when a transaction begins to write and when it ends.
+    pub serial: u64,
+    /// Transactions that have begun and not ended.
+    pub under_way: Vec<PlanId>,
+    pub(crate) self_referring_modules: SelfReferringModules,
+    pub(crate) taken_over_at: Option<u64>,
+    pub(crate) backend: Option<BackendLocation>,
+    pub(crate) sealed: Option<Seal>,
+    pub(crate) version: Version,
+    pub(crate) unknown: UnknownFields,
+}
+
+impl EstateHeader {
+    /// How long the estate's provider calls have taken. They are only hints, so unreadable ones count as none.
+    pub fn durations(&self) -> RecordedDurations {
+        let recorded = self.unknown.get(DURATIONS);
+        recorded.and_then(|json| serde_json::from_str(&json.to_string()).ok()).unwrap_or_default()
+    }
+
+    pub(crate) fn add_durations(&mut self, observed: &RecordedDurations) {
+        if observed.is_empty() {
+            return;
+        }
+        let mut durations = self.durations();
+        durations.merge(observed);
+        if let Ok(json) = serde_json::to_value(durations) {
+            self.unknown.insert(DURATIONS.into(), json);
+        }
+    }
+
+    fn from_body(body: EstateBody, version: Version) -> EstateHeader {
+        EstateHeader {
+            lineage: Lineage(body.lineage.into()),
+            serial: body.serial,
+            under_way: body.under_way,
+            self_referring_modules: body.self_referring_modules,
+            taken_over_at: body.taken_over_at,
+            backend: body.backend,
+            sealed: body.sealed,
+            version,
+            unknown: body.unknown,
+        }
+    }
+    pub(super) fn to_body(&self, write_id: WriteId) -> EstateBody {
+        EstateBody {
+            format: FORMAT,
+            write_id,
+            lineage: self.lineage.0.to_string(),
+            serial: self.serial,
+            under_way: self.under_way.clone(),
+            self_referring_modules: self.self_referring_modules.clone(),
+            taken_over_at: self.taken_over_at,
+            backend: self.backend.clone(),
+            sealed: self.sealed.clone(),
+            unknown: self.unknown.clone(),
+        }
+    }
+}
+
+impl Estate {
+    /// Reads the estate's header in one request. Returns `None` if it has not been created yet.
+    ///
+    /// # Errors
+    /// If the store fails, the record cannot be read, or the estate is sealed or belongs to another backend's state.
+    pub async fn read_header(&self) -> Result<Option<EstateHeader>, EstateError> {
+        let header = self.read_header_of_sealed().await?;
+        header.map(|header| self.unsealed(header)).transpose()
+    }
+
+    /// Like `read_header`, but also for a sealed estate.
+    pub(crate) async fn read_header_of_sealed(&self) -> Result<Option<EstateHeader>, EstateError> {
+        let key = self.keys.estate()?;
+        match self.store.get(&key).await? {
+            None => Ok(None),
+            Some(record) => self.header_in(&key, record).map(Some),
+        }
+    }
+
+    fn header_in(&self, key: &Key, record: Record) -> Result<EstateHeader, EstateError> {
+        let body = decode::<EstateBody>(key, &record.body)?;
+        match (&self.backend, &body.backend) {
+            (Some(configured), Some(recorded)) if !configured.may_be(recorded) => {
+                Err(EstateError::OtherBackend {
+                    estate: self.name.clone(),
+                    recorded: recorded.clone(),
+                    configured: configured.clone(),
+                })
+            }
+            _ => Ok(EstateHeader::from_body(body, record.version)),
+        }
+    }
+
+    /// Replaces the recorded backend with the one that this estate was opened for. Does nothing if there is no header.
+    ///
+    /// # Errors
+    /// If the store fails, or the estate is sealed.
+    pub async fn follow_backend(&self) -> Result<(), EstateError> {
+        let any = Estate { backend: None, ..self.clone() };
+        if let Some(header) = any.read_header().await? {
+            any.change_header(Some(header), |header| header.backend.clone_from(&self.backend))
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Deletes the header if it was created for another backend and nothing has been recorded since, so that it can be
+    /// created again.
+    ///
+    /// # Errors
+    /// If the store fails, or another process writes the header at the same time.
+    pub async fn forget_other_backend(&self) -> Result<(), EstateError> {
+        let Err(EstateError::OtherBackend { .. }) = self.read_header().await else { return Ok(()) };
+        let header = Estate { backend: None, ..self.clone() }.read_header().await?;
+        if let Some(header) = header.filter(|h| h.serial == 0 && h.under_way.is_empty())
+            && self.store.list(&self.keys.records()).await?.is_empty()
+        {
+            self.store.delete(&self.keys.estate()?, &header.version).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn unsealed(&self, header: EstateHeader) -> Result<EstateHeader, EstateError> {
+        match header.sealed {
+            None => Ok(header),
+            Some(seal) => {
+                Err(EstateError::Sealed { estate: self.name.clone(), place: self.location(), seal })
+            }
+        }
+    }
+
+    /// Creates the header, with a new lineage, unless it exists.
+    ///
+    /// # Errors
+    /// If the store refuses the write. A planner with read-only access then continues without a lineage.
+    pub async fn create_if_absent(&self) -> Result<EstateHeader, EstateError> {
+        self.change_header(None, |_| {}).await
+    }
+
+    /// Creates the header in a store whose settings must meet Plumbline's requirements (its contract), and checks that the store lists
+    /// it. The header is removed again if the contract is violated. Returns the notices to show to the user.
+    ///
+    /// # Errors
+    /// If the store violates its contract, or fails.
+    pub async fn first_contact(
+        &self,
+        contract: &dyn StoreContract,
+        waivers: &Waivers,
+    ) -> Result<Vec<Note>, FirstContactError> {
+        let key = self.keys.estate()?;
+        let body = encode(&key, &self.fresh_header().to_body(WriteId::new(&*self.random)))
+            .map_err(EstateError::from)?;
+        match contract::first_contact(&*self.store, contract, waivers, &key, body).await {
+            Ok(contact) => Ok(contact.notes),
+            // Another run created the header first, and has checked the store's settings itself.
+            Err(ContractError::Store(error)) if error.is_conflict() => Ok(Vec::new()),
+            Err(ContractError::Store(error)) => Err(EstateError::from(error).into()),
+            Err(refused) => Err(refused.into()),
+        }
+    }
+
+    pub(super) fn fresh_header(&self) -> EstateHeader {
+        EstateHeader {
+            lineage: Lineage(hexadecimal(&*self.random).into()),
+            serial: 0,
+            under_way: Vec::new(),
+            self_referring_modules: SelfReferringModules::default(),
+            taken_over_at: None,
+            backend: self.backend.clone(),
+            sealed: None,
+            version: Version::absent(),
+            unknown: UnknownFields::new(),
+        }
+    }
+
+    /// Changes the header by compare-and-swap, starting from `known` and retrying on conflicts. Creates it if there is
+    /// none.
+    pub(crate) async fn change_header(
+        &self,
+        known: Option<EstateHeader>,
+        change: impl Fn(&mut EstateHeader) + Send,
+    ) -> Result<EstateHeader, EstateError> {
+        let key = self.keys.estate()?;
+        let mut current = known;
+        for _ in 0..ATTEMPTS {
+            let mut header = current.unwrap_or_else(|| self.fresh_header());
+            let before = header.clone();
+            change(&mut header);
+            if header == before && !header.version.is_absent() {
+                return Ok(header);
+            }
+            header.backend = header.backend.or_else(|| self.backend.clone());
+            let body = encode(&key, &header.to_body(WriteId::new(&*self.random)))?;
+            match swap(&*self.store, &key, body, &header.version).await? {
+                Swapped::Written(version) => {
+                    header.version = version;
+                    return Ok(header);
+                }
+                Swapped::Lost(None) => current = None,
+                Swapped::Lost(Some(record)) => {
+                    current = Some(self.unsealed(self.header_in(&key, record)?)?);
+                }
+            }
+        }
+        Err(EstateError::Contended { key, attempts: ATTEMPTS })
+    }
+}

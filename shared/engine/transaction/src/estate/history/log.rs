@@ -1,0 +1,224 @@
+//! Reads the whole history, and rebuilds earlier states from it.
+
+use super::entry::{BEFORE, Change, Digest, Entry, Moment};
+use super::head::number_of;
+use super::{HistoryError, Selection, Subject, content};
+use crate::estate::{Estate, EstateError};
+use engine_model::environment::identifiers::{PlanId, RunId};
+use engine_model::record_format::body::{BodyError, decode};
+use engine_model::state::{InstanceState, Lineage, State};
+use records::{Key, Version};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use values::address::ResourceInstance;
+
+/// The name of the newest state.
+const LATEST: &str = "latest";
+
+/// All entries of an estate's history, oldest first.
+pub struct HistoryLog {
+    pub(super) entries: Vec<StoredEntry>,
+    pub(super) damaged: Vec<(Key, Version)>,
+}
+
+pub(super) struct StoredEntry {
+    pub(super) key: Key,
+    pub(super) version: Version,
+    pub(super) entry: Entry,
+}
+
+/// An earlier state of an estate.
+#[derive(Debug)]
+pub struct PastState {
+    /// Its full name.
+    pub name: String,
+    /// When it was recorded, in seconds since the epoch.
+    pub time: i64,
+    /// The state, without the records in `purged`.
+    pub state: State,
+    /// Records whose content was purged.
+    pub purged: Vec<Subject>,
+    /// Records that had vanished or were damaged at that time. The state has their last known content.
+    pub missing: Vec<Subject>,
+    /// Other transactions that were under way, and whose changes the state may have in part.
+    pub concurrent: Vec<PlanId>,
+}
+
+impl PastState {
+    /// Fails if the content of a selected record was purged.
+    ///
+    /// # Errors
+    /// With the first such record.
+    pub fn require(&self, selection: &Selection) -> Result<(), HistoryError> {
+        match self.purged.iter().find(|subject| selection.includes(subject)) {
+            None => Ok(()),
+            Some(subject) => Err(HistoryError::Purged {
+                point: self.name.clone(),
+                subject: Box::new(subject.clone()),
+            }),
+        }
+    }
+}
+
+/// The records as of the last entry that was applied.
+#[derive(Default)]
+pub(super) struct Replay<'l> {
+    pub(super) records: BTreeMap<&'l Subject, &'l Change>,
+    pub(super) checksum: Digest,
+}
+
+impl<'l> Replay<'l> {
+    /// The records after these entries. `None` if they do not match the checksum of the last one.
+    pub(super) fn exact(entries: &'l [StoredEntry]) -> Option<Replay<'l>> {
+        let mut replay = Replay::default();
+        entries.iter().for_each(|stored| replay.apply(&stored.entry));
+        (entries.last()?.entry.checksum == replay.checksum).then_some(replay)
+    }
+
+    pub(super) fn apply(&mut self, entry: &'l Entry) {
+        if entry.complete {
+            *self = Replay::default();
+        }
+        for (subject, change) in &entry.changes {
+            let old = match change.digest {
+                Some(_) => self.records.insert(subject, change),
+                None => self.records.remove(subject),
+            };
+            self.checksum = self.checksum.replacing(old.and_then(|old| old.digest), change.digest);
+        }
+    }
+}
+
+impl Estate {
+    /// Reads the history of the records.
+    ///
+    /// # Errors
+    /// If the store fails, or a newer release wrote an entry. Damaged entries are no error.
+    pub async fn history_log(&self) -> Result<HistoryLog, EstateError> {
+        let mut log = HistoryLog { entries: Vec::new(), damaged: Vec::new() };
+        for (key, record) in self.store.get_all(&self.keys.history()).await? {
+            let version = record.version;
+            match decode::<Entry>(&key, &record.body) {
+                Ok(entry) if number_of(&key) == Some(entry.number) => {
+                    log.entries.push(StoredEntry { key, version, entry });
+                }
+                Ok(_) | Err(BodyError::Damaged { .. }) => log.damaged.push((key, version)),
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Ok(log)
+    }
+}
+
+impl HistoryLog {
+    /// The keys of the entries that cannot be read.
+    pub fn damaged(&self) -> impl Iterator<Item = &Key> {
+        self.damaged.iter().map(|(key, _)| key)
+    }
+
+    /// The state at `RUN`, `before-RUN` or `latest`. A unique prefix of a run's ID is enough.
+    ///
+    /// # Errors
+    /// If the history has no such state, or cannot rebuild it exactly.
+    pub fn state_at(&self, name: &str) -> Result<PastState, HistoryError> {
+        let position = self.position(name)?;
+        let entries = self.entries.get(..=position).unwrap_or_default();
+        let incomplete = || HistoryError::Incomplete(name.to_owned());
+        let StoredEntry { key, entry, .. } = entries.last().ok_or_else(incomplete)?;
+        let mut state = State {
+            lineage: Some(Lineage(entry.lineage.as_str().into())),
+            serial: entry.serial,
+            ..State::default()
+        };
+        let mut purged = Vec::new();
+        for (subject, change) in Replay::exact(entries).ok_or_else(incomplete)?.records {
+            match &change.content {
+                None => purged.push(subject.clone()),
+                Some(stored) if change.digest == Some(Digest::of(subject, stored.get())) => {
+                    content::insert(key, &mut state, subject, stored).ok_or_else(incomplete)?;
+                }
+                Some(_) => return Err(incomplete()),
+            }
+        }
+        Ok(PastState {
+            name: entry.name(),
+            time: entry.time,
+            state,
+            purged,
+            missing: entry.missing.clone(),
+            concurrent: entry.concurrent.clone(),
+        })
+    }
+
+    /// The newest content that the history has for each address. It is empty if there is none.
+    pub fn last_known(
+        &self,
+        addresses: BTreeSet<ResourceInstance>,
+    ) -> BTreeMap<ResourceInstance, Arc<InstanceState>> {
+        let mut known: BTreeMap<_, _> =
+            addresses.into_iter().map(|a| (a, Arc::default())).collect();
+        for StoredEntry { key, entry, .. } in &self.entries {
+            for (subject, change) in &entry.changes {
+                if let Some(slot) = subject.managed().and_then(|address| known.get_mut(address))
+                    && let Some(stored) = &change.content
+                    && let Some(instance) = content::instance(key, stored)
+                {
+                    *slot = Arc::new(instance);
+                }
+            }
+        }
+        known
+    }
+
+    fn position(&self, name: &str) -> Result<usize, HistoryError> {
+        let entries = || self.entries.iter().map(|stored| &stored.entry);
+        let unknown = || HistoryError::NoSuchPoint(name.to_owned());
+        if name == LATEST {
+            let newest = self.entries.last().ok_or_else(unknown)?.entry.number;
+            return match self.damaged().filter_map(number_of).any(|number| number > newest) {
+                true => Err(HistoryError::Incomplete(name.to_owned())),
+                false => Ok(self.entries.len() - 1),
+            };
+        }
+        let Some(prefix) = name.strip_prefix(BEFORE) else {
+            let run = self.run(name)?.ok_or_else(unknown)?;
+            let is_end = |entry: &Entry| entry.run == *run && entry.moment == Moment::After;
+            return entries().rposition(is_end).ok_or_else(unknown);
+        };
+        let run = self.run(prefix)?.ok_or_else(unknown)?;
+        let first = entries().enumerate().find(|(_, entry)| runs_in(entry).any(|r| r == run));
+        let (position, first) = first.ok_or_else(unknown)?;
+        if first.run == *run && first.moment == Moment::Before {
+            return Ok(position);
+        }
+        let position = position.checked_sub(1).ok_or_else(unknown)?;
+        let previous = entries().nth(position).filter(|entry| entry.number + 1 == first.number);
+        let previous = previous.ok_or_else(|| HistoryError::Incomplete(name.to_owned()))?;
+        // A run without an entry may be of an earlier release, and have started from another such run's result. The serial
+        // rules that out if it rose by no more than the two steps of one transaction.
+        let is_only_run = first.serial.saturating_sub(previous.serial) <= 2;
+        match is_only_run || entries().any(|entry| entry.run == *run) {
+            true => Ok(position),
+            false => Err(unknown()),
+        }
+    }
+
+    fn run(&self, prefix: &str) -> Result<Option<&RunId>, HistoryError> {
+        let all = self.entries.iter().flat_map(|stored| runs_in(&stored.entry));
+        let mut runs: BTreeSet<&RunId> =
+            all.filter(|run| !prefix.is_empty() && run.as_str().starts_with(prefix)).collect();
+        match runs.first() {
+            Some(first) if runs.len() > 1 && first.as_str() != prefix => {
+                let runs = runs.iter().map(ToString::to_string).collect();
+                Err(HistoryError::Ambiguous { name: prefix.to_owned(), runs })
+            }
+            _ => Ok(runs.pop_first()),
+        }
+    }
+}
+
+/// The run that wrote an entry, and the other runs whose changes it has.
+fn runs_in(entry: &Entry) -> impl Iterator<Item = &RunId> {
+    let writers = entry.changes.values().filter_map(|change| change.by.as_ref());
+    std::iter::once(&entry.run).chain(writers.map(|by| &by.run))
+}

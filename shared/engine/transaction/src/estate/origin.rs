@@ -1,0 +1,118 @@
+//! How an estate relates to Terraform state files: where it came from, and which files its records account for.
+
+use super::{Estate, EstateError, EstateHeader};
+use engine_model::record_format::body::Seal;
+use engine_model::state::Lineage;
+use engine_model::state::backend_location::BackendLocation;
+
+/// The field of the estate's record that names the estate in `plumb.toml` that owns the records.
+const OWNER: &str = "owner";
+/// How many fingerprints are kept for each [`KnownState`]. Concurrent mirror writers each need one.
+const FINGERPRINTS: usize = 16;
+
+/// Why a Terraform state file holds nothing that the records need to take over.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum KnownState {
+    /// The file had the same content as the records, or a user chose the records over it.
+    Superseded,
+    /// The file was written from the records, as a mirror.
+    Mirrored,
+}
+
+impl KnownState {
+    fn field(self) -> &'static str {
+        match self {
+            KnownState::Superseded => "superseded_states",
+            KnownState::Mirrored => "mirrored_states",
+        }
+    }
+}
+
+/// The identity and origin of an estate. Unlike [`EstateHeader`], it can also be read from a sealed estate.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct EstateOrigin {
+    pub lineage: Lineage,
+    /// The backend whose state the records have replaced, if one was recorded.
+    pub backend: Option<BackendLocation>,
+    /// The serial of the state that was migrated.
+    pub migrated_serial: Option<u64>,
+    /// See [`EstateHeader::has_history`].
+    pub has_history: bool,
+    /// Whether the records were moved to another store.
+    pub moved: bool,
+    /// See [`Estate::set_owner`].
+    pub owner: Option<String>,
+    /// The id by which a pointer in Terraform's state names these records.
+    pub handover: Option<String>,
+}
+
+impl EstateHeader {
+    /// Whether anything was ever applied, migrated or pushed. An estate that was only initialized has no history.
+    pub fn has_history(&self) -> bool {
+        self.serial > 0 || self.taken_over_at.is_some() || !self.under_way.is_empty()
+    }
+
+    /// The serial of the state that was migrated.
+    pub fn migrated_serial(&self) -> Option<u64> {
+        self.taken_over_at
+    }
+
+    /// The fingerprints of the Terraform state files that the records have superseded or were mirrored to, oldest first.
+    pub fn known_states(&self, kind: KnownState) -> Vec<&str> {
+        let list = self.unknown.get(kind.field()).and_then(|json| json.as_array());
+        list.into_iter().flatten().filter_map(|entry| entry.as_str()).collect()
+    }
+}
+
+impl Estate {
+    /// Reads the estate's origin in one request. Returns `None` if the estate has no header yet.
+    ///
+    /// # Errors
+    /// If the store fails or the record cannot be read.
+    pub async fn origin(&self) -> Result<Option<EstateOrigin>, EstateError> {
+        let header = Estate { backend: None, ..self.clone() }.read_header_of_sealed().await?;
+        Ok(header.map(|header| EstateOrigin {
+            has_history: header.has_history(),
+            moved: matches!(header.sealed, Some(Seal::MovedTo(_))),
+            owner: header.unknown.get(OWNER).and_then(|json| json.as_str()).map(str::to_owned),
+            handover: header.handover().map(str::to_owned),
+            migrated_serial: header.taken_over_at,
+            lineage: header.lineage,
+            backend: header.backend,
+        }))
+    }
+
+    /// Records the fingerprints of state files as the newest of their kind. The serial does not change.
+    ///
+    /// # Errors
+    /// If the store fails, or the estate is sealed.
+    pub async fn note_states(
+        &self,
+        header: EstateHeader,
+        kind: KnownState,
+        fingerprints: &[String],
+    ) -> Result<(), EstateError> {
+        let note = |header: &mut EstateHeader| {
+            let mut known: Vec<String> =
+                header.known_states(kind).into_iter().map(str::to_owned).collect();
+            known.retain(|fingerprint| !fingerprints.contains(fingerprint));
+            known.extend_from_slice(fingerprints);
+            let newest = known.split_off(known.len().saturating_sub(FINGERPRINTS));
+            header.unknown.insert(kind.field().into(), newest.into());
+        };
+        self.change_header(Some(header), note).await.map(drop)
+    }
+
+    /// Records which of several estates with one configuration uses these records. Does nothing if there is no header yet.
+    ///
+    /// # Errors
+    /// If the store fails, or the estate is sealed.
+    pub async fn set_owner(&self, owner: &str) -> Result<(), EstateError> {
+        let Some(header) = self.read_header().await? else { return Ok(()) };
+        let set = |header: &mut EstateHeader| {
+            header.unknown.insert(OWNER.into(), owner.into());
+        };
+        self.change_header(Some(header), set).await.map(drop)
+    }
+}

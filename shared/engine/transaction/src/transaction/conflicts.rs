@@ -1,0 +1,324 @@
+use crate::estate::{EstateReading, RecordFacts};
+use crate::transaction::foreign_claims::{deleted, foreign_claims, self_referring};
+use crate::transaction::{Others, TransactionStatus};
+use engine_model::plan::changes::Action;
+use engine_model::plan::dependents::Leaving;
+use engine_model::record_format::body::{
+    Candidate, Claim, ClaimState, Doubt, TransactionBody, WrittenBy,
+};
+use engine_model::saved_plan::{SavedPlan, SetMember};
+use engine_model::state::InstanceState;
+use engine_model::verdict::{Outcome, PLAN_AGAIN, RejectCode, Stage, Verdict};
+use std::collections::BTreeSet;
+use values::address::{ConfigResource, ResourceInstance, ResourceMode};
+use values::remedy::Remedy;
+
+/// Checks whether the records that the plan depends on have changed, are claimed by others, or are
+/// in doubt. `others` are the transactions that the records name.
+pub fn check_records(plan: &SavedPlan, reading: &EstateReading, others: &Others) -> Vec<Verdict> {
+    let mut verdicts: Vec<Verdict> = claims_in_the_way(plan, reading, others)
+        .into_iter()
+        .filter_map(|(address, claim)| match others.fate_of(claim) {
+            TransactionStatus::Ended => None,
+            TransactionStatus::Alive(other) => Some(busy(address, claim, &other)),
+            TransactionStatus::Dead(other) => Some(abandoned(address, claim, &other)),
+        })
+        .collect();
+    for (address, member) in plan.recorded_members() {
+        let Some(facts) = reading.records.get(address) else {
+            verdicts.extend(moved_since(address, member, None));
+            continue;
+        };
+        // An equal version means an unchanged record. A different one may not, because claiming and
+        // refreshing keep the revision.
+        if facts.version != member.version {
+            verdicts.extend(moved_since(address, member, Some(facts)));
+        }
+        if let Some(doubt) = &facts.doubt {
+            verdicts.push(doubtful(address, doubt, &facts.candidates()));
+        }
+    }
+    let deleted = deleted(plan, reading);
+    for stray in &reading.strays {
+        if plan.write_set.contains_key(&stray.address)
+            || plan.read_set.contains_key(&stray.address)
+            || deleted.first_referring(&stray.address, &stray.dependencies).is_some()
+        {
+            let message = format!(
+                "run {} by {} stored a conflicting result in {}, because another run had changed the record",
+                stray.written_by.run, stray.written_by.principal, stray.key
+            );
+            verdicts.push(in_doubt(&stray.address, message));
+        }
+    }
+    verdicts.extend(doubtful_dependents(plan, reading, &deleted));
+    verdicts.extend(new_dependents(plan, reading, &deleted));
+    verdicts.extend(newly_protected(plan, reading));
+    verdicts.extend(lost_dependencies(plan, reading));
+    verdicts.extend(new_instances(plan, reading));
+    if verdicts.is_empty() {
+        let message = format!(
+            "the records that the plan writes ({}) and reads ({}) are unchanged",
+            plan.write_set.len(),
+            plan.read_set.len()
+        );
+        verdicts.push(Verdict::new(Stage::Records, Outcome::Pass, message));
+    }
+    verdicts
+}
+
+fn in_doubt(address: &ResourceInstance, message: String) -> Verdict {
+    Verdict::reject(Stage::Records, RejectCode::InDoubt, message).on(address).remedy(format!(
+        "keep it with `{}`, or discard it with `{}`",
+        Remedy::Adopt(address, None),
+        Remedy::Dismiss(address)
+    ))
+}
+
+/// The verdict for an instance whose create is in doubt.
+pub(crate) fn doubtful(
+    address: &ResourceInstance,
+    doubt: &Doubt,
+    candidates: &[Candidate],
+) -> Verdict {
+    let message =
+        format!("transaction {} may have created an unrecorded object", doubt.transaction);
+    with_candidates(address, message, candidates)
+}
+
+fn with_candidates(address: &ResourceInstance, message: String, found: &[Candidate]) -> Verdict {
+    if found.is_empty() {
+        return in_doubt(address, message);
+    }
+    let findings: String = found.iter().map(|one| format!("; {}", one.finding())).collect();
+    let commands: Vec<_> = found.iter().map(|one| format!("`{}`", one.command(address))).collect();
+    in_doubt(address, message + &findings).remedy(format!(
+        "if that transaction created it, run {}; if it created nothing, run `{}`",
+        commands.join(" or "),
+        Remedy::Dismiss(address)
+    ))
+}
+
+fn moved_since(
+    address: &ResourceInstance,
+    member: &SetMember,
+    facts: Option<&RecordFacts>,
+) -> Option<Verdict> {
+    let actual = facts.map_or("", |f| &*f.revision.0);
+    match facts {
+        None => (!member.revision.0.is_empty()).then(|| removed(address, &member.revision.0)),
+        Some(facts) => moved(address, &member.revision.0, actual, false, &facts.written_by),
+    }
+}
+
+fn removed(address: &ResourceInstance, planned: &str) -> Verdict {
+    stale(address, planned, "", "its record was removed")
+}
+
+/// A rejection if a record is not at its planned revision. An empty revision means that the
+/// instance does not exist.
+pub(crate) fn moved(
+    address: &ResourceInstance,
+    planned: &str,
+    actual: &str,
+    is_removed: bool,
+    by: &WrittenBy,
+) -> Option<Verdict> {
+    if planned == actual {
+        return None;
+    }
+    if is_removed {
+        return Some(removed(address, planned));
+    }
+    let by = format!("run {} by {} wrote it", by.run, by.principal);
+    Some(stale(address, planned, actual, &by))
+}
+
+fn stale(address: &ResourceInstance, planned: &str, actual: &str, by: &str) -> Verdict {
+    let what = match (planned, actual) {
+        ("", _) => "the record did not exist when the plan was made, but exists now",
+        (_, "") => "the record existed when the plan was made, but no longer exists",
+        _ => "the record has changed since the plan was made",
+    };
+    let name = |revision: &str| match revision {
+        "" => "absent".to_owned(),
+        revision => format!("revision {revision}"),
+    };
+    Verdict::reject(Stage::Records, RejectCode::Stale, format!("{what}: {by}"))
+        .on(address)
+        .compared(name(planned), name(actual))
+        .remedy(PLAN_AGAIN)
+}
+
+/// Other transactions' claims on instances that the plan changes or read, and on instances that are
+/// about to depend on something that it deletes.
+pub(crate) fn claims_in_the_way<'r>(
+    plan: &SavedPlan,
+    reading: &'r EstateReading,
+    others: &Others,
+) -> Vec<(&'r ResourceInstance, &'r Claim)> {
+    let claims = foreign_claims(plan, reading).into_iter();
+    claims.filter(|(_, claim)| others.fate_of(claim) != TransactionStatus::Ended).collect()
+}
+
+/// The rejection for a live transaction's claim.
+pub(crate) fn busy(address: &ResourceInstance, claim: &Claim, by: &TransactionBody) -> Verdict {
+    let doing = match claim.state {
+        ClaimState::Claimed => "is about to change",
+        ClaimState::Applying | ClaimState::Unfinished => "is changing",
+        ClaimState::Done => "has an uncommitted change to",
+    };
+    let message =
+        format!("run {} by {} (plan {}) {doing} it", by.run, by.principal, claim.transaction);
+    Verdict::reject(Stage::Records, RejectCode::Busy, message)
+        .on(address)
+        .remedy(Remedy::AwaitOtherRun)
+}
+
+/// The warning for a dead transaction's claim, which an apply settles.
+fn abandoned(address: &ResourceInstance, claim: &Claim, by: &TransactionBody) -> Verdict {
+    let (run, principal) = (&by.run, &by.principal);
+    let message = format!(
+        "run {run} by {principal} (plan {}) was interrupted and still has a claim on it",
+        claim.transaction
+    );
+    Verdict::new(Stage::Records, Outcome::Warn, message).on(address).remedy(Remedy::SettleAndApply)
+}
+
+/// Objects that may exist, and would depend on something that the plan deletes.
+fn doubtful_dependents(
+    plan: &SavedPlan,
+    reading: &EstateReading,
+    deleted: &Leaving<'_>,
+) -> Vec<Verdict> {
+    if deleted.is_empty() {
+        return Vec::new();
+    }
+    let mut verdicts = Vec::new();
+    for (address, facts) in &reading.records {
+        let Some(doubt) = &facts.doubt else { continue };
+        let Some(on) = deleted.first_referring(address, &doubt.dependencies) else { continue };
+        // Instances in the write set or read set have already been reported.
+        if plan.write_set.contains_key(address) || plan.read_set.contains_key(address) {
+            continue;
+        }
+        let message = format!(
+            "transaction {} may have created an unrecorded object that depends on {on}, which the plan deletes",
+            doubt.transaction
+        );
+        verdicts.push(with_candidates(address, message, &facts.candidates()));
+    }
+    verdicts
+}
+
+/// The rejection for a record that was written since the plan was made, naming the run that wrote
+/// it.
+fn written_since(reading: &EstateReading, address: &ResourceInstance, and: &str) -> Verdict {
+    let by = reading.records.get(address).map_or_else(String::new, |facts| {
+        format!(" by run {} ({})", facts.written_by.run, facts.written_by.principal)
+    });
+    let message = format!("it was written{by} since the plan was made, and {and}");
+    Verdict::reject(Stage::Records, RejectCode::Stale, message).on(address).remedy(PLAN_AGAIN)
+}
+
+fn dependencies(instance: &InstanceState) -> impl Iterator<Item = &ConfigResource> {
+    let objects = instance.current.iter().chain(instance.deposed.values());
+    objects.flat_map(|object| object.dependencies.iter())
+}
+
+/// Rejects records that have gained a dependency on something that the plan deletes or renames.
+fn new_dependents(
+    plan: &SavedPlan,
+    reading: &EstateReading,
+    deleted: &Leaving<'_>,
+) -> Vec<Verdict> {
+    let renamed = plan.plan.moves.iter().filter(|(now, was)| now.config() != was.config());
+    let renamed = Leaving::new(renamed.map(|(_, was)| was), &self_referring(plan, reading));
+    let others = reading
+        .state
+        .instances
+        .iter()
+        .filter(|(address, _)| !plan.write_set.contains_key(*address));
+    let verdicts = others.filter_map(|(address, instance)| {
+        // A record can gain a dependency without a new revision, so compare the dependencies too.
+        let known = plan
+            .plan
+            .previous
+            .instances
+            .get(address)
+            .filter(|known| known.revision == instance.revision);
+        let mut going = dependencies(instance)
+            .filter(|on| deleted.may_refer_to(address, on) || renamed.may_refer_to(address, on))
+            .peekable();
+        going.peek()?;
+        let known: BTreeSet<_> = known.into_iter().flat_map(|known| dependencies(known)).collect();
+        let on = going.find(|on| !known.contains(on))?;
+        let does = if deleted.may_refer_to(address, on) { "deletes" } else { "moves" };
+        Some(written_since(reading, address, &format!("depends on {on}, which the plan {does}")))
+    });
+    verdicts.collect()
+}
+
+/// Rejects instances in the write set that have gained `prevent_destroy`. Gaining it does not change a record's revision.
+fn newly_protected(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
+    let protected = |instance: &InstanceState| {
+        instance.current.as_ref().is_some_and(|object| object.prevent_destroy)
+    };
+    let newly = plan.write_set.keys().filter(|address| {
+        let both =
+            plan.plan.previous.instances.get(*address).zip(reading.state.instances.get(*address));
+        both.is_some_and(|(then, now)| {
+            then.revision == now.revision && !protected(then) && protected(now)
+        })
+    });
+    newly.map(|address| written_since(reading, address, "now has prevent_destroy set")).collect()
+}
+
+/// Rejects deleted resources that a change depends on without reading them, as through
+/// `depends_on`.
+fn lost_dependencies(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
+    let made = plan
+        .plan
+        .changes
+        .resources
+        .iter()
+        .filter(|change| change.action != Action::NoOp && !change.after.is_null());
+    let mut lost: BTreeSet<&ConfigResource> =
+        made.flat_map(|change| change.dependencies.iter()).collect();
+    // Instances in the write set or read set are checked by their revisions instead.
+    for address in
+        reading.state.instances.keys().chain(plan.write_set.keys()).chain(plan.read_set.keys())
+    {
+        lost.remove(&address.config());
+    }
+    let managed = plan
+        .plan
+        .previous
+        .instances
+        .keys()
+        .filter(|address| address.resource.mode == ResourceMode::Managed);
+    managed
+        .filter(|address| lost.contains(&address.config()))
+        .map(|address| {
+            written_since(reading, address, "no longer exists, but a planned change depends on it")
+        })
+        .collect()
+}
+
+/// Rejects new instances of resources whose set of instance keys the plan read.
+fn new_instances(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
+    if plan.key_sets.is_empty() {
+        return Vec::new();
+    }
+    let new = reading.state.instances.keys().filter(|address| {
+        !plan.plan.previous.instances.contains_key(*address)
+            && !plan.write_set.contains_key(*address)
+            && !plan.read_set.contains_key(*address)
+            && plan.key_sets.contains(&address.containing())
+    });
+    new.map(|address| {
+        let and = format!("the plan depends on which instances of {} exist", address.containing());
+        written_since(reading, address, &and)
+    })
+    .collect()
+}

@@ -1,0 +1,331 @@
+//! Updates claims during an apply, so that each record shows its call in flight and then the outcome.
+
+use super::messages::not_begun;
+use super::{EstateRecorder, Kind, Mark, Slot, lock};
+use crate::estate::{Swapped, swap_instance};
+use crate::recorder::{Call, CallRefused, NothingMore, RecordError, Step};
+use crate::transaction::{ClaimStatus, MemberProgress, Progress, TransactionError};
+use engine_model::environment::identifiers::hexadecimal;
+use engine_model::hashing::{HashMap, HashSet};
+use engine_model::object::concealment::is_sensitive_path;
+use engine_model::record_format::body::{
+    Candidate, Claim, ClaimState, ClaimedAction, Doubt, InstanceBody, JournalOutcome, PathBody,
+    ProvisionersStanding, RecordKind, decode, encode,
+};
+use engine_model::state::InstanceState;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use tokio::sync::{Mutex as AsyncMutex, OwnedMutexGuard};
+use values::address::ResourceInstance;
+
+/// One lock for each instance, because a record can describe only one call in flight.
+#[derive(Default)]
+pub(super) struct Turns {
+    turns: Mutex<HashMap<ResourceInstance, Arc<AsyncMutex<()>>>>,
+    in_flight: Mutex<HashMap<ResourceInstance, OwnedMutexGuard<()>>>,
+}
+
+impl Turns {
+    async fn take(&self, address: &ResourceInstance) -> OwnedMutexGuard<()> {
+        let turn = lock(&self.turns).entry(address.clone()).or_default().clone();
+        turn.lock_owned().await
+    }
+
+    /// Keeps the instance's lock until its call ends.
+    pub(super) fn keep(&self, address: &ResourceInstance, turn: OwnedMutexGuard<()>) {
+        lock(&self.in_flight).insert(address.clone(), turn);
+    }
+
+    /// Takes over the lock of the call in flight, or acquires the lock if there is no such call.
+    pub(super) async fn end_of_call(&self, address: &ResourceInstance) -> OwnedMutexGuard<()> {
+        let kept = lock(&self.in_flight).remove(address);
+        match kept {
+            Some(turn) => turn,
+            None => self.take(address).await,
+        }
+    }
+}
+
+impl EstateRecorder {
+    fn is_ours(&self, claim: &Claim) -> bool {
+        claim.transaction == self.plan
+    }
+
+    /// The claim of this transaction that a record carries.
+    pub(super) fn own_claim(&self, slot: &Slot) -> Option<Claim> {
+        let claim = slot.carried.as_ref()?.claim.clone()?;
+        self.is_ours(&claim).then_some(claim)
+    }
+
+    /// Whether the record shows that its object's provisioners are running.
+    pub(super) fn is_provisioning(&self, slot: &Slot) -> bool {
+        let claim = self.own_claim(slot);
+        claim.is_some_and(|claim| claim.provisioners == Some(ProvisionersStanding::Begun))
+    }
+
+    pub(super) async fn begin_call(
+        &self,
+        address: &ResourceInstance,
+        call: &Call,
+    ) -> Result<(), CallRefused> {
+        self.lease.may_begin()?;
+        let turn = self.turns.take(address).await;
+        // The lease may have ended while waiting for the lock.
+        self.lease.may_begin()?;
+        let slot = self.slot(address);
+        let now = self.estate.clock.seconds();
+        let mut state = (*slot.state).clone();
+        if let Some(key) = &call.put_aside
+            && let Some(object) = state.current.take()
+        {
+            state.deposed.insert(key.clone(), object);
+        }
+        if let Some(object) = &mut state.current {
+            let known: HashSet<_> = object.sensitive_paths.iter().cloned().collect();
+            object
+                .sensitive_paths
+                .extend(call.sensitive_paths.iter().filter(|path| !known.contains(*path)).cloned());
+        }
+        // An instance outside the write set has no claim, so its call is not recorded.
+        let announced = self.own_claim(&slot).filter(|_| call.needs_announcement());
+        if let Some(mut claim) = announced {
+            let before = claim.clone();
+            claim.attempt = self.attempt;
+            claim.object = call.object.clone();
+            claim.action = call.action;
+            claim.state = ClaimState::Applying;
+            claim.provider = call.provider.as_ref().map(ToString::to_string);
+            claim.token = call.token.clone();
+            claim.import_identity = call.import_identity.clone();
+            if call.action == ClaimedAction::Create {
+                let paths = call.sensitive_paths.iter().filter(|path| is_sensitive_path(path));
+                let paths: Result<_, _> = paths.map(PathBody::from_path).collect();
+                claim.sensitive_paths = paths.map_err(|why| not_begun(address, &why))?;
+            }
+            claim.provisioners = call.provisioners;
+            claim.started = Some(now);
+            claim.begun = true;
+            if let Some(key) = &call.put_aside {
+                claim.put_aside = Some(key.to_string());
+            }
+            self.write_begin(address, &slot, state, claim).await?;
+            // The lease may have ended during the write, or while this process was suspended.
+            if let Err(nothing_more) = self.lease.may_begin() {
+                let (slot, state) = (self.slot(address), (*slot.state).clone());
+                // If this write fails, the next invocation looks for the effects of a call that was never made.
+                let _ = self.write_begin(address, &slot, state, before).await;
+                return Err(nothing_more.into());
+            }
+        }
+        lock(&self.journal).begin(address, &call.object, call.action, now);
+        self.turns.keep(address, turn);
+        Ok(())
+    }
+
+    async fn write_begin(
+        &self,
+        address: &ResourceInstance,
+        slot: &Slot,
+        state: InstanceState,
+        claim: Claim,
+    ) -> Result<(), CallRefused> {
+        let refused = |why: &dyn std::fmt::Display| not_begun(address, why);
+        let key = self.estate.keys.instance(address).map_err(|e| refused(&e))?;
+        let kind = Kind::Result(Mark { claim: Some(claim), doubt: None, outcome: None });
+        let mut body = self.body(&key, address, &state, slot, &kind).map_err(|e| refused(&e))?;
+        let mut encoded = encode(&key, &body).map_err(|e| refused(&e))?;
+        if self.estate.store.check_claim_size(&key, &encoded).is_err()
+            && body.claim.as_mut().is_some_and(Claim::drop_intended_values)
+        {
+            encoded = encode(&key, &body).map_err(|e| refused(&e))?;
+        }
+        match swap_instance(&*self.estate.store, &key, encoded, &slot.version).await {
+            Ok(Swapped::Written(version)) => {
+                self.wrote(address, version, body, state);
+                Ok(())
+            }
+            Ok(Swapped::Lost(found)) => {
+                if !self.lease.is_still_ours().await {
+                    return Err(NothingMore::TakenOver.into());
+                }
+                let by = found.and_then(|r| decode::<InstanceBody>(&key, &r.body).ok());
+                let by = by.map_or_else(
+                    || "its record was removed".to_owned(),
+                    |b| {
+                        let by = b.written_by;
+                        format!("run {} by {} wrote its record", by.run, by.principal)
+                    },
+                );
+                Err(refused(&by).into())
+            }
+            Err(error) => Err(refused(&error).into()),
+        }
+    }
+
+    /// The claim and journal outcome to record for an instance after a step.
+    pub(super) fn mark(&self, address: &ResourceInstance, step: Step) -> Mark {
+        let slot = self.slot(address);
+        let Some(mut claim) = self.own_claim(&slot) else {
+            return Mark { outcome: Some(JournalOutcome::Recorded), ..Mark::default() };
+        };
+        let member = self.members.get(address);
+        let action = claim.action;
+        claim.attempt = self.attempt;
+        claim.begun = true;
+        match step {
+            Step::Unfinished => claim.state = ClaimState::Unfinished,
+            Step::Provisioning => claim.state = ClaimState::Applying,
+            Step::Between | Step::BeforeProvisioners => {
+                claim.state = ClaimState::Claimed;
+                if let Some(member) = member {
+                    (claim.object, claim.action) = (member.object.clone(), member.action);
+                }
+            }
+            Step::Done | Step::Failed => claim.state = ClaimState::Done,
+        }
+        claim.provisioners = match step {
+            Step::Unfinished => claim.provisioners,
+            Step::BeforeProvisioners => Some(ProvisionersStanding::Pending),
+            Step::Provisioning => Some(ProvisionersStanding::Begun),
+            Step::Between | Step::Done | Step::Failed => None,
+        };
+        claim.failed |= step == Step::Failed;
+        if step != Step::Unfinished {
+            (claim.token, claim.import_identity, claim.started) = (None, None, None);
+            claim.sensitive_paths.clear();
+            claim.provider = None;
+        }
+        let outcome = match step {
+            Step::Provisioning => None,
+            Step::Between | Step::Done | Step::BeforeProvisioners => Some(JournalOutcome::Recorded),
+            Step::Failed => Some(JournalOutcome::Failed),
+            Step::Unfinished => Some(JournalOutcome::Unfinished),
+        };
+        // A change without a provider call has no journal entry yet.
+        let mut journal = lock(&self.journal);
+        if !journal.is_begun(address) && step != Step::Between {
+            journal.begin(address, &claim.object, action, self.estate.clock.seconds());
+        }
+        Mark { claim: Some(claim), doubt: None, outcome }
+    }
+
+    pub(super) async fn put_doubt(
+        &self,
+        address: &ResourceInstance,
+        claim: &Claim,
+        candidates: Vec<Candidate>,
+    ) -> Result<(), RecordError> {
+        let mut mark = self.mark(address, Step::Failed);
+        mark.outcome = Some(JournalOutcome::InDoubt);
+        mark.doubt = Some((Doubt::about(claim, self.estate.clock.seconds()), candidates));
+        let mut state = (*self.slot(address).state).clone();
+        if claim.found_object(state.current.as_ref()).is_some() {
+            state.current = None;
+        }
+        self.put(address, &state, Kind::Result(mark)).await
+    }
+
+    /// Unlocks the instances with unanswered calls, so that further calls can be made.
+    pub(crate) fn abandon_calls(&self) {
+        lock(&self.turns.in_flight).clear();
+    }
+
+    /// Instances with a create of this transaction that is in doubt, or was never answered.
+    pub(crate) fn in_doubt(&self) -> Vec<ResourceInstance> {
+        let is_doubtful = |slot: &Slot| {
+            let doubt = slot.carried.as_ref().and_then(|facts| facts.doubt.as_ref());
+            let is_unanswered = |claim: Claim| {
+                (claim.state, claim.action) == (ClaimState::Applying, ClaimedAction::Create)
+            };
+            doubt.is_some_and(|doubt| doubt.transaction == self.plan)
+                || !self.is_provisioning(slot) && self.own_claim(slot).is_some_and(is_unanswered)
+        };
+        let slots = lock(&self.slots);
+        let doubtful = slots.iter().filter(|(_, slot)| is_doubtful(slot));
+        let mut addresses: Vec<_> = doubtful.map(|(address, _)| address.clone()).collect();
+        addresses.sort();
+        addresses
+    }
+
+    /// Calls that were begun and never answered.
+    fn unanswered(&self) -> BTreeMap<ResourceInstance, Claim> {
+        let slots = lock(&self.slots);
+        let unanswered = |(address, slot): (&ResourceInstance, &Arc<Slot>)| {
+            let claim = self.own_claim(slot)?;
+            let is_open = claim.state == ClaimState::Applying
+                || claim.found_object(slot.state.current.as_ref()).is_some();
+            let lost = is_open && slot.stray.is_none();
+            lost.then(|| (address.clone(), claim))
+        };
+        slots.iter().filter_map(unanswered).collect()
+    }
+
+    pub(crate) fn creates_to_look_up(&self) -> Vec<ResourceInstance> {
+        let creates = self.unanswered().into_iter().filter(|(_, claim)| claim.can_be_looked_up());
+        creates.map(|(address, _)| address).collect()
+    }
+
+    /// Instances with an unanswered update or delete. It may still take effect, and must then make stale any plan that read
+    /// the object earlier. Creates are left out, because a late one is found when its doubt is resolved.
+    pub(crate) fn unanswered_changes(&self) -> Vec<ResourceInstance> {
+        let changes = self.unanswered().into_iter();
+        let changes = changes.filter(|(_, claim)| claim.action != ClaimedAction::Create);
+        changes.map(|(address, _)| address).collect()
+    }
+
+    /// Ends the claims of unanswered calls. A create becomes a doubt. Any other object gets a new revision, which makes
+    /// dependent plans stale. Call this before the commit, once [`EstateRecorder::unanswered_changes`] can no longer take
+    /// effect.
+    pub(crate) async fn end_unanswered_claims(&self) -> Result<(), TransactionError> {
+        let plan = &self.plan;
+        for (address, claim) in self.unanswered() {
+            let now = self.estate.clock.seconds();
+            let changed = self.estate.amend(&address, |body| {
+                let ours = body
+                    .claim
+                    .as_ref()
+                    .is_some_and(|c| c.transaction == *plan && c.state == claim.state);
+                if !ours {
+                    return false;
+                }
+                if let Some(claim) = &mut body.claim {
+                    (claim.state, claim.failed) = (ClaimState::Done, true);
+                }
+                if body.doubt_found_object(&claim, now) {
+                    return true;
+                }
+                match (claim.provisioners, claim.action) {
+                    // The object is already recorded, as tainted.
+                    (Some(ProvisionersStanding::Begun), _) => {}
+                    (_, ClaimedAction::Create) => body.set_doubt(&claim, now, Vec::new()),
+                    _ if body.kind == RecordKind::Live => {
+                        body.revision = hexadecimal(&*self.estate.random);
+                        body.depend_as_claimed(&claim);
+                    }
+                    _ => {}
+                }
+                true
+            });
+            changed.await?;
+            self.settle(
+                &address,
+                match claim.provisioners {
+                    Some(ProvisionersStanding::Begun) => JournalOutcome::Failed,
+                    _ => JournalOutcome::InDoubt,
+                },
+            );
+        }
+        Ok(())
+    }
+
+    /// The progress of each instance that this transaction has claimed.
+    pub(crate) fn progress(&self) -> Progress {
+        let slots = lock(&self.slots);
+        let member = |(address, slot): (&ResourceInstance, &Arc<Slot>)| {
+            let standing = ClaimStatus::of(self.own_claim(slot)?);
+            let state = slot.state.clone();
+            Some((address.clone(), MemberProgress { standing, state }))
+        };
+        Progress { members: slots.iter().filter_map(member).collect() }
+    }
+}

@@ -1,0 +1,87 @@
+//! Tracks invoked actions in the transaction's record, since actions have no records of their own.
+
+use super::{EstateRecorder, lock};
+use crate::recorder::{CallRefused, RecordError};
+use crate::transaction::TransactionError;
+use engine_model::record_format::body::transaction::InvocationStanding;
+use engine_model::record_format::body::{InvocationBody, JournalOutcome};
+
+impl EstateRecorder {
+    pub(super) async fn standing_of(&self, id: &str) -> Option<InvocationStanding> {
+        self.lease.body().await.invocations.get(id).map(|invocation| invocation.standing)
+    }
+
+    /// Records that an action begins: one write.
+    pub(super) async fn announce(&self, id: &str, shown: &str) -> Result<(), CallRefused> {
+        self.lease.may_begin()?;
+        let now = self.estate.clock.seconds();
+        let invocation = InvocationBody {
+            shown: shown.into(),
+            attempt: self.attempt,
+            standing: InvocationStanding::Begun,
+            started: now,
+        };
+        let announced = self.lease.change(|body| {
+            body.invocations.insert(id.into(), invocation);
+        });
+        announced.await.map_err(|error| refused(shown, &error))?;
+        // The lease may have ended during the write, or while this process was suspended.
+        if let Err(nothing_more) = self.lease.may_begin() {
+            // If this write fails, the action stays in doubt.
+            let taken_back = self.lease.change(|body| {
+                body.invocations.remove(id);
+            });
+            let _ = taken_back.await;
+            return Err(nothing_more.into());
+        }
+        lock(&self.journal).begin_invocation(id, shown, now);
+        Ok(())
+    }
+
+    /// Records an action's outcome: one write.
+    pub(super) async fn conclude(
+        &self,
+        id: &str,
+        standing: InvocationStanding,
+    ) -> Result<(), RecordError> {
+        let mut shown = id.to_owned();
+        let written = self.lease.change(|body| {
+            if let Some(invocation) = body.invocations.get_mut(id) {
+                invocation.standing = standing;
+                shown.clone_from(&invocation.shown);
+            }
+        });
+        let written = written.await;
+        let outcome = match (&written, standing) {
+            (Err(_), _) => JournalOutcome::Unrecorded,
+            (Ok(_), InvocationStanding::Done) => JournalOutcome::Recorded,
+            (Ok(_), InvocationStanding::Failed) => JournalOutcome::Failed,
+            (Ok(_), InvocationStanding::Begun | InvocationStanding::InDoubt) => {
+                JournalOutcome::InDoubt
+            }
+        };
+        let now = self.estate.clock.seconds();
+        lock(&self.journal).end_invocation(id, &shown, outcome, now);
+        written.map(|_| ()).map_err(|error| RecordError {
+            summary: "The result of an action could not be recorded".into(),
+            detail: format!(
+                "{shown} finished, but that could not be recorded: {error}. If this apply is resumed, the action is \
+                 treated as in doubt."
+            ),
+        })
+    }
+}
+
+fn refused(shown: &str, error: &TransactionError) -> CallRefused {
+    match error {
+        TransactionError::TakenOver { .. } => crate::recorder::NothingMore::TakenOver.into(),
+        error => RecordError {
+            summary: "An action was not started".into(),
+            detail: format!(
+                "{shown} was not invoked because its start could not be recorded ({error}). Without that record, a \
+                 crash would leave no trace of it."
+            ),
+        }
+        .into(),
+    }
+}

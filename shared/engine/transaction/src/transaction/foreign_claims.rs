@@ -1,0 +1,39 @@
+//! Finds the claims of other transactions on the records that a plan writes or depends on.
+
+use crate::estate::{EstateReading, RecordFacts};
+use engine_model::plan::dependents::{Leaving, SelfReferringModules};
+use engine_model::record_format::body::Claim;
+use engine_model::saved_plan::SavedPlan;
+use values::address::{ResourceInstance, ResourceMode};
+
+/// Like `claims_in_the_way`, but including transactions that have ended.
+pub(crate) fn foreign_claims<'r>(
+    plan: &SavedPlan,
+    reading: &'r EstateReading,
+) -> Vec<(&'r ResourceInstance, &'r Claim)> {
+    let deleted = deleted(plan, reading);
+    let in_the_way = |(address, facts): (&'r ResourceInstance, &'r RecordFacts)| {
+        let claim = facts.claim.as_ref().filter(|claim| claim.transaction != plan.id)?;
+        let managed = address.resource.mode == ResourceMode::Managed;
+        let ours = plan.write_set.contains_key(address)
+            || (managed && plan.read_set.contains_key(address))
+            || plan.key_sets.contains(&address.containing());
+        let depends = || deleted.first_referring(address, &claim.dependencies).is_some();
+        (ours || depends()).then_some((address, claim))
+    };
+    reading.records.iter().filter_map(in_the_way).collect()
+}
+
+pub(super) fn deleted<'p>(plan: &'p SavedPlan, reading: &EstateReading) -> Leaving<'p> {
+    Leaving::deleted_by(&plan.plan.changes.resources, &self_referring(plan, reading))
+}
+
+/// The self-referring modules of the plan's configuration and of those that other runs have
+/// applied.
+pub(super) fn self_referring(plan: &SavedPlan, reading: &EstateReading) -> SelfReferringModules {
+    let mut modules = plan.self_referring_modules.clone();
+    if let Some(header) = &reading.header {
+        modules.include(&header.self_referring_modules);
+    }
+    modules
+}

@@ -1,0 +1,69 @@
+//! The instances of a plan's write set, with the action that each is claimed for.
+
+use engine_model::record_format::body::{ClaimedAction, ClaimedObject};
+use engine_model::saved_plan::SavedPlan;
+use engine_model::state::Revision;
+use std::collections::BTreeMap;
+use values::address::ResourceInstance;
+
+/// One instance of a write set.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Member {
+    /// The revision that the plan saw. Empty if there was no instance.
+    pub revision: Revision,
+    /// The object that is changed. If several are, the current one.
+    pub object: ClaimedObject,
+    /// The whole action, such as a replacement, and not one step of it.
+    pub action: ClaimedAction,
+    /// The target address, if this is the source of a move.
+    pub moves_to: Option<ResourceInstance>,
+    /// The resources that it depends on after the change.
+    pub dependencies: Vec<String>,
+}
+
+impl Member {
+    /// An entry of the write set for an instance whose current object is changed.
+    pub fn new(revision: Revision, action: ClaimedAction) -> Member {
+        Member {
+            revision,
+            object: ClaimedObject::Current,
+            action,
+            moves_to: None,
+            dependencies: Vec::new(),
+        }
+    }
+}
+
+/// The instances in a plan's write set, each with its action.
+pub fn members(plan: &SavedPlan) -> BTreeMap<ResourceInstance, Member> {
+    let mut members: BTreeMap<ResourceInstance, Member> = plan
+        .write_set
+        .iter()
+        .map(|(address, member)| {
+            let action = match plan.plan.imports.contains_key(address) {
+                true => ClaimedAction::Import,
+                // Unless a planned change overrides this below, the instance is only the source or target of a move.
+                false => ClaimedAction::Move,
+            };
+            (address.clone(), Member::new(member.revision.clone(), action))
+        })
+        .collect();
+    for (now, origin) in plan.plan.moves.iter() {
+        if let Some(member) = members.get_mut(origin) {
+            member.moves_to = Some(now.clone());
+        }
+    }
+    // Deposed objects come first, so that a change to the current object overrides them in the claim.
+    let changes = plan.plan.changes.resources.iter();
+    let (deposed, current): (Vec<_>, Vec<_>) = changes.partition(|c| c.deposed.is_some());
+    for change in deposed.into_iter().chain(current) {
+        let Some(member) = members.get_mut(&change.address) else { continue };
+        let action = ClaimedAction::from(change.action);
+        if action != ClaimedAction::Move {
+            member.action = action;
+            member.object = change.deposed.as_ref().into();
+        }
+        member.dependencies = change.dependencies.iter().map(ToString::to_string).collect();
+    }
+    members
+}

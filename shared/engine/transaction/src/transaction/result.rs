@@ -1,0 +1,130 @@
+//! The result of a committed transaction, for a run that has to report it again.
+
+use super::{Executing, MemberProgress, Progress, TransactionError};
+use crate::estate::{Estate, EstateHeader};
+use crate::transaction::ClaimStatus;
+use engine_model::applied::{Applied, Ending};
+use engine_model::environment::identifiers::RunId;
+use engine_model::plan::changes::Summary;
+use engine_model::record_format::body::{Phase, TransactionBody};
+use language::diagnostics::{Diagnostic, Diagnostics};
+use serde::{Deserialize, Serialize};
+use values::address::ResourceInstance;
+
+/// The field of the transaction's record. It is written with the phase `done`.
+const FIELD: &str = "result";
+
+/// The minimum time that the record is kept after the commit, in seconds. A step that died is repeated well within that
+/// time.
+pub(super) const KEPT_FOR: i64 = 60 * 60;
+
+/// How many failed instances the record names.
+const MOST_NAMED: usize = 20;
+
+/// How an apply ended. The text of errors is not stored, because it may repeat secrets.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct StoredResult {
+    pub(super) succeeded: bool,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    failed: Vec<String>,
+    #[serde(with = "SummaryForm")]
+    summary: Summary,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Summary")]
+struct SummaryForm {
+    add: usize,
+    change: usize,
+    destroy: usize,
+    import: usize,
+    forget: usize,
+    invoke: usize,
+}
+
+impl StoredResult {
+    pub(super) fn write_to(&self, body: &mut TransactionBody) {
+        body.unknown.insert(FIELD.into(), serde_json::json!(self));
+    }
+}
+
+impl Executing {
+    /// Sets the result that the commit stores.
+    pub fn record_result(&mut self, applied: &Applied, diagnostics: &Diagnostics) {
+        let errors = diagnostics.iter().filter(|diagnostic| diagnostic.is_error());
+        let failed = errors.filter_map(|error| Some(error.address.as_ref()?.to_string()));
+        let failed: std::collections::BTreeSet<String> = failed.collect();
+        self.result = Some(StoredResult {
+            succeeded: applied.ending == Ending::Done && !diagnostics.has_errors(),
+            failed: failed.into_iter().take(MOST_NAMED).collect(),
+            summary: applied.summary,
+        });
+    }
+}
+
+/// The result that an earlier invocation of the same run has committed.
+pub struct Committed {
+    pub applied: Applied,
+    pub diagnostics: Diagnostics,
+    pub progress: Progress,
+    pub header: Option<EstateHeader>,
+    pub in_doubt: Vec<ResourceInstance>,
+}
+
+impl Committed {
+    /// Returns `None` unless `run` itself has committed the plan with this digest.
+    ///
+    /// # Errors
+    /// If the records cannot be read.
+    pub async fn read(
+        estate: &Estate,
+        transaction: &TransactionBody,
+        run: &RunId,
+        plan_digest: &str,
+    ) -> Result<Option<Committed>, TransactionError> {
+        let is_own = transaction.run == *run && transaction.plan_digest == plan_digest;
+        if !is_own || transaction.phase != Phase::Done {
+            return Ok(None);
+        }
+        let field = transaction.unknown.get(FIELD);
+        let result = field.and_then(|field| StoredResult::deserialize(field).ok());
+        let reading = estate.read().await?;
+        let (mut progress, mut in_doubt) = (Progress::default(), Vec::new());
+        for (address, facts) in &reading.records {
+            if let Some(claim) = facts.claim.as_ref().filter(|c| c.transaction == transaction.plan)
+            {
+                let state = reading.state.instances.get(address).cloned().unwrap_or_default();
+                let member = MemberProgress { standing: ClaimStatus::of(claim.clone()), state };
+                progress.members.insert(address.clone(), member);
+            }
+            if facts.doubt.as_ref().is_some_and(|doubt| doubt.transaction == transaction.plan) {
+                in_doubt.push(address.clone());
+            }
+        }
+        let outputs = reading.state.outputs.iter();
+        let applied = Applied {
+            summary: result.as_ref().map(|result| result.summary).unwrap_or_default(),
+            outputs: Some(outputs.map(|(name, it)| (name.clone(), it.value.clone())).collect()),
+            ending: Ending::Done,
+            ..Applied::default()
+        };
+        let diagnostics = failure(result.as_ref()).into_iter().collect();
+        Ok(Some(Committed { applied, diagnostics, progress, header: reading.header, in_doubt }))
+    }
+}
+
+fn failure(result: Option<&StoredResult>) -> Option<Diagnostic> {
+    const REMEDY: &str = "The changes that it made are recorded. Plan again to see what is left.";
+    let Some(result) = result else {
+        let detail = format!(
+            "An earlier attempt of this run applied the plan with a version of Plumbline that did not store whether it succeeded. {REMEDY}"
+        );
+        return Some(Diagnostic::error("The result of this apply is unknown", detail));
+    };
+    let failed: String = result.failed.iter().map(|address| format!("\n  - {address}")).collect();
+    let concerning = if failed.is_empty() { "." } else { ". They concerned:" };
+    let detail = format!(
+        "An earlier attempt of this run ended the apply with errors, and may have stopped before it could report them{concerning}{failed}\n\n{REMEDY}"
+    );
+    (!result.succeeded).then(|| Diagnostic::error("This apply has already failed", detail))
+}

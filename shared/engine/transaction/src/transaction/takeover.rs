@@ -1,0 +1,466 @@
+//! Takes over a dead transaction: settles its calls in flight and releases its claims.
+//!
+//! Every step is a compare-and-swap that another invocation may already have made, so the next takeover continues one that
+//! died. The dead transaction leaves the estate's list only when it has no unfinished claims.
+
+use super::reservation::{RecordReservation, Reserved};
+use super::settling::{InFlight, Settled, Settlement, Settler};
+use super::{Holder, Transaction, TransactionError, lease};
+use crate::estate::{
+    Estate, EstateError, EstateHeader, EstateReading, RecordFacts, Swapped, TransactionConfig,
+    swap, swap_instance,
+};
+use engine_model::environment::clock::moment;
+use engine_model::environment::identifiers::{PlanId, RunId, WriteId, hexadecimal};
+use engine_model::object::ObjectStatus;
+use engine_model::record_format::body::{
+    Claim, ClaimState, ClaimedAction, DoubtDetails, InstanceBody, Phase, ProvisionersStanding,
+    RecordKind, TransactionBody, decode, encode,
+};
+use engine_model::state::InstanceState;
+use futures::stream::{self, StreamExt, TryStreamExt};
+use records::{Key, Version};
+use std::collections::BTreeSet;
+use std::time::Duration;
+use values::address::ResourceInstance;
+
+/// How many times a takeover goes through a dead transaction's records, since other runs may write them concurrently.
+const ROUNDS: u32 = 8;
+
+impl Transaction {
+    /// Marks a dead transaction as ended, so that it cannot resume, and releases its claims. Does nothing if it turns out to be alive.
+    ///
+    /// # Errors
+    /// If the store fails, or a provider cannot be asked for the outcome of a call.
+    pub(super) async fn fence(
+        &self,
+        dead: &PlanId,
+        settler: Option<&dyn Settler>,
+    ) -> Result<(), TransactionError> {
+        let estate = &self.estate;
+        let key = estate.keys.transaction(dead)?;
+        let Some(record) = estate.store.get(&key).await? else { return Ok(()) };
+        let mut body = decode::<TransactionBody>(&key, &record.body)?;
+        match body.phase {
+            Phase::Fenced => {}
+            Phase::Claiming | Phase::Executing => {
+                let Some(death) = lease::death(estate, &body, &self.config).await? else {
+                    return Ok(());
+                };
+                make_fenced(&mut body, death, estate, &self.config);
+                let bytes = encode(&key, &body)?;
+                // A conflict means that the transaction's owner or another takeover wrote its record. The caller finds out which when
+                // it checks the claims again.
+                if let Swapped::Lost(_) = swap(&*estate.store, &key, bytes, &record.version).await?
+                {
+                    return Ok(());
+                }
+            }
+            Phase::Done | Phase::Rejected | Phase::Waiting => return Ok(()),
+        }
+        self.cut_off.note(&body);
+        self.release_claims(&key, &body, settler).await
+    }
+
+    /// Marks a paused transaction of `run` as ended, because the run will not resume it. Any later apply then settles its calls
+    /// in flight, even if it changes other instances. Does nothing to a transaction that is not paused.
+    ///
+    /// # Errors
+    /// If the store fails.
+    pub async fn give_up(
+        estate: &Estate,
+        plan: &PlanId,
+        run: &RunId,
+        config: &TransactionConfig,
+    ) -> Result<(), TransactionError> {
+        let key = estate.keys.transaction(plan)?;
+        let Some(record) = estate.store.get(&key).await? else { return Ok(()) };
+        let mut body = decode::<TransactionBody>(&key, &record.body)?;
+        if body.phase == Phase::Executing && body.released && body.run == *run {
+            // The time may come from another machine's clock.
+            let death = body.lease_until + config.skew;
+            make_fenced(&mut body, death, estate, config);
+            // On a conflict, somebody else has resumed it or taken it over.
+            swap(&*estate.store, &key, encode(&key, &body)?, &record.version).await?;
+        }
+        Ok(())
+    }
+
+    /// Ends every claim of a fenced transaction, and takes it off the estate's list.
+    async fn release_claims(
+        &self,
+        key: &Key,
+        body: &TransactionBody,
+        settler: Option<&dyn Settler>,
+    ) -> Result<(), TransactionError> {
+        let (estate, dead) = (&self.estate, &body.plan);
+        for _ in 0..ROUNDS {
+            let reading = estate.read().await?;
+            let open = open_claims(&reading, dead);
+            if open.is_empty() {
+                return self.unlist(reading, dead).await;
+            }
+            for wave in waves(&reading, open) {
+                let given_back: Vec<bool> = stream::iter(wave)
+                    .map(|address| {
+                        let reading = &reading;
+                        async move { self.release_claim(reading, &address, body, settler).await }
+                    })
+                    .buffer_unordered(self.config.parallelism.max(1))
+                    .try_collect()
+                    .await?;
+                // The source of a move must not be released before its target, so start over.
+                if given_back.contains(&false) {
+                    break;
+                }
+            }
+        }
+        Err(EstateError::Contended { key: key.clone(), attempts: ROUNDS }.into())
+    }
+
+    /// Takes over a transaction that a user declares dead before its lease has ended. If it is still running, it begins no further
+    /// call, and its late results are stored in separate records (strays). No provider is asked. A create in flight is recorded as in
+    /// doubt. Any other call in flight makes dependent plans stale, once it can no longer take effect. Returns the instances whose
+    /// creates are in doubt.
+    ///
+    /// # Errors
+    /// If the transaction has ended, its process is alive on this machine, or the store fails.
+    pub async fn force_release(
+        &self,
+        plan: &PlanId,
+    ) -> Result<Vec<ResourceInstance>, TransactionError> {
+        let estate = &self.estate;
+        let key = estate.keys.transaction(plan)?;
+        let mut fenced = None;
+        // Retry, because a heartbeat may write the record too.
+        for _ in 0..ROUNDS {
+            let Some(record) = estate.store.get(&key).await? else { break };
+            let mut body = decode::<TransactionBody>(&key, &record.body)?;
+            match body.phase {
+                Phase::Fenced => {}
+                Phase::Claiming | Phase::Executing => {
+                    if lease::is_held(estate, plan).await? {
+                        return Err(TransactionError::AliveHere {
+                            plan: plan.clone(),
+                            holder: Holder::of(&body),
+                        });
+                    }
+                    make_fenced(&mut body, estate.clock.seconds(), estate, &self.config);
+                    let bytes = encode(&key, &body)?;
+                    match swap(&*estate.store, &key, bytes, &record.version).await? {
+                        Swapped::Written(_) => {}
+                        Swapped::Lost(_) => continue,
+                    }
+                }
+                // The transaction ended, but its process died before removing it from the estate's list of transactions under way.
+                Phase::Done | Phase::Rejected if self.header.under_way.contains(plan) => {
+                    self.unlist(estate.read().await?, plan).await?;
+                    return Ok(Vec::new());
+                }
+                Phase::Done | Phase::Rejected | Phase::Waiting => {
+                    return Err(TransactionError::NotAtWork {
+                        plan: plan.clone(),
+                        phase: body.phase,
+                    });
+                }
+            }
+            fenced = Some(body);
+            break;
+        }
+        let Some(body) = fenced else {
+            return Err(EstateError::Contended { key, attempts: ROUNDS }.into());
+        };
+        self.cut_off.note(&body);
+        self.outlast_calls(&body).await?;
+        self.release_claims(&key, &body, None).await?;
+        let reading = estate.read().await?;
+        let ours = |facts: &RecordFacts| {
+            facts.doubt.as_ref().is_some_and(|doubt| doubt.transaction == *plan)
+        };
+        let doubted = reading.records.iter().filter(|(_, facts)| ours(facts));
+        Ok(doubted.map(|(address, _)| address.clone()).collect())
+    }
+
+    /// Waits until the updates and deletes that a fenced transaction had in flight can no longer take effect.
+    async fn outlast_calls(&self, fenced: &TransactionBody) -> Result<(), TransactionError> {
+        let (reading, clock) = (self.estate.read().await?, &self.estate.clock);
+        let claims = reading.records.values().filter_map(|facts| facts.claim.as_ref());
+        let claims =
+            claims.filter(|claim| claim.transaction == fenced.plan && may_change_an_object(claim));
+        let quiet = claims.filter_map(|claim| fenced.quiet_from.get(&claim.attempt)).max();
+        if let Some(seconds) = quiet.and_then(|quiet| u64::try_from(quiet - clock.seconds()).ok()) {
+            clock.sleep(Duration::from_secs(seconds)).await;
+        }
+        Ok(())
+    }
+
+    /// Removes a transaction without unfinished claims from the estate's list.
+    async fn unlist(&self, reading: EstateReading, dead: &PlanId) -> Result<(), TransactionError> {
+        let strike = |header: &mut EstateHeader| {
+            if header.under_way.contains(dead) {
+                header.serial += 1;
+                header.under_way.retain(|other| other != dead);
+            }
+        };
+        self.estate.change_header(reading.header, strike).await?;
+        Ok(())
+    }
+
+    /// Takes over the transactions that cannot be resumed, because they were fenced or their plan has expired or was never
+    /// saved. This reaches records that no later plan has touched. Failures are left for the next transaction.
+    pub(super) async fn settle_others(&self, settler: &dyn Settler) {
+        let estate = &self.estate;
+        for plan in self.header.under_way.iter().filter(|plan| **plan != self.plan) {
+            let Ok(Some(body)) = estate.transaction(plan).await else { continue };
+            let is_given_up = match body.phase {
+                Phase::Fenced => true,
+                Phase::Claiming | Phase::Executing => !body.can_go_on(estate.clock.seconds()),
+                Phase::Done | Phase::Rejected | Phase::Waiting => false,
+            };
+            if is_given_up && let Err(error) = self.fence(plan, Some(settler)).await {
+                tracing::warn!("could not resolve the unfinished changes of plan {plan}: {error}");
+            }
+        }
+    }
+
+    /// The transactions on the estate's list that have ended, or have died without unfinished claims. This marks the dead ones as
+    /// ended. Postponed ones stay listed until their plan expires. Failures are left for the next transaction.
+    pub(super) async fn finished_others(&self) -> Vec<PlanId> {
+        let estate = &self.estate;
+        let (mut finished, mut dead) = (Vec::new(), Vec::new());
+        for plan in self.header.under_way.iter().filter(|plan| **plan != self.plan) {
+            let Ok(Some(body)) = estate.transaction(plan).await else { continue };
+            let is_dead = lease::is_dead(estate, &body, &self.config).await.unwrap_or(false);
+            match body.phase {
+                Phase::Done | Phase::Rejected => finished.push(plan.clone()),
+                Phase::Waiting if body.expires < estate.clock.seconds() => {
+                    finished.push(plan.clone());
+                }
+                Phase::Claiming | Phase::Executing | Phase::Fenced if is_dead => dead.push(body),
+                _ => {}
+            }
+        }
+        if dead.is_empty() {
+            return finished;
+        }
+        let Ok(reading) = estate.read().await else { return finished };
+        for body in dead {
+            let plan = body.plan.clone();
+            if open_claims(&reading, &plan).is_empty()
+                && self.fence_if_idle(body).await.unwrap_or(false)
+            {
+                finished.push(plan);
+            }
+        }
+        finished
+    }
+
+    /// Marks a dead transaction without unfinished claims as ended, unless it was resumed since `seen` was read. Returns whether it has
+    /// ended.
+    async fn fence_if_idle(&self, seen: TransactionBody) -> Result<bool, TransactionError> {
+        let estate = &self.estate;
+        let key = estate.keys.transaction(&seen.plan)?;
+        let Some(record) = estate.store.get(&key).await? else { return Ok(true) };
+        let mut body = decode::<TransactionBody>(&key, &record.body)?;
+        if body != seen {
+            return Ok(false);
+        }
+        body.phase = Phase::Fenced;
+        body.write_id = WriteId::new(&*estate.random);
+        let written = swap(&*estate.store, &key, encode(&key, &body)?, &record.version).await?;
+        let buried = matches!(written, Swapped::Written(_));
+        if buried {
+            self.cut_off.note(&body);
+        }
+        Ok(buried)
+    }
+
+    /// Ends one claim of a dead transaction. Returns `false` if the record has changed since it was read.
+    async fn release_claim(
+        &self,
+        reading: &EstateReading,
+        address: &ResourceInstance,
+        dead: &TransactionBody,
+        settler: Option<&dyn Settler>,
+    ) -> Result<bool, TransactionError> {
+        let Some(facts) = reading.records.get(address) else { return Ok(false) };
+        let Some(claim) = &facts.claim else { return Ok(false) };
+        let key = self.estate.keys.instance(address)?;
+        let (mut expected, mut settled) = (facts.version.clone(), None);
+        if matches!(claim.state, ClaimState::Applying | ClaimState::Unfinished) {
+            let recorded = reading.state.instances.get(address);
+            let in_flight = InFlight {
+                address: address.clone(),
+                claim: claim.clone(),
+                recorded: recorded.map(|s| (**s).clone()).unwrap_or_default(),
+                quiet: dead.quiet_from.get(&claim.attempt).copied().unwrap_or_default(),
+            };
+            let reservation =
+                RecordReservation::new(self, &key, claim, &facts.version, &reading.state);
+            let settlement = self.outcome(&in_flight, settler, &reservation).await;
+            match (reservation.result()?, &settlement.settled) {
+                (Some(Reserved::Lost), _) => return Ok(false),
+                // The update may still take effect, so the doubt stays reserved.
+                (Some(Reserved::Won(_)), Settled::NotNow(_)) => return Ok(true),
+                (Some(Reserved::Won(version)), _) => expected = version,
+                (None, Settled::NotNow(reason)) => {
+                    return Err(TransactionError::Unsettled {
+                        address: Box::new(address.clone()),
+                        run: dead.run.clone(),
+                        principal: dead.principal.clone(),
+                        reason: reason.clone(),
+                    });
+                }
+                (None, _) => {}
+            }
+            settled = Some((settlement, in_flight.recorded));
+        }
+        let Some(record) = self.estate.store.get(&key).await? else { return Ok(false) };
+        if record.version != expected {
+            return Ok(false);
+        }
+        let mut body = decode::<InstanceBody>(&key, &record.body)?;
+        if expected != facts.version {
+            body.doubt = None;
+            DoubtDetails::remove(&mut body.unknown);
+        }
+        if let Some((settlement, recorded)) = settled {
+            self.settle(&key, &mut body, claim, settlement, &recorded).await?;
+        }
+        if facts.is_void() {
+            // This record is the source of a move, and the target's record already has the object.
+            self.estate.put_objects(&key, &mut body, &InstanceState::default())?;
+        }
+        body.claim = None;
+        self.put_body(&key, body, &record.version).await
+    }
+
+    async fn outcome(
+        &self,
+        in_flight: &InFlight,
+        settler: Option<&dyn Settler>,
+        reservation: &RecordReservation<'_>,
+    ) -> Settlement {
+        let InFlight { claim, recorded, quiet, .. } = in_flight;
+        // The provider returned the object, but its create or its provisioners did not finish.
+        let is_incomplete = claim.provisioners == Some(ProvisionersStanding::Begun)
+            || (claim.state, claim.action) == (ClaimState::Unfinished, ClaimedAction::Create);
+        match settler {
+            _ if claim.found_object(recorded.current.as_ref()).is_some() => Settled::InDoubt.into(),
+            _ if is_incomplete => {
+                let mut state = recorded.clone();
+                if let Some(object) = &mut state.current {
+                    object.status = ObjectStatus::Tainted;
+                }
+                Settled::Known(Box::new(state)).into()
+            }
+            Some(settler) => settler.settle_and_finish(in_flight, reservation).await,
+            None if may_change_an_object(claim) && self.estate.clock.seconds() < *quiet => {
+                Settled::NotNow(format!("it may still take effect until {}", moment(*quiet))).into()
+            }
+            None => Settled::InDoubt.into(),
+        }
+    }
+
+    async fn settle(
+        &self,
+        key: &Key,
+        body: &mut InstanceBody,
+        claim: &Claim,
+        settlement: Settlement,
+        recorded: &InstanceState,
+    ) -> Result<(), TransactionError> {
+        let estate = &self.estate;
+        if body.doubt_found_object(claim, estate.clock.seconds()) {
+            return Ok(());
+        }
+        match settlement.settled {
+            Settled::Known(state) if state.same_objects(recorded) => {}
+            Settled::Known(state) => {
+                let ours = self.lease.body().await;
+                body.written_by = self.written_by_of(&ours);
+                body.written_at = estate.clock.seconds();
+                estate.put_objects(key, body, &state)?;
+                body.depend_as_claimed(claim);
+            }
+            _ if claim.action == ClaimedAction::Create => {
+                body.set_doubt(claim, estate.clock.seconds(), settlement.candidates);
+            }
+            // The object is recorded, and every plan refreshes it. A new revision makes plans stale that used its recorded
+            // values.
+            _ if body.kind == RecordKind::Live => {
+                body.revision = hexadecimal(&*estate.random);
+                body.depend_as_claimed(claim);
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    async fn put_body(
+        &self,
+        key: &Key,
+        mut body: InstanceBody,
+        expected: &Version,
+    ) -> Result<bool, TransactionError> {
+        body.write_id = WriteId::new(&*self.estate.random);
+        // On a conflict, the other writer has settled the claim too, or has claimed the record since.
+        let written =
+            swap_instance(&*self.estate.store, key, encode(key, &body)?, expected).await?;
+        Ok(matches!(written, Swapped::Written(_)))
+    }
+}
+
+/// Marks a transaction as ended, so that it cannot resume. `death` is when its process ended, in seconds since the epoch.
+fn make_fenced(
+    body: &mut TransactionBody,
+    death: i64,
+    estate: &Estate,
+    config: &TransactionConfig,
+) {
+    body.quiet_from.insert(body.attempt, death + config.margin);
+    body.phase = Phase::Fenced;
+    body.write_id = WriteId::new(&*estate.random);
+}
+
+/// Whether an update or a delete is in flight. Unlike a create, it leaves no doubt behind that would keep others away.
+fn may_change_an_object(claim: &Claim) -> bool {
+    claim.state == ClaimState::Applying && claim.action != ClaimedAction::Create
+}
+
+/// The records with unfinished claims of `dead`. A finished claim needs no write, since it ends with its transaction.
+fn open_claims(reading: &EstateReading, dead: &PlanId) -> Vec<ResourceInstance> {
+    let open = |facts: &RecordFacts| {
+        let claim = facts.claim.as_ref();
+        claim.is_some_and(|c| c.transaction == *dead && c.state != ClaimState::Done)
+    };
+    let open = reading.records.iter().filter(|(_, facts)| open(facts));
+    open.map(|(address, _)| address.clone()).collect()
+}
+
+/// Groups records in the order in which their claims may end. The source of a move comes after its target, so that no other
+/// transaction can claim the source while the target may still receive its object.
+fn waves(reading: &EstateReading, open: Vec<ResourceInstance>) -> Vec<Vec<ResourceInstance>> {
+    let target = |address: &ResourceInstance| {
+        let claim = reading.records.get(address)?.claim.as_ref()?;
+        claim.moves_to.as_deref()?.parse::<ResourceInstance>().ok()
+    };
+    let (moved, mut waves) = {
+        let (moved, first): (Vec<_>, Vec<_>) =
+            open.into_iter().partition(|address| target(address).is_some());
+        (moved, vec![first])
+    };
+    let mut left: BTreeSet<ResourceInstance> = moved.into_iter().collect();
+    while !left.is_empty() {
+        let waits =
+            |address: &&ResourceInstance| target(address).is_some_and(|t| left.contains(&t));
+        let mut wave: BTreeSet<_> = left.iter().filter(|a| !waits(a)).cloned().collect();
+        if wave.is_empty() {
+            // The remaining moves form a cycle, so no order is better than another.
+            wave.clone_from(&left);
+        }
+        left.retain(|address| !wave.contains(address));
+        waves.push(wave.into_iter().collect());
+    }
+    waves
+}
