@@ -3,8 +3,7 @@
 use crate::session::Session;
 use engine_model::saved_plan::LockedProvider;
 use handlers::OperationContext;
-use providers::Providers;
-use providers::limits::limited;
+use providers::{Providers, limited};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::task::JoinSet;

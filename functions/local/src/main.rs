@@ -36,7 +36,6 @@ mod stores;
 mod terminal;
 mod terragrunt;
 mod tested_modules;
-mod unmigrated_state;
 mod variables;
 mod whole_file;
 mod working_directory;

@@ -2,12 +2,11 @@
 
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
-use crate::session::invalid_workspace;
 use backends::terraform::BackendSettings;
 use backends::terraform::estate_backend;
 use language::encoding;
 use language::files::Disk;
-use project_settings::workspace::WorkspaceName;
+use project_settings::workspace::{WorkspaceError, WorkspaceName};
 use project_settings::{
     EstateDefinition, EstateSelection, Project, ProjectError, ProjectFile, SelectedEstate,
 };
@@ -166,4 +165,9 @@ fn read(directory: &Path, home: Option<&Path>) -> Result<(PathBuf, String), Fail
         }
     }
     Ok((directory.to_owned(), String::new()))
+}
+
+/// The error for an invalid workspace name.
+pub(crate) fn invalid_workspace(error: WorkspaceError) -> Failure {
+    Failure::of("Invalid workspace name", &error)
 }

@@ -5,15 +5,13 @@ use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::invocation::Invocation;
 use crate::parallelism::Parallelism;
-use crate::plan_keys::{self, VerificationKeys};
-use crate::project::LocatedProject;
+use crate::project::{LocatedProject, invalid_workspace};
 use crate::reporter::{OutputOptions, Reporter};
-use crate::resolver::ResolverState;
 use crate::stores::ProcessStoreEnvironment;
 use crate::working_directory::{STORE, WorkingDirectory};
 use crate::{WATCHDOG, cli_config, required_providers};
 use backends::remote_state::StateFiles;
-use backends::resolver::KnownEstates;
+use backends::resolver::{KnownEstates, Resolver};
 use backends::stores::ContractTerms;
 use backends::terraform::{BackendEnvironment, BackendReader, Confinement};
 use backends::{StoreEnvironment, tfe_outputs};
@@ -32,17 +30,18 @@ use language::module::{Queries, Storage};
 use language::variables::VariableArgument;
 use machine::{SystemRandom, WallClock};
 use project_settings::Project;
-use project_settings::workspace::{WorkspaceError, WorkspaceName};
+use project_settings::workspace::WorkspaceName;
 use providers::builtin::BuiltinProvider;
 use providers::cache::CacheDirectory;
 use providers::https::{HttpsClient, Netrc, Proxies};
 use providers::install::{CliConfig, Locks, Network, ProviderPackages};
-use providers::limits::{CallLimits, limited};
+use providers::limits::CallLimits;
 use providers::plugin::watchdog::WatchdogCommand;
 use providers::plugin::{PluginHost, PluginTimeouts};
 use providers::services::Services;
-use providers::{InstalledProviders, Providers, SchemaCache};
+use providers::{InstalledProviders, Providers, SchemaCache, limited};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -74,6 +73,16 @@ pub(crate) struct Session {
     backend_environment: OnceLock<Arc<BackendEnvironment>>,
     /// The root module's `backend` or `cloud` block, once the module was read.
     pub(crate) storage: OnceLock<Option<Storage>>,
+}
+
+/// The resolver of one command, and its results so far.
+#[derive(Default)]
+pub(crate) struct ResolverState {
+    pub(crate) resolver: OnceLock<Resolver>,
+    /// Whether the resolved location matches the saved one, or may replace it.
+    pub(crate) accepted: AtomicBool,
+    /// Whether the command worked from Terraform's state.
+    pub(crate) read_terraform: AtomicBool,
 }
 
 impl Session {
@@ -191,14 +200,6 @@ impl Session {
     /// Whether `-estate` or `PLUMB_ESTATE` names the estate.
     pub(crate) fn names_estate(&self) -> bool {
         self.estate.is_some()
-    }
-
-    /// The keys that a saved plan is verified with.
-    ///
-    /// # Errors
-    /// If one cannot be read.
-    pub(crate) async fn key(&self) -> Result<VerificationKeys, Failure> {
-        plan_keys::for_verifying(self).await
     }
 
     /// Reads the CLI configuration.
@@ -469,9 +470,4 @@ impl Session {
         required_providers::check(&source.configuration, &packages)?;
         Ok((source, diagnostics, packages))
     }
-}
-
-/// The error for an invalid workspace name.
-pub(crate) fn invalid_workspace(error: WorkspaceError) -> Failure {
-    Failure::of("Invalid workspace name", &error)
 }

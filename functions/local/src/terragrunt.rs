@@ -3,7 +3,7 @@
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::reporter::to_stderr;
-use crate::working_directory::{STORE, WorkingDirectory};
+use backends::resolver::DEFAULT_STORE as STORE;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use sha1::{Digest, Sha1};
@@ -40,6 +40,33 @@ impl WorkingCopy {
         };
         Some(WorkingCopy { cache, unit })
     }
+
+    /// Makes sure that records can be kept outside the cache, and moves out those that an earlier version left there.
+    ///
+    /// # Errors
+    /// If the unit is not known, or the records cannot be moved.
+    pub(crate) fn keep_records_out_of_cache(&self, directory: &Path) -> Result<(), Failure> {
+        let Some(unit) = &self.unit else {
+            let detail = format!(
+                "{} is a copy in Terragrunt's download directory. Plumbline needs the unit's own directory to find plumb.toml and to keep records safe. Use the default download directory, or set {UNIT_VARIABLE} to get_terragrunt_dir() in the env_vars of an extra_arguments block.",
+                directory.display()
+            );
+            return Err(Failure::error("Unknown Terragrunt unit", detail));
+        };
+        let (cached, kept) = (directory.join(STORE), unit.join(STORE));
+        if cached == kept || !cached.join("layout").is_file() {
+            return Ok(());
+        }
+        let (from, to) = (cached.display(), kept.display());
+        std::fs::rename(&cached, &kept).map_err(|error| {
+        let detail = format!(
+            "{from} would be lost with the cache, and could not be moved to {to}: {error}. Move it there yourself, or delete it if {to} has the current records."
+        );
+        Failure::error("Records are in Terragrunt's cache", detail)
+    })?;
+        to_stderr(&format!("Note: moved the records from Terragrunt's cache to {to}.\n"));
+        Ok(())
+    }
 }
 
 /// The unit that a copy was made from: the parent of the cache, if the copy is named after it or has the same Terragrunt
@@ -66,32 +93,4 @@ pub(crate) fn may_be_caller(directory: &Path) -> bool {
     let parent = format!("/proc/{}/comm", std::os::unix::process::parent_id());
     CONFIGURATIONS.iter().any(|name| directory.join(name).is_file())
         || std::fs::read_to_string(parent).is_ok_and(|name| name.starts_with("terragrunt"))
-}
-
-/// Makes sure that records can be kept outside the cache, and moves out those that an earlier version left there.
-///
-/// # Errors
-/// If the unit is not known, or the records cannot be moved.
-pub(crate) fn keep_records_out_of_cache(directory: &WorkingDirectory) -> Result<(), Failure> {
-    let Some(copy) = &directory.terragrunt else { return Ok(()) };
-    if copy.unit.is_none() {
-        let detail = format!(
-            "{} is a copy in Terragrunt's download directory. Plumbline needs the unit's own directory to find plumb.toml and to keep records safe. Use the default download directory, or set {UNIT_VARIABLE} to get_terragrunt_dir() in the env_vars of an extra_arguments block.",
-            directory.path.display()
-        );
-        return Err(Failure::error("Unknown Terragrunt unit", detail));
-    }
-    let (cached, kept) = (directory.path.join(STORE), directory.store());
-    if cached == kept || !cached.join("layout").is_file() {
-        return Ok(());
-    }
-    let (from, to) = (cached.display(), kept.display());
-    std::fs::rename(&cached, &kept).map_err(|error| {
-        let detail = format!(
-            "{from} would be lost with the cache, and could not be moved to {to}: {error}. Move it there yourself, or delete it if {to} has the current records."
-        );
-        Failure::error("Records are in Terragrunt's cache", detail)
-    })?;
-    to_stderr(&format!("Note: moved the records from Terragrunt's cache to {to}.\n"));
-    Ok(())
 }

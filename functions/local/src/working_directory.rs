@@ -17,6 +17,9 @@ use values::remedy::PLUMB;
 
 pub(crate) use backends::resolver::DEFAULT_STORE as STORE;
 
+/// The default state file of the `local` backend.
+pub(crate) const STATE_FILE: &str = "terraform.tfstate";
+
 /// The file in the data directory that names the selected workspace.
 const WORKSPACE: &str = "environment";
 

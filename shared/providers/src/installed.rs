@@ -1,6 +1,6 @@
 use crate::builtin::BuiltinProvider;
-use crate::cache::{CacheEntry, CacheStore, VerifiedPackages};
-use crate::install::{Package, PackageError, ProviderPackages};
+use crate::cache::{CacheEntry, CacheStore};
+use crate::install::{Package, PackageError, ProviderPackages, VerifiedPackages};
 use crate::plugin::{PluginCommand, PluginHost};
 use crate::{
     Commands, Provider, ProviderError, ProviderSchema, Providers, Response, SchemaCache,

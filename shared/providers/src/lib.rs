@@ -46,3 +46,5 @@ pub use schema::{
 };
 pub use schema_cache::{SchemaCache, SharedSchema};
 pub use source::Providers;
+#[doc(hidden)]
+pub use source::limited;

@@ -1,9 +1,6 @@
 //! The settings that decide how many calls providers get. The engine enforces them.
 
-use crate::{Provider, ProviderError, Providers};
-use async_trait::async_trait;
 use std::num::{NonZeroU32, NonZeroUsize};
-use std::sync::Arc;
 use std::time::Duration;
 use values::address::ProviderAddress;
 use values::wildcard;
@@ -56,30 +53,5 @@ impl CallLimit {
         };
         self.provider.as_ref().is_none_or(is_named)
             && (self.types.is_empty() || self.types.iter().any(|it| wildcard::matches(it, ty)))
-    }
-}
-
-/// The same providers, with these limits in place of any that they had.
-pub fn limited(providers: Arc<dyn Providers>, limits: CallLimits) -> Arc<dyn Providers> {
-    Arc::new(LimitedProviders { providers, limits })
-}
-
-struct LimitedProviders {
-    providers: Arc<dyn Providers>,
-    limits: CallLimits,
-}
-
-#[async_trait]
-impl Providers for LimitedProviders {
-    async fn start(&self, address: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
-        self.providers.start(address).await
-    }
-
-    fn beneath(&self) -> Option<&dyn Providers> {
-        Some(&*self.providers)
-    }
-
-    fn call_limits(&self) -> CallLimits {
-        self.limits.clone()
     }
 }

@@ -67,9 +67,34 @@ pub trait Providers: Send + Sync {
         self.beneath()?.commands()
     }
 
-    /// Set by [`limited`](crate::limits::limited).
+    /// Set by [`limited`].
     #[doc(hidden)]
     fn call_limits(&self) -> CallLimits {
         self.beneath().map(Providers::call_limits).unwrap_or_default()
+    }
+}
+
+/// The same providers, with these limits in place of any that they had.
+pub fn limited(providers: Arc<dyn Providers>, limits: CallLimits) -> Arc<dyn Providers> {
+    Arc::new(LimitedProviders { providers, limits })
+}
+
+struct LimitedProviders {
+    providers: Arc<dyn Providers>,
+    limits: CallLimits,
+}
+
+#[async_trait]
+impl Providers for LimitedProviders {
+    async fn start(&self, address: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
+        self.providers.start(address).await
+    }
+
+    fn beneath(&self) -> Option<&dyn Providers> {
+        Some(&*self.providers)
+    }
+
+    fn call_limits(&self) -> CallLimits {
+        self.limits.clone()
     }
 }

@@ -1,7 +1,7 @@
 //! Commands that start, inspect and approve runs, mostly on a deployment.
 
 use super::entry::{Candidates, Command, FlagEntry};
-use super::operations::{DOCUMENT, NO_COLOR, NO_INPUT};
+use super::terminal_flags::{DOCUMENT, NO_COLOR, NO_INPUT};
 use crate::flags::Flag;
 
 /// Flags of commands that send requests to a deployment.

@@ -9,6 +9,7 @@ mod sections;
 mod setting_up;
 mod shells;
 mod state_history;
+mod terminal_flags;
 
 pub(crate) use entry::{Candidates, Command, FlagEntry};
 pub(crate) use sections::sections;

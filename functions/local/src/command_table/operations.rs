@@ -2,17 +2,13 @@
 
 use super::deployed::REMOTE_APPLY;
 use super::entry::{Candidates, Command, FlagEntry};
+use super::terminal_flags::{DOCUMENT, NO_COLOR, NO_INPUT, STREAM};
 use crate::flags::Flag;
 
-pub(super) const NO_COLOR: FlagEntry = FlagEntry::switch("no-color", "Disable colored output.");
-/// A hidden `-no-color` for commands without coloured output. They must accept it, because
-/// `TF_CLI_ARGS` can pass it to every command.
-pub(super) const QUIET: FlagEntry = FlagEntry::hidden(Flag::Switch("no-color"));
 const COMPACT: FlagEntry =
     FlagEntry::switch("compact-warnings", "Show only the summary of each warning.");
 /// A hidden `-compact-warnings` for commands that rarely warn.
 const COMPACT_TOO: FlagEntry = FlagEntry::hidden(Flag::Switch("compact-warnings"));
-pub(super) const NO_INPUT: FlagEntry = FlagEntry::turned_off("input", "Never prompt for input.");
 const NEW_ESTATE: FlagEntry = FlagEntry::switch(
     "new-estate",
     "Confirm that this estate has no infrastructure yet, even though a Terraform state may exist for it.",
@@ -29,10 +25,6 @@ const TARGET: FlagEntry = FlagEntry::value(
     "Limit the operation to this resource or module and its dependencies. Can be repeated.",
     Candidates::Addresses,
 );
-pub(super) const STREAM: FlagEntry =
-    FlagEntry::switch("json", "Print machine-readable output, one JSON message per line.");
-pub(super) const DOCUMENT: FlagEntry = FlagEntry::switch("json", "Print machine-readable JSON.");
-
 /// Hidden `-var` and `-var-file` for commands that do not load the configuration. They matter only
 /// if an OpenTofu backend block uses variables.
 pub(super) const BACKEND_VARIABLES: &[FlagEntry] =

@@ -1,8 +1,8 @@
 //! Commands for formatting, modules, providers and registry logins.
 
 use super::entry::{Candidates, Command, FlagEntry};
-use super::operations::TESTS;
-use super::operations::{DOCUMENT, NO_COLOR, QUIET, VARIABLES};
+use super::operations::{TESTS, VARIABLES};
+use super::terminal_flags::{DOCUMENT, NO_COLOR, QUIET};
 use crate::flags::Flag;
 
 const PLATFORM: FlagEntry = FlagEntry::value(

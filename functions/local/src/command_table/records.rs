@@ -1,10 +1,9 @@
 //! Commands that read, edit and migrate the state, and manage workspaces.
 
 use super::entry::{Candidates, Command, FlagEntry};
-use super::operations::{
-    BACKEND_VARIABLES, DOCUMENT, LOCKS, NO_COLOR, NO_INPUT, QUIET, STATE_FILE, VARIABLES,
-};
+use super::operations::{BACKEND_VARIABLES, LOCKS, STATE_FILE, VARIABLES};
 use super::state_history;
+use super::terminal_flags::{DOCUMENT, NO_COLOR, NO_INPUT, QUIET};
 use crate::flags::Flag;
 
 /// Flags of commands that edit records.

@@ -1,7 +1,7 @@
 //! The commands that set up a deployment and check it.
 
 use super::entry::{Candidates, Command, FlagEntry};
-use super::operations::{DOCUMENT, NO_COLOR};
+use super::terminal_flags::{DOCUMENT, NO_COLOR};
 
 pub(super) const COMMANDS: &[Command] = &[
     Command {

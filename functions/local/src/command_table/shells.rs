@@ -1,7 +1,7 @@
 //! Commands about the program itself: version, help, completions and manual pages.
 
 use super::entry::{Candidates, Command};
-use super::operations::{DOCUMENT, QUIET};
+use super::terminal_flags::{DOCUMENT, QUIET};
 
 pub(super) const COMMANDS: &[Command] = &[
     Command {

@@ -1,7 +1,8 @@
 //! Commands that show, restore and purge the history of the state.
 
 use super::entry::{Candidates, Command, FlagEntry};
-use super::operations::{BACKEND_VARIABLES, DOCUMENT, LOCKS, NO_COLOR};
+use super::operations::{BACKEND_VARIABLES, LOCKS};
+use super::terminal_flags::{DOCUMENT, NO_COLOR};
 
 const AUTO_APPROVE: FlagEntry = FlagEntry::switch("auto-approve", "Skip the approval prompt.");
 

@@ -2,6 +2,7 @@
 
 use super::operation::{self, Operation, Planned};
 use super::{deadline, verdict_exit_code, waivers};
+use crate::commands::rejections::rejections;
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
@@ -10,7 +11,7 @@ use crate::reporter::OutputFormat;
 use crate::resolver::Purpose;
 use crate::session::Session;
 use crate::spill::SpillFolder;
-use crate::{mirror, plan_file, prompt, signals, variables};
+use crate::{mirror, plan_file, plan_keys, prompt, signals, variables};
 use backends::RunError;
 use engine_apply::context::Variables;
 use engine_model::applied::Ending;
@@ -207,7 +208,7 @@ async fn saved(
     let ephemeral = ephemeral(session, operation, contents).await?;
     let Operation { new_estate, parallelism, .. } = *operation;
     let context = session.prepare_for(contents, new_estate, parallelism).await?;
-    let key = session.key().await?;
+    let key = plan_keys::for_verifying(session).await?;
     let plan = PlanToApply::Saved { bytes: &bytes, verifier: &key };
     session.reporter.work_begins(Some(&contents.plan));
     let advice = session.reporter.advice.for_plan(path, contents, flags);
@@ -318,7 +319,7 @@ fn conclude(session: &Session, outcome: &ApplyOutcome, kind: Kind, flags: &Flags
         if let OutputFormat::Json(stream) = &reporter.output_format {
             stream.verdicts(&view);
         }
-        diagnostics.extend(operation::rejections(&outcome.verdicts));
+        diagnostics.extend(rejections(&outcome.verdicts));
     } else {
         diagnostics.extend(operation::tolerated_drift(&outcome.verdicts));
         if let Some(note) = operation::harmless_drift(&outcome.verdicts) {

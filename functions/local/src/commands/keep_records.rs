@@ -1,7 +1,8 @@
 //! Moves or rebinds an estate's records when `plumb init` finds that its backend has changed.
 
 use crate::failure::Failure;
-use crate::session::{Session, invalid_workspace};
+use crate::project::invalid_workspace;
+use crate::session::Session;
 use backends::RunError;
 use backends::resolver::RootModule;
 use engine_model::state::backend_location::BackendLocation;

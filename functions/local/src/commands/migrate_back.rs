@@ -5,7 +5,7 @@ use crate::handover;
 use crate::local_state::LocalState;
 use crate::resolver::saved_answer;
 use crate::session::Session;
-use crate::unmigrated_state::STATE_FILE;
+use crate::working_directory::STATE_FILE;
 use backends::error::sentence;
 use backends::handover::{HandoverError, give_back};
 use backends::terraform::{BackendSettings, StateBackend};

@@ -37,6 +37,7 @@ mod query;
 mod record_edit;
 mod reference;
 mod refresh;
+mod rejections;
 mod remote;
 mod runs;
 mod serve;

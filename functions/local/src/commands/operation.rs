@@ -20,7 +20,7 @@ use engine_plan::planner::{GeneratedResource, PlanOptions};
 use handlers::OperationContext;
 use handlers::plan::{PlanOutcome, PlanRequest};
 use handlers::refresh::{IndexAccess, RefreshSettings, SuspectedDrift};
-use language::diagnostics::{Diagnostic, Diagnostics};
+use language::diagnostics::Diagnostic;
 use language::module::Configuration;
 use language::variables::VariableArgument;
 use project_settings::Refresh;
@@ -403,29 +403,6 @@ pub(super) fn harmless_drift(verdicts: &[Verdict]) -> Option<String> {
         .filter_map(|note| Some(format!("  {}{}\n", note.address.as_ref()?, note.path.as_ref()?)));
     let places: String = places.collect();
     (!places.is_empty()).then(|| format!("\nNote: these values changed since the plan was made, but no planned change differs:\n{places}"))
-}
-
-/// Converts the verdicts that reject a plan to errors.
-pub(super) fn rejections(verdicts: &[Verdict]) -> Diagnostics {
-    let rejects = verdicts.iter().filter(|verdict| verdict.is_reject());
-    rejects
-        .map(|verdict| {
-            let code = verdict.code.map(|code| format!(" ({})", code.as_str())).unwrap_or_default();
-            let summary = format!("Plan rejected by the {} check{code}", verdict.stage);
-            let place = verdict.address.as_deref().map(|address| {
-                format!("{address}{}: ", verdict.path.as_deref().unwrap_or_default())
-            });
-            let mut detail = format!("{}{}", place.unwrap_or_default(), verdict.message);
-            if let (Some(planned), Some(actual)) = (&verdict.planned, &verdict.actual) {
-                detail.push_str(&format!(" (planned {planned}, found {actual})"));
-            }
-            detail.push_str(". Nothing was changed.");
-            if let Some(remedy) = &verdict.remedy {
-                detail.push_str(&format!("\n\nTo fix this: {remedy}."));
-            }
-            Diagnostic::error(summary, detail)
-        })
-        .collect()
 }
 
 /// The value of `-parallelism`.

@@ -1,6 +1,6 @@
 //! Checks a plan against the estate's policy.
 
-use super::operation;
+use super::rejections::rejections;
 use crate::project::LocatedProject;
 use crate::reporter::OutputFormat;
 use crate::session::Session;
@@ -55,5 +55,5 @@ pub(super) fn tell(session: &Session, plan: &str, verdicts: &[Verdict]) {
         Diagnostic::warning("Policy check failed", format!("{place}{}.", verdict.message))
     });
     session.reporter.report(warnings);
-    session.reporter.diagnostics(&operation::rejections(verdicts), &Sources::new());
+    session.reporter.diagnostics(&rejections(verdicts), &Sources::new());
 }

@@ -8,7 +8,7 @@ use crate::invocation::Invocation;
 use crate::parallelism::Parallelism;
 use crate::session::Session;
 use crate::tested_modules::{TestedModules, test_files};
-use crate::{plan_file, required_providers, variables};
+use crate::{plan_file, plan_keys, required_providers, variables};
 use backends::RunError;
 use engine_apply::context::{Context, Variables};
 use engine_model::environment::stop::Stop;
@@ -125,7 +125,7 @@ async fn stages(session: &Session, path: &str, flags: &Flags) -> Result<u8, Fail
     let context = session
         .prepare_for(plan.contents_for_showing(), NewEstate::NotDeclared, Parallelism::Default)
         .await?;
-    let key = session.key().await?;
+    let key = plan_keys::for_verifying(session).await?;
     let ephemeral = ephemeral(session, plan.contents_for_showing())?;
     let advice = session.reporter.advice.for_plan(path, plan.contents_for_showing(), flags);
     let checks = handlers::validate::validate(&context, &bytes, &key, ephemeral, &waivers);

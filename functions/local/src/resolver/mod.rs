@@ -17,7 +17,7 @@ pub(crate) use selection::{PreparedEstate, Purpose, note_read_only};
 use crate::failure::Failure;
 use crate::fault_injection::with_kill_point;
 use crate::session::Session;
-use crate::{terragrunt, working_directory};
+use crate::working_directory;
 use backends::RunError;
 use backends::error::OpenError;
 use backends::resolver::{Location, OpenedEstate, Resolution, Resolver, RootModule};
@@ -27,18 +27,7 @@ use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use language::source::Sources;
 use project_settings::workspace::WorkspaceName;
 use records::Opening;
-use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, OnceLock};
-
-/// The resolver of one command, and its results so far.
-#[derive(Default)]
-pub(crate) struct ResolverState {
-    resolver: OnceLock<Resolver>,
-    /// Whether the resolved location matches the saved one, or may replace it.
-    accepted: AtomicBool,
-    /// Whether the command worked from Terraform's state.
-    read_terraform: AtomicBool,
-}
+use std::sync::Arc;
 
 impl From<OpenError> for Failure {
     fn from(error: OpenError) -> Failure {
@@ -83,7 +72,9 @@ impl Session {
     /// # Errors
     /// If `plumb.toml` or the backend's settings cannot be used, or Terragrunt's unit is not known.
     pub(crate) fn root_module(&self) -> Result<RootModule, Failure> {
-        terragrunt::keep_records_out_of_cache(&self.directory)?;
+        if let Some(copy) = &self.directory.terragrunt {
+            copy.keep_records_out_of_cache(&self.directory.path)?;
+        }
         self.unchecked_root_module()
     }
 

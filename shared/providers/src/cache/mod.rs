@@ -4,10 +4,8 @@
 //! another version of Plumbline, counts as absent and is written again.
 
 mod directory;
-mod verified;
 
 pub use directory::CacheDirectory;
-pub(crate) use verified::{MovedPackage, VerifiedPackages, remembered_hash};
 
 use async_trait::async_trait;
 use aws_lc_rs::digest::{Context, SHA256, SHA256_OUTPUT_LEN};

@@ -1,7 +1,7 @@
+use super::archive::UnpackError;
 use super::hash::PackageHash;
 use super::platform::Platform;
 use super::source::{SourceError, is_no_registry};
-use super::unpack::UnpackError;
 use super::version::Version;
 use crate::https::HttpsError;
 use std::io;

@@ -1,5 +1,4 @@
-use super::archive::names;
-use super::unpack::enclosed_path;
+use super::entry_path::{enclosed_path, file_name};
 use aws_lc_rs::digest::{Context, SHA256};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -54,7 +53,7 @@ impl PackageHash {
         let mut files = Vec::new();
         for index in 0..zip.len() {
             let entry = zip.by_index(index).map_err(io::Error::other)?;
-            let name = names::of_file(entry.name_raw(), entry.name());
+            let name = file_name(entry.name_raw(), entry.name());
             if !name.ends_with('/') {
                 files.push((enclosed_path(&name).unwrap_or(name), sha256(entry)?));
             }
@@ -102,7 +101,7 @@ impl PackageHash {
 }
 
 /// The files of an unpacked package in the order of their names, each with its path.
-pub(crate) fn package_files(directory: &Path) -> io::Result<Vec<(String, PathBuf)>> {
+pub(super) fn package_files(directory: &Path) -> io::Result<Vec<(String, PathBuf)>> {
     let root = directory.canonicalize()?;
     let mut files = Vec::new();
     let mut pending = vec![(root, PathBuf::new())];

@@ -1,3 +1,4 @@
+use super::archive::PackageLimits;
 use super::cli_config::{CliConfig, InstallationKind, InstallationMethod};
 use super::error::InstallError;
 use super::event::{InstallEvent, InstallObserver};
@@ -6,7 +7,6 @@ use super::lock::{Locks, ProviderLock};
 use super::placing::{Placed, Placing};
 use super::platform::Platform;
 use super::source::{self, Available, Network, PackageLocation, SourceError};
-use super::unpack::PackageLimits;
 use super::version::{Version, VersionConstraints};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

@@ -1,12 +1,13 @@
 //! Builds a mirror in a directory: package archives, and the index files that let a web server offer it as a network
 //! mirror.
 
+use super::blocking::blocking;
 use super::error::InstallError;
 use super::event::Authentication;
 use super::hash::PackageHash;
 use super::installer::Installer;
 use super::layout;
-use super::placing::{blocking, download_error, fetch};
+use super::placing::{download_error, fetch};
 use super::platform::Platform;
 use super::source::{Expected, PackageLocation};
 use super::staging::Staging;

@@ -1,7 +1,9 @@
 //! Finding, choosing, locking and verifying provider packages.
 
 mod archive;
+mod blocking;
 mod cli_config;
+mod entry_path;
 mod error;
 mod event;
 mod hash;
@@ -19,17 +21,17 @@ mod source;
 mod staging;
 mod streaming;
 mod unpack;
+mod verified;
 mod version;
 mod write_behind;
 
-pub use archive::{ArchiveSource, PackageArchive};
+pub use archive::{ArchiveSource, PackageArchive, PackageLimits, UnpackError};
 pub use cli_config::{
     CliConfig, CliConfigSurroundings, InstallationKind, InstallationMethod, MergeError,
     ProviderPattern,
 };
 pub use error::{DownloadError, InstallError};
 pub use event::{Authentication, InstallEvent, InstallObserver};
-pub(crate) use hash::package_files;
 pub use hash::{InvalidHash, PackageHash};
 pub use installer::{InstallMode, InstallRequest, Installer};
 pub use lock::{Locks, ProviderLock};
@@ -40,5 +42,5 @@ pub use platform::{InvalidPlatform, Platform};
 pub use settings::InvalidSettings;
 pub use source::{Network, SourceError};
 pub use streaming::StreamingInstaller;
-pub use unpack::{PackageLimits, UnpackError};
+pub(crate) use verified::VerifiedPackages;
 pub use version::{Version, VersionConstraints, VersionError};

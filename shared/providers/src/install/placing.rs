@@ -1,7 +1,8 @@
 //! Installs one package: fetches it, verifies it, unpacks it into a staging directory, and renames it into place. A
 //! crash therefore leaves a complete package or none. Disk I/O runs on blocking threads.
 
-use super::archive::{ArchiveFile, ArchiveSource, PackageArchive};
+use super::archive::{ArchiveFile, ArchiveSource, PackageArchive, PackageLimits, UnpackError};
+use super::blocking::blocking;
 use super::error::{DownloadError, InstallError};
 use super::event::Authentication;
 use super::hash::PackageHash;
@@ -9,7 +10,7 @@ use super::layout;
 use super::platform::Platform;
 use super::source::{Expected, Network, PackageLocation};
 use super::staging::Staging;
-use super::unpack::{PackageLimits, UnpackError, unpack};
+use super::unpack::unpack;
 use super::version::Version;
 use crate::https::{self, HttpsError};
 use std::collections::BTreeSet;
@@ -337,11 +338,4 @@ fn remove_package(target: &Path) -> io::Result<()> {
         io::ErrorKind::NotFound => Ok(()),
         _ => Err(error),
     })
-}
-
-/// Runs blocking disk I/O on Tokio's blocking threads.
-pub(super) async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> io::Result<T> + Send + 'static,
-) -> io::Result<T> {
-    tokio::task::spawn_blocking(work).await.unwrap_or_else(|error| Err(io::Error::other(error)))
 }

@@ -1,14 +1,14 @@
 //! Installs locked packages straight from their archives, which are neither stored nor held in memory.
 
-use super::archive::{ArchiveSource, PackageArchive};
+use super::archive::{ArchiveSource, PackageArchive, PackageLimits};
 use super::error::InstallError;
 use super::hash::PackageHash;
 use super::lock::ProviderLock;
 use super::placing::Placing;
 use super::platform::Platform;
 use super::source::Expected;
-use super::unpack::PackageLimits;
-use crate::cache::{CacheStore, MovedPackage, remembered_hash};
+use super::verified::{MovedPackage, remembered_hash};
+use crate::cache::CacheStore;
 use std::path::PathBuf;
 use std::sync::Arc;
 use values::address::ProviderAddress;

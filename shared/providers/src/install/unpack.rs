@@ -1,57 +1,13 @@
 //! Unpacks untrusted package archives.
 
-use super::archive::{ArchiveReader, Entry, PackageArchive};
+use super::archive::{ArchiveReader, Entry, PackageArchive, UnpackError};
+use super::entry_path::enclosed_path;
 use super::hash::{PackageHash, Sha256Writer};
 use super::write_behind::write_behind;
 use std::fs::{self, File, OpenOptions, Permissions};
 use std::io;
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
-
-/// Size limits for a package, so that a hostile one cannot fill the disk.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct PackageLimits {
-    /// The maximum size of the archive in bytes.
-    pub archive: u64,
-    /// The maximum total size of its files in bytes.
-    pub unpacked: u64,
-    /// The maximum number of files and directories.
-    pub entries: usize,
-}
-
-impl Default for PackageLimits {
-    /// Ten times the size of the largest package in a public registry.
-    fn default() -> PackageLimits {
-        PackageLimits { archive: 2 << 30, unpacked: 10 << 30, entries: 100_000 }
-    }
-}
-
-/// An archive was not unpacked.
-#[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
-pub enum UnpackError {
-    /// It is not a zip archive, is truncated, or does not match its own checksums.
-    #[error("the archive cannot be read: {0}")]
-    Unreadable(#[from] zip::result::ZipError),
-    /// A file in it would be written outside of the package.
-    #[error("the archive entry {0:?} points outside the package; the package was discarded")]
-    Outside(String),
-    /// An entry is a link, a device or another special file.
-    #[error(
-        "the archive entry {0:?} is not a file or directory and could point outside the package; the package was \
-         discarded"
-    )]
-    Special(String),
-    /// Two entries with different names are the same file.
-    #[error("the archive contains {0:?} twice; the package was discarded")]
-    Duplicate(String),
-    /// It exceeds the size limits.
-    #[error("the archive exceeds the limit of {} files or {} bytes when unpacked; the package was discarded", .0.entries, .0.unpacked)]
-    TooLarge(PackageLimits),
-    /// Files cannot be written.
-    #[error("{0}")]
-    Files(#[from] io::Error),
-}
 
 /// The minimum permissions of a file, so that its owner can always read and replace it.
 const OWNER: u32 = 0o600;
@@ -184,21 +140,6 @@ impl Destination {
         }
         Ok(Destination { name, declared_name, relative, file_mode })
     }
-}
-
-pub(super) fn enclosed_path(name: &str) -> Option<String> {
-    if name.is_empty() || name.starts_with('/') || name.contains(['\\', '\0']) {
-        return None;
-    }
-    let mut parts = Vec::new();
-    for part in name.split('/') {
-        match part {
-            "" | "." => {}
-            ".." => parts.truncate(parts.len().checked_sub(1)?),
-            part => parts.push(part),
-        }
-    }
-    Some(parts.join("/"))
 }
 
 /// Whether a mode's file type is a regular file, or is unset.

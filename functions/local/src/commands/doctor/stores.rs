@@ -2,8 +2,8 @@
 
 use super::findings::{Area, Findings, Outcome};
 use super::target::Target;
+use crate::commands::setup::unmigrated_state;
 use crate::session::Session;
-use crate::unmigrated_state;
 use crate::working_directory::STORE;
 use backends::stores::{StoreDirectories, Stores, StoresError};
 use project_settings::unnamed_estate;

@@ -1,6 +1,7 @@
 //! Checks the estates of a project. Each gets a process of its own, because providers run in the process's working directory.
 
 use super::check::Checked;
+use super::target::{Target, output_of};
 use super::{ONE_ESTATE, other_estates};
 use crate::commands::remote;
 use crate::failure::Failure;
@@ -8,18 +9,7 @@ use crate::flags::UsageError;
 use crate::project;
 use crate::reporter::to_stderr;
 use crate::session::Session;
-use std::path::PathBuf;
-use std::process::Stdio;
-use tokio::process::Command;
 use views::drift_report::EstateDrift;
-
-/// An estate to run a command in.
-pub(super) struct Target {
-    pub(super) name: String,
-    directory: PathBuf,
-    /// Whether `plumb.toml` defines it.
-    is_defined: bool,
-}
 
 /// Checks the estate that `-estate` names, or else all of `plumb.toml`, or else the working directory.
 pub(super) async fn check(session: &Session) -> Result<Vec<EstateDrift>, Failure> {
@@ -70,20 +60,4 @@ async fn check_one(session: &Session, target: &Target) -> Checked {
     });
     checked.target.clone_from(&target.name);
     checked
-}
-
-/// Runs a command of this program in an estate. Returns its standard output if it succeeds. Its errors go to standard error.
-pub(super) async fn output_of(
-    session: &Session,
-    target: &Target,
-    arguments: &[&str],
-) -> Option<Vec<u8>> {
-    let mut command = Command::new(&session.environment.program);
-    command.arg(format!("-chdir={}", target.directory.display()));
-    command.args(target.is_defined.then(|| format!("-estate={}", target.name)));
-    command.args(arguments);
-    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::inherit()).kill_on_drop(true);
-    let output = async { command.spawn()?.wait_with_output().await }.await;
-    let output = output.inspect_err(|error| to_stderr(&format!("Cannot start plumb: {error}.\n")));
-    output.ok().filter(|output| output.status.success()).map(|output| output.stdout)
 }

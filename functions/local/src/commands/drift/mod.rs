@@ -3,6 +3,7 @@
 mod check;
 mod estates;
 mod other_estates;
+mod target;
 
 use super::remote;
 use crate::environment::ProcessEnvironment;

@@ -1,7 +1,7 @@
 //! Drops the suspected changes that another estate of the project has made.
 
 use super::check::Checked;
-use super::estates::{Target, output_of};
+use super::target::{Target, output_of};
 use crate::reporter::to_stderr;
 use crate::session::Session;
 use handlers::drift::Explanations;

@@ -1,8 +1,8 @@
 //! Works out which estates read the state of which others.
 
+use super::enumeration::enumeration;
 use super::estates::EstateSurvey;
-use super::next_steps::enumeration;
-use crate::unmigrated_state::STATE_FILE;
+use crate::working_directory::STATE_FILE;
 use backends::terraform::BackendSettings;
 use project_settings::paths::normalize;
 use std::collections::{BTreeMap, BTreeSet};

@@ -3,6 +3,7 @@
 mod backup;
 mod dependencies;
 mod entries;
+mod enumeration;
 mod environments;
 mod estates;
 mod files;
@@ -13,6 +14,7 @@ mod provider_sources;
 mod root_modules;
 mod store;
 mod terragrunt;
+pub(super) mod unmigrated_state;
 
 pub(crate) use estates::EstateSurvey;
 
@@ -24,7 +26,7 @@ use crate::invocation::Invocation;
 use crate::session::Session;
 use crate::whole_file::Readers;
 use crate::working_directory::{self, STORE};
-use crate::{git, local_server, unmigrated_state};
+use crate::{git, local_server};
 use files::DeploymentSettings;
 use next_steps::NextSteps;
 use project_settings::StoreTable;

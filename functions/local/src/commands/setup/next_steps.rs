@@ -1,10 +1,10 @@
 //! What `plumb setup` prints: the estates that it found, and the commands to run next.
 
+use super::enumeration::enumeration;
 use super::files::{TOKEN_SECRET, WEBHOOK_SECRET};
 use super::layout::Layout;
-use crate::unmigrated_state::command_line;
+use super::unmigrated_state::command_line;
 use backends::terraform::BackendSettings;
-use std::borrow::Borrow;
 use std::collections::BTreeMap;
 use views::product::shell_word;
 
@@ -35,16 +35,6 @@ pub(super) fn summary(layout: &Layout) -> String {
     }
     let notes: String = layout.notes.iter().map(|note| format!("\nNote: {note}\n")).collect();
     format!("{text}{notes}\n")
-}
-
-/// Joins words as in "a, b and c".
-pub(super) fn enumeration(words: &[impl Borrow<str>]) -> String {
-    match words.split_last() {
-        Some((last, others)) if !others.is_empty() => {
-            format!("{} and {}", others.join(", "), last.borrow())
-        }
-        _ => words.join(""),
-    }
 }
 
 pub(super) struct NextSteps<'a> {

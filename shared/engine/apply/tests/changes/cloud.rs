@@ -4,12 +4,12 @@ use crate::harness::{Fixed, TestEstate};
 use crate::schematic::{Schematic, flat};
 use async_trait::async_trait;
 use engine_model::environment::clock::Clock;
-use providers::limits::{CallLimits, limited};
+use providers::limits::CallLimits;
 use providers::{
     ApplyResourceRequest, ApplyResourceResponse, ConfigureRequest, PlanResourceRequest,
     PlanResourceResponse, Provider, ProviderDiagnostic, ProviderError, ProviderSchema, Providers,
     ReadDataSourceRequest, ReadDataSourceResponse, ReadResourceRequest, ReadResourceResponse,
-    Response,
+    Response, limited,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;

@@ -1,9 +1,10 @@
 //! The central directory: the list of entries at the end of an archive.
 
 use super::end_record::EndRecord;
+use super::error::UnpackError;
 use super::fields::{Fields, invalid, widen};
 use super::names;
-use crate::install::unpack::UnpackError;
+use crate::install::entry_path::file_name;
 use std::collections::BTreeMap;
 use zip::result::ZipError;
 
@@ -73,7 +74,7 @@ fn read_entry(fields: &mut Fields<'_>) -> Result<Entry, UnpackError> {
     let [size, compressed_size, start] = widen([size, compressed_size, start], extra)?;
     let mode = unix_mode(made_by >> 8, attributes);
     let declared_name = names::declared(name, flags, extra);
-    let name = names::of_file(name, &declared_name);
+    let name = file_name(name, &declared_name);
     Ok(Entry { name, declared_name, mode, method, crc, compressed_size, size, start })
 }
 

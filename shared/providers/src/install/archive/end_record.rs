@@ -1,7 +1,8 @@
 //! The end record of an archive, which locates its central directory.
 
+use super::error::UnpackError;
 use super::fields::{Fields, invalid};
-use crate::install::unpack::{PackageLimits, UnpackError};
+use super::limits::PackageLimits;
 
 const END: &[u8; 4] = b"PK\x05\x06";
 const END_LENGTH: usize = 22;

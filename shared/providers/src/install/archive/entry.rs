@@ -3,8 +3,8 @@
 
 use super::ArchiveReader;
 use super::directory::{DEFLATED, Entry};
+use super::error::UnpackError;
 use super::fields::{Fields, invalid};
-use crate::install::unpack::UnpackError;
 use flate2::Crc;
 use flate2::bufread::DeflateDecoder;
 use std::io::{Read, Write};

@@ -1,6 +1,6 @@
 //! The little-endian fields of zip records, as PKWARE's APPNOTE.TXT defines them.
 
-use crate::install::unpack::UnpackError;
+use super::error::UnpackError;
 use std::borrow::Cow;
 use zip::result::ZipError;
 

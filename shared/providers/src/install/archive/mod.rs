@@ -6,16 +6,19 @@
 mod directory;
 mod end_record;
 mod entry;
+mod error;
 mod fields;
-pub(super) mod names;
+mod limits;
+mod names;
 mod source;
 
 pub(super) use directory::Entry;
+pub use error::UnpackError;
+pub use limits::PackageLimits;
 pub(super) use source::ArchiveFile;
 pub use source::ArchiveSource;
 
 use super::hash::{PackageHash, Sha256Writer};
-use super::unpack::{PackageLimits, UnpackError};
 use bytes::{Buf, Bytes};
 use end_record::EndRecord;
 use fields::invalid;

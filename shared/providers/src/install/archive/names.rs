@@ -25,8 +25,3 @@ pub(super) fn declared(name: &[u8], flags: u16, extra: &[u8]) -> String {
     };
     name.iter().map(character).collect()
 }
-
-/// The name of the file. Terraform uses the bytes as they are, and many programs write UTF-8 without declaring it.
-pub(in crate::install) fn of_file(name: &[u8], declared: &str) -> String {
-    str::from_utf8(name).unwrap_or(declared).to_owned()
-}

@@ -1,6 +1,6 @@
 //! Where the bytes of an archive come from.
 
-use crate::install::placing::blocking;
+use crate::install::blocking::blocking;
 use async_trait::async_trait;
 use bytes::Bytes;
 use std::fs::File;

@@ -4,9 +4,9 @@ mod candidates;
 
 pub(super) use candidates::{SettingsFile, read_all};
 
-use super::next_steps::enumeration;
+use super::enumeration::enumeration;
 use super::root_modules::Found;
-use crate::unmigrated_state::STATE_FILE;
+use crate::working_directory::STATE_FILE;
 use backends::terraform::BackendSettings;
 use candidates::{Candidate, Kind, Role, is_part_of};
 use engine_model::state::existing_state::{DEFAULT_WORKSPACE, WORKSPACES_BESIDE};

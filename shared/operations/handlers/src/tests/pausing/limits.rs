@@ -2,7 +2,8 @@
 
 use super::{PAST_THE_FIRST_THIRD, Scene, errors};
 use engine_model::environment::clock::Clock;
-use providers::limits::{CallLimit, CallLimits, limited};
+use providers::limited;
+use providers::limits::{CallLimit, CallLimits};
 use std::num::{NonZeroU32, NonZeroUsize};
 use std::pin::Pin;
 use std::sync::Arc;

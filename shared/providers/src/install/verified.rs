@@ -1,8 +1,8 @@
 //! Caches the checksum of an unpacked package, keyed by its files' metadata, so that an unchanged package is hashed
 //! only once.
 
-use super::{CacheEntry, CacheStore};
-use crate::install::{PackageHash, package_files};
+use super::hash::{PackageHash, package_files};
+use crate::cache::{CacheEntry, CacheStore};
 use jiff::Timestamp;
 use std::fmt::Write;
 use std::fs::Metadata;
@@ -55,7 +55,7 @@ impl VerifiedPackages {
 }
 
 /// The checksum of the package in `directory`, if `store` has it and no file has changed.
-pub(crate) async fn remembered_hash(
+pub(super) async fn remembered_hash(
     store: Arc<dyn CacheStore>,
     directory: &Path,
 ) -> Option<PackageHash> {
@@ -68,12 +68,12 @@ async fn read_hash(entry: &CacheEntry) -> Option<PackageHash> {
 
 /// A package that was hashed while it was written to a staging directory. Renaming that directory does not change the identity
 /// of its files.
-pub(crate) struct MovedPackage(FileIdentities);
+pub(super) struct MovedPackage(FileIdentities);
 
 impl MovedPackage {
     /// Reads the files' metadata before they are moved, so that the checksum is never cached for other files at
     /// `target`.
-    pub(crate) async fn before_move(staged: &Path, target: &Path) -> io::Result<MovedPackage> {
+    pub(super) async fn before_move(staged: &Path, target: &Path) -> io::Result<MovedPackage> {
         let target = target.to_owned();
         let identify = move |staged: &Path| {
             let (parent, name) =
@@ -86,7 +86,7 @@ impl MovedPackage {
 
     /// Caches the checksum. It first waits for the file system's clock to advance, so that any later write gives a file
     /// a different change time.
-    pub(crate) async fn remember(self, store: Arc<dyn CacheStore>, hash: &PackageHash) {
+    pub(super) async fn remember(self, store: Arc<dyn CacheStore>, hash: &PackageHash) {
         tokio::time::sleep(self.0.tick).await;
         self.0.entry(store).write(hash.as_str().as_bytes()).await;
     }

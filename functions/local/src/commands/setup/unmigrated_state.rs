@@ -1,10 +1,10 @@
 //! Detects state that is stored next to a root module on this machine. It is usually not committed,
 //! so a run would not see it and would plan to create everything again.
 
-use crate::commands::setup::EstateSurvey;
+use super::estates::EstateSurvey;
 use crate::session::Session;
 use crate::terragrunt;
-use crate::working_directory::STORE;
+use crate::working_directory::{STATE_FILE, STORE};
 use backends::pointer::Pointer;
 use backends::resolver::{Location, estates_in};
 use backends::terraform::{BackendReader, BackendSettings, Confinement, NEXT_TO_STATE};
@@ -18,9 +18,6 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use views::product::shell_word;
-
-/// The default state file of the `local` backend.
-pub(crate) const STATE_FILE: &str = "terraform.tfstate";
 
 /// The command that moves an estate's local state into the project's store. `None` if there is no such state, or the store
 /// already has records of the estate.
@@ -97,7 +94,7 @@ fn has_state_below(folder: &Path) -> bool {
 }
 
 /// A command for an estate, to be run at the top of the repository.
-pub(crate) fn command_line(
+pub(super) fn command_line(
     directory: &Path,
     estate: &str,
     survey: &EstateSurvey,

@@ -1,0 +1,31 @@
+//! Runs a command of this program in the directory of an estate.
+
+use crate::reporter::to_stderr;
+use crate::session::Session;
+use std::path::PathBuf;
+use std::process::Stdio;
+use tokio::process::Command;
+
+/// An estate to run a command in.
+pub(super) struct Target {
+    pub(super) name: String,
+    pub(super) directory: PathBuf,
+    /// Whether `plumb.toml` defines it.
+    pub(super) is_defined: bool,
+}
+
+/// Runs a command of this program in an estate. Returns its standard output if it succeeds. Its errors go to standard error.
+pub(super) async fn output_of(
+    session: &Session,
+    target: &Target,
+    arguments: &[&str],
+) -> Option<Vec<u8>> {
+    let mut command = Command::new(&session.environment.program);
+    command.arg(format!("-chdir={}", target.directory.display()));
+    command.args(target.is_defined.then(|| format!("-estate={}", target.name)));
+    command.args(arguments);
+    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::inherit()).kill_on_drop(true);
+    let output = async { command.spawn()?.wait_with_output().await }.await;
+    let output = output.inspect_err(|error| to_stderr(&format!("Cannot start plumb: {error}.\n")));
+    output.ok().filter(|output| output.status.success()).map(|output| output.stdout)
+}
