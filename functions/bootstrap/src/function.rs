@@ -32,7 +32,7 @@ const PACKAGE_ROOM_VARIABLE: &str = "PLUMB_PROVIDER_STORAGE_MB";
 pub struct Function {
     /// The settings and clients that handlers use.
     pub environment: FunctionEnvironment,
-    surroundings: Arc<CredentialSource>,
+    store_environment: Arc<CredentialSource>,
     _scratch_lock: Option<File>,
 }
 
@@ -46,7 +46,7 @@ impl Function {
         let room = variables.get(PACKAGE_ROOM_VARIABLE).and_then(|text| text.parse::<u64>().ok());
         let (scratch, scratch_lock) = take_scratch();
         let inherited = StepFolder::in_scratch(&scratch).child_environment(&own);
-        let surroundings = Arc::new(CredentialSource::default());
+        let store_environment = Arc::new(CredentialSource::default());
         let program = std::env::current_exe().unwrap_or_else(|_| PathBuf::from("bootstrap"));
         let environment = FunctionEnvironment {
             variables,
@@ -55,14 +55,14 @@ impl Function {
             scratch,
             package_room: room.map_or(PACKAGE_ROOM, |megabytes| megabytes << 20),
             package_checksums: UnpackedChecksums::default(),
-            surroundings: surroundings.clone(),
+            store_environment: store_environment.clone(),
             clock: Arc::new(WallClock),
             random: Arc::new(SystemRandom),
             schemas: Arc::new(SchemaCache::default()),
             local: None,
             handover: Handover::default(),
         };
-        Function { environment, surroundings, _scratch_lock: scratch_lock }
+        Function { environment, store_environment, _scratch_lock: scratch_lock }
     }
 
     /// Empties `HOME` and `TMPDIR`, so that no run finds the files of an earlier one in a warm sandbox.
@@ -73,7 +73,7 @@ impl Function {
 
     /// The AWS configuration, with the function's region and credentials.
     pub async fn aws(&self) -> SdkConfig {
-        self.surroundings.aws(None).await
+        self.store_environment.aws(None).await
     }
 
     /// The address of the deployment's API, if it has one.

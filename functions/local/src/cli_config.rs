@@ -57,10 +57,10 @@ pub(crate) fn read_file(
     dialect: Dialect,
 ) -> Result<CliConfig, Failure> {
     let variable = |name: &str| environment.get(name).map(str::to_owned);
-    let surroundings = CliConfigSurroundings { working_directory, variable: &variable };
+    let context = CliConfigSurroundings { working_directory, variable: &variable };
     match std::fs::read(path) {
         Ok(text) => {
-            CliConfig::parse_for(dialect.registry(), &path.to_string_lossy(), &text, surroundings)
+            CliConfig::parse_for(dialect.registry(), &path.to_string_lossy(), &text, context)
                 .map_err(|error| invalid(&error))
         }
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(CliConfig::default()),

@@ -86,8 +86,8 @@ async fn place(
     let workspace = &session.workspace;
     if let Some(object) = &table.s3 {
         let workspace = (!workspace.is_default()).then(|| workspace.as_str());
-        let surroundings = session.store_environment();
-        return Ok(Box::new(MirrorObject::connect(object, workspace, &*surroundings).await?));
+        let store_environment = session.store_environment();
+        return Ok(Box::new(MirrorObject::connect(object, workspace, &*store_environment).await?));
     }
     let path = table.path.clone().unwrap_or_default();
     let named = workspace.state_file(&path.to_string_lossy(), WORKSPACES_BESIDE);

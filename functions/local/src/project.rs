@@ -2,15 +2,11 @@
 
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
-use backends::terraform::BackendSettings;
-use backends::terraform::estate_backend;
+use backends::terraform::{BackendSettings, estate_backend};
 use language::encoding;
 use language::files::Disk;
 use project_settings::workspace::{WorkspaceError, WorkspaceName};
-use project_settings::{
-    EstateDefinition, EstateSelection, Project, ProjectError, ProjectFile, SelectedEstate,
-};
-use providers::limits::CallLimit;
+use project_settings::{EstateSelection, EstateTable, Project, ProjectError, SelectedEstate};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -21,11 +17,8 @@ pub(crate) struct LocatedProject {
     /// The folder of `plumb.toml`, which its paths are relative to.
     pub(crate) root: PathBuf,
     pub(crate) estate: SelectedEstate,
-    /// The estate's workspace and backend settings. Empty for an estate that `plumb.toml` does not list.
-    pub(crate) definition: EstateDefinition,
     /// Whether the store was set explicitly. If not, it depends on the backend.
     pub(crate) names_store: bool,
-    pub(crate) limits: Vec<CallLimit>,
 }
 
 impl LocatedProject {
@@ -42,8 +35,8 @@ impl LocatedProject {
         let (root, text) = read(directory, environment.home().as_deref())?;
         let file = root.join(project_settings::FILE);
         let invalid = |error: ProjectError| invalid(&file, &error);
-        let parsed = ProjectFile::parse(&text, environment.variables(), &Disk::new(&root));
-        let ProjectFile { project, mut definitions, limits, .. } = parsed.map_err(invalid)?;
+        let parsed = Project::parse(&text, environment.variables(), Some(&Disk::new(&root)));
+        let project = parsed.map_err(invalid)?;
         let relative = directory.strip_prefix(&root).unwrap_or(Path::new(""));
         let selection = EstateSelection { directory: relative, name };
         let estate = project.select(selection).map_err(|error| unselected(&file, &error))?;
@@ -60,8 +53,7 @@ impl LocatedProject {
             return Err(Failure::error("The directory of an estate is missing", detail));
         }
         let names_store = Project::names_store(&text, environment.variables());
-        let definition = definitions.remove(estate.name.as_str()).unwrap_or_default();
-        Ok(LocatedProject { project, root, estate, definition, names_store, limits })
+        Ok(LocatedProject { project, root, estate, names_store })
     }
 
     /// Selects a workspace of the estate. Each workspace is an estate with its own name.
@@ -75,14 +67,18 @@ impl LocatedProject {
         Ok(LocatedProject { estate, ..self })
     }
 
+    /// The estate's settings. Those of an estate that `plumb.toml` does not list are empty.
+    pub(crate) fn table(&self) -> EstateTable {
+        self.estate.settings.clone().unwrap_or_default()
+    }
+
     /// The backend settings that `plumb.toml` gives the estate. `kind` is the type of its backend block, if it has one.
     ///
     /// # Errors
     /// If a backend file is unreadable or invalid, or there are settings and no block.
     pub(crate) fn backend(&self, kind: Option<&str>) -> Result<BackendSettings, Failure> {
-        let directory = self.estate.settings.as_ref().map_or(Path::new(""), |it| &it.directory);
-        let settings =
-            estate_backend(&self.definition, kind, &Disk::new(self.root.join(directory)));
+        let table = self.table();
+        let settings = estate_backend(&table, kind, &Disk::new(self.root.join(&table.directory)));
         settings.map_err(|error| invalid(&self.root.join(project_settings::FILE), &error))
     }
 
@@ -100,19 +96,8 @@ pub(crate) fn locate(
     directory: &Path,
     environment: &ProcessEnvironment,
 ) -> Result<(PathBuf, Project), Failure> {
-    locate_file(directory, environment).map(|(root, file)| (root, file.project))
-}
-
-/// Like [`locate`], with the definitions of the estates.
-///
-/// # Errors
-/// As [`locate`].
-pub(crate) fn locate_file(
-    directory: &Path,
-    environment: &ProcessEnvironment,
-) -> Result<(PathBuf, ProjectFile), Failure> {
     let (root, text) = read(directory, environment.home().as_deref())?;
-    let project = ProjectFile::parse(&text, environment.variables(), &Disk::new(&root));
+    let project = Project::parse(&text, environment.variables(), Some(&Disk::new(&root)));
     let project = project.map_err(|error| invalid(&root.join(project_settings::FILE), &error))?;
     Ok((root, project))
 }
@@ -123,7 +108,7 @@ pub(crate) fn locate_file(
 /// If the file is unreadable or invalid.
 pub(crate) fn of_file(file: &Path) -> Result<Project, Failure> {
     let text = encoding::read_to_string(file).map_err(|error| unreadable(file, &error))?;
-    Project::parse(&text, []).map_err(|error| invalid(file, &error))
+    Project::parse(&text, [], None).map_err(|error| invalid(file, &error))
 }
 
 fn unreadable(file: &Path, error: &io::Error) -> Failure {

@@ -112,7 +112,7 @@ impl Session {
             let directory = WorkingDirectory::enter(directory, &environment)?;
             // Errors in `plumb.toml` are left to the commands that need it.
             let located = LocatedProject::find(directory.origin(), estate.as_deref(), &environment);
-            let defined = located.ok().and_then(|located| located.definition.workspace);
+            let defined = located.ok().and_then(|located| located.table().workspace);
             let name = match overriding {
                 Some(name) => Some(name),
                 // The directory has one selection for all of its estates.
@@ -170,7 +170,7 @@ impl Session {
     /// If the directory selects no estate and no valid name was given.
     pub(crate) fn deployed_estate(&self) -> Result<EstateName, Failure> {
         // A deployment finds a defined workspace in `plumb.toml` itself.
-        let project = self.default_project().and_then(|it| match it.definition.workspace {
+        let project = self.default_project().and_then(|it| match it.table().workspace {
             Some(_) => Ok(it),
             None => it.in_workspace(&self.workspace),
         });
@@ -372,7 +372,8 @@ impl Session {
         let selected = self.workspace.as_str();
         // Commands that depend on the backend or on plumb.toml have reported their errors by now.
         let named = self.estate_backend().map(|backend| backend.workspace_value(selected));
-        let limits = self.default_project().map(|located| located.limits).unwrap_or_default();
+        let limits =
+            self.default_project().map(|located| located.project.limits).unwrap_or_default();
         let limits = CallLimits { limits, refreshes: parallelism.refreshes() };
         Environment {
             files: self.directory.files.clone(),

@@ -61,14 +61,16 @@ pub mod environment {
     /// cannot differ.
     pub mod function {
         pub use crate::released::environment::FunctionEnvironment;
-        pub use run_step::environment::function::{FunctionEnvironmentError, OpenBundle};
+        pub use crate::released::project::OpenBundle;
+        pub use run_step::environment::function::FunctionEnvironmentError;
     }
 
     /// The deployment of `plumb serve`, which stores in a folder the data that a stack stores in AWS.
     pub mod local {
+        pub use crate::released::project::LocalDeployment;
         pub use crate::released::repositories::Clones;
         pub use run_step::environment::local::{
-            AccessTokens, Handover, LocalDeployment, NewToken, OwnerFileError, SecretFiles,
+            AccessTokens, Handover, NewToken, OwnerFileError, SecretFiles,
         };
     }
 
@@ -91,16 +93,17 @@ pub mod environment {
 
     /// The stores of a deployment that belong to no estate: states of runs, settings, provider packages.
     pub mod stores {
-        pub use run_store::stores::DeploymentStores;
+        pub use crate::released::project::DeploymentStores;
     }
 }
 
 /// Turns CloudTrail events into targeted drift checks, and says which call caused a finding.
 pub mod events {
     pub use crate::released::events::{Windows, receive, receive_in};
+    pub use crate::released::project::suspected_drift_in;
     pub use run_api::intake::Receipt;
     pub use run_control::window::{WindowAnswer, WindowInvocation, WindowReference};
-    pub use run_store::events::{ResourceIndex, suspected_drift_in};
+    pub use run_store::events::ResourceIndex;
 }
 
 /// Builds the report of a run and sends it to repository hosts, chat channels, SNS and webhooks.

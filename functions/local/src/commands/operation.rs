@@ -239,13 +239,14 @@ pub(super) async fn plan(
 
 /// The instances that CloudTrail events have marked, if a stack or `plumb serve` uses the project's store.
 async fn marked_by_events(session: &Session, located: &LocatedProject, now: i64) -> SuspectedDrift {
-    let (root, surroundings) = (local_server::folder(&located.root), session.store_environment());
+    let (root, store_environment) =
+        (local_server::folder(&located.root), session.store_environment());
     let stores = match local_server::is_chosen(&located.root, &located.project) {
-        true => DeploymentStores::of_server(&located.project, &root, &*surroundings),
+        true => DeploymentStores::of_server(&located.project, &root, &*store_environment),
         false => DeploymentStores {
             project: &located.project,
             root: &root,
-            surroundings: &*surroundings,
+            store_environment: &*store_environment,
         },
     };
     let estate = EstateReference(located.estate.name.clone());

@@ -74,7 +74,7 @@ async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let here = format!("http://{address}");
     let api = session.environment.get(API_VARIABLE).unwrap_or(&here).to_owned();
     let log = Arc::new(Log(session.reporter.clone()));
-    let surroundings = session.store_environment();
+    let store_environment = session.store_environment();
     let environments = environments(session, &local, &api);
     let environment = Arc::new(environments("api"));
     let slots = Slots::new(move |number| environments(&number.to_string()));
@@ -83,7 +83,7 @@ async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let steps = Steps {
         secrets: local.secrets(),
         https: Arc::new(session.https(REQUEST_TIMEOUT)),
-        surroundings,
+        store_environment,
         clock: session.clock.clone(),
         log: log.clone(),
         api: api.clone(),
@@ -293,7 +293,7 @@ fn environments(
 ) -> impl Fn(&str) -> FunctionEnvironment + Send + Sync + use<> {
     let schemas = Arc::new(SchemaCache::default());
     let (environment, local) = (session.environment.clone(), local.clone());
-    let (surroundings, clock, random) =
+    let (store_environment, clock, random) =
         (session.store_environment(), session.clock.clone(), session.random.clone());
     let variables = environment.variables().chain([(API_VARIABLE, api)]);
     let variables: BTreeMap<String, String> =
@@ -309,7 +309,7 @@ fn environments(
         scratch: local.scratch().join(scratch),
         package_room: u64::MAX,
         package_checksums: package_checksums.clone(),
-        surroundings: surroundings.clone(),
+        store_environment: store_environment.clone(),
         clock: clock.clone(),
         random: random.clone(),
         schemas: schemas.clone(),

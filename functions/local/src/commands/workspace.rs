@@ -60,7 +60,7 @@ async fn list(session: &Session, flags: &Flags) -> Result<u8, Failure> {
 /// Refuses to manage workspaces through an estate that has only one. The others belong to other estates.
 fn refuse_defined(session: &Session) -> Result<(), Failure> {
     let Ok(project) = session.default_project() else { return Ok(()) };
-    let Some(defined) = project.definition.workspace else { return Ok(()) };
+    let Some(defined) = project.table().workspace else { return Ok(()) };
     let detail = format!(
         "plumb.toml gives the estate {} the workspace {defined:?}. To work in another workspace, define an estate for it there, and select that with -estate=NAME.",
         project.estate.name
@@ -125,9 +125,8 @@ async fn select(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     if workspace == session.workspace {
         return Ok(0);
     }
-    let is_defined = session
-        .default_project()
-        .is_ok_and(|it| it.definition.workspace.as_ref() == Some(&workspace));
+    let is_defined =
+        session.default_project().is_ok_and(|it| it.table().workspace.as_ref() == Some(&workspace));
     if !is_defined {
         refuse_defined(session)?;
     }

@@ -73,13 +73,13 @@ impl Session {
                 notes,
             );
         };
-        if storage.is_none() && project.definition.configures_backend() {
+        if storage.is_none() && project.table().configures_backend() {
             self.refuse_unparsed_backend()?;
         }
         let defined = project.backend(storage.as_ref().map(|_| kind.as_str()))?;
         // `terraform init` may have been run for another estate of this directory.
         let other =
-            other.filter(|_| !(self.names_estate() && project.definition.configures_backend()));
+            other.filter(|_| !(self.names_estate() && project.table().configures_backend()));
         let notes = other.into_iter().chain([BackendNote::Plumb(project.estate.name)]).collect();
         Backend::of(&self.directory, storage.as_ref(), defined, notes)
     }

@@ -4,17 +4,13 @@ use crate::failure::Failure;
 use crate::session::Session;
 use backends::resolver::Resolution;
 use language::diagnostics::Diagnostic;
-use project_settings::EstateDefinition;
+use project_settings::EstateTable;
 use values::remedy::PLUMB;
 
 impl Session {
     /// Refuses another workspace than the estate's own, which would be planned with this estate's variables.
-    pub(super) fn require_defined_workspace(
-        &self,
-        definition: &EstateDefinition,
-    ) -> Result<(), Failure> {
-        let Some(defined) = definition.workspace.as_ref().filter(|it| **it != self.workspace)
-        else {
+    pub(super) fn require_defined_workspace(&self, table: &EstateTable) -> Result<(), Failure> {
+        let Some(defined) = table.workspace.as_ref().filter(|it| **it != self.workspace) else {
             return Ok(());
         };
         let (cause, remedy) = match self.workspace_is_overridden {
@@ -23,7 +19,7 @@ impl Session {
         };
         let detail = format!(
             "plumb.toml gives the estate {} the workspace {defined:?}, but {cause} selects {:?}. {remedy}, or select another estate with -estate=NAME.",
-            definition.name, self.workspace
+            table.name, self.workspace
         );
         Err(Failure::error("The estate has another workspace", detail))
     }
@@ -37,8 +33,7 @@ impl Session {
         &self,
         resolution: &Resolution,
     ) -> Result<Option<Diagnostic>, Failure> {
-        let EstateDefinition { name, environment, workspace, .. } =
-            self.default_project()?.definition;
+        let EstateTable { name, environment, workspace, .. } = self.default_project()?.table();
         if environment.is_none() && workspace.is_none()
             || self.resolver().origin(&resolution.location).await?.is_some()
         {

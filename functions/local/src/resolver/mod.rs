@@ -50,7 +50,7 @@ impl Session {
         if self.workspace.is_default() {
             return;
         }
-        if self.default_project().is_ok_and(|located| located.definition.workspace.is_some()) {
+        if self.default_project().is_ok_and(|located| located.table().workspace.is_some()) {
             return;
         }
         let (module, _) = self.read_root(&Sources::new());
@@ -80,7 +80,7 @@ impl Session {
 
     fn unchecked_root_module(&self) -> Result<RootModule, Failure> {
         let located = self.default_project()?;
-        self.require_defined_workspace(&located.definition)?;
+        self.require_defined_workspace(&located.table())?;
         Ok(RootModule {
             project: Arc::new(located.project),
             root: located.root,

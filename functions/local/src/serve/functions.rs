@@ -58,7 +58,7 @@ pub(crate) struct Steps {
     pub(crate) secrets: SecretFiles,
     /// The client for repository hosts and notification targets.
     pub(crate) https: Arc<dyn Https>,
-    pub(crate) surroundings: Arc<dyn StoreEnvironment>,
+    pub(crate) store_environment: Arc<dyn StoreEnvironment>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) log: Arc<Log>,
     /// The public URL of this server.
@@ -287,7 +287,7 @@ impl Steps {
     /// Loads the AWS configuration, but only if notifications go to SNS.
     async fn sdk(&self, hosts: &RepositoryHosts) -> SdkConfig {
         match hosts.deployment.notifications.sns_topic {
-            Some(_) => self.surroundings.aws(None).await,
+            Some(_) => self.store_environment.aws(None).await,
             None => SdkConfig::builder().build(),
         }
     }

@@ -1,7 +1,7 @@
 //! Finds the environments of an `[estates.NAME]` table whose name contains `{env}`.
 
-use crate::entry::Entry;
-use crate::entry::PLACEHOLDER;
+use crate::estate::Entry;
+use crate::estate::PLACEHOLDER;
 use crate::paths::is_outside;
 use crate::paths::normalize;
 use language::files::{FileKind, FileSystem};

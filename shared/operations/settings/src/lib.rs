@@ -8,33 +8,32 @@
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 
-mod definition;
 pub mod duration;
-mod entry;
 mod environments;
-mod estates;
-mod file;
+mod estate;
+mod expansion;
 mod limit_table;
 mod mirror_table;
 mod overrides;
 pub mod paths;
 mod policy_table;
+mod project;
 pub mod secrets;
-mod settings;
+mod selection;
+mod tables;
 pub mod workspace;
 
-pub use definition::EstateDefinition;
 pub use duration::Seconds;
-pub use entry::PLACEHOLDER;
 pub use environments::{check_environment, is_loaded_automatically};
-pub use estates::{EstateSelection, SelectedEstate, unnamed_estate};
-pub use file::ProjectFile;
+pub use estate::{Entry, EstateTable, PLACEHOLDER};
 pub use mirror_table::{MirrorObjectTable, MirrorTable};
 pub use overrides::OVERRIDE_PREFIX;
 pub use policy_table::{Enforcement, OpaTable, PolicyTable};
-pub use settings::{
-    Approvals, ArtifactsTable, BackendStoreTable, DirectoryTable, EstateTable, KubernetesTable,
-    LanguageTable, Plans, Project, Refresh, S3Table, StoreTable, Transactions,
+pub use project::Project;
+pub use selection::{EstateSelection, SelectedEstate, unnamed_estate};
+pub use tables::{
+    Approvals, ArtifactsTable, BackendStoreTable, DirectoryTable, KubernetesTable, LanguageTable,
+    Plans, Refresh, S3Table, StoreTable, Transactions,
 };
 
 /// The name of the file.

@@ -2,12 +2,20 @@
 
 use providers::limits::CallLimit;
 use serde::Deserialize;
+use serde::Deserializer;
 use std::num::{NonZeroU32, NonZeroUsize};
+
+pub(crate) fn call_limits<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Vec<CallLimit>, D::Error> {
+    let tables = Vec::<LimitTable>::deserialize(deserializer)?;
+    Ok(tables.into_iter().map(|table| table.0).collect())
+}
 
 /// A table that has been checked.
 #[derive(Deserialize)]
 #[serde(try_from = "Written")]
-pub(crate) struct LimitTable(pub(crate) CallLimit);
+struct LimitTable(CallLimit);
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]

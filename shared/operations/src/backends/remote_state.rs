@@ -56,7 +56,7 @@ impl StateFiles {
             estates;
         StateFiles(self.0.with_estates(backends::resolver::KnownEstates {
             working_directory,
-            project,
+            project: project.into(),
             root,
             store,
             store_environment: surroundings,

@@ -40,7 +40,7 @@ impl TerraformState {
         let environment = reader.surroundings.clone();
         let state = working::TerraformState::new(
             backend.clone(),
-            workspace.clone(),
+            workspace.0.clone(),
             name,
             reader.into_working(),
             files,
@@ -86,7 +86,7 @@ impl TerraformState {
     /// # Errors
     /// If the bucket cannot be read.
     pub async fn records_in_bucket(&self) -> Result<Option<(String, Estate)>, BackendError> {
-        let location = Location::next_to_object(&self.backend, &self.workspace, &[]);
+        let location = Location::next_to_object(&self.backend, &self.workspace.0, &[]);
         let Ok(Some(location)) = location else { return Ok(None) };
         let place = location.describe(Path::new(""));
         let resolver = (self.new_resolver)();

@@ -30,13 +30,15 @@ impl ProjectFile {
         variables: impl IntoIterator<Item = (&'v str, &'v str)>,
         files: &dyn FileSystem,
     ) -> Result<ProjectFile, ProjectError> {
-        let file = project_settings::ProjectFile::parse(text, variables, files)?;
-        let definitions =
-            file.definitions.into_iter().map(|(name, it)| (name, EstateDefinition::of(it)));
+        let project = project_settings::Project::parse(text, variables, Some(files))?;
+        let definitions = project
+            .estates
+            .iter()
+            .map(|(name, it)| (name.clone(), EstateDefinition::of(it.clone())));
         Ok(ProjectFile {
-            project: file.project,
             definitions: definitions.collect(),
-            matched_paths: file.matched_paths,
+            matched_paths: project.matched_paths.clone(),
+            project: project.into(),
         })
     }
 }
@@ -64,12 +66,12 @@ pub struct EstateDefinition {
 }
 
 impl EstateDefinition {
-    fn of(estate: project_settings::EstateDefinition) -> EstateDefinition {
+    fn of(estate: project_settings::EstateTable) -> EstateDefinition {
         EstateDefinition {
             name: estate.name,
             pattern: estate.pattern,
             environment: estate.environment,
-            workspace: estate.workspace,
+            workspace: estate.workspace.map(WorkspaceName),
             backend_files: estate.backend_files,
             backend_config: estate.backend_config,
             prepare: estate.prepare,
@@ -97,7 +99,7 @@ impl EstateDefinition {
         kind: Option<&str>,
         files: &dyn FileSystem,
     ) -> Result<BackendSettings, ProjectError> {
-        let estate = project_settings::EstateDefinition {
+        let estate = project_settings::EstateTable {
             name: self.name.clone(),
             backend_files: self.backend_files.clone(),
             backend_config: self.backend_config.clone(),

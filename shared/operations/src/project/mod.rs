@@ -1,23 +1,20 @@
 //! `plumb.toml`, which configures a project's stores and estates.
 
 mod file;
+mod settings;
+pub mod workspace;
 
 pub use backends::terraform::read_backend_file;
 pub use file::{EstateDefinition, ProjectFile};
 pub use project_settings::{
     Approvals, ArtifactsTable, BackendStoreTable, DirectoryTable, Enforcement, EstateSelection,
-    EstateTable, FILE, KubernetesTable, LanguageTable, MirrorObjectTable, MirrorTable,
-    OVERRIDE_PREFIX, OpaTable, PLACEHOLDER, Plans, PolicyTable, Project, ProjectError, Refresh,
-    S3Table, Seconds, SelectedEstate, StoreTable, Transactions, check_environment,
-    is_loaded_automatically, unnamed_estate,
+    FILE, KubernetesTable, LanguageTable, MirrorObjectTable, MirrorTable, OVERRIDE_PREFIX,
+    OpaTable, PLACEHOLDER, Plans, PolicyTable, ProjectError, Refresh, S3Table, Seconds, StoreTable,
+    Transactions, check_environment, is_loaded_automatically, unnamed_estate,
 };
+pub use settings::{EstateTable, Project, SelectedEstate};
 
 /// Parses durations such as `"90s"` and `"24h"`.
 pub mod duration {
     pub use project_settings::duration::{Seconds, durations_by_type};
-}
-
-/// Workspaces: one root module with several estates.
-pub mod workspace {
-    pub use project_settings::workspace::{WorkspaceError, WorkspaceName};
 }

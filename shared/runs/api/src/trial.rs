@@ -91,7 +91,7 @@ impl Api<'_> {
     }
 
     async fn account_settings(&self) -> Result<Value, AwsRequestError> {
-        let sdk = self.environment.surroundings.aws(None).await;
+        let sdk = self.environment.store_environment.aws(None).await;
         let lambda = AwsService::new(&sdk, "lambda", None)?;
         let request = http::Request::get(lambda.url("/2016-08-19/account-settings"));
         lambda.send(&HttpsClient::new(LAMBDA_TIMEOUT), request, Bytes::new()).await

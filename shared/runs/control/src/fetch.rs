@@ -169,33 +169,26 @@ async fn make_bundle(
         let (source, mut diagnostics) = source::from_fetched(&inputs);
         // Ignore errors in a configuration that a `prepare` command or Terragrunt has yet to complete. The plan step loads it again
         // afterwards and reports what is still wrong.
-        if run_settings.definition.is_prepared() {
+        if bundle.settings.is_prepared() {
             diagnostics = Diagnostics::new();
         }
-        diagnostics.extend(gaps::check(
-            &gaps,
-            &used(&bundle, &run_settings.definition, &source),
-            &bundle,
-            &source,
-            settings,
-        ));
-        diagnostics.extend(
-            oversized.and_then(|oversized| oversized.check(&run_settings.definition, &source)),
-        );
+        diagnostics.extend(gaps::check(&gaps, &used(&bundle, &source), &bundle, &source, settings));
+        diagnostics
+            .extend(oversized.and_then(|oversized| oversized.check(&bundle.settings, &source)));
         (source, diagnostics)
     };
     diagnostics.extend(
         requested_variables::screen_requested(step, &source.configuration.root.module).await?,
     );
-    if let Some(name) = &run_settings.definition.prepare {
+    if let Some(name) = &bundle.settings.prepare {
         let deployment = step.environment.deployment().await?;
         let refusal = deployment.command(name, &step.run.estate.0).err();
         diagnostics.extend(refusal.map(|it| Diagnostic::error("Command is not allowed", it)));
     }
-    dependencies::note_fetched(step, &bundle, &run_settings.definition, &source).await?;
+    dependencies::note_fetched(step, &bundle, &source).await?;
     dependencies::note_affected_by_destroy(step).await?;
     if step.state.commit().is_some() {
-        let paths = used(&bundle, &run_settings.definition, &source);
+        let paths = used(&bundle, &source);
         used_paths::note(&step.states, &step.run.estate, step.run.mode, &paths).await?;
     }
     if !diagnostics.has_errors() {
@@ -218,11 +211,7 @@ async fn make_bundle(
 
 /// The repository paths that the estate uses: its local module directories, its variable and backend files, and
 /// `plumb.toml`.
-fn used(
-    bundle: &OpenBundle,
-    definition: &project_settings::EstateDefinition,
-    source: &Source,
-) -> BTreeSet<String> {
+fn used(bundle: &OpenBundle, source: &Source) -> BTreeSet<String> {
     // Take the directories from the `module` blocks, not from the modules that were loaded. A directory that does not exist yet must
     // count too, because a commit that adds it affects the estate.
     let called = source.configuration.modules().flat_map(|node| {
@@ -235,7 +224,7 @@ fn used(
         .filter(|folder| !normalize(folder).starts_with(".terraform"))
         .chain([PathBuf::new()])
         .chain(bundle.settings.var_files.iter().map(PathBuf::from))
-        .chain(definition.backend_files.iter().cloned())
+        .chain(bundle.settings.backend_files.iter().cloned())
         .map(|path| normalize(&bundle.settings.directory.join(path)).to_string_lossy().into_owned())
         .chain([project_settings::FILE.to_owned()])
         .collect()

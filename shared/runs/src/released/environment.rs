@@ -2,6 +2,7 @@
 
 use super::deployment::Deployment;
 use super::deployment_tables::{AccessTable, DeployedEstate};
+use super::project::{LocalDeployment, OpenBundle};
 use engine::environment::clock::Clock;
 use engine::environment::hooks::Hook;
 use engine::environment::identifiers::RunId;
@@ -16,10 +17,12 @@ use providers::install::{Network, Platform, Version, VersionConstraints};
 use providers::plugin::watchdog::WatchdogCommand;
 use records::ArtifactStore;
 use run_model::artifact::ArtifactReference;
+use run_model::reference::Mode;
 use run_step::environment as working;
 use run_step::environment::estate_inputs::{Session, SessionName};
-use run_step::environment::function::{FunctionEnvironmentError, OpenBundle};
-use run_step::environment::local::{Handover, LocalDeployment};
+use run_step::environment::function::FunctionEnvironmentError;
+use run_step::environment::local::Handover;
+use run_step::environment::provider_cache::ProviderUse;
 use run_step::environment::provider_mirror::{MirrorError, UnpackedChecksums};
 use run_store::states::RunStates;
 use std::collections::BTreeMap;
@@ -59,7 +62,7 @@ pub struct FunctionEnvironment {
 impl FunctionEnvironment {
     /// The stores, the key and the policies that the deployment was created with.
     pub fn project(&self) -> Result<Project, FunctionEnvironmentError> {
-        self.working().project()
+        self.working().project().map(Project::from)
     }
 
     /// The states of runs.
@@ -74,7 +77,7 @@ impl FunctionEnvironment {
 
     /// The stores of an estate.
     pub async fn stores(&self, estate: &EstateName) -> Result<Stores, FunctionEnvironmentError> {
-        self.working().stores(estate).await
+        self.working().stores(estate).await.map(Stores::from)
     }
 
     /// The key that authenticates plans.
@@ -89,7 +92,7 @@ impl FunctionEnvironment {
         reference: &ArtifactReference,
         estate: &EstateName,
     ) -> Result<OpenBundle, FunctionEnvironmentError> {
-        self.working().open_bundle(artifacts, reference, estate).await
+        self.working().open_bundle(artifacts, reference, estate).await.map(OpenBundle::of)
     }
 
     /// The context in which a step plans an estate.
@@ -101,7 +104,9 @@ impl FunctionEnvironment {
         inputs: &EstateInputs,
         hooks: Vec<Arc<dyn Hook>>,
     ) -> Result<OperationContext, FunctionEnvironmentError> {
-        self.working().workplace(estate, stores, bundle, &inputs.0, hooks).await
+        let (stores, bundle) = (stores.into(), bundle.working());
+        let used_for = ProviderUse::Planning(Mode::Deploy);
+        self.working().context_for(used_for, estate, &stores, &bundle, &inputs.0, hooks).await
     }
 
     /// The working environment, which shares the caches and the handover with this one.
@@ -113,11 +118,11 @@ impl FunctionEnvironment {
             scratch: self.scratch.clone(),
             package_room: self.package_room,
             package_checksums: self.package_checksums.clone(),
-            surroundings: self.surroundings.clone(),
+            store_environment: self.surroundings.clone(),
             clock: self.clock.clone(),
             random: self.random.clone(),
             schemas: self.schemas.clone(),
-            local: self.local.clone(),
+            local: self.local.as_ref().map(LocalDeployment::working),
             handover: self.handover.clone(),
         }
     }

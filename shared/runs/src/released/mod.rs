@@ -8,6 +8,7 @@ pub(crate) mod environment;
 pub(crate) mod events;
 pub(crate) mod notify;
 pub(crate) mod order;
+pub(crate) mod project;
 pub(crate) mod repositories;
 pub(crate) mod route;
 pub(crate) mod steps;

@@ -4,8 +4,8 @@ use crate::environment::function::{FunctionEnvironmentError, OpenBundle};
 use engine_model::record_format::key::EstateName;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Module;
+use project_settings::Project;
 use project_settings::workspace::{WorkspaceError, WorkspaceName};
-use project_settings::{EstateDefinition, Project};
 use run_model::deployment::{DeployedEstate, Deployment};
 
 /// Which of an estate's credentials and variables a step gets.
@@ -30,7 +30,6 @@ pub enum WorkspaceSource {
 pub struct RunSettings {
     /// The deployment's entry, with the phase's variables, and with the commit's workspace unless it names one.
     pub estate: DeployedEstate,
-    pub definition: EstateDefinition,
     pub workspace_source: WorkspaceSource,
 }
 
@@ -44,8 +43,8 @@ impl RunSettings {
         phase: Phase,
     ) -> Result<RunSettings, FunctionEnvironmentError> {
         let mut estate = deployment.estate(name)?.clone();
-        let definition = bundle.definition(name)?;
-        let defined = definition.workspace.as_ref().filter(|workspace| !workspace.is_default());
+        let defined =
+            bundle.settings.workspace.as_ref().filter(|workspace| !workspace.is_default());
         let workspace_source = match (&estate.workspace, defined) {
             (Some(_), _) => WorkspaceSource::Deployment,
             (None, None) => WorkspaceSource::Implied,
@@ -59,7 +58,7 @@ impl RunSettings {
             Phase::Plan => estate.plan.variables.clone(),
             Phase::Apply => estate.apply.variables.clone(),
         });
-        Ok(RunSettings { estate, definition, workspace_source })
+        Ok(RunSettings { estate, workspace_source })
     }
 
     /// Refuses a variable that differs between the phases and is not ephemeral. The apply would use the planned value.

@@ -55,7 +55,7 @@ pub fn language_settings(bundle: &OpenBundle) -> project_settings::LanguageTable
     // Opening the bundle has checked this file.
     let text = language::encoding::read_to_string(&bundle.root.join(project_settings::FILE))
         .unwrap_or_default();
-    let parse = |text: &str| Project::parse(text, []).map(|project| project.language);
+    let parse = |text: &str| Project::parse(text, [], None).map(|project| project.language);
     PARSED.get_or_parse(&text, parse).unwrap_or_default()
 }
 

@@ -26,7 +26,7 @@ pub struct DeploymentStores<'a> {
     /// Their parent folder, if the store is a directory.
     pub root: &'a Path,
     /// The cloud clients of the process.
-    pub surroundings: &'a dyn StoreEnvironment,
+    pub store_environment: &'a dyn StoreEnvironment,
 }
 
 impl<'a> DeploymentStores<'a> {
@@ -36,11 +36,11 @@ impl<'a> DeploymentStores<'a> {
     pub fn of_server(
         project: &'a Project,
         root: &'a Path,
-        clients: &'a dyn StoreEnvironment,
+        store_environment: &'a dyn StoreEnvironment,
     ) -> DeploymentStores<'a> {
         static IN_FOLDER: LazyLock<Project> = LazyLock::new(Project::default);
         let project = if matches!(project.store, StoreTable::S3(_)) { &IN_FOLDER } else { project };
-        DeploymentStores { project, root, surroundings: clients }
+        DeploymentStores { project, root, store_environment }
     }
 
     fn bucket(&self) -> Option<&S3Table> {
@@ -66,7 +66,7 @@ impl<'a> DeploymentStores<'a> {
     async fn open_runs(&self, opening: Opening) -> Result<Arc<dyn RecordStore>, StoresError> {
         Ok(match self.bucket() {
             Some(table) => {
-                let connection = connect(table, RUNS, self.surroundings).await?;
+                let connection = connect(table, RUNS, self.store_environment).await?;
                 Arc::new(S3Store::new(connection)?)
             }
             None => Arc::new(DirectoryStore::open(self.root.join(RUNS), opening).await?),
@@ -100,7 +100,7 @@ impl<'a> DeploymentStores<'a> {
     async fn contents(&self, part: &str) -> Result<Arc<dyn ArtifactStore>, StoresError> {
         Ok(match self.bucket() {
             Some(table) => {
-                let connection = connect(table, part, self.surroundings).await?;
+                let connection = connect(table, part, self.store_environment).await?;
                 Arc::new(S3Artifacts::new(connection)?)
             }
             None => {

@@ -107,7 +107,7 @@ pub(crate) fn scene(deployment: &str) -> Scene {
         scratch: root.join("scratch"),
         package_room: 1 << 20,
         package_checksums: UnpackedChecksums::default(),
-        surroundings: Arc::new(Nowhere),
+        store_environment: Arc::new(Nowhere),
         clock: Arc::new(SetClock::at(1_000_000)),
         random: Arc::new(Counter::default()),
         schemas: Arc::new(SchemaCache::default()),
@@ -130,7 +130,7 @@ impl Scene {
         let stores = run_store::stores::DeploymentStores {
             project: &self.environment.project().unwrap(),
             root: self.folder.path(),
-            surroundings: &*self.environment.surroundings,
+            store_environment: &*self.environment.store_environment,
         };
         let settings = stores.settings().await.unwrap();
         let text = std::fs::read(self.folder.path().join("deployment")).unwrap();
@@ -142,7 +142,7 @@ impl Scene {
         let stores = run_store::stores::DeploymentStores {
             project: &self.environment.project().unwrap(),
             root: self.folder.path(),
-            surroundings: &*self.environment.surroundings,
+            store_environment: &*self.environment.store_environment,
         };
         stores.runs().await.unwrap()
     }

@@ -56,7 +56,7 @@ impl Checkout {
         let bundle = step.bundle().await?;
         let settings = RunSettings::new(deployment, &bundle, &step.run.estate.0, phase)?;
         let mut checkout = Checkout::new(step, bundle, settings);
-        if checkout.settings.definition.is_prepared() {
+        if checkout.bundle.settings.is_prepared() {
             checkout.move_to_own_directory(step).await?;
         }
         Ok(checkout)
@@ -105,10 +105,9 @@ impl Checkout {
         }
         let copy = self.bundle.root.join(&unit.directory);
         let original = std::mem::replace(&mut self.bundle.directory, copy);
-        let files = self.bundle.settings.var_files.iter_mut();
-        files
-            .chain(&mut self.settings.definition.backend_files)
-            .for_each(|it| *it = original.join(&*it));
+        let table = &mut self.bundle.settings;
+        let files = table.var_files.iter_mut().chain(&mut table.backend_files);
+        files.for_each(|it| *it = original.join(&*it));
         Ok(())
     }
 

@@ -43,14 +43,14 @@ fn deployed_estates_read(
     if names.is_empty() {
         return Ok(BTreeSet::new());
     }
-    let file = bundle.project(&step.run.estate.0)?;
+    let project = bundle.project(&step.run.estate.0)?;
     let read = deployment.estates.iter().filter_map(|(name, settings)| {
         let estate = EstateReference::try_from(name.clone()).ok()?;
-        let workspace = match (&settings.workspace, file.definitions.get(name)) {
-            (None, Some(definition)) => definition.workspace.clone().unwrap_or_default(),
+        let workspace = match (&settings.workspace, project.estates.get(name)) {
+            (None, Some(table)) => table.workspace.clone().unwrap_or_default(),
             _ => settings.workspace_name().ok()?,
         };
-        let in_store = workspace.estate(&estate.0, &file.project).ok()?;
+        let in_store = workspace.estate(&estate.0, &project).ok()?;
         names.contains(&in_store).then_some(estate)
     });
     Ok(read.collect())

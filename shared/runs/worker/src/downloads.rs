@@ -50,7 +50,7 @@ impl Downloads {
                 https,
             }),
             netrc: Netrc::default(),
-            objects: Arc::new(S3ModuleObjects(inputs.surroundings.clone())),
+            objects: Arc::new(S3ModuleObjects(inputs.store_environment.clone())),
             git: git.map(|git| git.with_logins(logins)),
             github_token,
             reach: Reach::Networks,

@@ -93,7 +93,7 @@ pub(crate) async fn make_plan(
     let mut diagnostics = prepared?;
     let (source, found) = checkout.load(step);
     diagnostics.extend(found);
-    if run_settings.definition.is_prepared() && !diagnostics.has_errors() {
+    if bundle.settings.is_prepared() && !diagnostics.has_errors() {
         diagnostics.extend(preparation::check_providers(&checkout, &source.configuration));
     }
     let sources = source.configuration.sources.clone();

@@ -21,7 +21,7 @@ pub(crate) async fn run_command(
     deployment: &Deployment,
     checkout: &Checkout,
 ) -> Result<(), StepError> {
-    let Some(name) = &checkout.settings.definition.prepare else { return Ok(()) };
+    let Some(name) = &checkout.bundle.settings.prepare else { return Ok(()) };
     let table = deployment.command(name, &step.run.estate.0).map_err(StepError::Preparation)?;
     let finished =
         command::run_deployed(step, table, (&checkout.bundle, &checkout.path), &[]).await?;
@@ -42,10 +42,10 @@ pub(crate) async fn finish(
     inputs: &mut EstateInputs,
 ) -> Result<Diagnostics, StepError> {
     let mut warnings = Diagnostics::new();
-    if !checkout.settings.definition.is_prepared() {
+    if !checkout.bundle.settings.is_prepared() {
         return Ok(warnings);
     }
-    if checkout.settings.definition.terragrunt {
+    if checkout.bundle.settings.terragrunt {
         let (unit, found) =
             terragrunt::run(step, &checkout.bundle, &checkout.settings.estate, inputs).await?;
         warnings = found;

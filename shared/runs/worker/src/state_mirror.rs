@@ -35,7 +35,7 @@ async fn connect(
     inputs: &EstateInputs,
 ) -> Result<MirrorObject, MirrorError> {
     let workspace = (!inputs.workspace.is_default()).then(|| inputs.workspace.as_str());
-    MirrorObject::connect(object, workspace, &*inputs.surroundings).await
+    MirrorObject::connect(object, workspace, &*inputs.store_environment).await
 }
 
 /// Updates the mirror. A failure is only a warning, because the changes are already applied and

@@ -69,7 +69,7 @@ impl DeployedState {
         let environment = &mut context.environment;
         environment.workspace = module.backend.workspace_value(inputs.workspace.as_str()).into();
         let (clock, random) = (environment.clock.clone(), environment.random.clone());
-        let resolver = Resolver::new(inputs.surroundings.clone(), clock, random);
+        let resolver = Resolver::new(inputs.store_environment.clone(), clock, random);
         let terraform =
             resolver.terraform_state(&module, inputs.backends(bundle), bundle.state_files())?;
         let resolution = Box::pin(resolver.resolve(module)).await?;
@@ -194,7 +194,7 @@ fn backend(
     let of_unit = |unit: &Unit| BackendSettings::of_note(unit.backend.as_bytes()).ok().flatten();
     backend = preparation.unit.as_ref().and_then(of_unit).unwrap_or(backend);
     let kind = module.settings.storage.as_ref().map(|_| backend.kind.as_str());
-    let defined = estate_backend(&settings.definition, kind, &*bundle.files());
+    let defined = estate_backend(&bundle.settings, kind, &*bundle.files());
     backend = backend.overridden_by(defined.map_err(FunctionEnvironmentError::Project)?);
     settings.estate.backend_config.iter().for_each(|(name, value)| backend.set(name, value));
     Ok(backend.with_variables(|name| inputs.variable(name)))

@@ -14,6 +14,7 @@ use run_model::lifecycle::Event;
 use run_model::reference::{Answer, Invocation, Mode};
 use run_model::runner::{Runner, StepAnswer, StepName};
 use run_step::environment::function::FunctionEnvironment;
+use run_step::environment::provider_cache::ProviderUse;
 use run_step::error::StepError;
 use run_step::output::StepOutput;
 use run_step::run_settings::Phase;
@@ -57,8 +58,10 @@ async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
     let settings = &checkout.settings.estate;
     let mut inputs = step.inputs(settings, &settings.plan).await?;
     checkout.complete_environment(step, &mut inputs);
-    let mut context =
-        environment.workplace(&estate, &step.stores, &checkout.bundle, &inputs, Vec::new()).await?;
+    let used_for = ProviderUse::Planning(Mode::Deploy);
+    let mut context = environment
+        .context_for(used_for, &estate, &step.stores, &checkout.bundle, &inputs, Vec::new())
+        .await?;
     checkout.configure(&mut context);
     let key = environment.key().await?;
     let (source, _) = checkout.load(step);

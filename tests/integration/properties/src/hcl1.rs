@@ -31,7 +31,7 @@ pub fn hcl1(input: &[u8]) -> bool {
 
 fn parse(text: &[u8]) -> Result<CliConfig, InvalidSettings> {
     let variable = |name: &str| (name == "HOME").then(|| "/home/ada".to_owned());
-    let surroundings =
+    let context =
         CliConfigSurroundings { working_directory: Path::new("/estate"), variable: &variable };
-    CliConfig::parse(".terraformrc", text, surroundings)
+    CliConfig::parse(".terraformrc", text, context)
 }

@@ -41,8 +41,9 @@ pub(super) async fn check(session: &Session, target: &Target, findings: &mut Fin
 async fn check_contract(session: &Session, target: &Target, findings: &mut Findings) {
     let Ok(name) = unnamed_estate() else { return };
     let directories = StoreDirectories { root: &target.root, beside: &target.root.join(STORE) };
-    let surroundings = session.store_environment();
-    match Stores::open(&target.project, &name, directories, Opening::Existing, &*surroundings).await
+    let store_environment = session.store_environment();
+    match Stores::open(&target.project, &name, directories, Opening::Existing, &*store_environment)
+        .await
     {
         Ok(Stores { contract: Some(terms), .. }) => add_report(&terms.inspect().await, findings),
         Ok(_) | Err(StoresError::Store(StoreError::RootMissing { .. })) => {

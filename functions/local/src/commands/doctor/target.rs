@@ -10,7 +10,7 @@ use crate::{local_server, project};
 use backends::aws::secrets::SecretsManager;
 use language::encoding;
 use project_settings::secrets::Secrets;
-use project_settings::{Project, ProjectFile, StoreTable};
+use project_settings::{Project, StoreTable};
 use providers::install::Platform;
 use records::{ArtifactStore, Key};
 use run_model::deployment::Deployment;
@@ -57,8 +57,7 @@ impl Target {
         flags: &Flags,
         findings: &mut Findings,
     ) -> Result<Option<Target>, Failure> {
-        let (root, ProjectFile { mut project, definitions, .. }) =
-            project::locate_file(&session.directory.path, &session.environment)?;
+        let (root, mut project) = project::locate(&session.directory.path, &session.environment)?;
         let has_records_in_cluster = matches!(project.store, StoreTable::Kubernetes(_));
         if let Some(bucket) = flags.value("bucket").filter(|it| bucket_of(&project) != Some(it)) {
             findings.warn(
@@ -66,7 +65,7 @@ impl Target {
                 format!("plumb.toml does not name the bucket {bucket}, so commands such as \"plumb migrate\" use other records than the stack."),
                 format!("Set bucket = \"{bucket}\" under [store.s3] in plumb.toml."),
             );
-            let stack = Project::parse("", [("PLUMB__STORE__S3__BUCKET", bucket)]);
+            let stack = Project::parse("", [("PLUMB__STORE__S3__BUCKET", bucket)], None);
             project.store = stack.map_err(|error| Failure::of("Invalid bucket", &error))?.store;
             project.artifacts = None;
         }
@@ -106,11 +105,9 @@ impl Target {
             deployment.estates.contains_key(*name) && root.join(&estate.directory).is_dir()
         });
         let survey = |(name, table): (&String, _)| {
-            let survey =
-                EstateSurvey::read(&root, table, definitions.get(name)?, project.language.dialect);
-            Some((name.clone(), survey))
+            (name.clone(), EstateSurvey::read(&root, table, project.language.dialect))
         };
-        let estates = deployed.filter_map(survey).collect();
+        let estates = deployed.map(survey).collect();
         Ok(Some(Target {
             root,
             project,
@@ -162,8 +159,8 @@ async fn of_stack(
     root: &Path,
     project: &Project,
 ) -> Result<Resources, Box<dyn Error>> {
-    let surroundings = session.store_environment();
-    let stores = DeploymentStores { project, root, surroundings: &*surroundings };
+    let store_environment = session.store_environment();
+    let stores = DeploymentStores { project, root, store_environment: &*store_environment };
     let store = stores.settings().await?;
     let settings = store.get(&Key::new(run_model::deployment::OBJECT)?).await?;
     let absent = || format!("there is no deployment.toml in {}", store.location());
@@ -173,7 +170,7 @@ async fn of_stack(
     };
     Ok(Resources {
         settings: settings.ok_or_else(absent)?.to_vec(),
-        secrets: Arc::new(SecretsManager::of(&surroundings.aws(profile).await)),
+        secrets: Arc::new(SecretsManager::of(&store_environment.aws(profile).await)),
         mirror: stores.providers().await?,
     })
 }

@@ -288,8 +288,8 @@ pub(super) async fn api(session: &Session, flags: &Flags) -> Result<RemoteApi, F
             Authorization::Token(token)
         }
         None => {
-            let surroundings = ProcessStoreEnvironment(session.environment.clone());
-            let sdk = surroundings.aws(None).await;
+            let store_environment = ProcessStoreEnvironment(session.environment.clone());
+            let sdk = store_environment.aws(None).await;
             Authorization::Signature(Box::new(cached_credentials::caching(
                 sdk,
                 session.clock.clone(),

@@ -5,7 +5,7 @@ use super::environments::{Environments, EstateSettings};
 use super::files::{key, list, quoted, relative};
 use super::names;
 use language::files::Disk;
-use project_settings::{PLACEHOLDER, ProjectFile};
+use project_settings::{PLACEHOLDER, Project};
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -79,9 +79,9 @@ impl Directory<'_> {
     /// Whether the pattern matches the files of exactly these environments, so that they need not be listed.
     fn finds_environments(&self, repository: &Path, name: &str, pattern: &EstateSettings) -> bool {
         let text = self.table(name, pattern, &BTreeSet::new());
-        ProjectFile::parse(&text, [], &Disk::new(repository)).is_ok_and(|file| {
+        Project::parse(&text, [], Some(&Disk::new(repository))).is_ok_and(|project| {
             let found: BTreeSet<_> =
-                file.definitions.into_values().filter_map(|it| it.environment).collect();
+                project.estates.into_values().filter_map(|it| it.environment).collect();
             found.iter().eq(self.environments.named.keys())
         })
     }

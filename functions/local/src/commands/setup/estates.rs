@@ -9,9 +9,9 @@ use language::module::{
     EarlyScope, LoadInputs, LoadOptions, Module, ModuleNode, ResourceBlock, load_with,
 };
 use language::source::Sources;
+use project_settings::EstateTable;
 use project_settings::paths::normalize;
 use project_settings::workspace::WorkspaceName;
-use project_settings::{EstateDefinition, EstateTable};
 use providers::install::Locks;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -45,14 +45,13 @@ impl EstateSurvey {
     pub(in crate::commands) fn read(
         repository: &Path,
         table: &EstateTable,
-        definition: &EstateDefinition,
         dialect: Option<Dialect>,
     ) -> EstateSurvey {
         let directory = normalize(&repository.join(&table.directory));
-        let unit = definition.terragrunt.then(|| Unit::read(repository, &directory));
+        let unit = table.terragrunt.then(|| Unit::read(repository, &directory));
         let source = unit.as_ref().and_then(|unit| unit.source.as_ref()).unwrap_or(&directory);
         let (files, sources) = (Disk::new(source), Arc::new(Sources::new()));
-        let workspace = definition.workspace.clone().unwrap_or_default();
+        let workspace = table.workspace.clone().unwrap_or_default();
         let mut inputs = LoadInputs::new(&files);
         inputs.working_directory.clone_from(source);
         inputs.dialect = dialect;
@@ -66,7 +65,7 @@ impl EstateSurvey {
             scope.resolve_storage().unwrap_or_else(|_| root.module.settings.storage.clone());
         let supplied = unit.as_ref().and_then(|unit| unit.backend.clone());
         let backend = supplied.unwrap_or_else(|| BackendSettings::of_storage(storage.as_ref()));
-        let defined = estate_backend(definition, Some(&backend.kind), &Disk::new(&directory));
+        let defined = estate_backend(table, Some(&backend.kind), &Disk::new(&directory));
         let mut remote_states = Vec::new();
         collect_remote_states(root, &scope, &mut remote_states);
         let required = configuration.provider_requirements().into_keys();

@@ -2,7 +2,7 @@
 
 use super::provider_sources::Source;
 use project_settings::paths::normalize;
-use project_settings::{EstateDefinition, Project};
+use project_settings::{EstateTable, Project};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -15,7 +15,6 @@ pub(super) const TOKEN_SECRET: &str = "plumbline/repository-token";
 /// The inputs for generating a `deployment.toml`.
 pub(super) struct DeploymentSettings<'a> {
     pub(super) project: &'a Project,
-    pub(super) definitions: &'a BTreeMap<String, EstateDefinition>,
     pub(super) repository: String,
     /// The clone that `plumb serve` reads. A stack asks the repository's host instead.
     pub(super) clone: Option<&'a Path>,
@@ -61,10 +60,10 @@ impl DeploymentSettings<'_> {
     /// The estates' tables. The environments of one entry in `plumb.toml` share one.
     fn estates(&self, repository: &str) -> String {
         const READ_ONLY: &str = "read_only = true  # Runs cannot see its local state. Remove this after migrating it.\n";
-        let mut entries = BTreeMap::<(&str, &Path), Vec<&EstateDefinition>>::new();
-        for (table, definition) in self.project.estates.values().zip(self.definitions.values()) {
-            let name = definition.pattern.as_deref().unwrap_or(&definition.name);
-            entries.entry((name, &table.directory)).or_default().push(definition);
+        let mut entries = BTreeMap::<(&str, &Path), Vec<&EstateTable>>::new();
+        for table in self.project.estates.values() {
+            let name = table.pattern.as_deref().unwrap_or(&table.name);
+            entries.entry((name, &table.directory)).or_default().push(table);
         }
         let mut text = String::new();
         for (&(pattern, directory), estates) in &entries {

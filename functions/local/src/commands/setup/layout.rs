@@ -15,7 +15,7 @@ use language::encoding;
 use language::files::Disk;
 use language::module::Module;
 use project_settings::paths::normalize;
-use project_settings::{EstateDefinition, Project, ProjectFile, StoreTable};
+use project_settings::{Project, StoreTable};
 use providers::install::Locks;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -23,7 +23,6 @@ use std::path::{Path, PathBuf};
 /// The estates of the repository, and the `plumb.toml` that defines them.
 pub(super) struct Layout {
     pub(super) project: Project,
-    pub(super) definitions: BTreeMap<String, EstateDefinition>,
     /// The text to write, unless the existing file is kept.
     pub(super) new_text: Option<String>,
     pub(super) estates: BTreeMap<String, EstateSurvey>,
@@ -70,7 +69,7 @@ pub(super) async fn new(
         let module = Root { repository: root, directory, module, listed_workspaces };
         directories.insert(directory.clone(), environments::find(&module, &files, &found));
     }
-    let former = read(root).map(|file| file.project).unwrap_or_default();
+    let former = read(root).unwrap_or_default();
     let names = names::choose(&directories, &former);
     let mut entries = Vec::new();
     for ((path, environments), name) in directories.iter().zip(names.values()) {
@@ -88,7 +87,7 @@ pub(super) async fn new(
         entries.iter().map(|entry| entry.text(root, dependencies)).collect()
     };
     let parse = |text: &str| {
-        ProjectFile::parse(text, [], &Disk::new(root))
+        Project::parse(text, [], Some(&Disk::new(root)))
             .map_err(|error| Failure::of(NOT_GENERATED, &error))
     };
     // Remote states depend on each estate's variables, so the estates are defined before their dependencies are known.
@@ -104,8 +103,8 @@ pub(super) async fn new(
         store.text(),
         tables(&dependencies)
     );
-    let ProjectFile { project, definitions, .. } = parse(&text)?;
-    Ok(Layout { project, definitions, new_text: Some(text), estates, notes })
+    let project = parse(&text)?;
+    Ok(Layout { project, new_text: Some(text), estates, notes })
 }
 
 /// The workspaces that have a state in a module's remote backend. `None` if the backend is local, incomplete, or lists none.
@@ -159,18 +158,15 @@ fn skipped_notes(found: &Found, listed: &[&str]) -> Vec<String> {
     skipped.chain(stacks).collect()
 }
 
-fn read(root: &Path) -> Result<ProjectFile, String> {
+fn read(root: &Path) -> Result<Project, String> {
     let text = encoding::read_to_string(&root.join(project_settings::FILE))
         .map_err(|error| error.to_string())?;
-    ProjectFile::parse(&text, [], &Disk::new(root)).map_err(|error| error.to_string())
+    Project::parse(&text, [], Some(&Disk::new(root))).map_err(|error| error.to_string())
 }
 
-fn survey(root: &Path, file: &ProjectFile) -> BTreeMap<String, EstateSurvey> {
-    let estates = file.project.estates.iter().zip(file.definitions.values());
-    let dialect = file.project.language.dialect;
-    estates
-        .map(|((name, table), it)| (name.clone(), EstateSurvey::read(root, table, it, dialect)))
-        .collect()
+fn survey(root: &Path, project: &Project) -> BTreeMap<String, EstateSurvey> {
+    let read = |table| EstateSurvey::read(root, table, project.language.dialect);
+    project.estates.iter().map(|(name, table)| (name.clone(), read(table))).collect()
 }
 
 /// Reads the estates of the repository's `plumb.toml`.
@@ -183,11 +179,11 @@ pub(super) fn existing(root: &Path, bucket: Option<&str>) -> Result<Layout, Fail
         );
         Failure::error("Cannot use the existing plumb.toml", detail)
     };
-    let file = read(root).map_err(invalid)?;
-    if file.project.estates.is_empty() {
+    let project = read(root).map_err(invalid)?;
+    if project.estates.is_empty() {
         return Err(invalid("It defines no estates.".to_owned()));
     }
-    let own_bucket = match &file.project.store {
+    let own_bucket = match &project.store {
         StoreTable::S3(table) => Some(table.bucket.as_str()),
         _ => None,
     };
@@ -196,22 +192,16 @@ pub(super) fn existing(root: &Path, bucket: Option<&str>) -> Result<Layout, Fail
             "It keeps records elsewhere than in the bucket {bucket}, so the stack would not find them. Move them with \"plumb migrate-store\", and set that bucket in [store.s3]."
         )));
     }
-    let estates = survey(root, &file);
+    let estates = survey(root, &project);
     let known: BTreeSet<PathBuf> =
-        file.project.estates.values().map(|it| normalize(&it.directory)).collect();
+        project.estates.values().map(|it| normalize(&it.directory)).collect();
     let listed = listed_files(root)?;
     let found = root_modules::find(root, &listed.iter().map(String::as_str).collect::<Vec<_>>());
     let new = found.roots.keys().chain(found.units.keys()).filter(|path| !known.contains(*path));
     let notes =
         new.map(|path| format!("{path:?} looks like a root module, but is not in plumb.toml."));
     let notes = notes.collect();
-    Ok(Layout {
-        project: file.project,
-        definitions: file.definitions,
-        new_text: None,
-        estates,
-        notes,
-    })
+    Ok(Layout { project, new_text: None, estates, notes })
 }
 
 impl Layout {

@@ -91,7 +91,6 @@ async fn set_up(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             let (surveys, config) = (layout.estates.values(), session.cli_config()?);
             let settings = DeploymentSettings {
                 project: &layout.project,
-                definitions: &layout.definitions,
                 repository: repository(&root, is_local)?,
                 clone: is_local.then_some(root.as_path()),
                 branch: &branch,

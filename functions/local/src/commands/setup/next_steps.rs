@@ -18,9 +18,7 @@ pub(super) fn summary(layout: &Layout) -> String {
         if !estate.workspace.is_default() {
             text += &format!(", workspace {}", estate.workspace);
         }
-        let backend_files =
-            layout.definitions.get(name).into_iter().flat_map(|it| &it.backend_files);
-        let files = table.var_files.iter().chain(backend_files);
+        let files = table.var_files.iter().chain(&table.backend_files);
         let files: Vec<String> = files.map(|file| shell_word(&file.to_string_lossy())).collect();
         if !files.is_empty() {
             text += &format!(", with {}", enumeration(&files));

@@ -10,7 +10,7 @@ use engine_transaction::estate::Estate;
 use language::files::Disk;
 use project_settings::paths::normalize;
 use project_settings::workspace::WorkspaceName;
-use project_settings::{EstateSelection, Project, ProjectError, ProjectFile};
+use project_settings::{EstateSelection, Project, ProjectError};
 use records::Opening;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -181,8 +181,8 @@ fn project_of(directory: &Path) -> Result<(Project, PathBuf), Failure> {
         let invalid = |error: &dyn std::fmt::Display| format!("{}: {error}", file.display());
         match language::encoding::read_to_string(&file) {
             Ok(text) => {
-                let parsed = ProjectFile::parse(&text, [], &Disk::new(folder));
-                return Ok((parsed.map_err(|error| invalid(&error))?.project, folder.to_owned()));
+                let parsed = Project::parse(&text, [], Some(&Disk::new(folder)));
+                return Ok((parsed.map_err(|error| invalid(&error))?, folder.to_owned()));
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             Err(error) => return Err(invalid(&error).into()),

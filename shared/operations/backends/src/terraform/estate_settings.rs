@@ -4,7 +4,7 @@ use super::settings::BackendSettings;
 use language::files::FileSystem;
 use language::source::Sources;
 use language::syntax::{parse_body, parse_json_body};
-use project_settings::{EstateDefinition, ProjectError};
+use project_settings::{EstateTable, ProjectError};
 use std::path::Path;
 
 /// The settings that complete a backend block. `kind` is the block's type, or `None` if the root module has no block. Paths in
@@ -13,7 +13,7 @@ use std::path::Path;
 /// # Errors
 /// If a file is unreadable or invalid, or there are settings and no block.
 pub fn estate_backend(
-    estate: &EstateDefinition,
+    estate: &EstateTable,
     kind: Option<&str>,
     files: &dyn FileSystem,
 ) -> Result<BackendSettings, ProjectError> {

@@ -65,7 +65,7 @@ pub(crate) async fn open_context(
     root: &Path,
     files: Arc<dyn FileSystem>,
 ) -> OperationContext {
-    let project = Project::parse(toml, []).unwrap();
+    let project = Project::parse(toml, [], None).unwrap();
     let name = EstateName::new("production").unwrap();
     let directories = StoreDirectories { root, beside: root };
     let stores = Stores::open(&project, &name, directories, Opening::Create, &TestEnvironment)

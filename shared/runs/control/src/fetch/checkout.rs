@@ -10,7 +10,7 @@ use handlers::source::Source;
 use language::diagnostics::Diagnostic;
 use language::files::FileKind;
 use modules::bundle::{Bounds, BundleError, BundleFiles};
-use project_settings::EstateDefinition;
+use project_settings::EstateTable;
 use run_model::source::Commit;
 use run_step::environment::function::find_estate;
 use run_step::error::StepError;
@@ -154,11 +154,7 @@ fn describe(files: &BundleFiles) -> Option<String> {
 impl Oversized {
     /// Returns an error if the estate runs an external program, because files of this oversized commit were left out. Terraform
     /// functions and providers fail on a missing file, but a script may silently skip it.
-    pub(super) fn check(
-        &self,
-        definition: &EstateDefinition,
-        source: &Source,
-    ) -> Option<Diagnostic> {
+    pub(super) fn check(&self, estate: &EstateTable, source: &Source) -> Option<Diagnostic> {
         let program = source.configuration.modules().find_map(|node| {
             let mut blocks = node.module.resources.iter();
             let resource = blocks.find(|(resource, block)| {
@@ -171,7 +167,7 @@ impl Oversized {
             resource.or(action).or_else(|| is_removed.then(|| "a removed block".to_owned()))
         });
         let program =
-            program.or_else(|| definition.is_prepared().then(|| "its preparation".to_owned()))?;
+            program.or_else(|| estate.is_prepared().then(|| "its preparation".to_owned()))?;
         let detail = format!(
             "The commit is too large to unpack, so the estate would get only a part of it. But {program} runs a program, and \
              which files that reads cannot be known. A plan without them could destroy resources. In deployment.toml, add what \

@@ -2,7 +2,6 @@
 
 use crate::order::{self, Graph};
 use handlers::source::Source;
-use project_settings::EstateDefinition;
 use run_model::reference::Mode;
 use run_model::used_outputs::UsedOutputs;
 use run_step::environment::function::OpenBundle;
@@ -15,7 +14,6 @@ use run_step::step::Step;
 pub(super) async fn note_fetched(
     step: &mut Step<'_>,
     bundle: &OpenBundle,
-    definition: &EstateDefinition,
     source: &Source,
 ) -> Result<(), StepError> {
     let Some(commit) = step.state.commit().cloned() else { return Ok(()) };
@@ -24,7 +22,7 @@ pub(super) async fn note_fetched(
     let mut order = step.state.order.clone();
     if step.origin()?.mode != Mode::Plan {
         order::note_declared(&step.states, &deployment, &commit, tables, requested).await?;
-        order.uses = match definition.is_prepared() {
+        order.uses = match bundle.settings.is_prepared() {
             true => UsedOutputs::All,
             false => UsedOutputs::of(&source.bundle),
         };

@@ -87,7 +87,7 @@ async fn package_sources(
             https,
         }),
         netrc: Netrc::default(),
-        objects: Arc::new(S3ModuleObjects(environment.surroundings.clone())),
+        objects: Arc::new(S3ModuleObjects(environment.store_environment.clone())),
         github_token: logins
             .iter()
             .find(|login| login.host == GITHUB)
@@ -161,7 +161,7 @@ async fn install_in(
             .await?;
     install_result.diagnostics = installed.diagnostics;
     // The estate's `prepare` command may create the missing files. The plan step then installs the remaining modules.
-    if run_settings.definition.is_prepared() {
+    if estate.settings.is_prepared() {
         install_result.diagnostics =
             install_result.diagnostics.into_iter().map(Diagnostic::as_warning).collect();
     }

@@ -100,7 +100,7 @@ pub struct EstateInputs {
     environment: BTreeMap<String, InputText>,
     /// The cloud clients that read state files for the estate. They use its role, if it has one.
     #[doc(hidden)]
-    pub surroundings: Arc<dyn StoreEnvironment>,
+    pub store_environment: Arc<dyn StoreEnvironment>,
     #[doc(hidden)]
     pub workspace: WorkspaceName,
     role: Option<Arc<AssumedRole>>,
@@ -134,11 +134,12 @@ impl EstateInputs {
         let variables = reader.all(estate.variables.iter().collect()).await?;
         let mut environment =
             reader.all(estate.environment.iter().chain(&access.environment).collect()).await?;
-        let mut surroundings = function.surroundings.clone();
+        let mut store_environment = function.store_environment.clone();
         let mut role = None;
         if let Some(arn) = &access.role {
             let (clock, name, tags) = (function.clock.clone(), session.name(), session.tags());
-            let assumed = AssumedRole::assume_named(surroundings, clock, arn, name, &tags).await?;
+            let assumed =
+                AssumedRole::assume_named(store_environment, clock, arn, name, &tags).await?;
             let credentials = assumed.latest_session().credentials;
             for (name, text) in [
                 (ACCESS_KEY, credentials.access_key_id()),
@@ -147,13 +148,13 @@ impl EstateInputs {
             ] {
                 environment.insert(name.to_owned(), InputText::Secret(Secret::new(text)));
             }
-            surroundings = role.insert(Arc::new(assumed)).clone();
+            store_environment = role.insert(Arc::new(assumed)).clone();
         }
         let workspace = estate.workspace_name()?;
         Ok(EstateInputs {
             variables,
             environment,
-            surroundings,
+            store_environment,
             workspace,
             role,
             identities: Identities::new(estate, &function.variables),
@@ -217,7 +218,7 @@ impl EstateInputs {
             BackendEnvironment { variables, clock: self.clock.clone(), hosts, confinement };
         BackendReader {
             directory: bundle.directory.clone(),
-            store_environment: self.surroundings.clone(),
+            store_environment: self.store_environment.clone(),
             https,
             environment: Some(Arc::new(environment)),
         }
@@ -309,7 +310,7 @@ impl<'a> InputReader<'a> {
                     may_pass: false,
                 })?,
             Input::Parameter { parameter } => {
-                let sdk = self.function.surroundings.aws(None).await;
+                let sdk = self.function.store_environment.aws(None).await;
                 read_parameter(&sdk, &self.https, parameter).await?
             }
         }))
@@ -323,7 +324,7 @@ impl<'a> InputReader<'a> {
         let secret = match &self.function.local {
             Some(local) => local.secrets().read(name).await?,
             None => {
-                let sdk = self.function.surroundings.aws(None).await;
+                let sdk = self.function.store_environment.aws(None).await;
                 SecretsManager::of(&sdk).read_exactly(name).await?
             }
         };

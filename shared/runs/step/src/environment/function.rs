@@ -21,9 +21,7 @@ use language::files::{ConfinedDisk, Disk, FileSystem};
 use modules::bundle::{ArchiveLayout, Bounds, BundleError, BundleFiles};
 use project_settings::secrets::SecretError;
 use project_settings::workspace::WorkspaceError;
-use project_settings::{
-    ArtifactsTable, EstateDefinition, EstateTable, Project, ProjectError, ProjectFile, StoreTable,
-};
+use project_settings::{ArtifactsTable, EstateTable, Project, ProjectError, StoreTable};
 use providers::SchemaCache;
 use providers::install::Locks;
 use providers::plugin::watchdog::WatchdogCommand;
@@ -67,7 +65,7 @@ pub struct FunctionEnvironment {
     /// The checksums of those packages that earlier invocations have verified.
     pub package_checksums: UnpackedChecksums,
     /// Clients of clouds and clusters.
-    pub surroundings: Arc<dyn StoreEnvironment>,
+    pub store_environment: Arc<dyn StoreEnvironment>,
     pub clock: Arc<dyn Clock>,
     /// Randomness.
     pub random: Arc<dyn Random>,
@@ -182,17 +180,8 @@ impl OpenBundle {
 
     /// The archive's `plumb.toml`, as the files are now.
     #[doc(hidden)]
-    pub fn project(&self, estate: &EstateName) -> Result<ProjectFile, FunctionEnvironmentError> {
+    pub fn project(&self, estate: &EstateName) -> Result<Project, FunctionEnvironmentError> {
         read_project(&self.root, estate)
-    }
-
-    /// An estate's definition in the archive's `plumb.toml`, as the files are now.
-    #[doc(hidden)]
-    pub fn definition(
-        &self,
-        estate: &EstateName,
-    ) -> Result<EstateDefinition, FunctionEnvironmentError> {
-        self.project(estate)?.definitions.remove(estate.as_str()).ok_or_else(|| no_estate(estate))
     }
 }
 
@@ -205,7 +194,7 @@ impl FunctionEnvironment {
     pub fn project(&self) -> Result<Project, FunctionEnvironmentError> {
         let mut project = self.project_without_cluster()?;
         if let Some(table) = self.variables.get(EKS_VARIABLE).filter(|table| !table.is_empty()) {
-            let named = Project::parse(&format!("store.kubernetes = {table}"), []);
+            let named = Project::parse(&format!("store.kubernetes = {table}"), [], None);
             let cluster = named.map_err(FunctionEnvironmentError::Environment)?.store;
             if let StoreTable::S3(bucket) = std::mem::replace(&mut project.store, cluster) {
                 project.artifacts.get_or_insert(ArtifactsTable::S3(bucket));
@@ -219,12 +208,12 @@ impl FunctionEnvironment {
             return Ok(local.project.clone());
         }
         let variables = self.variables.iter().map(|(name, value)| (&**name, &**value));
-        Project::parse("", variables).map_err(FunctionEnvironmentError::Environment)
+        Project::parse("", variables, None).map_err(FunctionEnvironmentError::Environment)
     }
 
     pub(super) fn deployment_stores<'a>(&'a self, project: &'a Project) -> DeploymentStores<'a> {
         if let Some(local) = &self.local {
-            return DeploymentStores::of_server(project, local.root(), &*self.surroundings);
+            return DeploymentStores::of_server(project, local.root(), &*self.store_environment);
         }
         let root = match &project.store {
             StoreTable::Dir(table) => table.path.as_deref().and_then(|path| path.parent()),
@@ -233,7 +222,7 @@ impl FunctionEnvironment {
         DeploymentStores {
             project,
             root: root.unwrap_or(&self.scratch),
-            surroundings: &*self.surroundings,
+            store_environment: &*self.store_environment,
         }
     }
 
@@ -317,9 +306,9 @@ impl FunctionEnvironment {
         estate: &EstateName,
     ) -> Result<Stores, FunctionEnvironmentError> {
         let directories = StoreDirectories { root: &self.scratch, beside: &self.scratch };
-        let surroundings = &*self.surroundings;
+        let store_environment = &*self.store_environment;
         let mut stores =
-            Stores::open(project, estate, directories, Opening::Create, surroundings).await?;
+            Stores::open(project, estate, directories, Opening::Create, store_environment).await?;
         if is_trial(estate) {
             stores.artifacts = Arc::new(TrialArtifacts(stores.artifacts));
         }
@@ -333,7 +322,7 @@ impl FunctionEnvironment {
     pub async fn key(&self) -> Result<PlanKey, FunctionEnvironmentError> {
         let project = self.project()?;
         if let Some(key) = &project.plans.hmac_key {
-            return Ok(PlanKey::Kms(KmsKey::of(&self.surroundings.aws(None).await, key)));
+            return Ok(PlanKey::Kms(KmsKey::of(&self.store_environment.aws(None).await, key)));
         }
         if self.local.is_none() && !matches!(project.store, StoreTable::Dir(_)) {
             return Err(FunctionEnvironmentError::NoKey);
@@ -373,7 +362,7 @@ pub fn find_estate(
     root: PathBuf,
     estate: &EstateName,
 ) -> Result<OpenBundle, FunctionEnvironmentError> {
-    let project = read_project(&root, estate)?.project;
+    let project = read_project(&root, estate)?;
     let settings =
         project.estates.get(estate.as_str()).cloned().ok_or_else(|| no_estate(estate))?;
     let directory = root.join(&settings.directory);
@@ -386,8 +375,8 @@ pub fn find_estate(
     Ok(OpenBundle { root, directory, estates: project.estates, settings, locks })
 }
 
-fn read_project(root: &Path, estate: &EstateName) -> Result<ProjectFile, FunctionEnvironmentError> {
-    static PARSED: ParseCache<ProjectFile> = ParseCache::new();
+fn read_project(root: &Path, estate: &EstateName) -> Result<Project, FunctionEnvironmentError> {
+    static PARSED: ParseCache<Project> = ParseCache::new();
     let content =
         std::fs::read(root.join(project_settings::FILE)).map_err(|_| no_estate(estate))?;
     let text = encoding::decode(&content).map_err(FunctionEnvironmentError::ProjectEncoding)?;
@@ -396,7 +385,7 @@ fn read_project(root: &Path, estate: &EstateName) -> Result<ProjectFile, Functio
     }
     let files = ConfinedDisk::new(Disk::new(root), &[root]);
     let parsed =
-        ProjectFile::parse(&text, [], &files).map_err(FunctionEnvironmentError::Project)?;
+        Project::parse(&text, [], Some(&files)).map_err(FunctionEnvironmentError::Project)?;
     // Environments that are found by their files can change while the text stays the same.
     if parsed.matched_paths.is_empty() {
         PARSED.set(&text, &parsed);

@@ -41,22 +41,6 @@ impl OpenBundle {
 }
 
 impl FunctionEnvironment {
-    /// The context in which a step plans an estate.
-    ///
-    /// # Errors
-    /// If stores or providers cannot be opened.
-    pub async fn workplace(
-        &self,
-        estate: &EstateName,
-        stores: &Stores,
-        bundle: &OpenBundle,
-        inputs: &EstateInputs,
-        hooks: Vec<Arc<dyn Hook>>,
-    ) -> Result<OperationContext, FunctionEnvironmentError> {
-        let used_for = ProviderUse::Planning(Mode::Deploy);
-        self.context_for(used_for, estate, stores, bundle, inputs, hooks).await
-    }
-
     /// The folder of unpacked providers. All steps of `plumb serve` share one, because nothing is evicted there.
     #[doc(hidden)]
     pub fn package_root(&self) -> PathBuf {
@@ -67,7 +51,7 @@ impl FunctionEnvironment {
         self.local.as_ref().map_or_else(|| self.scratch.clone(), |local| local.scratch())
     }
 
-    /// Like [`FunctionEnvironment::workplace`], with the provider packages and the cache access that this use allows.
+    /// The context in which a step works on an estate, with the provider packages and the cache access that this use allows.
     #[doc(hidden)]
     pub async fn context_for(
         &self,
@@ -131,7 +115,7 @@ impl FunctionEnvironment {
         let limits = match bundle.project(estate) {
             // A caller may have built the bundle without a plumb.toml.
             Err(FunctionEnvironmentError::NoEstate { .. }) => Vec::new(),
-            file => file?.limits,
+            project => project?.limits,
         };
         let providers = limited(providers, CallLimits { limits, refreshes });
         let (clock, random) = (self.clock.clone(), self.random.clone());
@@ -174,7 +158,7 @@ impl FunctionEnvironment {
             project: Project { estates: bundle.estates.clone(), ..self.project()? },
             root: bundle.root.clone(),
             store: STORE.into(),
-            store_environment: self.surroundings.clone(),
+            store_environment: self.store_environment.clone(),
             clock: self.clock.clone(),
             random: self.random.clone(),
         };

@@ -46,8 +46,11 @@ async fn configured() -> Scene {
 
 async fn configure(scene: &Scene, deployment: &str) {
     let project = scene.environment.project().unwrap();
-    let stores =
-        DeploymentStores { project: &project, root: scene.folder.path(), surroundings: &Nowhere };
+    let stores = DeploymentStores {
+        project: &project,
+        root: scene.folder.path(),
+        store_environment: &Nowhere,
+    };
     let (key, text) = (Key::new("deployment.toml").unwrap(), format!("{deployment}{SETTINGS}"));
     stores.settings().await.unwrap().put(&key, text.into(), PutMode::Overwrite).await.unwrap();
 }
@@ -203,8 +206,11 @@ async fn a_long_check_does_not_undo_one_that_began_later() {
 async fn damaged_findings_are_replaced_but_a_damaged_journal_is_not() {
     let scene = configured().await;
     let project = scene.environment.project().unwrap();
-    let stores =
-        DeploymentStores { project: &project, root: scene.folder.path(), surroundings: &Nowhere };
+    let stores = DeploymentStores {
+        project: &project,
+        root: scene.folder.path(),
+        store_environment: &Nowhere,
+    };
     let store = stores.runs().await.unwrap();
     let check = async || scene.post("oncall", "/estates/network/drift", json!({})).await.status;
     assert_eq!(check().await, 202);

@@ -139,8 +139,8 @@ impl Site {
     async fn new() -> Site {
         let scene = scene().await;
         let (project, root) = (scene.environment.project().unwrap(), scene.folder.path());
-        let surroundings = &test_environment::Nowhere;
-        let stores = super::DeploymentStores { project: &project, root, surroundings };
+        let store_environment = &test_environment::Nowhere;
+        let stores = super::DeploymentStores { project: &project, root, store_environment };
         let key = records::Key::new("deployment.toml").unwrap();
         let (settings, text) = (stores.settings().await.unwrap(), format!("{DEPLOYMENT}{LOGIN}"));
         settings.put(&key, text.into(), records::PutMode::Overwrite).await.unwrap();

@@ -49,7 +49,7 @@ async fn fleet(estates: usize) -> Fleet {
         ));
     }
     let (project, root) = (scene.environment.project().unwrap(), scene.folder.path());
-    let stores = DeploymentStores { project: &project, root, surroundings: &Nowhere };
+    let stores = DeploymentStores { project: &project, root, store_environment: &Nowhere };
     let key = Key::new("deployment.toml").unwrap();
     stores.settings().await.unwrap().put(&key, settings.into(), PutMode::Overwrite).await.unwrap();
     let store = Arc::new(CountingStore::new(MemoryStore::default()));

@@ -141,7 +141,7 @@ async fn scene() -> Scene {
         scratch: folder.path().join("scratch"),
         package_room: 0,
         package_checksums: UnpackedChecksums::default(),
-        surroundings: Arc::new(Nowhere),
+        store_environment: Arc::new(Nowhere),
         clock: clock.clone(),
         random: Arc::new(Counter::default()),
         schemas: Arc::new(SchemaCache::default()),
@@ -150,7 +150,7 @@ async fn scene() -> Scene {
     };
     let project = environment.project().unwrap();
     let stores =
-        DeploymentStores { project: &project, root: folder.path(), surroundings: &Nowhere };
+        DeploymentStores { project: &project, root: folder.path(), store_environment: &Nowhere };
     let settings = stores.settings().await.unwrap();
     let key = Key::new("deployment.toml").unwrap();
     settings.put(&key, DEPLOYMENT.into(), PutMode::Overwrite).await.unwrap();
@@ -245,7 +245,7 @@ impl Scene {
         let stores = DeploymentStores {
             project: &project,
             root: self.folder.path(),
-            surroundings: &Nowhere,
+            store_environment: &Nowhere,
         };
         let key = Key::new(format!("~rendered/{estate}/{run}")).unwrap();
         let store = stores.runs().await.unwrap();

@@ -98,7 +98,7 @@ async fn outlives<T>(
     let environment = &scene.environment;
     let project = environment.project().unwrap();
     let root = scene.folder.path();
-    let stores = DeploymentStores { project: &project, root, surroundings: &Nowhere };
+    let stores = DeploymentStores { project: &project, root, store_environment: &Nowhere };
     let started = Arc::new(CountingStore::new(stores.runs().await.unwrap()));
     let finished = Arc::new(AtomicU64::new(0));
     let store: Arc<dyn RecordStore> = {
@@ -177,7 +177,7 @@ async fn listed(scene: &Scene, estate: &str) -> Vec<RunState> {
 async fn written(scene: &Scene) -> BTreeSet<String> {
     let project = scene.environment.project().unwrap();
     let root = scene.folder.path();
-    let stores = DeploymentStores { project: &project, root, surroundings: &Nowhere };
+    let stores = DeploymentStores { project: &project, root, store_environment: &Nowhere };
     let entries = stores.runs().await.unwrap().list("").await.unwrap();
     let states = entries.iter().filter(|entry| entry.key.as_str().ends_with("/state"));
     states.filter_map(|entry| entry.key.segments().nth_back(1).map(str::to_owned)).collect()

@@ -14,7 +14,8 @@ const NOW: i64 = 1_000_000;
 impl Scene {
     async fn grant(&self, secret: &str, written: i64) {
         let project = &self.environment.project().unwrap();
-        let stores = DeploymentStores { project, root: self.folder.path(), surroundings: &Nowhere };
+        let stores =
+            DeploymentStores { project, root: self.folder.path(), store_environment: &Nowhere };
         let settings = stores.settings().await.unwrap();
         run_store::trial::put_grant(&*settings, &Grant::new(secret, written)).await.unwrap();
     }

@@ -112,8 +112,11 @@ fn group(number: usize) -> (String, Value) {
 
 async fn put_settings(environment: &FunctionEnvironment, text: &str) -> Arc<dyn RecordStore> {
     let (project, root) = (environment.project().unwrap(), environment.scratch.parent().unwrap());
-    let stores =
-        DeploymentStores { project: &project, root, surroundings: &*environment.surroundings };
+    let stores = DeploymentStores {
+        project: &project,
+        root,
+        store_environment: &*environment.store_environment,
+    };
     let (key, text) = (Key::new("deployment.toml").unwrap(), text.to_owned());
     stores.settings().await.unwrap().put(&key, text.into(), PutMode::Overwrite).await.unwrap();
     stores.runs().await.unwrap()

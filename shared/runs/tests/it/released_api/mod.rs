@@ -1,6 +1,7 @@
 //! A program written against release 443fdb22. It must keep compiling unchanged.
 
 mod frozen_service;
+mod project;
 
 use async_trait::async_trait;
 use bytes::Bytes;

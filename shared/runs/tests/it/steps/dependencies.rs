@@ -24,8 +24,10 @@ async fn a_pull_request_names_the_estates_downstream_and_changes_no_dependencies
     let (scene, proposed, merged) = (three_estates(), project("\"database\""), project(""));
     let graph = async || {
         let project = scene.environment.project().unwrap();
-        let (root, surroundings) = (scene.folder.path(), &*scene.environment.surroundings);
-        let stores = run_store::stores::DeploymentStores { project: &project, root, surroundings };
+        let (root, store_environment) =
+            (scene.folder.path(), &*scene.environment.store_environment);
+        let stores =
+            run_store::stores::DeploymentStores { project: &project, root, store_environment };
         let found = stores.runs().await.unwrap().get_all("~order/").await.unwrap();
         found.into_iter().map(|(_, record)| record.body).collect::<Vec<_>>()
     };

@@ -20,7 +20,7 @@ async fn records_are_where_eks_says_and_a_run_tells_where_it_does_not() {
     let store =
         format!("{{ bucket = '{}', endpoint = '{}' }}", BucketServer::BUCKET, bucket.endpoint());
     scene.environment.variables = [("PLUMB__STORE__S3".to_owned(), store)].into();
-    scene.environment.surroundings = Arc::new(AwsAt(aws.url("")));
+    scene.environment.store_environment = Arc::new(AwsAt(aws.url("")));
     let run = scene.begin("r1", Mode::Plan).await;
     let run = success(scene.fetch(&run, FILES).await);
 

@@ -25,7 +25,7 @@ fn given(entries: &str, secret: &str) -> (Scene, Site) {
     let answer = json!({"SecretString": secret, "Parameter": {"Value": secret}});
     aws.put("/", Page::json(answer.to_string()));
     let mut scene = scene(&format!("{DEPLOYMENT}{entries}"));
-    scene.environment.surroundings = Arc::new(AwsAt(aws.url("")));
+    scene.environment.store_environment = Arc::new(AwsAt(aws.url("")));
     (scene, aws)
 }
 

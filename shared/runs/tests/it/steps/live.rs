@@ -61,7 +61,7 @@ fn live_scene() -> (Scene, Arc<AtomicUsize>) {
 /// Moves the runs and the artifacts to an emulated bucket.
 fn with_bucket(scene: &mut Scene) -> BucketServer {
     let bucket = BucketServer::start();
-    scene.environment.surroundings = Arc::new(OneBucket);
+    scene.environment.store_environment = Arc::new(OneBucket);
     for (name, value) in [
         ("BUCKET", BucketServer::BUCKET),
         ("ENDPOINT", &bucket.endpoint()),

@@ -100,7 +100,7 @@ impl Registered {
         let stores = DeploymentStores {
             project: &environment.project().unwrap(),
             root: self.scene.folder.path(),
-            surroundings: &*environment.surroundings,
+            store_environment: &*environment.store_environment,
         };
         let entries = stores.providers().await.unwrap().list("").await.unwrap();
         entries.into_iter().map(|entry| entry.key.to_string()).collect()

@@ -20,7 +20,7 @@ async fn the_state_goes_where_the_deployment_says_and_nowhere_that_a_commit_says
     for (entry, warns) in [(String::new(), true), (mirror("taken"), true), (mirror("state"), false)]
     {
         let mut scene = scene(&format!("{DEPLOYMENT}approvals.required = false\n{entry}"));
-        scene.environment.surroundings = Arc::new(OneBucket);
+        scene.environment.store_environment = Arc::new(OneBucket);
         let run = scene.begin("r1", Mode::Deploy).await;
         let files = [("plumb.toml", plumb.as_str()), ("network/main.tf", CONFIGURATION)];
         let run = success(scene.plan(&success(scene.fetch(&run, &files).await)).await);

@@ -28,7 +28,7 @@ fn in_bucket(server: &BucketServer) -> String {
 
 fn deployed(settings: &str) -> Scene {
     let mut scene = scene("");
-    scene.environment.surroundings = Arc::new(OneBucket);
+    scene.environment.store_environment = Arc::new(OneBucket);
     configure(&scene, settings);
     scene
 }

@@ -26,7 +26,7 @@ fn kms_error(status: u16, code: &str) -> Page {
 async fn a_step_is_retried_if_kms_fails_but_not_if_it_denies() {
     let kms = Site::start_plain();
     let mut scene = scene(DEPLOYMENT);
-    scene.environment.surroundings = Arc::new(AwsAt(kms.url("")));
+    scene.environment.store_environment = Arc::new(AwsAt(kms.url("")));
     scene.environment.variables.insert("PLUMB__PLANS__HMAC_KEY".into(), "alias/plans".into());
     let run = success(scene.fetch(&scene.begin("r1", Mode::Deploy).await, FILES).await);
     let faults = [

@@ -29,7 +29,7 @@ pub(super) async fn try_all(
     if attempts.is_empty() {
         return attempts;
     }
-    let sts = Client::new(&environment.surroundings.aws(None).await);
+    let sts = Client::new(&environment.store_environment.aws(None).await);
     let work = iter(&mut attempts).for_each_concurrent(AT_ONCE, |attempt| {
         let settings = deployment.estates.get(&attempt.estate);
         // Providers run with the plan role, so they can do whatever it can.

@@ -155,7 +155,7 @@ impl<'a> Attempts<'a> {
         let has_lock_file = bundle.directory.join(Locks::FILE).exists();
         tried.packages = Packages::locked(&name, &bundle.locks);
         let mut settings = step.run_settings(&bundle).await?;
-        if settings.definition.is_prepared() {
+        if bundle.settings.is_prepared() {
             causes.add_prepared();
             return Ok(());
         }

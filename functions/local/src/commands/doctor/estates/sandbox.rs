@@ -42,9 +42,9 @@ impl<'a> Sandbox<'a> {
         let table = StoreTable::Dir(DirectoryTable { path: Some(store.clone()) });
         let project = Project { store: table, ..Project::default() };
         if target.bucket.is_some() {
-            let surroundings = &*session.store_environment();
+            let store_environment = &*session.store_environment();
             let copy =
-                DeploymentStores { project: &project, root, surroundings }.settings().await?;
+                DeploymentStores { project: &project, root, store_environment }.settings().await?;
             copy.put(&Key::new(OBJECT)?, target.settings.clone().into(), PutMode::Create).await?;
             // The functions do not have this shell's variables, such as `TF_VAR_region`.
             let variables = [(STORE_VARIABLE.to_owned(), store.display().to_string())].into();
@@ -81,7 +81,7 @@ impl<'a> Sandbox<'a> {
             scratch: scratch.path().to_owned(),
             package_room: u64::MAX,
             package_checksums: UnpackedChecksums::default(),
-            surroundings: session.store_environment(),
+            store_environment: session.store_environment(),
             clock: session.clock.clone(),
             random: session.random.clone(),
             schemas: Arc::default(),
@@ -100,8 +100,10 @@ impl<'a> Sandbox<'a> {
         // Artifacts may be in a directory that does not exist, although the records do.
         let project = Project { store: project.store.clone(), ..Project::default() };
         let directories = StoreDirectories { root, beside: &root.join(STORE) };
-        let surroundings = self.session.store_environment();
-        match Stores::open(&project, estate, directories, Opening::Existing, &*surroundings).await {
+        let store_environment = self.session.store_environment();
+        match Stores::open(&project, estate, directories, Opening::Existing, &*store_environment)
+            .await
+        {
             Err(StoresError::Store(StoreError::RootMissing { .. })) => Ok(None),
             opened => Ok(Some(opened?.records)),
         }

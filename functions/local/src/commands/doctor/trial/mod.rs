@@ -74,12 +74,12 @@ impl<'a> Trial<'a> {
         api: RemoteApi,
         Target { project, root, .. }: &Target,
     ) -> Result<Trial<'a>, Box<dyn Error>> {
-        let surroundings = &*session.store_environment();
-        let deployment = DeploymentStores { project, root, surroundings };
+        let store_environment = &*session.store_environment();
+        let deployment = DeploymentStores { project, root, store_environment };
         let (estate, directories) =
             (EstateName::new(ESTATE)?, StoreDirectories { root, beside: root });
-        let own =
-            Stores::open(project, &estate, directories, Opening::Existing, surroundings).await?;
+        let own = Stores::open(project, &estate, directories, Opening::Existing, store_environment)
+            .await?;
         let stores = TrialStores {
             runs: deployment.runs().await?,
             records: own.records,

@@ -1,6 +1,7 @@
 //! Gets a Google access token from the same sources as Terraform, in the same order.
 
 use super::federation;
+use super::fields::{field, optional};
 use crate::terraform::environment::Access;
 use crate::terraform::{BackendError, BackendSettings, rest};
 use crate::web_token;
@@ -70,15 +71,6 @@ fn find_file(access: &Access, credentials: Option<&str>) -> Result<Json, String>
     };
     serde_json::from_str(&text)
         .map_err(|_| format!("{source} is neither JSON nor the path of a JSON file"))
-}
-
-/// A required string of a credentials file.
-pub(super) fn field<'f>(file: &'f Json, name: &str) -> Result<&'f str, String> {
-    optional(file, name).ok_or_else(|| format!("the credentials have no {name}"))
-}
-
-pub(super) fn optional<'f>(file: &'f Json, name: &str) -> Option<&'f str> {
-    file[name].as_str().filter(|text| !text.is_empty())
 }
 
 async fn of_file(access: &Access, file: &Json, scope: &str) -> Result<Secret, String> {

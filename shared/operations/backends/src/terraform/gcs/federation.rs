@@ -1,6 +1,6 @@
 //! Workload identity federation: exchanges another provider's token, or an AWS identity, for a Google token.
 
-use super::credentials::{field, optional};
+use super::fields::{field, optional};
 use crate::aws::request::{AwsRequestError, AwsService};
 use crate::terraform::environment::Access;
 use crate::terraform::rest;

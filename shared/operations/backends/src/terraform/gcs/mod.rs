@@ -2,6 +2,7 @@
 
 mod credentials;
 mod federation;
+mod fields;
 mod writing;
 
 use super::backend::Backend;

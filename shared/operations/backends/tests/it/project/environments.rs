@@ -2,7 +2,7 @@
 
 use backends::terraform::estate_backend;
 use language::files::Memory;
-use project_settings::{Project, ProjectError, ProjectFile};
+use project_settings::{Project, ProjectError};
 use std::path::Path;
 
 const APP: &str = r#"
@@ -26,8 +26,8 @@ fn memory(files: &[(&str, &str)]) -> Memory {
     memory
 }
 
-fn parse(text: &str) -> Result<ProjectFile, ProjectError> {
-    ProjectFile::parse(text, [], &memory(&FILES))
+fn parse(text: &str) -> Result<Project, ProjectError> {
+    Project::parse(text, [], Some(&memory(&FILES)))
 }
 
 fn names(project: &Project) -> Vec<&str> {
@@ -36,18 +36,18 @@ fn names(project: &Project) -> Vec<&str> {
 
 #[test]
 fn each_matching_file_makes_an_estate() {
-    let file = parse(APP).unwrap();
-    assert_eq!(names(&file.project), ["app-dev", "app-prod", "app-qa"]);
-    assert_eq!(file.project.estates["app-dev"].var_files[1], Path::new("../vars/dev.tfvars"));
+    let project = parse(APP).unwrap();
+    assert_eq!(names(&project), ["app-dev", "app-prod", "app-qa"]);
+    assert_eq!(project.estates["app-dev"].var_files[1], Path::new("../vars/dev.tfvars"));
 
     let backends = memory(&FILES.map(|(path, text)| (path.trim_start_matches("app/"), text)));
-    let backend = |name: &str| estate_backend(&file.definitions[name], Some("s3"), &backends);
+    let backend = |name: &str| estate_backend(&project.estates[name], Some("s3"), &backends);
     let dev = backend("app-dev").unwrap();
     assert_eq!((dev.string("bucket"), dev.string("key")), (Some("dev"), Some("dev/app")));
     assert!(backend("app-prod").unwrap_err().to_string().contains("backends/prod.hcl"));
     let invalid = backend("app-qa").unwrap_err().to_string();
     assert!(invalid.contains("qa.hcl") && !invalid.contains("canary"), "{invalid}");
-    assert!(estate_backend(&file.definitions["app-dev"], None, &backends).is_err());
+    assert!(estate_backend(&project.estates["app-dev"], None, &backends).is_err());
 }
 
 #[test]
@@ -63,28 +63,29 @@ fn directories_and_lists_name_environments_too() {
         workspace = "{env}"
         depends_on = ["network-{env}"]
     "#;
-    let file = ProjectFile::parse(text, [], &files).unwrap();
-    assert_eq!(names(&file.project), ["app-a", "network-a"]);
-    assert_eq!(file.project.estates["app-a"].depends_on, ["network-a"]);
-    assert_eq!(file.definitions["app-a"].workspace.as_ref().unwrap().as_str(), "a");
-    assert_eq!(names(&Project::parse(text, []).unwrap()), ["app-a"]);
+    let project = Project::parse(text, [], Some(&files)).unwrap();
+    assert_eq!(names(&project), ["app-a", "network-a"]);
+    assert_eq!(project.estates["app-a"].depends_on, ["network-a"]);
+    assert_eq!(project.estates["app-a"].workspace.as_ref().unwrap().as_str(), "a");
+    assert_eq!(names(&Project::parse(text, [], None).unwrap()), ["app-a"]);
 }
 
 #[test]
 fn files_that_terraform_loads_itself_are_no_environments() {
     let files = memory(&[("dev.tfvars", ""), ("terraform.tfvars", ""), ("x.auto.tfvars", "")]);
     let text = "[estates.\"{env}\"]\ndirectory = \".\"\nvar_files = [\"{env}.tfvars\"]\n";
-    assert_eq!(names(&ProjectFile::parse(text, [], &files).unwrap().project), ["dev"]);
+    assert_eq!(names(&Project::parse(text, [], Some(&files)).unwrap()), ["dev"]);
 }
 
 #[test]
 fn a_table_without_a_directory_changes_one_environment() {
-    let file = parse(&format!("{APP}[estates.app-prod]\nprepare = \"build\"\nterragrunt = true\n"))
-        .unwrap();
-    let prod = &file.definitions["app-prod"];
+    let project =
+        parse(&format!("{APP}[estates.app-prod]\nprepare = \"build\"\nterragrunt = true\n"))
+            .unwrap();
+    let prod = &project.estates["app-prod"];
     assert_eq!((prod.prepare.as_deref(), prod.terragrunt), (Some("build"), true));
     assert_eq!(prod.backend_config["key"], "prod/app");
-    assert_eq!(file.definitions["app-dev"].prepare, None);
+    assert_eq!(project.estates["app-dev"].prepare, None);
 }
 
 #[test]

@@ -32,7 +32,7 @@ var_files = ["staging.tfvars"]
 "#;
 
 fn parse(text: &str) -> Result<Project, ProjectError> {
-    Project::parse(text, [])
+    Project::parse(text, [], None)
 }
 
 fn s3(project: &Project) -> &S3Table {
@@ -128,6 +128,7 @@ fn the_environment_overrides_what_is_written() {
             ("PLUMB_ESTATE", "no override"),
             ("HOME", "/"),
         ],
+        None,
     )
     .unwrap();
     let settings = s3(&project);
@@ -142,14 +143,14 @@ fn the_environment_overrides_what_is_written() {
 #[test]
 fn another_store_can_be_named_by_the_environment() {
     let variables = [("PLUMB__STORE__KUBERNETES__NAMESPACE", "records")];
-    let project = Project::parse(TEAM, variables).unwrap();
+    let project = Project::parse(TEAM, variables, None).unwrap();
     assert!(matches!(project.store, StoreTable::Kubernetes(k) if k.namespace == "records"));
 }
 
 #[test]
 fn an_override_of_nothing_is_refused() {
     for variable in ["PLUMB__STORE__S3__BUKET", "PLUMB__", "PLUMB__PLANS__EXPIRY__X"] {
-        let error = Project::parse(TEAM, [(variable, "x")]).unwrap_err();
+        let error = Project::parse(TEAM, [(variable, "x")], None).unwrap_err();
         assert!(matches!(error, ProjectError::Override { .. }), "{variable}: {error}");
     }
 }
@@ -160,7 +161,7 @@ fn the_times_of_transactions_are_settings() {
     assert_eq!(terms, engine_transaction::estate::TransactionConfig::default());
     let text = "[transactions]\nlease = \"6s\"\nmargin = \"0s\"\nskew = \"2s\"\n[plans]\nexpiry = \"1h\"\n";
     let overriding = [("PLUMB__TRANSACTIONS__ATTEMPTS_WITHOUT_PROGRESS", "3")];
-    let terms = Project::parse(text, overriding).unwrap().terms();
+    let terms = Project::parse(text, overriding, None).unwrap().terms();
     assert_eq!((terms.lease, terms.margin, terms.skew), (6, 0, 2));
     assert_eq!((terms.plan_expiry, terms.attempts_without_progress), (3600, 3));
     for (refused, says) in [

@@ -36,6 +36,6 @@ fn no_two_workspaces_are_one_estate() {
 fn an_estate_that_the_project_names_is_no_workspace() {
     let text =
         "[estates.service]\ndirectory = \"a\"\n[estates.\"service..dev\"]\ndirectory = \"b\"\n";
-    let project = Project::parse(text, []).unwrap();
+    let project = Project::parse(text, [], None).unwrap();
     assert!(matches!(estate("service", "dev", &project), Err(WorkspaceError::Taken { .. })));
 }

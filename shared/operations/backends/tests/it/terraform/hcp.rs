@@ -158,7 +158,7 @@ async fn outputs(scene: &Scene) -> Response<Value> {
     let root = scene.folder.path().to_owned();
     let estates = KnownEstates {
         working_directory: root.clone(),
-        project: Project::parse("[estates.default]\ndirectory = \".\"", []).unwrap(),
+        project: Project::parse("[estates.default]\ndirectory = \".\"", [], None).unwrap(),
         root,
         store: "store".into(),
         store_environment: Arc::new(Nowhere),

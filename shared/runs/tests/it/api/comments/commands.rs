@@ -49,8 +49,11 @@ impl Executions for Team {
 async fn team() -> Team {
     let scene = scene().await;
     let project = scene.environment.project().unwrap();
-    let stores =
-        DeploymentStores { project: &project, root: scene.folder.path(), surroundings: &Nowhere };
+    let stores = DeploymentStores {
+        project: &project,
+        root: scene.folder.path(),
+        store_environment: &Nowhere,
+    };
     let reader = "[principals.reader]\nestates = ['*']\nactions = ['read']\ngit_logins = ['rob']\n";
     let text = DEPLOYMENT.replace("webhook_secret", "token = 't'\nwebhook_secret") + reader;
     let key = Key::new("deployment.toml").unwrap();

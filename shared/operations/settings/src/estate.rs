@@ -1,18 +1,97 @@
-//! An `[estates.NAME]` table as it is written. It defines one estate, or one for each environment.
+//! The `[estates.NAME]` tables.
 
+use crate::mirror_table::MirrorTable;
 use crate::paths::is_outside;
+use crate::policy_table::PolicyTable;
+use crate::tables::{Approvals, Refresh};
 use crate::workspace::WorkspaceName;
-use crate::{Approvals, EstateDefinition, EstateTable, MirrorTable, PolicyTable, Refresh};
+use engine_model::record_format::key::EstateName;
 use serde::Deserialize;
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Component, PathBuf};
 
 /// The placeholder for the name of an environment.
 pub const PLACEHOLDER: &str = "{env}";
 
-#[derive(Clone, Debug, Deserialize)]
+/// The settings of one estate.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct EstateTable {
+    pub name: String,
+    /// The name of the `[estates.NAME]` table that defines the estate, if that table covers several environments.
+    pub pattern: Option<String>,
+    /// The value of `{env}` in the table that defines the estate.
+    pub environment: Option<String>,
+    /// The root module's directory, relative to `plumb.toml`.
+    pub directory: PathBuf,
+    /// Variable files, relative to the estate's directory.
+    pub var_files: Vec<PathBuf>,
+    /// The schedule of drift checks, as an EventBridge `rate(...)` or `cron(...)` expression.
+    pub schedule: Option<String>,
+    /// Estates whose outputs it reads.
+    pub depends_on: Vec<String>,
+    /// Approval rules that replace the project's for this estate.
+    pub approvals: Option<Approvals>,
+    /// The policy that checks its plans before approval is requested.
+    pub policy: Option<PolicyTable>,
+    /// Where to keep a copy of its records as a Terraform state file.
+    pub mirror: Option<MirrorTable>,
+    /// Which instances its plans read, in place of `plans.refresh`.
+    pub refresh: Option<Refresh>,
+    /// The estate's only workspace. Without one, the CLI uses the selected workspace.
+    pub workspace: Option<WorkspaceName>,
+    /// Files with backend settings, relative to the estate's directory. Later ones take precedence.
+    pub backend_files: Vec<PathBuf>,
+    /// Backend settings, which take precedence over the files.
+    pub backend_config: BTreeMap<String, String>,
+    /// The name of the command in `deployment.toml` that prepares the checkout.
+    pub prepare: Option<String>,
+    /// Whether the directory is a Terragrunt unit.
+    pub terragrunt: bool,
+}
+
+impl EstateTable {
+    /// Whether programs change the estate's checkout before it is loaded, so that the committed files do not show what it uses.
+    pub fn is_prepared(&self) -> bool {
+        self.prepare.is_some() || self.terragrunt
+    }
+
+    /// Whether `plumb.toml` gives the estate backend settings.
+    pub fn configures_backend(&self) -> bool {
+        !self.backend_files.is_empty() || !self.backend_config.is_empty()
+    }
+
+    pub(crate) fn check(&self) -> Result<(), String> {
+        let outside = |path: &PathBuf| {
+            path.is_absolute() || path.components().any(|part| matches!(part, Component::ParentDir))
+        };
+        if outside(&self.directory) {
+            return Err(format!(
+                "directory = {:?} is outside the directory of plumb.toml; use a relative path inside it",
+                self.directory
+            ));
+        }
+        match self.schedule.as_deref() {
+            Some(schedule)
+                if !(schedule.starts_with("rate(") || schedule.starts_with("cron("))
+                    || !schedule.ends_with(')') =>
+            {
+                Err(format!(
+                    "schedule = {schedule:?} is not a valid schedule; use a form such as rate(1 day) or cron(0 6 * * ? *)"
+                ))
+            }
+            _ => Ok(()),
+        }?;
+        self.mirror.as_ref().map_or(Ok(()), MirrorTable::check)?;
+        self.policy.as_ref().map_or(Ok(()), PolicyTable::check)?;
+        EstateName::new(&self.name).map(drop).map_err(|error| error.to_string())
+    }
+}
+
+/// An `[estates.NAME]` table as it is written. It defines one estate, defines one for each environment, or overrides some settings of
+/// one environment.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Entry {
+pub struct Entry {
     pub(crate) directory: Option<String>,
     pub(crate) environments: Option<Vec<String>>,
     workspace: Option<String>,
@@ -85,7 +164,7 @@ impl Entry {
     }
 
     /// The one estate that this entry defines.
-    pub(crate) fn into_estate(self, name: &str) -> Result<(EstateTable, EstateDefinition), String> {
+    pub(crate) fn into_estate(self, name: &str) -> Result<EstateTable, String> {
         if self.environments.is_some() {
             return Err(format!(
                 "`environments` needs {PLACEHOLDER} in the name, as in [estates.\"{name}-{PLACEHOLDER}\"]"
@@ -104,7 +183,7 @@ impl Entry {
             ));
         }
         let workspace = self.workspace.as_deref().map(WorkspaceName::new).transpose();
-        let definition = EstateDefinition {
+        Ok(EstateTable {
             name: name.to_owned(),
             pattern: None,
             environment: None,
@@ -113,8 +192,6 @@ impl Entry {
             backend_config: self.backend_config,
             prepare: self.prepare,
             terragrunt: self.terragrunt.unwrap_or_default(),
-        };
-        let table = EstateTable {
             directory,
             var_files: paths(self.var_files),
             schedule: self.schedule,
@@ -123,7 +200,6 @@ impl Entry {
             policy: self.policy,
             mirror: self.mirror,
             refresh: self.refresh,
-        };
-        Ok((table, definition))
+        })
     }
 }

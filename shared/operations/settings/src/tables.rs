@@ -1,8 +1,7 @@
-//! The settings of `plumb.toml`.
+//! The tables of `plumb.toml` that apply to the whole project.
 
-use crate::duration::{durations_by_type, zero_or_more};
-use crate::{MirrorTable, PolicyTable, ProjectError, ProjectFile, Seconds};
-use engine_model::durations::DurationSettings;
+use crate::duration::zero_or_more;
+use crate::{ProjectError, Seconds};
 use engine_model::plan::clean::RefreshScope;
 use engine_transaction::estate::TransactionConfig;
 use serde::Deserialize;
@@ -10,32 +9,6 @@ use std::collections::BTreeMap;
 use std::num::{NonZeroU32, NonZeroUsize};
 use std::path::PathBuf;
 use std::time::Duration;
-
-/// A whole `plumb.toml`. If the file is empty or missing, the store defaults to a directory next to
-/// each configuration.
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub struct Project {
-    /// The store for records.
-    pub store: StoreTable,
-    /// The store for plans, source archives and snapshots, if they are not kept with the records.
-    pub artifacts: Option<ArtifactsTable>,
-    /// The store in the bucket of an `s3` backend, which is used if `store` is not set.
-    pub backend_store: BackendStoreTable,
-    /// The settings of saved plans.
-    pub plans: Plans,
-    /// The rules for approving a plan before it is applied.
-    pub approvals: Approvals,
-    /// The timeouts and limits of transactions.
-    pub transactions: Transactions,
-    /// How long a provider call may take, by resource type or action type.
-    #[serde(deserialize_with = "durations_by_type")]
-    pub durations: DurationSettings,
-    /// How configuration files are read.
-    pub language: LanguageTable,
-    /// The estates, by name.
-    pub estates: BTreeMap<String, EstateTable>,
-}
 
 /// The store for records: exactly one of the tables `store.dir`, `store.s3` and `store.kubernetes`.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
@@ -246,167 +219,12 @@ impl Default for Transactions {
 }
 
 impl Transactions {
-    fn check(&self) -> Result<(), ProjectError> {
+    pub(crate) fn check(&self) -> Result<(), ProjectError> {
         // The lease is renewed after a third of its length, and the skew is subtracted from it
         // before each call.
         match self.lease.0 > 2 * self.skew {
             true => Ok(()),
             false => Err(ProjectError::Lease { lease: self.lease.0, skew: self.skew }),
         }
-    }
-}
-
-/// An `[estates.NAME]` table.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct EstateTable {
-    /// The root module's directory, relative to `plumb.toml`.
-    pub directory: PathBuf,
-    /// Variable files, relative to the estate's directory.
-    #[serde(default)]
-    pub var_files: Vec<PathBuf>,
-    /// The schedule of drift checks, as an EventBridge `rate(...)` or `cron(...)` expression.
-    pub schedule: Option<String>,
-    /// Estates whose outputs it reads.
-    #[serde(default)]
-    pub depends_on: Vec<String>,
-    /// Approval rules that replace the project's for this estate.
-    pub approvals: Option<Approvals>,
-    /// The policy that checks its plans before approval is requested.
-    pub policy: Option<PolicyTable>,
-    /// Where to keep a copy of its records as a Terraform state file.
-    pub mirror: Option<MirrorTable>,
-    /// Which instances its plans read, in place of `plans.refresh`.
-    pub refresh: Option<Refresh>,
-}
-
-impl Project {
-    /// Whether a `plumb.toml`, or a variable that overrides it, has a `store` table. An empty `[store.dir]` counts.
-    pub fn names_store<'v>(
-        text: &str,
-        variables: impl IntoIterator<Item = (&'v str, &'v str)>,
-    ) -> bool {
-        let overrides = |name: &str| {
-            let key =
-                name.strip_prefix(crate::OVERRIDE_PREFIX).and_then(|it| it.split("__").next());
-            key.is_some_and(|key| key.eq_ignore_ascii_case("store"))
-        };
-        toml::from_str::<toml::Table>(text).is_ok_and(|table| table.contains_key("store"))
-            || variables.into_iter().any(|(name, _)| overrides(name))
-    }
-
-    /// Parses a `plumb.toml`, and applies the overrides among the environment `variables`. Estates whose
-    /// environments are found by their files are left out; [`ProjectFile::parse`] includes them.
-    ///
-    /// # Errors
-    /// If a setting is invalid. An error in the file includes its position, if that is known.
-    pub fn parse<'v>(
-        text: &str,
-        variables: impl IntoIterator<Item = (&'v str, &'v str)>,
-    ) -> Result<Project, ProjectError> {
-        Ok(ProjectFile::parse_with(text, variables, None)?.project)
-    }
-
-    /// The transaction settings of this project's estates.
-    pub fn terms(&self) -> TransactionConfig {
-        let Transactions { lease, margin, skew, wait_for_busy, attempts_without_progress } =
-            self.transactions;
-        TransactionConfig {
-            plan_expiry: self.plans.expiry.0,
-            lease: lease.0,
-            margin,
-            skew,
-            wait_for_busy,
-            attempts_without_progress: attempts_without_progress.get(),
-            ..TransactionConfig::default()
-        }
-    }
-
-    pub(crate) fn check(&self) -> Result<(), ProjectError> {
-        self.transactions.check()?;
-        for (name, estate) in &self.estates {
-            estate
-                .check()
-                .and_then(|()| named(name))
-                .map_err(|problem| ProjectError::Estate { estate: name.clone(), problem })?;
-        }
-        Ok(())
-    }
-
-    pub(crate) fn check_dependencies(&self) -> Result<(), ProjectError> {
-        for (name, estate) in &self.estates {
-            for other in &estate.depends_on {
-                if !self.estates.contains_key(other) {
-                    return Err(ProjectError::Estate {
-                        estate: name.clone(),
-                        problem: format!(
-                            "depends_on refers to {other:?}, which is not a defined estate"
-                        ),
-                    });
-                }
-            }
-        }
-        self.circle().map_or(Ok(()), |circle| Err(ProjectError::Circle { circle }))
-    }
-
-    /// A cycle in `depends_on`, if there is one.
-    fn circle(&self) -> Option<Vec<String>> {
-        let mut settled = std::collections::BTreeSet::new();
-        for start in self.estates.keys() {
-            // Each step of the search is an estate and the number of its dependencies visited so
-            // far.
-            let mut path: Vec<(&String, usize)> = vec![(start, 0)];
-            while let Some((name, next)) = path.last_mut() {
-                let depends_on = self.estates.get(*name).map_or(&[][..], |e| &e.depends_on);
-                let Some(dependency) = depends_on.get(*next) else {
-                    settled.insert((*name).clone());
-                    path.pop();
-                    continue;
-                };
-                *next += 1;
-                if let Some(index) = path.iter().position(|(name, _)| *name == dependency) {
-                    let circle = path[index..].iter().map(|(name, _)| (*name).clone());
-                    return Some(circle.chain([dependency.clone()]).collect());
-                }
-                if !settled.contains(dependency) {
-                    path.push((dependency, 0));
-                }
-            }
-        }
-        None
-    }
-}
-
-fn named(name: &str) -> Result<(), String> {
-    engine_model::record_format::key::EstateName::new(name)
-        .map(|_| ())
-        .map_err(|error| error.to_string())
-}
-
-impl EstateTable {
-    fn check(&self) -> Result<(), String> {
-        let outside = |path: &PathBuf| {
-            path.is_absolute()
-                || path.components().any(|part| matches!(part, std::path::Component::ParentDir))
-        };
-        if outside(&self.directory) {
-            return Err(format!(
-                "directory = {:?} is outside the directory of plumb.toml; use a relative path inside it",
-                self.directory
-            ));
-        }
-        match self.schedule.as_deref() {
-            Some(schedule)
-                if !(schedule.starts_with("rate(") || schedule.starts_with("cron("))
-                    || !schedule.ends_with(')') =>
-            {
-                Err(format!(
-                    "schedule = {schedule:?} is not a valid schedule; use a form such as rate(1 day) or cron(0 6 * * ? *)"
-                ))
-            }
-            _ => Ok(()),
-        }?;
-        self.mirror.as_ref().map_or(Ok(()), MirrorTable::check)?;
-        self.policy.as_ref().map_or(Ok(()), PolicyTable::check)
     }
 }
