@@ -109,21 +109,21 @@ pub mod events {
 /// Builds the report of a run and sends it to repository hosts, chat channels, SNS and webhooks.
 pub mod notify {
     pub use crate::released::notify::{Outbox, listeners, recipients};
+    pub use crate::released::run_state::run_report;
     pub use run_control::notify::{
         Delivery, DeliveryInvocation, EstateLook, HostNotifier, Notifier, NotifyError,
-        OutboxResponse, Report, SignedWebhook, SweepReport, Topic, comment, run_report,
-        status_line,
+        OutboxResponse, Report, SignedWebhook, SweepReport, Topic, comment, status_line,
     };
 }
 
 /// Runs estates in the order of their dependencies, and starts the runs that follow from another run.
 pub mod order {
     pub use crate::released::order::Coordinator;
+    pub use crate::released::run_state::explanation;
     pub use run_control::order::{
         Dependencies, Dependency, OrderAction, OrderAnswer, OrderInvocation,
     };
     pub use run_model::codes::BLOCKED;
-    pub use run_model::explanation::explanation;
     pub use run_model::order::{Blocker, Cause, Reason, Rollout, RunOrder, UpstreamRun};
     pub use run_model::used_outputs::UsedOutputs;
 }
@@ -189,7 +189,8 @@ pub mod run {
     pub mod state {
         pub use run_model::author::Author;
         pub use run_model::codes::UNTOUCHED;
-        pub use run_model::state::{ChangeCounts, NewRun, RunState};
+        pub use run_model::counts::ChangeCounts;
+        pub use run_model::state::{NewRun, RunState};
         pub use run_model::status::Status;
         pub use run_store::states::{Begun, RunStateError, RunStates};
     }

@@ -7,10 +7,9 @@ use super::{Api, ApiRequest, ApiResponse};
 use crate::responses::{self, Decided};
 use engine_model::environment::identifiers::RunId;
 use run_model::deployment::Action;
-use run_model::lifecycle::Event;
 use run_model::promotion::Promotion;
-use run_model::run::Run;
-use run_model::state::RunState;
+use run_model::run::lifecycle::Event;
+use run_model::run::{AnyRequest, Run};
 use run_model::status::Status;
 use run_store::approval::{self, ApprovalError, Decision};
 use run_store::promotion::{self, Checked};
@@ -75,11 +74,11 @@ impl Api<'_> {
         request: &ApiRequest,
         run: &str,
         body: &DecideOnPlan,
-    ) -> Result<RunState, ApiError> {
+    ) -> Result<Run, ApiError> {
         let state = self.decide(request, run, body, Decision::Approved).await?;
-        let token = state.task_token.as_deref().ok_or(ExecutionError::NotWaiting)?;
+        let token = state.progress.task_token.as_deref().ok_or(ExecutionError::NotWaiting)?;
         self.executions.succeed(token).await?;
-        match self.states.handle(&state.estate, &state.run, &Event::Approved).await {
+        match self.states.handle(&state.estate, &state.id, &Event::Approved).await {
             // The execution may already have ended the run.
             Ok(_) | Err(RunStateError::Ended { .. }) => {}
             Err(error) => return Err(error.into()),
@@ -94,7 +93,7 @@ impl Api<'_> {
     ) -> Result<ApiResponse, ApiError> {
         let state =
             self.decide(request, run, &DecideOnPlan::of(request)?, Decision::Declined).await?;
-        let token = state.task_token.as_deref().ok_or(ExecutionError::NotWaiting)?;
+        let token = state.progress.task_token.as_deref().ok_or(ExecutionError::NotWaiting)?;
         self.executions.fail(token, DECLINED).await?;
         Ok(decided(request, &state, responses::Decision::Declined))
     }
@@ -104,10 +103,10 @@ impl Api<'_> {
     pub(crate) async fn approval_refusal(
         &self,
         request: &ApiRequest,
-        state: &RunState,
+        state: &Run,
     ) -> Option<String> {
         let principal = self.permitted(request, Action::Approve, &state.estate).ok();
-        let principal = principal.filter(|_| state.status == Status::WaitingForApproval)?;
+        let principal = principal.filter(|_| state.status() == Status::WaitingForApproval)?;
         match approval::check_author(&self.states, &self.deployment, state, principal).await {
             Err(
                 error @ (ApprovalError::OwnChange { .. } | ApprovalError::UnmappedApprover { .. }),
@@ -124,25 +123,24 @@ impl Api<'_> {
         run: &str,
         body: &DecideOnPlan,
         decision: Decision,
-    ) -> Result<RunState, ApiError> {
+    ) -> Result<Run, ApiError> {
         let estate = named(&body.estate)?;
         let principal = self.permitted(request, Action::Approve, &estate)?;
-        let state = self.states.read(&estate, &RunId::from_stored(run)).await?;
-        let state = self.states.with_rendering(state).await?;
+        let state = self.states.read_with_rendering(&estate, &RunId::from_stored(run)).await?;
         let (states, deployment) = (&self.states, &self.deployment);
         let digest = &body.plan_digest;
         let plan = approval::check(states, deployment, &state, decision, principal, digest).await?;
         if decision == Decision::Approved {
             self.check_stages(&state, body.overrides).await?;
         }
-        match approval::record(states, &estate, &state.run, plan, decision, principal).await {
+        match approval::record(states, &estate, &state.id, plan, decision, principal).await {
             // The first decision counts. The run is still waiting, so the first request was interrupted before it
             // resumed the execution. This request completes it.
             Err(ApprovalError::Decided(before))
                 if before.decision == decision && before.plan_digest == *digest => {}
             recorded => drop(recorded?),
         }
-        Ok(state.into_state())
+        Ok(state)
     }
 
     /// Refuses to approve a plan whose commit an earlier stage has not applied, unless the approver has seen that
@@ -150,7 +148,7 @@ impl Api<'_> {
     pub(crate) async fn check_stages(&self, run: &Run, overrides: bool) -> Result<(), ApiError> {
         let Checked { promotion, has_grown } =
             promotion::check_again(&self.states, &self.deployment, run).await?;
-        let run = run.run.to_string();
+        let run = run.id.to_string();
         match promotion.as_ref().and_then(Promotion::warning) {
             Some(warning) if has_grown => Err(ApiError::StagesChanged { run, warning }),
             Some(warning) if !overrides => Err(ApiError::NeedsOverride { run, warning }),
@@ -163,10 +161,10 @@ impl Api<'_> {
 /// as JSON.
 pub(super) fn decided(
     request: &ApiRequest,
-    state: &RunState,
+    state: &Run<impl AnyRequest>,
     decision: responses::Decision,
 ) -> ApiResponse {
-    let run = state.run.as_str();
+    let run = state.id.as_str();
     if !request.is_form() {
         return ApiResponse::json(202, &Decided { run: run.to_owned(), decision });
     }

@@ -11,9 +11,10 @@ use super::names::named;
 use futures::stream::{StreamExt, iter};
 use run_control::effects;
 use run_model::kind::RunKind;
-use run_model::lifecycle::{self, Event};
 use run_model::reference::EstateReference;
-use run_model::state::{BEGINS_WITHIN, RunState};
+use run_model::run::lifecycle::{self, Event};
+use run_model::run::{AnyRequest, Run, StoredRun};
+use run_model::state::BEGINS_WITHIN;
 use run_model::status::Status;
 use run_store::states::RunStateError;
 
@@ -38,18 +39,18 @@ impl RecoveryAge {
 impl Api<'_> {
     /// Starts a run's execution, unless the run's status shows that it has started. The execution
     /// is named after the run, so it starts only once however often this is called.
-    pub(super) async fn execute(&self, state: &RunState) -> Result<(), ApiError> {
+    pub(super) async fn execute(&self, state: &StoredRun) -> Result<(), ApiError> {
         Ok(effects::perform(self.executions, lifecycle::start(state)).await?)
     }
 
     /// Completes interrupted work on an estate's runs.
     pub(super) async fn finish(&self, estate: &EstateReference) -> Result<(), ApiError> {
-        let states = self.states.newest(estate, RUNS_CHECKED).await?;
+        let states = self.states.newest_runs(estate, RUNS_CHECKED).await?;
         self.finish_of(&states, RecoveryAge::AFTER_TIMEOUT).await
     }
 
     /// Completes interrupted work on a run that is being viewed.
-    pub(super) async fn finish_one(&self, state: &RunState) -> Result<(), ApiError> {
+    pub(super) async fn finish_one(&self, state: &Run) -> Result<(), ApiError> {
         self.finish_of(std::slice::from_ref(state), RecoveryAge::AFTER_TIMEOUT).await
     }
 
@@ -80,7 +81,7 @@ impl Api<'_> {
         torn_off: RecoveryAge,
     ) -> Result<(), ApiError> {
         let finished = iter(estates).map(|estate| async move {
-            let states = self.states.newest(&estate, RUNS_CHECKED_IN_BULK).await?;
+            let states = self.states.newest_runs(&estate, RUNS_CHECKED_IN_BULK).await?;
             self.finish_of(&states, torn_off).await
         });
         let results: Vec<_> = finished.buffer_unordered(AT_ONCE).collect().await;
@@ -90,7 +91,7 @@ impl Api<'_> {
     /// Completes interrupted work on these runs, newest first.
     pub(super) async fn finish_of(
         &self,
-        states: &[RunState],
+        states: &[Run<impl AnyRequest>],
         torn_off: RecoveryAge,
     ) -> Result<(), ApiError> {
         for state in states {
@@ -102,24 +103,27 @@ impl Api<'_> {
     }
 
     /// Whether a run has interrupted work to complete.
-    fn is_left(&self, state: &RunState, RecoveryAge(seconds): RecoveryAge) -> bool {
-        match state.status {
+    fn is_left(&self, state: &Run<impl AnyRequest>, RecoveryAge(seconds): RecoveryAge) -> bool {
+        match state.status() {
             Status::Requested => {
-                let seconds =
-                    if state.kind() == RunKind::ScheduledCheck { BEGINS_WITHIN } else { seconds };
-                self.environment.clock.seconds() - state.requested >= seconds
+                let seconds = if state.unverified_request().kind() == RunKind::ScheduledCheck {
+                    BEGINS_WITHIN
+                } else {
+                    seconds
+                };
+                self.environment.clock.seconds() - state.unverified_request().requested >= seconds
             }
             Status::WaitingForApproval => state.is_stopped(),
             // A fetched run may be waiting for an upstream run.
-            Status::Fetched => state.is_stopped() && state.task_token.is_some(),
+            Status::Fetched => state.is_stopped() && state.progress.task_token.is_some(),
             _ => false,
         }
     }
 
     /// Starts a run that was requested but never started, or wakes one that was stopped while it
     /// waits.
-    async fn finish_run(&self, state: &RunState) -> Result<(), ApiError> {
-        match (state.status, state.kind()) {
+    async fn finish_run(&self, state: &Run<impl AnyRequest>) -> Result<(), ApiError> {
+        match (state.status(), state.unverified_request().kind()) {
             (Status::Requested, RunKind::ScheduledCheck) => self.abandon(state).await,
             _ => Ok(effects::perform(self.executions, lifecycle::pending_effect(state)).await?),
         }
@@ -127,8 +131,8 @@ impl Api<'_> {
 
     /// Fails a drift check whose scan never started. The next scheduled scan checks the estate
     /// again.
-    async fn abandon(&self, state: &RunState) -> Result<(), ApiError> {
-        match self.states.handle(&state.estate, &state.run, &Event::NeverStarted).await {
+    async fn abandon(&self, state: &Run<impl AnyRequest>) -> Result<(), ApiError> {
+        match self.states.handle(&state.estate, &state.id, &Event::NeverStarted).await {
             Ok(_) | Err(RunStateError::Ended { .. } | RunStateError::Absent { .. }) => Ok(()),
             Err(error) => Err(error.into()),
         }

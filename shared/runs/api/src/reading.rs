@@ -19,7 +19,7 @@ impl Api<'_> {
     pub(super) async fn list_runs(&self, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
         let estate = request.estate()?;
         self.permitted(request, Action::Read, &estate)?;
-        let states = self.states.newest(&estate, LISTED).await?;
+        let states = self.states.newest_runs(&estate, LISTED).await?;
         // A failure here must not hide the list. The next request retries the work.
         let _ = self.finish_of(&states, RecoveryAge::AFTER_TIMEOUT).await;
         let states = self.states.with_event_checks(&estate, states, LISTED).await?;
@@ -35,7 +35,7 @@ impl Api<'_> {
     ) -> Result<ApiResponse, ApiError> {
         let run = RunId::from_stored(run);
         let estate = self.estate_of_run(request, &run).await?;
-        let state = self.states.read_verified(&estate, &run).await?;
+        let state = self.states.read_with_rendering(&estate, &run).await?;
         // A failure here must not hide the run. The next request retries the work.
         let _ = self.finish_one(&state).await;
         let drift = self.states.drift_since_plan(&state).await?;
@@ -110,7 +110,7 @@ impl Api<'_> {
         let latest = match self.states.summary_with(&estate, &[]).await?.checks.first() {
             None => None,
             Some(check) => {
-                match self.states.read(&estate, &RunId::from_stored(&*check.run)).await {
+                match self.states.stored_run(&estate, &RunId::from_stored(&*check.run)).await {
                     // The state has expired.
                     Err(RunStateError::Absent { .. }) => None,
                     state => Some(RunView::from(&state?)),

@@ -10,8 +10,8 @@ use run_model::deployment::Action;
 use run_model::ids::derived_id;
 use run_model::kind::RunKind;
 use run_model::reference::{EstateReference, Mode};
+use run_model::run::Run;
 use run_model::source::{RevisionName, RunSource};
-use run_model::state::RunState;
 use run_model::status::Status;
 use run_store::states::RunStateError;
 
@@ -32,15 +32,14 @@ impl Api<'_> {
     ) -> Result<ApiResponse, ApiError> {
         let estate = estate_of_body(request)?;
         self.permitted(request, Action::Read, &estate)?;
-        let (state, earlier) =
-            self.states.read_with_origin(&estate, &RunId::from_stored(run)).await?;
-        let earlier = earlier.ok_or_else(|| {
+        let state = self.states.read_run(&estate, &RunId::from_stored(run)).await?;
+        let earlier = state.origin().cloned().ok_or_else(|| {
             refusal(&state, "it started before the deployment was updated; use `plumb submit`")
         })?;
-        if !is_retryable(state.status) {
+        if !is_retryable(state.status()) {
             let why = format!(
                 "its status is \"{}\"; retry a run that has failed, timed out, or was rejected, declined or cancelled",
-                state.status
+                state.status()
             );
             return Err(refusal(&state, &why));
         }
@@ -56,7 +55,7 @@ impl Api<'_> {
                 return Err(refusal(&state, &why));
             }
         }
-        let run = self.id_of_retry(&estate, &state.run).await?;
+        let run = self.id_of_retry(&estate, &state.id).await?;
         let mut origin = self.new_origin(run, estate, mode, source, principal);
         if mode != Mode::Drift {
             (origin.options, origin.unconfirmed) = (earlier.options, earlier.unconfirmed);
@@ -73,35 +72,35 @@ impl Api<'_> {
     pub(super) fn permitted_retry<'r>(
         &self,
         request: &'r ApiRequest,
-        state: &RunState,
+        state: &Run,
     ) -> Result<Retry<'r>, ApiError> {
         let estate = &state.estate;
-        if state.mode == Mode::Drift {
+        if state.kind().is_check() {
             let principal = self.permitted(request, Action::Drift, estate)?;
             let (source, actions) = (self.branch(estate)?, vec![Action::Drift]);
             return Ok(Retry { mode: Mode::Drift, source, principal, actions });
         }
         let principal = self.permitted(request, Action::Plan, estate)?;
-        let mode = if state.mode == Mode::Plan { Mode::Plan } else { Mode::Deploy };
-        let actions = self.permitted_options(request, estate, mode, &state.options)?;
+        let mode = if state.kind() == RunKind::Preview { Mode::Plan } else { Mode::Deploy };
+        let actions = self.permitted_options(request, estate, mode, &state.request.options)?;
         // Without this, the person who requested the original options could approve their retry.
         if mode == Mode::Deploy
-            && !state.options.is_empty()
-            && matches!(&state.author, Author::Principal(it) if it != principal)
+            && !state.request.options.is_empty()
+            && matches!(&state.request.author, Author::Principal(it) if it != principal)
         {
             return Err(refusal(state, "another person requested its options; use `plumb submit`"));
         }
-        let source = match (&state.source, state.commit()) {
+        let source = match (&state.request.source, state.commit()) {
             (RunSource::Bundle(_), _) => {
                 self.permitted(request, Action::Upload, estate)?;
                 // Without this, the uploader could approve their own code through another person's retry.
-                if !matches!(&state.author, Author::Principal(it) if it == principal) {
+                if !matches!(&state.request.author, Author::Principal(it) if it == principal) {
                     return Err(refusal(
                         state,
                         "another person uploaded its source; use `plumb submit -bundle`",
                     ));
                 }
-                state.source.clone()
+                state.request.source.clone()
             }
             (RunSource::Commit(_), _) if mode == Mode::Plan => {
                 let why = "it previews a pull request; comment `plumb plan` there";
@@ -122,8 +121,8 @@ impl Api<'_> {
         let mut retry = run.clone();
         loop {
             retry = derived_id(&["retry", retry.as_str()]);
-            match self.states.read(estate, &retry).await {
-                Ok(state) if state.status.is_final() && !state.status.is_success() => {}
+            match self.states.stored_run(estate, &retry).await {
+                Ok(state) if state.status().is_final() && !state.status().is_success() => {}
                 Ok(_) | Err(RunStateError::Absent { .. }) => return Ok(retry),
                 Err(error) => return Err(error.into()),
             }
@@ -136,6 +135,6 @@ pub(super) fn is_retryable(status: Status) -> bool {
     status.is_final() && !status.is_success() && status != Status::Superseded
 }
 
-fn refusal(state: &RunState, why: &str) -> ApiError {
-    ApiError::NotRetryable { run: state.run.to_string(), why: why.to_owned() }
+fn refusal(state: &Run, why: &str) -> ApiError {
+    ApiError::NotRetryable { run: state.id.to_string(), why: why.to_owned() }
 }

@@ -12,8 +12,9 @@ use run_model::ids::derived_id;
 use run_model::options::RunOptions;
 use run_model::origin::Origin;
 use run_model::reference::{EstateReference, Mode};
+use run_model::run::StoredRun;
 use run_model::source::{Revision, RevisionName, RunSource};
-use run_model::state::{NewRun, RunState};
+use run_model::state::NewRun;
 use run_store::approval::{self, Decision};
 use run_store::journal::JournalEntry;
 use serde::Deserialize;
@@ -180,14 +181,20 @@ impl Api<'_> {
         origin: Origin,
         principal: &Principal,
         actions: &[Action],
-    ) -> Result<RunState, ApiError> {
-        let is_other = |state: &RunState| {
-            (state.mode, &state.source) != (origin.mode, &origin.source)
-                || !state.options.came_from(&origin.options)
+    ) -> Result<StoredRun, ApiError> {
+        let is_other = |state: &StoredRun| {
+            let stored = state.unverified_request();
+            (stored.mode, &stored.source) != (origin.mode, &origin.source)
+                || !stored.options.came_from(&origin.options)
         };
         let conflict = || ApiError::OtherRequest { run: origin.run.to_string() };
         if !actions.is_empty() {
-            if self.states.read(&origin.estate, &origin.run).await.is_ok_and(|it| is_other(&it)) {
+            if self
+                .states
+                .stored_run(&origin.estate, &origin.run)
+                .await
+                .is_ok_and(|it| is_other(&it))
+            {
                 return Err(conflict());
             }
             let entry = JournalEntry::new(origin.requested, principal, actions);
@@ -196,7 +203,7 @@ impl Api<'_> {
                 .append(&self.states, &origin.estate)
                 .await?;
         }
-        let (state, _) = self.states.begin_with(origin.clone()).await?;
+        let (state, _) = self.states.begin_run(origin.clone()).await?;
         if is_other(&state) {
             return Err(conflict());
         }
@@ -256,11 +263,11 @@ impl Api<'_> {
         let body: ApplyPlan = request.parsed()?;
         let estate = named(&body.estate)?;
         let principal = self.permitted(request, Action::Apply, &estate)?;
-        let made = self.states.read(&estate, &RunId::from_stored(&*body.run)).await?;
-        let made = self.states.with_rendering(made).await?;
-        let origin = self.states.origin(&estate, &made.run).await?;
+        let made =
+            self.states.read_with_rendering(&estate, &RunId::from_stored(&*body.run)).await?;
+        let origin = made.origin().cloned();
         let mut origin = origin.ok_or_else(|| ApiError::NoOrigin { run: body.run.clone() })?;
-        let reference = made.plan.clone().filter(|reference| {
+        let reference = made.progress.plan.clone().filter(|reference| {
             reference.id.as_str() == plan && reference.plan_digest == body.plan_digest
         });
         let reference = reference
@@ -280,18 +287,18 @@ impl Api<'_> {
         // start it.
         let (states, approved) = (&self.states, Decision::Approved);
         approval::record(states, &new.estate, &new.run, &reference, approved, principal).await?;
-        let (state, _) = states.begin_with(new).await?;
+        let (state, _) = states.begin_run(new).await?;
         self.execute(&state).await?;
         // This run has started, so a failure here is ignored. The next request retries the work.
         let _ = self.finish(&state.estate).await;
-        Ok(ApiResponse::json(202, &Started { run: state.run.to_string() }))
+        Ok(ApiResponse::json(202, &Started { run: state.id.to_string() }))
     }
 }
 
 /// A program gets the run's ID, and a browser goes to its page. `to_root` leads from the request's path to the API's root, which
 /// may be behind a proxy.
-pub(super) fn begun(request: &ApiRequest, to_root: &str, state: &RunState) -> ApiResponse {
-    let (run, estate) = (state.run.as_str(), in_query(state.estate.0.as_str()));
+pub(super) fn begun(request: &ApiRequest, to_root: &str, state: &StoredRun) -> ApiResponse {
+    let (run, estate) = (state.id.as_str(), in_query(state.estate.0.as_str()));
     match request.is_form() {
         true => ApiResponse::see_other(format!("{to_root}runs/{run}?estate={estate}")),
         false => ApiResponse::json(202, &Started { run: run.to_owned() }),

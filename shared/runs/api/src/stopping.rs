@@ -8,9 +8,9 @@ use crate::responses::Decision;
 use engine_model::environment::identifiers::{Principal, RunId};
 use run_control::effects;
 use run_model::deployment::Action;
-use run_model::lifecycle::Event;
 use run_model::origin::Origin;
-use run_model::state::RunState;
+use run_model::run::lifecycle::Event;
+use run_model::run::{AnyRequest, Run};
 use run_model::status::Status;
 use run_store::states::RunStateError;
 
@@ -22,7 +22,7 @@ impl Api<'_> {
     ) -> Result<ApiResponse, ApiError> {
         let estate = estate_of_body(request)?;
         let principal = self.permitted(request, Action::Cancel, &estate)?;
-        let state = self.states.read(&estate, &RunId::from_stored(run)).await?;
+        let state = self.states.stored_run(&estate, &RunId::from_stored(run)).await?;
         match self.cancel_unless_applying(&state, principal).await? {
             true => Ok(decided(request, &state, Decision::Cancelled)),
             false => Err(ApiError::Applying { run: run.to_owned() }),
@@ -38,11 +38,11 @@ impl Api<'_> {
     ) -> Result<ApiResponse, ApiError> {
         let (estate, run) = (estate_of_body(request)?, RunId::from_stored(run));
         let principal = self.permitted(request, Action::Cancel, &estate)?;
-        let (state, origin) = self.states.read_with_origin(&estate, &run).await?;
-        if state.status.is_final() {
-            return Err(RunStateError::Ended { run, status: state.status }.into());
+        let state = self.states.read_run(&estate, &run).await?;
+        if state.status().is_final() {
+            return Err(RunStateError::Ended { run, status: state.status() }.into());
         }
-        if origin.is_some() {
+        if state.origin().is_some() {
             let mark = |origin: &mut Origin| {
                 origin.stopped_by.get_or_insert_with(|| principal.clone());
             };
@@ -50,7 +50,7 @@ impl Api<'_> {
         }
         match self.cancel_unless_applying(&state, principal).await? {
             true => Ok(decided(request, &state, Decision::Cancelled)),
-            false if origin.is_some() => Ok(decided(request, &state, Decision::Stopping)),
+            false if state.origin().is_some() => Ok(decided(request, &state, Decision::Stopping)),
             false => Err(ApiError::NotStoppable { run: run.to_string() }),
         }
     }
@@ -58,16 +58,16 @@ impl Api<'_> {
     /// Returns whether the run is cancelled.
     async fn cancel_unless_applying(
         &self,
-        state: &RunState,
+        state: &Run<impl AnyRequest>,
         principal: &Principal,
     ) -> Result<bool, ApiError> {
         // Do not write the state of a running apply: that would only conflict with the apply's own writes.
-        if state.status == Status::Applying {
+        if state.status() == Status::Applying {
             return Ok(false);
         }
         let event = Event::CancelledBy(principal.clone());
-        let cancelled = self.states.handle(&state.estate, &state.run, &event).await?;
+        let cancelled = self.states.handle(&state.estate, &state.id, &event).await?;
         effects::perform(self.executions, cancelled.effect).await?;
-        Ok(cancelled.state.status != Status::Applying)
+        Ok(cancelled.state.status() != Status::Applying)
     }
 }

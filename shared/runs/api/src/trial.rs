@@ -66,7 +66,7 @@ impl Api<'_> {
         let mut origin = self.new_origin(run, estate, stage.mode(), source, principal);
         origin.options = stage.options();
         let state = self.begin(origin, principal, &[]).await?;
-        Ok(ApiResponse::json(202, &Started { run: state.run.to_string() }))
+        Ok(ApiResponse::json(202, &Started { run: state.id.to_string() }))
     }
 
     async fn quotas(&self) -> TrialQuotas {

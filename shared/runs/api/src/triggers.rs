@@ -13,10 +13,12 @@ use run_control::notify::expect_estates;
 use run_control::order::{self, ReconcileRequest};
 use run_model::author::Author;
 use run_model::ids::{derived_id, run_of};
+use run_model::kind::RunKind;
 use run_model::origin::Origin;
 use run_model::reference::{EstateReference, Mode};
+use run_model::run::StoredRun;
 use run_model::source::{Commit, Revision, RevisionName, RunSource};
-use run_model::state::{NewRun, RunState};
+use run_model::state::NewRun;
 use run_model::sweep::SweepReference;
 use run_store::ledger::branch::Branch;
 use run_store::ledger::used_paths;
@@ -83,13 +85,15 @@ impl Api<'_> {
             };
             begun.push(self.states.begin_push(new, title.clone()));
         }
-        let begun: Vec<RunState> = iter(begun).buffered(AT_ONCE).try_collect().await?;
+        let begun: Vec<StoredRun> = iter(begun).buffered(AT_ONCE).try_collect().await?;
         // A run that was started before its webhook arrived does not know its pusher yet.
-        for early in begun.iter().filter(|state| state.author == Author::Schedule) {
+        for early in
+            begun.iter().filter(|state| state.unverified_request().author == Author::Schedule)
+        {
             let name = |origin: &mut Origin| {
                 (origin.author, origin.authors) = (Author::Login(login.clone()), authors.clone());
             };
-            self.states.change_origin(&early.estate, &early.run, name).await?;
+            self.states.change_origin(&early.estate, &early.id, name).await?;
         }
         let response = self.executed(&begun).await?;
         if mode == Mode::Deploy {
@@ -157,16 +161,17 @@ impl Api<'_> {
     }
 
     /// Starts the executions of runs, and completes interrupted work on others.
-    pub(super) async fn executed(&self, states: &[RunState]) -> Result<ApiResponse, ApiError> {
+    pub(super) async fn executed(&self, states: &[StoredRun]) -> Result<ApiResponse, ApiError> {
         order::enlist(&self.states, states).await?;
         let starts: Vec<_> = states.iter().map(|state| self.execute(state)).collect();
         iter(starts).buffered(AT_ONCE).try_collect::<()>().await?;
         // Skip recovery for pull requests: they are frequent and have a run for every estate, so it would cost too many
         // requests.
-        let pushes = states.iter().filter(|state| state.mode != Mode::Plan);
+        let pushes =
+            states.iter().filter(|state| state.unverified_request().kind() != RunKind::Preview);
         let estates = pushes.map(|state| state.estate.clone()).collect();
         self.finish_many(estates, RecoveryAge::AFTER_TIMEOUT).await?;
-        let runs = states.iter().map(|state| state.run.to_string()).collect();
+        let runs = states.iter().map(|state| state.id.to_string()).collect();
         Ok(ApiResponse::json(202, &Delivered { runs, ..Delivered::default() }))
     }
 
@@ -204,7 +209,7 @@ impl Api<'_> {
         let known: BTreeSet<&RunId> = runs.iter().collect();
         let estates_of_looks = looks.iter().map(|look| look.estate.clone()).collect();
         let begun = looks.into_iter().filter(|look| known.contains(&look.run));
-        let begun = iter(begun.map(|look| self.states.begin(look)));
+        let begun = iter(begun.map(|look| self.states.begin_run(self.states.new_origin(&look))));
         begun.buffer_unordered(AT_ONCE).try_for_each(|_| ready(Ok(()))).await?;
         let list = sweep::key(&id).map_err(RunStateError::from)?;
         let sweep = SweepReference { runs: self.environment.runs_location(&list)?, id };

@@ -36,7 +36,7 @@ pub async fn after_refusal(
 ) -> Result<StepAnswer, StepError> {
     let mut is_stopped = false;
     let decide = async |step: &mut Step<'_>| {
-        is_stopped = name == StepName::Apply && step.state.stopped_by.is_some();
+        is_stopped = name == StepName::Apply && step.state.request.stopped_by.is_some();
         match is_stopped {
             true => Ok(Answer::Continue { run: step.run.clone() }),
             false => decide(step, name, &refusal).await,
@@ -60,9 +60,9 @@ async fn decide(step: &mut Step<'_>, name: StepName, refusal: &str) -> Result<An
     ));
     let digest = artifact::digest(waiting.clone().into_parts().0.as_bytes());
     // Only the first refusal is written to the run's state, so the time since the state's last update is the length of the wait.
-    if !step.state.notes.iter().any(|note| note.digest == digest) {
+    if !step.state.progress.notes.iter().any(|note| note.digest == digest) {
         step.note(waiting, |_| {}).await?;
-    } else if step.environment.clock.seconds() - step.state.updated >= LONGEST_WAIT {
+    } else if step.environment.clock.seconds() - step.state.progress.updated >= LONGEST_WAIT {
         let hours = LONGEST_WAIT / (60 * 60);
         let cause = format!("the {name} step has waited {hours} hours for other builds to end");
         return fail(step, &cause, &quota).await;
@@ -71,7 +71,7 @@ async fn decide(step: &mut Step<'_>, name: StepName, refusal: &str) -> Result<An
 }
 
 async fn fail(step: &mut Step<'_>, cause: &str, quota: &str) -> Result<Answer, StepError> {
-    let changes = match step.state.status {
+    let changes = match step.state.status() {
         Status::Applying => "The changes that were made so far are recorded",
         _ => "Nothing was changed",
     };

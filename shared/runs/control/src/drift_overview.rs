@@ -5,7 +5,7 @@
 use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::reference::EstateReference;
-use run_model::state::RunState;
+use run_model::run::StoredRun;
 use run_step::environment::function::{FunctionEnvironment, FunctionEnvironmentError};
 use run_store::artifact::{self, ArtifactError};
 use run_store::cache::{AT_ONCE, WORTH_SAVING};
@@ -214,7 +214,7 @@ impl DriftReader<'_> {
 
     async fn read_check(&self, estate: &EstateReference, run: &str) -> Result<Check, DriftError> {
         self.budget.spend(1);
-        let objects = match self.states.read(estate, &RunId::from_stored(run)).await {
+        let objects = match self.states.stored_run(estate, &RunId::from_stored(run)).await {
             Ok(state) => self.read_objects(&state).await?,
             Err(RunStateError::Absent { .. } | RunStateError::Unreadable { .. }) => Vec::new(),
             Err(error) => return Err(error.into()),
@@ -223,10 +223,10 @@ impl DriftReader<'_> {
     }
 
     /// The objects that a check found, or none if its output has expired. A store failure is an error, so that it is not cached.
-    async fn read_objects(&self, state: &RunState) -> Result<Vec<ChangeReport>, DriftError> {
+    async fn read_objects(&self, state: &StoredRun) -> Result<Vec<ChangeReport>, DriftError> {
         let stores = self.environment.stores_for_notes(&state.estate.0).await;
         let stores = stores.map_err(|error| DriftError::Environment(Box::new(error)))?;
-        for part in state.parts.iter().rev() {
+        for part in state.progress.parts.iter().rev() {
             self.budget.spend(1);
             let part = match artifact::get(&*stores.artifacts, part).await {
                 Ok(part) => serde_json::from_slice::<StepReport>(&part).ok(),

@@ -1,6 +1,6 @@
 //! Starts or wakes an execution of the state machine when a change of a run's status calls for it.
 
-use run_model::lifecycle::{Effect, Stop};
+use run_model::run::lifecycle::{Effect, Stop};
 use serde_json::json;
 use state_machine::executions::{ExecutionError, Executions};
 

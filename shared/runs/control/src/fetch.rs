@@ -28,8 +28,8 @@ use module_installation::ModuleNetwork;
 use modules::bundle::{ArchiveLayout, Bounds, BundleFiles};
 use project_settings::paths::normalize;
 use run_model::codes::UNTOUCHED;
-use run_model::lifecycle::Event;
-use run_model::reference::{Answer, Invocation, Mode};
+use run_model::reference::{Answer, Invocation};
+use run_model::run::lifecycle::Event;
 use run_model::source::{Commit, Revision, RunSource};
 use run_step::environment::function::{FunctionEnvironment, OpenBundle};
 use run_step::error::StepError;
@@ -82,12 +82,12 @@ async fn work(
     repositories: &dyn Repositories,
     network: &ModuleNetwork,
 ) -> Result<Answer, StepError> {
-    let (repository, commit) = match step.state.source.clone() {
+    let (repository, commit) = match step.state.request.source.clone() {
         RunSource::Bundle(reference) => {
             let archive = artifact::get(&*step.stores.artifacts, &reference).await?;
             let files =
                 BundleFiles::from_archive(&*archive, ArchiveLayout::Plain, Bounds::default())?;
-            if step.run.mode == Mode::Deploy {
+            if step.state.kind().plans_and_applies() {
                 step.states.enter_in_ledger(&step.state).await?;
             }
             return make_bundle(step, network, Checkout { files, ..Checkout::default() }).await;
@@ -103,7 +103,7 @@ async fn work(
             (repository, commit)
         }
     };
-    if step.run.mode == Mode::Deploy {
+    if step.state.kind().plans_and_applies() {
         // Box the future: it is large, and a step has a limited stack.
         if let Some(end) = Box::pin(reconciling::admit(step, &*repository, &commit)).await? {
             return Ok(end);
@@ -111,7 +111,7 @@ async fn work(
     } else if changes::is_unrelated_proposal(step, &*repository, &commit).await? {
         let why = "The pull request does not change any files that this estate uses.";
         let output = StepOutput::default().line(why);
-        step.note(output, |state| state.code = Some(UNTOUCHED.to_owned())).await?;
+        step.note(output, |state| state.progress.code = Some(UNTOUCHED.to_owned())).await?;
         return Ok(Answer::NothingToDo { run: step.run.clone() });
     }
     let sha = Box::pin(merging::commit_to_plan(step, &*repository, &commit)).await?;
@@ -129,7 +129,7 @@ async fn pin(
     repository: &dyn Repository,
     revision: &Revision,
 ) -> Result<Commit, StepError> {
-    let found = match step.state.resolved.clone() {
+    let found = match step.state.commit().cloned() {
         // An earlier attempt of this step has already resolved the revision. `origin::pin` below must still run, because that attempt
         // may have crashed after storing the commit in the run's `Origin` but before writing the run state.
         Some(commit) => commit,

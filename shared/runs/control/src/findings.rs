@@ -2,7 +2,7 @@
 
 use run_model::deployment::Deployment;
 use run_model::reference::RunReference;
-use run_model::state::RunState;
+use run_model::run::StoredRun;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
 use run_store::artifact;
@@ -18,8 +18,9 @@ pub(crate) async fn settle(
     states: &RunStates,
     run: &RunReference,
 ) -> Result<(), StepError> {
-    let state = states.read(&run.estate, &run.run).await?;
-    let Some(reference) = state.findings.as_ref().filter(|_| !state.status.is_final()) else {
+    let state = states.stored_run(&run.estate, &run.run).await?;
+    let Some(reference) = state.progress.findings.as_ref().filter(|_| !state.status().is_final())
+    else {
         return Ok(());
     };
     let stores = environment.stores_for_notes(&run.estate.0).await?;
@@ -30,8 +31,8 @@ pub(crate) async fn settle(
     })?;
     let deployment = environment.deployment().await?;
     let needs_attention = record_check(states, &deployment, &state, check).await?;
-    let change = |state: &mut RunState| state.has_changes = needs_attention;
-    match states.change(&run.estate, &run.run, change).await {
+    let change = |state: &mut StoredRun| state.progress.has_changes = needs_attention;
+    match states.change_run(&run.estate, &run.run, change).await {
         Ok(_) | Err(RunStateError::Ended { .. }) => Ok(()),
         Err(error) => Err(error.into()),
     }
@@ -41,18 +42,18 @@ pub(crate) async fn settle(
 async fn record_check(
     states: &RunStates,
     deployment: &Deployment,
-    state: &RunState,
+    state: &StoredRun,
     check: Check,
 ) -> Result<bool, RunStateError> {
     let (estate, now) = (&state.estate, states.clock().seconds());
     let calls = Calls::for_check(states, &state.reference(), &check).await?;
     let recorded = states.change_findings(estate, |record| {
-        record.add(&state.run, &check, |finding| {
+        record.add(&state.id, &check, |finding| {
             refresh(finding, deployment, estate, now);
             finding.attribution = finding.attribution.take().or_else(|| calls.attribution(finding));
         });
         if deployment.reverts_automatically(&estate.0) {
-            record.choose_revert(&state.run, now);
+            record.choose_revert(&state.id, now);
         }
     });
     Ok(recorded.await?.findings().any(Finding::needs_attention))

@@ -6,9 +6,9 @@ use run_model::author::Author;
 use run_model::deployment::Deployment;
 use run_model::earlier_commits::EarlierCommits;
 use run_model::host_error::RepositoryError;
+use run_model::kind::RunKind;
 use run_model::ledger::Ledger;
-use run_model::origin::Origin;
-use run_model::reference::Mode;
+use run_model::origin::{Origin, OriginError};
 use run_model::source::{Commit, RevisionName, RunSource};
 use run_step::error::StepError;
 use run_step::output::StepOutput;
@@ -19,13 +19,15 @@ use vcs::repository::{RefKind, Repositories, Repository};
 /// Records `found` as the commit that the run's branch or tag resolves to, unless an earlier attempt has recorded one. Returns the
 /// recorded commit, so that all attempts use the same.
 pub(crate) async fn pin(step: &mut Step<'_>, found: Commit) -> Result<Commit, StepError> {
-    let pinned = step.states.change_origin(&step.run.estate, &step.run.run, |origin| {
+    step.change_origin(|origin| {
         origin.commit.get_or_insert_with(|| found.clone());
-    });
-    let origin = pinned.await?;
-    let commit = origin.commit.clone().unwrap_or(found);
-    step.origin = Some(origin);
-    step.note(StepOutput::default(), |state| state.resolved = Some(commit.clone())).await?;
+    })
+    .await?;
+    let commit = step.state.commit().cloned().unwrap_or(found);
+    step.note(StepOutput::default(), |state| {
+        state.request_copy_mut().commit = Some(commit.clone())
+    })
+    .await?;
     Ok(commit)
 }
 
@@ -40,8 +42,9 @@ pub(crate) async fn record_rollback(
         return Ok(());
     }
     let label = |origin: &mut Origin| origin.rollback.clone_from(&undone);
-    step.origin = Some(step.states.change_origin(&step.run.estate, &step.run.run, label).await?);
-    step.note(StepOutput::default(), |state| state.order.rollback.clone_from(&undone)).await
+    step.change_origin(label).await?;
+    step.note(StepOutput::default(), |state| state.request_copy_mut().rollback.clone_from(&undone))
+        .await
 }
 
 /// Records that any changes of the run need an approval, and adds `reason` to the run's output.
@@ -50,7 +53,7 @@ pub(crate) async fn record_unconfirmed(step: &mut Step<'_>, reason: &str) -> Res
         return Ok(());
     }
     let mark = |origin: &mut Origin| origin.unconfirmed = true;
-    step.origin = Some(step.states.change_origin(&step.run.estate, &step.run.run, mark).await?);
+    step.change_origin(mark).await?;
     let text = format!("{reason}, so any changes need an approval.");
     step.note(StepOutput::default().line(&text), |_| {}).await
 }
@@ -62,7 +65,7 @@ pub(crate) async fn hold_after_stop(step: &mut Step<'_>, ledger: &Ledger) -> Res
     let is_requested = matches!(origin.author, Author::Principal(_))
         && origin.cause.is_none()
         && ledger.stopped_at.is_none_or(|stopped| stopped <= origin.requested);
-    match ledger.stopped.as_ref().filter(|_| origin.mode == Mode::Deploy && !is_requested) {
+    match ledger.stopped.as_ref().filter(|_| origin.kind().plans_and_applies() && !is_requested) {
         Some(run) => record_unconfirmed(step, &stop_notice(run)).await,
         None => Ok(()),
     }
@@ -79,7 +82,8 @@ pub(crate) async fn check_stages_again(
 ) -> Result<(), StepError> {
     let checked = promotion::check_again(&step.states, deployment, &step.state).await?;
     if checked.promotion != step.origin()?.promotion {
-        step.origin = step.states.origin(&step.run.estate, &step.run.run).await?;
+        let origin = step.states.origin(&step.run.estate, &step.run.run).await?;
+        step.state.request = origin.ok_or(OriginError::Missing)?;
         step.note(StepOutput::default(), |_| {}).await?;
     }
     Ok(())
@@ -94,8 +98,7 @@ pub(crate) async fn record_earlier_commits(
         return Ok(());
     }
     let record = |origin: &mut Origin| origin.earlier_commits.clone_from(&earlier);
-    step.origin = Some(step.states.change_origin(&step.run.estate, &step.run.run, record).await?);
-    Ok(())
+    step.change_origin(record).await
 }
 
 /// Switches the run to the latest commit of its pull request, if the run's request asks for that. The commit in `known` may be outdated,
@@ -119,9 +122,12 @@ pub(crate) async fn follow_pull_request(
                 (RunSource::Commit(latest.clone()), Some(latest.clone()));
         }
     };
-    let origin = step.states.change_origin(&step.run.estate, &step.run.run, pin).await?;
-    step.origin = Some(origin.clone());
-    step.note(StepOutput::default(), |state| state.source.clone_from(&origin.source)).await?;
+    step.change_origin(pin).await?;
+    let origin = step.state.request.clone();
+    step.note(StepOutput::default(), |state| {
+        state.request_copy_mut().source.clone_from(&origin.source)
+    })
+    .await?;
     Ok(origin.commit.unwrap_or(latest))
 }
 
@@ -131,18 +137,18 @@ pub(crate) async fn record_archive(
     step: &mut Step<'_>,
     repositories: &dyn Repositories,
 ) -> Result<(), StepError> {
-    let (on_branch, archive) = (is_on_branch(step, repositories).await?, step.bundle_reference()?);
-    let recorded = step.states.change_origin(&step.run.estate, &step.run.run, |origin| {
+    let on_branch = is_on_branch(step, repositories).await?;
+    let archive = step.bundle_reference()?.clone();
+    step.change_origin(|origin| {
         origin.on_branch = on_branch;
         origin.archive = Some(archive.clone());
-    });
-    step.origin = Some(recorded.await?);
-    Ok(())
+    })
+    .await
 }
 
 async fn is_on_branch(step: &Step<'_>, repositories: &dyn Repositories) -> Result<bool, StepError> {
     let origin = step.origin()?;
-    let plan_only = origin.mode == Mode::Plan;
+    let plan_only = origin.kind() == RunKind::Preview;
     Ok(match &origin.source {
         RunSource::Bundle(_) => false,
         // Resolving the revision has already refused any commit that is not on the branch, except for a plan-only run of a named branch

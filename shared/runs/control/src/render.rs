@@ -16,9 +16,10 @@ use backends::RunError;
 use early_approval::FinalPlan;
 use engine_model::saved_plan::{PlanVerifier, SavedPlan, UnverifiedPlan};
 use ownership::Ownership;
-use run_model::lifecycle::{self, Event, PlanResult};
+use run_model::kind::RunKind;
 use run_model::origin::OriginError;
 use run_model::reference::{Answer, Invocation, Mode, PlanReference, RunReference};
+use run_model::run::lifecycle::{self, Event, PlanResult};
 use run_model::runner::StepName;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
@@ -26,10 +27,9 @@ use run_step::masks::Masks;
 use run_step::output::{FinishedProgress, StepOutput, counts};
 use run_step::preview_result::{self, Ending, Header, PreviewResult, unusable};
 use run_step::step::{Step, step};
-use run_store::artifact;
 use run_store::drift::PlanBasis;
-use run_store::keys;
 use run_store::rendering::Rendering;
+use run_store::{artifact, keys};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use vcs::host::RepositoryHosts;
@@ -104,17 +104,18 @@ async fn render_signed(
         let commit = open
             .commit
             .as_deref()
-            .filter(|_| open.scope.is_full() && step.run.mode == Mode::Deploy);
+            .filter(|_| open.scope.is_full() && step.state.kind().plans_and_applies());
         open.rollback.as_deref().or_else(|| ledger.undone_by(commit?)).map(str::to_owned)
     });
     origin::record_rollback(step, rollback).await?;
     origin::hold_after_stop(step, &ledger).await?;
-    if step.run.mode == Mode::Deploy {
+    if step.state.kind().plans_and_applies() {
         Box::pin(origin::check_stages_again(step, deployment)).await?;
     }
     let policy = deployment.approvals(&step.run.estate.0);
     // A run that applies an earlier run's plan (`Mode::Apply`) needs no approval: requesting it was the approval.
-    let mut needs_approval = step.run.mode == Mode::Deploy && step.origin()?.needs_approval(policy);
+    let mut needs_approval =
+        step.state.kind().plans_and_applies() && step.origin()?.needs_approval(policy);
     let (mut authorship, mut pull_request, mut contributions) = (None, None, None);
     if needs_approval && (policy.by_review || !policy.author_may_approve) {
         let found =
@@ -197,7 +198,7 @@ async fn render_preview(step: &mut Step<'_>, response: &Value) -> Result<Answer,
     step.progress =
         Some(FinishedProgress { step: StepName::Plan, position: 0, text: output.progress });
     step.store_note(&output.text, StepOutput::of_preview(output.part), |state| {
-        state.code.clone_from(&code);
+        state.progress.code.clone_from(&code);
         if let Some(planned) = &planned {
             *state = lifecycle::handle(state.clone(), planned).state;
         }
@@ -216,7 +217,7 @@ async fn rendering(
     let masked = masks.applied_to(&plan.plan);
     let view = PlanView::new(&masked);
     let mut output = StepOutput::default().with_plan(&view)?;
-    if step.run.mode != Mode::Plan {
+    if step.state.kind() != RunKind::Preview {
         output = output.saved(plan);
     }
     let (mut text, part) = output.into_parts();
@@ -234,7 +235,7 @@ async fn rendering(
     let mut rendering = Rendering::new(part, counts(&view), step.environment.clock.seconds());
     rendering.change_digest = plan.change_digest().map(|digest| digest.to_string());
     rendering.has_changes = view.is_applyable();
-    (rendering.text, rendering.notes_before) = (text, step.state.notes.len());
+    (rendering.text, rendering.notes_before) = (text, step.state.progress.notes.len());
     Ok(rendering)
 }
 

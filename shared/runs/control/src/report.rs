@@ -9,7 +9,7 @@ use crate::run_output::{details, find_approval, run_text};
 use crate::{findings, review};
 use run_model::link;
 use run_model::reference::{Answer, Mode, Outcome, ReportInvocation};
-use run_model::state::RunState;
+use run_model::run::Run;
 use run_model::status::Status;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
@@ -36,7 +36,7 @@ pub async fn report<F>(
     environment: &FunctionEnvironment,
     invocation: ReportInvocation,
     api: Option<&str>,
-    notifiers: impl FnOnce(RunState) -> F,
+    notifiers: impl FnOnce(Run) -> F,
 ) -> Result<Reported, StepError>
 where
     F: Future<Output = Vec<Result<Box<dyn Notifier>, NotifyError>>>,
@@ -55,7 +55,7 @@ where
         refuse_stopped(&state)?;
         ensure_rendered(environment, &run).await?;
     }
-    let state = states.verified(state).await?;
+    let state = states.with_rendering(state).await?;
     events::note_failure(&states, &state).await?;
     let report = compose(environment, &states, &state, api).await?;
     let mut failures = Vec::new();
@@ -79,7 +79,7 @@ where
 async fn compose(
     environment: &FunctionEnvironment,
     states: &RunStates,
-    state: &RunState,
+    state: &Run,
     api: Option<&str>,
 ) -> Result<Report, StepError> {
     let stores = environment.stores(&state.estate.0).await?;
@@ -87,7 +87,7 @@ async fn compose(
     let mut details = details(state, approval.as_ref(), &stores, api).await;
     name_downstream(&mut details, state);
     let text = run_text(state, &stores, api).await;
-    let mut report = Report { details: Some(Box::new(details)), ..Report::new(state, text, api) };
+    let mut report = Report { details: Some(Box::new(details)), ..Report::of(state, text, api) };
     let deployment = environment.deployment().await?;
     if let Some(pages) = deployment.page_address() {
         report.link = Some(link::link(pages, &report.estate, &report.run));

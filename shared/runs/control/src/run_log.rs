@@ -1,4 +1,4 @@
-//! Reads the progress logs of a run's steps. Callers must get the `RunState` from `RunStates::verified`, which removes references to
+//! Reads the progress logs of a run's steps. Callers must get the `Run` from `RunStates::verified`, which removes references to
 //! logs that a provider may have forged.
 
 use crate::notify::annotations::{postscript, preface};
@@ -6,20 +6,20 @@ use crate::run_output::{note_text, read_note, without_controls};
 use backends::stores::Stores;
 use futures::future::join_all;
 use run_model::progress::{LONGEST_FAILURE, MOST_FAILURES, ProgressLog};
-use run_model::state::RunState;
+use run_model::run::Run;
 
 /// The most stored chunks of one progress log that are read. A genuine log never has more, so this only limits the cost of a forged one.
 const MOST_PARTS: usize = 16;
 
 /// The full log of a run as `plumb logs` prints it: the output of its steps, interleaved with their progress lines.
-pub async fn run_log(state: &RunState, stores: &Stores, api: Option<&str>) -> String {
+pub async fn run_log(state: &Run, stores: &Stores, api: Option<&str>) -> String {
     let mut text = without_controls(&preface(state));
-    let mut logs: Vec<&ProgressLog> = state.progress.iter().collect();
+    let mut logs: Vec<&ProgressLog> = state.progress.logs.iter().collect();
     logs.sort_by_key(|log| log.notes_before);
     let mut logs = logs.into_iter().peekable();
-    let notes = state.notes.iter().map(Some).chain([state.held_up.as_ref()]);
+    let notes = state.progress.notes.iter().map(Some).chain([state.progress.held_up.as_ref()]);
     for (position, note) in notes.enumerate() {
-        let is_last = position == state.notes.len();
+        let is_last = position == state.progress.notes.len();
         while let Some(log) = logs.next_if(|log| is_last || log.notes_before <= position) {
             text.push_str(&log_text(log, stores).await);
             // Add an empty line only if a step's output follows. Otherwise the log may still grow, and its new lines would come before
@@ -36,9 +36,9 @@ pub async fn run_log(state: &RunState, stores: &Stores, api: Option<&str>) -> St
 }
 
 /// The last lines of a run's progress log, in at most `room` bytes, and whether earlier lines were cut off.
-pub async fn last_progress(state: &RunState, stores: &Stores, room: usize) -> (String, bool) {
+pub async fn last_progress(state: &Run, stores: &Stores, room: usize) -> (String, bool) {
     let mut text = String::new();
-    for log in state.progress.iter().rev() {
+    for log in state.progress.logs.iter().rev() {
         text.insert_str(0, &without_controls(&log.tail));
         for part in log.parts.iter().rev().take(MOST_PARTS) {
             if text.len() <= room {
@@ -56,8 +56,8 @@ pub async fn last_progress(state: &RunState, stores: &Stores, room: usize) -> (S
 }
 
 /// The failures that the run's current step has logged so far, limited in number and length.
-pub fn current_failures(state: &RunState) -> Vec<String> {
-    let failures = state.progress.last().into_iter().flat_map(|log| &log.failures);
+pub fn current_failures(state: &Run) -> Vec<String> {
+    let failures = state.progress.logs.last().into_iter().flat_map(|log| &log.failures);
     let shorten =
         |line: &String| without_controls(&line.chars().take(LONGEST_FAILURE).collect::<String>());
     failures.take(MOST_FAILURES).map(shorten).collect()

@@ -5,7 +5,8 @@ use crate::notify::run_report;
 use backends::stores::Stores;
 
 use run_model::artifact::ArtifactReference;
-use run_model::state::RunState;
+use run_model::progress::RunProgress;
+use run_model::run::Run;
 use run_store::approval::{self, Approval};
 use run_store::artifact;
 use run_store::early_plan::EarlyPlan;
@@ -15,27 +16,27 @@ use views::run_report::{Message, RunReport, StepReport};
 
 /// The approval or rejection of a run's plan, if there is one. A record that cannot be read counts as none, so that the run can still be
 /// reported.
-pub async fn find_approval(states: &RunStates, state: &RunState) -> Option<Approval> {
-    approval::find(states, &state.estate, &state.run).await.ok().flatten()
+pub async fn find_approval(states: &RunStates, state: &Run) -> Option<Approval> {
+    approval::find(states, &state.estate, &state.id).await.ok().flatten()
 }
 
 /// The full report of a run. A step's report that cannot be read is left out.
 pub async fn details(
-    state: &RunState,
+    state: &Run,
     approval: Option<&Approval>,
     stores: &Stores,
     api: Option<&str>,
 ) -> RunReport {
-    let mut report = run_report(state, approval, parts(state, stores).await, api);
+    let mut report = run_report(state, approval, parts(&state.progress, stores).await, api);
     let bare = report.plan.is_none() && report.messages.is_empty();
-    let text = match (bare, &state.held_up) {
+    let text = match (bare, &state.progress.held_up) {
         (true, _) => notes(state, stores).await,
         // While a step is being retried, its last error is stored only as text and not in a structured report, so add it here.
         (false, Some(note)) => read_note(note, stores).await.unwrap_or_default(),
         (false, None) => String::new(),
     };
     if !text.trim().is_empty() {
-        report.messages.push(Message { error: state.held_up.is_some(), text });
+        report.messages.push(Message { error: state.progress.held_up.is_some(), text });
     }
     annotate(&mut report, state, api);
     report
@@ -56,10 +57,10 @@ pub async fn early_text(plan: &EarlyPlan, stores: &Stores) -> Option<String> {
 }
 
 /// The structured reports that the run's steps have stored.
-pub(crate) async fn parts(state: &RunState, stores: &Stores) -> Vec<StepReport> {
+pub(crate) async fn parts(progress: &RunProgress, stores: &Stores) -> Vec<StepReport> {
     let mut parts = Vec::new();
-    let has_rendering = state.parts.iter().any(is_rendered);
-    for reference in &state.parts {
+    let has_rendering = progress.parts.iter().any(is_rendered);
+    for reference in &progress.parts {
         let Ok(part) = artifact::get(&*stores.artifacts, reference).await else { continue };
         let Ok(mut part) = serde_json::from_slice::<StepReport>(&part) else { continue };
         // If the trusted render step has stored a plan, drop any plan in the other steps' reports, because a provider could have forged
@@ -71,16 +72,16 @@ pub(crate) async fn parts(state: &RunState, stores: &Stores) -> Vec<StepReport> 
 }
 
 /// The text output of a run's steps, surrounded by notes such as its plan options, why it started and what it is waiting for.
-pub async fn run_text(state: &RunState, stores: &Stores, api: Option<&str>) -> String {
+pub async fn run_text(state: &Run, stores: &Stores, api: Option<&str>) -> String {
     without_controls(&preface(state))
         + &notes(state, stores).await
         + &without_controls(&postscript(state, api))
 }
 
 /// The text of the steps, and the last error of a step that is being retried. Output that cannot be read is left out.
-async fn notes(state: &RunState, stores: &Stores) -> String {
+async fn notes(state: &Run, stores: &Stores) -> String {
     let mut text = String::new();
-    for note in state.notes.iter().chain(&state.held_up) {
+    for note in state.progress.notes.iter().chain(&state.progress.held_up) {
         text.push_str(&note_text(note, stores).await);
     }
     text

@@ -4,9 +4,9 @@ use crate::drift_overview::DriftReader;
 use crate::notify::{EstateLook, Notifier, NotifyError, SweepReport};
 use crate::run_output::parts;
 use futures::stream::{StreamExt, TryStreamExt, iter};
-use run_model::lifecycle::Event;
 use run_model::reference::RunReference;
-use run_model::state::RunState;
+use run_model::run::StoredRun;
+use run_model::run::lifecycle::Event;
 use run_model::sweep::{SweepAnswer, SweepEnd, SweepInvocation, look};
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
@@ -106,26 +106,29 @@ async fn seen(
         Err(error) => return Err(error.into()),
     };
     let mut drifted = Vec::new();
-    if state.status.is_success() && state.has_changes {
+    if state.status().is_success() && state.progress.has_changes {
         let stores = environment.stores(&run.estate.0).await?;
-        let plan =
-            parts(&state, &stores).await.into_iter().filter_map(|part| part.plan).next_back();
+        let plan = parts(&state.progress, &stores)
+            .await
+            .into_iter()
+            .filter_map(|part| part.plan)
+            .next_back();
         drifted = plan.map(|plan| plan.drift).unwrap_or_default();
     }
     Ok(EstateLook { estate, look: look(&state, drifted, api).0 })
 }
 
 /// Reads a run's state, first failing the run if it has not ended.
-async fn ended(states: &RunStates, run: &RunReference) -> Result<RunState, RunStateError> {
-    let state = states.read(&run.estate, &run.run).await?;
-    if state.status.is_final() {
+async fn ended(states: &RunStates, run: &RunReference) -> Result<StoredRun, RunStateError> {
+    let state = states.stored_run(&run.estate, &run.run).await?;
+    if state.status().is_final() {
         // Update the estate's summary of runs, in case the Lambda invocation that ended this run crashed before doing so.
         states.summarize(&state).await;
         return Ok(state);
     }
     match states.handle(&run.estate, &run.run, &Event::Abandoned).await {
         // The run ended in the meantime.
-        Err(RunStateError::Ended { .. }) => states.read(&run.estate, &run.run).await,
+        Err(RunStateError::Ended { .. }) => states.stored_run(&run.estate, &run.run).await,
         handled => Ok(handled?.state),
     }
 }

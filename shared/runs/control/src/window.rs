@@ -210,10 +210,10 @@ impl<'a> Windows<'a> {
         let begun =
             self.states.begin_check(self.deployment, estate, run.clone(), trigger, targets, None);
         let Some(state) = begun.await? else { return Ok(None) };
-        if state.status == Status::Requested {
+        if state.status() == Status::Requested {
             self.executions.start(run.as_str(), &json!({"run": state.reference()})).await?;
         }
-        Ok(Some(state.status))
+        Ok(Some(state.status()))
     }
 
     /// Whether a run is applying changes to the estate, in which case a drift check should wait. Missing an apply here is harmless,
@@ -222,9 +222,9 @@ impl<'a> Windows<'a> {
         let ledger = self.states.stored_ledger(estate).await?.unwrap_or_default();
         let (runs, now) =
             (self.states.runs_in_flight(estate, ledger.runs.iter()).await?, self.now());
-        Ok(runs
-            .iter()
-            .any(|run| run.status == Status::Applying && now - run.updated < LONGEST_WAIT))
+        Ok(runs.iter().any(|run| {
+            run.status() == Status::Applying && now - run.progress.updated < LONGEST_WAIT
+        }))
     }
 
     async fn change(

@@ -1,6 +1,6 @@
 //! Renders remedies for the reader of a run, who has no plan file and may be in any directory.
 
-use crate::state::RunState;
+use crate::run::Run;
 use std::sync::Arc;
 use values::quote::shell_quoted;
 use values::remedy::{Audience, Remedy};
@@ -43,7 +43,7 @@ impl Audience for RunReader {
 }
 
 impl RunReader {
-    fn new(state: &RunState, api: Option<&str>) -> RunReader {
+    fn new(state: &Run, api: Option<&str>) -> RunReader {
         let source = state.commit().map(|commit| shell_word(&commit.sha));
         let source = source.as_deref().unwrap_or("-bundle=ARCHIVE");
         RunReader {
@@ -59,20 +59,20 @@ impl RunReader {
 }
 
 /// Words the remedies in a run's error messages as commands for that run. Pass the result to [`values::remedy::scope`].
-pub fn audience(state: &RunState, api: Option<&str>) -> Option<Arc<dyn Audience>> {
+pub fn audience(state: &Run, api: Option<&str>) -> Option<Arc<dyn Audience>> {
     Some(Arc::new(RunReader::new(state, api)))
 }
 
-fn estate_option(state: &RunState) -> String {
+fn estate_option(state: &Run) -> String {
     format!("-estate={}", shell_word(state.estate.0.as_str()))
 }
 
-fn submit_command(state: &RunState, api: Option<&str>) -> String {
+fn submit_command(state: &Run, api: Option<&str>) -> String {
     let remote = shell_word(api.unwrap_or(UNKNOWN_API).trim_end_matches('/'));
     format!("{COMMAND} {} submit -remote={remote}", estate_option(state))
 }
 
 /// The run's options for a command that repeats it, each followed by a space.
-pub fn submit_options(state: &RunState) -> String {
+pub fn submit_options(state: &Run) -> String {
     state.shown_options().arguments().into_iter().map(|argument| argument + " ").collect()
 }

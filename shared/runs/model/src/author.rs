@@ -16,6 +16,13 @@ pub enum Author {
 }
 
 impl Author {
+    pub(crate) fn login(&self) -> Option<&str> {
+        match self {
+            Author::Login(login) => Some(login),
+            Author::Principal(_) | Author::Schedule => None,
+        }
+    }
+
     /// The principal that journals record for this author.
     pub fn principal(&self) -> Principal {
         match self {

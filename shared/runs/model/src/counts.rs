@@ -1,8 +1,56 @@
-//! The change counts of a plan. [`ChangeCounts`] is a released type and cannot gain fields, so newer counts are in
-//! [`RecordChanges`].
+//! The change counts of a plan. Code works with [`PlanCounts`]. Stored records and API responses have them in two fields, `changes`
+//! ([`ChangeCounts`]) and `record_changes` ([`RecordChanges`]), because earlier releases refuse unknown fields in the first.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+/// How many objects a plan changes in each way. A replacement counts in both `add` and `destroy`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct PlanCounts {
+    pub import: u64,
+    pub add: u64,
+    pub change: u64,
+    pub destroy: u64,
+    pub forget: u64,
+    pub moved: u64,
+}
+
+impl PlanCounts {
+    /// The counts in the two JSON fields. `None` if there is no plan.
+    pub fn join(objects: Option<ChangeCounts>, records: RecordChanges) -> Option<PlanCounts> {
+        let ChangeCounts { add, change, destroy, import } = objects?;
+        let RecordChanges { forget, moved } = records;
+        Some(PlanCounts { import, add, change, destroy, forget, moved })
+    }
+
+    /// The inverse of [`PlanCounts::join`].
+    pub fn split(counts: Option<PlanCounts>) -> (Option<ChangeCounts>, RecordChanges) {
+        let PlanCounts { import, add, change, destroy, forget, moved } = counts.unwrap_or_default();
+        let objects = counts.map(|_| ChangeCounts { add, change, destroy, import });
+        (objects, RecordChanges { forget, moved })
+    }
+
+    pub fn total(&self) -> u64 {
+        self.by_verb().into_iter().map(|(count, _)| count).fold(0, u64::saturating_add)
+    }
+
+    /// The counts that are not zero: `1 to add, 2 to move`. Empty if all are.
+    pub fn line(&self) -> String {
+        let parts = self.by_verb().into_iter().filter(|(count, _)| *count > 0);
+        parts.map(|(count, verb)| format!("{count} to {verb}")).collect::<Vec<_>>().join(", ")
+    }
+
+    fn by_verb(&self) -> [(u64, &'static str); 6] {
+        [
+            (self.import, "import"),
+            (self.add, "add"),
+            (self.change, "change"),
+            (self.destroy, "destroy"),
+            (self.forget, "forget"),
+            (self.moved, "move"),
+        ]
+    }
+}
 
 /// How many objects a plan changes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -32,35 +80,5 @@ pub struct RecordChanges {
 impl RecordChanges {
     pub fn is_empty(&self) -> bool {
         *self == RecordChanges::default()
-    }
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct PlanCounts {
-    pub objects: ChangeCounts,
-    pub records: RecordChanges,
-}
-
-impl PlanCounts {
-    pub fn total(&self) -> u64 {
-        let ChangeCounts { add, change, destroy, import } = self.objects;
-        [add, change, destroy, import, self.records.forget, self.records.moved]
-            .into_iter()
-            .fold(0, u64::saturating_add)
-    }
-
-    /// The counts that are not zero: `1 to add, 2 to move`. Empty if all are.
-    pub fn line(&self) -> String {
-        let ChangeCounts { add, change, destroy, import } = self.objects;
-        let counts = [
-            (import, "import"),
-            (add, "add"),
-            (change, "change"),
-            (destroy, "destroy"),
-            (self.records.forget, "forget"),
-            (self.records.moved, "move"),
-        ];
-        let parts = counts.iter().filter(|(count, _)| *count > 0);
-        parts.map(|(count, verb)| format!("{count} to {verb}")).collect::<Vec<_>>().join(", ")
     }
 }

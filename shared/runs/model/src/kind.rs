@@ -1,4 +1,4 @@
-//! The kinds of runs.
+//! The kinds of runs. [`Origin::kind`](crate::origin::Origin::kind) decides which a run is.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -27,4 +27,28 @@ pub enum RunKind {
     EventCheck,
     /// Checks the findings that another run may have resolved.
     RepairCheck,
+}
+
+impl RunKind {
+    /// Whether the run checks for drift.
+    pub fn is_check(self) -> bool {
+        use RunKind::{EventCheck, RepairCheck, RequestedCheck, ScheduledCheck};
+        matches!(self, ScheduledCheck | RequestedCheck | EventCheck | RepairCheck)
+    }
+
+    /// Whether the run makes a plan in order to apply it.
+    pub fn plans_and_applies(self) -> bool {
+        use RunKind::{AutomaticRevert, FollowUp, Push, Submitted};
+        matches!(self, Push | Submitted | FollowUp | AutomaticRevert)
+    }
+
+    /// Whether the run applies a plan: its own, or that of an earlier run.
+    pub fn applies(self) -> bool {
+        self.plans_and_applies() || self == RunKind::SavedPlan
+    }
+
+    /// Whether the deployment started the run for drift, and chose its targets.
+    pub fn has_chosen_targets(self) -> bool {
+        matches!(self, RunKind::EventCheck | RunKind::RepairCheck | RunKind::AutomaticRevert)
+    }
 }

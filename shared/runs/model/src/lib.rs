@@ -1,4 +1,4 @@
-//! The data and rules of the hosted service that need no I/O: a run and its [`lifecycle`], an estate's [`ledger`], the decision
+//! The data and rules of the hosted service that need no I/O: a run and its [lifecycle](run::lifecycle), an estate's [`ledger`], the decision
 //! to [`reconcile`] it with its branch, and the [`deployment`]'s settings.
 //!
 //! This crate is internal: its interface may change in any release. `runs` re-exports the stable items.
@@ -17,7 +17,6 @@ pub mod host_error;
 pub mod ids;
 pub mod kind;
 pub mod ledger;
-pub mod lifecycle;
 pub mod link;
 pub mod options;
 pub mod order;

@@ -5,19 +5,18 @@
 
 use crate::artifact::ArtifactReference;
 use crate::author::Author;
-use crate::counts::RecordChanges;
 use crate::earlier_commits::EarlierCommits;
+use crate::kind::RunKind;
 use crate::options::RunOptions;
-use crate::order::{Cause, RunOrder};
+use crate::order::{Cause, Rollout};
 use crate::preview_basis::PreviewBasis;
 use crate::promotion::Promotion;
 use crate::reference::{EstateReference, Mode, PlanReference, RunReference};
 use crate::source::{Commit, RunSource};
-use crate::state::{FORMAT, NewRun, RunState};
-use crate::status::Status;
+use crate::state::NewRun;
 use crate::title::Title;
 use crate::trigger::DriftTrigger;
-use engine_model::environment::identifiers::{Principal, RunId, WriteId};
+use engine_model::environment::identifiers::{Principal, RunId};
 use engine_model::saved_plan::SavedPlan;
 use project_settings::Approvals;
 use serde::{Deserialize, Serialize};
@@ -169,50 +168,34 @@ impl Origin {
         }
     }
 
-    /// The state with which the run begins.
-    #[doc(hidden)]
-    pub fn first_state(self, write_id: WriteId, now: i64) -> RunState {
-        RunState {
-            format: FORMAT,
-            write_id,
-            run: self.run,
-            estate: self.estate,
-            mode: self.mode,
-            source: self.source,
-            resolved: None,
-            before: self.before,
-            author: self.author,
-            authors: self.authors,
-            status: Status::Requested,
-            code: None,
-            requested: now,
-            updated: now,
-            execution: None,
-            bundle: self.archive,
-            plan: self.plan,
-            changes: None,
-            record_changes: RecordChanges::default(),
-            has_changes: false,
-            cancelled_by: None,
-            stopped_by: None,
-            superseded_by: None,
-            task_token: None,
-            notes: Vec::new(),
-            held_up: None,
-            parts: Vec::new(),
-            progress: Vec::new(),
-            ran_on: Vec::new(),
-            findings: None,
-            options: self.options,
-            order: RunOrder {
-                cause: self.cause,
-                trigger: self.trigger,
-                rollback: self.rollback,
-                title: self.title,
-                promotion: self.promotion,
-                ..RunOrder::default()
-            },
+    /// What the run is for, and what has started it.
+    pub fn kind(&self) -> RunKind {
+        match (self.trigger, self.mode) {
+            (Some(DriftTrigger::Events), _) => RunKind::EventCheck,
+            (Some(DriftTrigger::Repair), _) => RunKind::RepairCheck,
+            (Some(DriftTrigger::AutoRevert), _) => RunKind::AutomaticRevert,
+            (None, Mode::Plan) => RunKind::Preview,
+            (None, Mode::Apply) => RunKind::SavedPlan,
+            (None, Mode::Drift) if self.author == Author::Schedule => RunKind::ScheduledCheck,
+            (None, Mode::Drift) => RunKind::RequestedCheck,
+            (None, Mode::Deploy) if self.cause.is_some() => RunKind::FollowUp,
+            (None, Mode::Deploy) if matches!(self.source, RunSource::Commit(_)) => RunKind::Push,
+            (None, Mode::Deploy) => RunKind::Submitted,
         }
+    }
+
+    /// The rollout of a run that plans its whole estate.
+    pub fn rollout(&self) -> Rollout {
+        match (&self.cause, &self.commit) {
+            (Some(cause), _) => cause.after.rollout.clone(),
+            (None, Some(commit)) => Rollout::of_commit(commit),
+            (None, None) => Rollout::of_own(&self.run),
+        }
+    }
+
+    /// The logins or addresses of those who pushed or wrote its commits.
+    pub fn logins(&self) -> impl Iterator<Item = &str> {
+        self.author.login().into_iter().chain(self.authors.iter().map(String::as_str))
     }
 
     /// The origin of a new run that applies a plan which this origin's run made.

@@ -1,19 +1,75 @@
-//! The lines that a step prints for each resource while it plans or applies. They are untrusted text.
+//! What the steps of a run have recorded. Functions that run providers can write all of it, so no permission depends on it.
 
 use crate::artifact::ArtifactReference;
-use crate::runner::StepName;
+use crate::counts::PlanCounts;
+use crate::order::{Blocker, UpstreamRun};
+use crate::reference::{EstateReference, PlanReference};
+use crate::runner::{StepLocation, StepName};
+use crate::used_outputs::UsedOutputs;
+use engine_model::environment::identifiers::RunId;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// The maximum number of failure messages that a log repeats.
 pub const MOST_FAILURES: usize = 20;
 /// The maximum length, in characters, of each failure message that a log repeats.
 pub const LONGEST_FAILURE: usize = 500;
 
-/// The progress log of one invocation of a step. Its full text is the artifacts in `parts`, followed by `tail`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RunProgress {
+    /// When the run's state was last written, in seconds since the epoch.
+    pub updated: i64,
+    /// The machine-readable reason why the run failed or was rejected.
+    pub code: Option<String>,
+    pub execution: Option<String>,
+    /// The token that resumes the waiting execution. It is never shown, because anyone who may send task results to the state
+    /// machine could use it.
+    pub task_token: Option<String>,
+
+    /// The source archive, once it has been fetched.
+    pub bundle: Option<ArtifactReference>,
+    pub plan: Option<PlanReference>,
+    /// `None` until the run has planned.
+    pub changes: Option<PlanCounts>,
+    /// Whether the plan changes anything, or found drift. The counts do not say: they leave out outputs and findings.
+    pub has_changes: bool,
+    /// The findings of a drift check.
+    pub findings: Option<ArtifactReference>,
+
+    /// The output of each step, as text with sensitive values masked.
+    pub notes: Vec<ArtifactReference>,
+    /// A message that says why the current step is being retried. Cleared when the step finishes.
+    pub held_up: Option<ArtifactReference>,
+    /// The output of each step in structured form, for pages and comments.
+    pub parts: Vec<ArtifactReference>,
+    /// The log of each invocation of plan and apply, in order.
+    pub logs: Vec<ProgressLog>,
+    /// Where plan, validate and apply ran, in order.
+    pub ran_on: Vec<StepLocation>,
+
+    pub waiting_for: Option<UpstreamRun>,
+    pub blocked_by: Option<Blocker>,
+    /// The earlier stage whose run it waits for, or was blocked by.
+    pub held_by_stage: Option<String>,
+    /// Only earlier releases use this. It is kept when a state is rewritten.
+    pub(crate) supersedes: BTreeSet<RunId>,
+    /// The estates downstream, for the run of a pull request.
+    pub downstream: BTreeSet<EstateReference>,
+    /// The outputs of other estates that its configuration uses.
+    pub uses: UsedOutputs,
+    /// The upstream estates that were known when it was allowed to plan. `None` if the run does not wait for others.
+    pub awaited: Option<BTreeSet<EstateReference>>,
+    /// The estates whose outputs its plan read.
+    pub read: BTreeSet<EstateReference>,
+    /// The outputs that its apply changed.
+    pub changed_outputs: BTreeSet<String>,
+}
+
+/// The lines that one invocation of a step prints for each resource. Its full text is the artifacts in `parts`, followed by `tail`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProgressLog {
     pub step: StepName,
-    /// How many of the run's stored step outputs (`RunState::notes`) are shown before this log.
+    /// How many of the run's stored step outputs (`RunProgress::notes`) are shown before this log.
     pub notes_before: usize,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parts: Vec<ArtifactReference>,

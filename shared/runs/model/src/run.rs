@@ -1,61 +1,132 @@
-//! A run whose request can be trusted.
+//! A run: its request, its progress and its status.
+//!
+//! Functions that run providers can write a run's state, which has a copy of its request, but not its [`Origin`]. So a state is read
+//! as a [`StoredRun`], and becomes a [`Run`] once its request is taken from the origin.
+
+pub mod lifecycle;
+mod stored;
+
+pub use stored::{RequestCopy, StoredRun};
 
 use crate::author::Author;
+use crate::kind::RunKind;
 use crate::ledger::{Change, ChangeSource, OpenRun, Scope};
+use crate::options::RunOptions;
 use crate::order::Rollout;
 use crate::origin::Origin;
-use crate::reference::Mode;
-use crate::source::RunSource;
-use crate::state::{RunState, previous_commit};
+use crate::progress::RunProgress;
+use crate::reference::{EstateReference, RunReference};
+use crate::source::Commit;
+use crate::state::previous_commit;
+use crate::status::Status;
+use engine_model::environment::identifiers::{Principal, RunId, WriteId};
 use std::collections::BTreeSet;
-use std::ops::Deref;
 
-/// A run's state whose mode, source, authors, options and cause come from its [`Origin`], the trusted record of its request. A
-/// function that runs providers can forge these in a [`RunState`], but not here. The status and the steps' output remain untrusted.
+/// A run whose request can be trusted. Its status and progress cannot: every step writes them.
+///
+/// Only [`lifecycle::handle`] changes the status, or stops the run.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Run(RunState);
+pub struct Run<R = Origin> {
+    pub id: RunId,
+    pub estate: EstateReference,
+    pub request: R,
+    pub progress: RunProgress,
+    status: Status,
+    cancelled_by: Option<Principal>,
+    superseded_by: Option<RunId>,
+    /// Whether `request` was read from a stored origin.
+    has_origin: bool,
+    write_id: WriteId,
+}
 
-impl Deref for Run {
-    type Target = RunState;
+/// The request of either a [`Run`] or a [`StoredRun`], for code that lists or resumes runs and grants nothing.
+pub trait AnyRequest: Send + Sync {
+    fn unverified(&self) -> &Origin;
+}
 
-    fn deref(&self) -> &RunState {
-        &self.0
+impl AnyRequest for Origin {
+    fn unverified(&self) -> &Origin {
+        self
+    }
+}
+
+impl<R> Run<R> {
+    pub fn status(&self) -> Status {
+        self.status
+    }
+
+    pub fn cancelled_by(&self) -> Option<&Principal> {
+        self.cancelled_by.as_ref()
+    }
+
+    /// The newer run that replaced it.
+    pub fn superseded_by(&self) -> Option<&RunId> {
+        self.superseded_by.as_ref()
+    }
+
+    /// Whether it was cancelled or superseded. No further step starts, but it may not have ended yet.
+    pub fn is_stopped(&self) -> bool {
+        self.cancelled_by.is_some() || self.superseded_by.is_some()
+    }
+}
+
+impl<R: AnyRequest> Run<R> {
+    /// The request, which a provider may have forged. No permission may depend on it.
+    pub fn unverified_request(&self) -> &Origin {
+        self.request.unverified()
+    }
+
+    /// The reference that the state machine passes between steps.
+    pub fn reference(&self) -> RunReference {
+        RunReference {
+            run: self.id.clone(),
+            estate: self.estate.clone(),
+            mode: self.unverified_request().mode,
+            bundle: self.progress.bundle.clone(),
+            plan: self.progress.plan.clone(),
+        }
+    }
+
+    /// The run's options as shown to people. Values of variables are hidden until the run has a plan, because only planning checks
+    /// that none of them is sensitive.
+    pub fn shown_options(&self) -> RunOptions {
+        let options = &self.unverified_request().options;
+        match self.progress.changes {
+            Some(_) => options.clone(),
+            None => options.without_values(),
+        }
     }
 }
 
 impl Run {
-    /// Overwrites the request's details in `state` with the trusted values in `origin`. A run from a release that recorded no
-    /// [`Origin`] keeps its stored values.
-    pub fn verify(origin: Option<&Origin>, mut state: RunState) -> Run {
-        let Some(origin) = origin else { return Run(state) };
-        state.mode = origin.mode;
-        state.source.clone_from(&origin.source);
-        state.resolved =
-            origin.commit.clone().filter(|_| matches!(origin.source, RunSource::Revision(_)));
-        state.before.clone_from(&origin.before);
-        state.author.clone_from(&origin.author);
-        state.authors.clone_from(&origin.authors);
-        state.requested = origin.requested;
-        state.stopped_by.clone_from(&origin.stopped_by);
-        state.options.clone_from(&origin.options);
-        state.order.cause.clone_from(&origin.cause);
-        state.order.trigger = origin.trigger;
-        state.order.rollback.clone_from(&origin.rollback);
-        state.order.preview_basis.clone_from(&origin.preview_basis);
-        state.order.title.clone_from(&origin.title);
-        state.order.promotion.clone_from(&origin.promotion);
-        if origin.options.destroy {
-            state.order.downstream.clone_from(&origin.downstream);
-        }
-        Run(state)
+    /// The request, if it was stored as an origin. A run of a release that stored none has only the copy in its state.
+    pub fn origin(&self) -> Option<&Origin> {
+        self.has_origin.then_some(&self.request)
     }
 
-    pub fn into_state(self) -> RunState {
-        self.0
+    pub fn kind(&self) -> RunKind {
+        self.request.kind()
+    }
+
+    /// The run's commit. `None` for an upload, or a revision that is not resolved yet.
+    pub fn commit(&self) -> Option<&Commit> {
+        self.request.commit.as_ref()
+    }
+
+    pub fn rollout(&self) -> Rollout {
+        self.request.rollout()
+    }
+
+    /// The estates downstream, for the run of a pull request and for a run that destroys.
+    pub fn downstream(&self) -> &BTreeSet<EstateReference> {
+        match self.request.options.destroy {
+            true => &self.request.downstream,
+            false => &self.progress.downstream,
+        }
     }
 
     pub fn scope(&self) -> Scope {
-        match &self.options {
+        match &self.request.options {
             options if options.is_empty() => Scope::Full,
             options if options.destroys_estate() => Scope::Destroy,
             options if options.is_partial() => Scope::Partial,
@@ -66,15 +137,15 @@ impl Run {
     /// The run as its estate's ledger lists it.
     pub fn ledger_entry(&self) -> OpenRun {
         let commit = self.commit().map(|commit| commit.sha.clone());
-        let rollback = self.order.rollback.clone();
-        OpenRun { rollback, ..OpenRun::new(self.run.clone(), commit, self.scope()) }
+        let rollback = self.request.rollback.clone();
+        OpenRun { rollback, ..OpenRun::new(self.id.clone(), commit, self.scope()) }
     }
 
     /// The authors that the run's own push or request names. For a run that another run caused, these are the ones in `authors`.
     pub fn named_authors(&self) -> BTreeSet<String> {
-        match self.order.cause {
-            Some(_) => self.authors.clone(),
-            None => self.logins().map(str::to_owned).collect(),
+        match self.request.cause {
+            Some(_) => self.request.authors.clone(),
+            None => self.request.logins().map(str::to_owned).collect(),
         }
     }
 
@@ -82,19 +153,19 @@ impl Run {
     /// `None` if there are no such authors.
     pub fn input_change(&self) -> Option<Change> {
         let authors = Some(self.named_authors()).filter(|authors| !authors.is_empty())?;
-        Some(Change::new(&self.run, ChangeSource::Other, authors))
+        Some(Change::new(&self.id, ChangeSource::Other, authors))
     }
 
     /// The commit that the run's push followed.
     pub fn previous_commit(&self) -> Option<&str> {
-        previous_commit(self.before.as_deref())
+        previous_commit(self.request.before.as_deref())
     }
 
     /// Whether the push of the run's commit has started it, directly or through other runs.
     pub fn follows_from_its_commit(&self) -> bool {
-        self.mode == Mode::Deploy
-            && self.options.is_empty()
-            && !matches!(self.author, Author::Principal(_))
+        self.kind().plans_and_applies()
+            && self.request.options.is_empty()
+            && !matches!(self.request.author, Author::Principal(_))
             && self.commit().is_some_and(|commit| Rollout::of_commit(commit) == self.rollout())
     }
 }

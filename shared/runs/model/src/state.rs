@@ -1,20 +1,17 @@
-//! The stored state of a run: its request, progress and result.
+//! The stored form of a run's state, and the parameters of a new run.
 //!
-//! Functions that run providers can write it, so decisions use a [`Run`](crate::run::Run) instead.
+//! [`RunState`] is a released type with public fields. Working code uses a [`Run`](crate::run::Run) instead.
 
 use crate::artifact::ArtifactReference;
 use crate::author::Author;
-pub use crate::counts::ChangeCounts;
-use crate::counts::RecordChanges;
-use crate::kind::RunKind;
+use crate::counts::{ChangeCounts, RecordChanges};
 use crate::options::RunOptions;
-use crate::order::{Rollout, RunOrder};
+use crate::order::RunOrder;
 use crate::progress::ProgressLog;
 use crate::reference::{EstateReference, Mode, PlanReference, RunReference};
 use crate::runner::StepLocation;
 use crate::source::{Commit, RunSource};
 use crate::status::Status;
-use crate::trigger::DriftTrigger;
 use engine_model::environment::identifiers::{Principal, RunId, WriteId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -80,8 +77,7 @@ pub struct RunState {
     /// Who cancelled it. Once this is set, no further step starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cancelled_by: Option<Principal>,
-    /// Who asked the run to stop. This is stored only in the run's `Origin`, and is filled in by
-    /// [`Run::verify`](crate::run::Run::verify).
+    /// Who asked the run to stop. This is stored only in the run's `Origin`.
     #[serde(skip)]
     #[doc(hidden)]
     pub stopped_by: Option<Principal>,
@@ -120,12 +116,6 @@ pub struct RunState {
 }
 
 impl RunState {
-    /// Marks the state as a new version, which is about to be written.
-    #[doc(hidden)]
-    pub fn stamp(&mut self, write_id: WriteId, now: i64) {
-        (self.write_id, self.updated) = (write_id, now);
-    }
-
     /// Fails if the state was stored in a format that this version cannot read.
     #[doc(hidden)]
     pub fn check_format(&self) -> Result<(), String> {
@@ -163,50 +153,9 @@ impl RunState {
         }
     }
 
-    /// What the run is for, and what has started it.
-    #[doc(hidden)]
-    pub fn kind(&self) -> RunKind {
-        match (self.order.trigger, self.mode) {
-            (Some(DriftTrigger::Events), _) => RunKind::EventCheck,
-            (Some(DriftTrigger::Repair), _) => RunKind::RepairCheck,
-            (Some(DriftTrigger::AutoRevert), _) => RunKind::AutomaticRevert,
-            (None, Mode::Plan) => RunKind::Preview,
-            (None, Mode::Apply) => RunKind::SavedPlan,
-            (None, Mode::Drift) if self.author == Author::Schedule => RunKind::ScheduledCheck,
-            (None, Mode::Drift) => RunKind::RequestedCheck,
-            (None, Mode::Deploy) if self.order.cause.is_some() => RunKind::FollowUp,
-            (None, Mode::Deploy) if matches!(self.source, RunSource::Commit(_)) => RunKind::Push,
-            (None, Mode::Deploy) => RunKind::Submitted,
-        }
-    }
-
-    /// The rollout of a run that plans its whole estate.
-    #[doc(hidden)]
-    pub fn rollout(&self) -> Rollout {
-        match (&self.order.cause, self.commit()) {
-            (Some(cause), _) => cause.after.rollout.clone(),
-            (None, Some(commit)) => Rollout::of_commit(commit),
-            (None, None) => Rollout::of_own(&self.run),
-        }
-    }
-
     /// The logins or addresses of those who pushed or wrote its commits.
     pub fn logins(&self) -> impl Iterator<Item = &str> {
-        let pushed = match &self.author {
-            Author::Login(login) => Some(login),
-            Author::Principal(_) | Author::Schedule => None,
-        };
-        pushed.into_iter().chain(&self.authors).map(String::as_str)
-    }
-
-    /// The run's options as shown to people. Values of variables are hidden until the run has a plan, because only planning checks
-    /// that none of them is sensitive.
-    #[doc(hidden)]
-    pub fn shown_options(&self) -> RunOptions {
-        match self.changes {
-            Some(_) => self.options.clone(),
-            None => self.options.without_values(),
-        }
+        self.author.login().into_iter().chain(self.authors.iter().map(String::as_str))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use crate::link::link;
 use crate::reference::{Answer, ReportInvocation};
-use crate::state::RunState;
+use crate::run::{AnyRequest, Run};
 use engine_model::environment::identifiers::RunId;
 use serde::{Deserialize, Serialize};
 use views::drift_report::{DriftLook, DriftOutcome};
@@ -72,19 +72,23 @@ pub enum ReportAnswer {
 
 /// Summarises a finished drift check. `drifted` has the drifted objects whose details have not expired, and is returned unchanged.
 pub fn look(
-    state: &RunState,
+    state: &Run<impl AnyRequest>,
     drifted: Vec<ChangeReport>,
     api: Option<&str>,
 ) -> (DriftLook, Vec<ChangeReport>) {
-    let (outcome, objects) = match (state.status.is_success(), state.has_changes) {
+    let (outcome, objects) = match (state.status().is_success(), state.progress.has_changes) {
         (true, false) => (DriftOutcome::Clean, 0),
         // The details of the drift may have expired.
         (true, true) => (DriftOutcome::Drifted, drifted.len().max(1)),
         (false, _) => (DriftOutcome::NotChecked, 0),
     };
     let failed = outcome == DriftOutcome::NotChecked;
-    let code = failed.then(|| state.code.clone().unwrap_or_else(|| state.status.to_string()));
-    let run = state.run.to_string();
+    let code =
+        failed.then(|| state.progress.code.clone().unwrap_or_else(|| state.status().to_string()));
+    let run = state.id.to_string();
     let link = api.map(|api| link(api, state.estate.0.as_str(), &run));
-    (DriftLook { run, at: state.requested, outcome, objects, code, link }, drifted)
+    (
+        DriftLook { run, at: state.unverified_request().requested, outcome, objects, code, link },
+        drifted,
+    )
 }

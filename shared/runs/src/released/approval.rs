@@ -17,5 +17,8 @@ pub async fn check<'s>(
     principal: &Principal,
     plan_digest: &str,
 ) -> Result<&'s PlanReference, ApprovalError> {
-    working::check(states, &deployment.working(), state, decision, principal, plan_digest).await
+    let run = states.verify(state.clone().into()).await?;
+    working::check(states, &deployment.working(), &run, decision, principal, plan_digest).await?;
+    let not_waiting = || ApprovalError::NotWaiting { run: state.run.clone(), status: state.status };
+    state.plan.as_ref().ok_or_else(not_waiting)
 }

@@ -11,5 +11,6 @@ pub(crate) mod order;
 pub(crate) mod project;
 pub(crate) mod repositories;
 pub(crate) mod route;
+pub(crate) mod run_state;
 pub(crate) mod steps;
 pub(crate) mod webhook;

@@ -2,6 +2,7 @@
 
 use super::environment::FunctionEnvironment;
 use super::repositories::RepositoryHosts;
+use super::run_state::as_run;
 use aws_config::SdkConfig;
 use providers::https::Https;
 use run_control::notify::{self as working, Delivery, Notifier, NotifyError, OutboxResponse};
@@ -17,7 +18,7 @@ pub async fn recipients(
     sdk: &SdkConfig,
     state: &RunState,
 ) -> Vec<Result<Box<dyn Notifier>, NotifyError>> {
-    working::recipients(&hosts.working(), https, sdk, state).await
+    working::recipients(&hosts.working(), https, sdk, &as_run(state)).await
 }
 
 /// The deployment's SNS topic and notification webhook, as far as they are configured.
@@ -56,7 +57,7 @@ impl Outbox {
         sdk: &SdkConfig,
         state: &RunState,
     ) -> Vec<Result<Box<dyn Notifier>, NotifyError>> {
-        self.0.recipients(sdk, state).await
+        self.0.recipients(sdk, &as_run(state)).await
     }
 
     /// Sends stored messages. Returns their failures for the log, if there were any.

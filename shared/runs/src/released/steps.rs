@@ -9,6 +9,7 @@ use run_control::render::RenderInvocation;
 use run_control::report::Reported;
 use run_control::sweep::SweepReported;
 use run_model::reference::{Answer, Invocation, ReportInvocation};
+use run_model::run::Run;
 use run_model::runner::{Runner, StepAnswer};
 use run_model::state::RunState;
 use run_model::sweep::SweepInvocation;
@@ -115,6 +116,7 @@ pub async fn report<F>(
 where
     F: Future<Output = Vec<Result<Box<dyn Notifier>, NotifyError>>>,
 {
+    let notifiers = |run: Run| notifiers(RunState::from(&run));
     run_control::report::report(&environment.working(), invocation, api, notifiers).await
 }
 

@@ -9,7 +9,7 @@ use handlers::redaction::Redactor;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::rendering::{Layout, render};
 use language::source::Sources;
-use run_model::counts::{ChangeCounts, PlanCounts, RecordChanges};
+use run_model::counts::PlanCounts;
 use run_model::runner::StepName;
 use std::collections::BTreeMap;
 use std::io;
@@ -180,15 +180,16 @@ impl StepOutput {
 pub fn counts(view: &PlanView<'_>) -> PlanCounts {
     let summary = view.plan.changes.summary();
     let count = |n: usize| n as u64;
-    let objects = ChangeCounts {
+    let Counts { forget, moved, .. } = Counts::of(view);
+    PlanCounts {
         add: count(summary.add),
         change: count(summary.change),
         destroy: count(summary.destroy),
         // Imports are not in the summary, because they change no infrastructure.
         import: count(view.imports.len()),
-    };
-    let Counts { forget, moved, .. } = Counts::of(view);
-    PlanCounts { objects, records: RecordChanges { forget: count(forget), moved: count(moved) } }
+        forget: count(forget),
+        moved: count(moved),
+    }
 }
 
 fn failed(what: &'static str) -> impl FnOnce(io::Error) -> StepError {

@@ -23,17 +23,17 @@ use run_model::advice;
 use run_model::artifact::ArtifactReference;
 use run_model::author::Author;
 use run_model::deployment::{AccessTable, DeployedEstate, Deployment};
-use run_model::lifecycle::{self, Event};
 use run_model::options::RunOptions;
 use run_model::origin::{Origin, OriginError};
 use run_model::progress::ProgressLog;
 use run_model::reference::{
     Answer, EstateReference, Invocation, Mode, PlanReference, RunReference,
 };
-use run_model::run::Run;
+use run_model::run::lifecycle::{self, Event};
+use run_model::run::{Run, StoredRun};
 use run_model::runner::StepLocation;
 use run_model::source::RunSource;
-use run_model::state::{BEGINS_WITHIN, NewRun, RunState};
+use run_model::state::{BEGINS_WITHIN, NewRun};
 use run_model::status::Status;
 use run_store::artifact;
 use run_store::keys;
@@ -66,7 +66,6 @@ pub struct Step<'a> {
     pub states: RunStates,
 
     pub state: Run,
-    pub origin: Option<Origin>,
     pub stores: Stores,
     pub run: RunReference,
     /// Removes secrets from the step's output.
@@ -102,7 +101,7 @@ impl<'a> Step<'a> {
             bundle: None,
             plan: None,
         };
-        states.begin(new).await?;
+        states.begin_run(states.new_origin(&new)).await?;
         let run = RunReference { run, estate, mode, bundle: None, plan: None };
         let call = StepCall { run, draft: None };
         let step = open_in(environment, states, call, async { Ok(stores) }).await?;
@@ -113,12 +112,22 @@ impl<'a> Step<'a> {
 impl Step<'_> {
     /// The run's origin. Only `validate` and `apply` accept a run without one.
     pub fn origin(&self) -> Result<&Origin, OriginError> {
-        self.origin.as_ref().ok_or(OriginError::Missing)
+        self.state.origin().ok_or(OriginError::Missing)
+    }
+
+    /// Changes the run's stored origin, and with it the request in `self.state`. Functions that run providers have no permission to do this.
+    pub async fn change_origin(
+        &mut self,
+        change: impl Fn(&mut Origin) + Send + Sync,
+    ) -> Result<(), StepError> {
+        self.state.request =
+            self.states.change_origin(&self.run.estate, &self.run.run, change).await?;
+        Ok(())
     }
 
     /// The options in the run's origin. A run without an origin has none.
     pub fn options(&self) -> RunOptions {
-        self.origin.as_ref().map(|origin| origin.options.clone()).unwrap_or_default()
+        self.state.origin().map(|origin| origin.options.clone()).unwrap_or_default()
     }
 
     /// The run's fetched source archive.
@@ -188,7 +197,7 @@ impl Step<'_> {
     pub async fn note(
         &mut self,
         step_output: StepOutput,
-        change: impl Fn(&mut RunState) + Send + Sync,
+        change: impl Fn(&mut StoredRun) + Send + Sync,
     ) -> Result<(), StepError> {
         if let Some(problems) = &mut self.dry_run {
             problems.extend_from_slice(step_output.problems());
@@ -217,7 +226,7 @@ impl Step<'_> {
         &mut self,
         text: &str,
         part: Option<Vec<u8>>,
-        change: impl Fn(&mut RunState) + Send + Sync,
+        change: impl Fn(&mut StoredRun) + Send + Sync,
     ) -> Result<(), StepError> {
         let note = match text.is_empty() {
             true => None,
@@ -231,24 +240,26 @@ impl Step<'_> {
             ),
         };
         let progress = self.store_progress().await;
-        let changed = self.states.change(&self.run.estate, &self.run.run, |state| {
+        let changed = self.states.change_run(&self.run.estate, &self.run.run, |state| {
             if let Some((log, position)) = &progress {
-                log.put(&mut state.progress, *position);
+                log.put(&mut state.progress.logs, *position);
             }
             // A retried step must not add the same note twice.
-            if let Some(note) = note.as_ref().filter(|note| !state.notes.contains(note)) {
-                state.notes.push(note.clone());
+            if let Some(note) = note.as_ref().filter(|note| !state.progress.notes.contains(note)) {
+                state.progress.notes.push(note.clone());
             }
-            state.held_up = None;
-            if let Some(part) = part.as_ref().filter(|part| !state.parts.contains(part)) {
-                state.parts.push(part.clone());
+            state.progress.held_up = None;
+            if let Some(part) = part.as_ref().filter(|part| !state.progress.parts.contains(part)) {
+                state.progress.parts.push(part.clone());
             }
-            if let Some(location) = self.location.as_ref().filter(|at| !state.ran_on.contains(at)) {
-                state.ran_on.push(location.clone());
+            if let Some(location) =
+                self.location.as_ref().filter(|at| !state.progress.ran_on.contains(at))
+            {
+                state.progress.ran_on.push(location.clone());
             }
             change(state);
         });
-        self.state = Run::verify(self.origin.as_ref(), changed.await?);
+        self.state = changed.await?.verify(self.state.origin().cloned());
         self.progress = None;
         Ok(())
     }
@@ -256,7 +267,7 @@ impl Step<'_> {
     /// Stores the text of the finished progress, and returns its log and position. If that fails, the published lines remain.
     async fn store_progress(&self) -> Option<(ProgressLog, usize)> {
         let progress = self.progress.as_ref().filter(|progress| !progress.text.is_empty())?;
-        let mut log = ProgressLog::new(progress.step, self.state.notes.len());
+        let mut log = ProgressLog::new(progress.step, self.state.progress.notes.len());
         log.parts.push(self.kept(&progress.text).await.ok()?);
         Some((log, progress.position))
     }
@@ -277,13 +288,13 @@ impl Step<'_> {
             return Ok(());
         }
         let (note, progress) = (self.kept(text).await?, self.store_progress().await);
-        let change = |state: &mut RunState| {
-            state.held_up = Some(note.clone());
+        let change = |state: &mut StoredRun| {
+            state.progress.held_up = Some(note.clone());
             if let Some((log, position)) = &progress {
-                log.put(&mut state.progress, *position);
+                log.put(&mut state.progress.logs, *position);
             }
         };
-        self.states.change(&self.run.estate, &self.run.run, change).await?;
+        self.states.change_run(&self.run.estate, &self.run.run, change).await?;
         Ok(())
     }
 
@@ -311,7 +322,7 @@ impl Step<'_> {
         code: &str,
         step_output: StepOutput,
     ) -> Result<Answer, StepError> {
-        self.note(step_output, |state| state.code = Some(code.to_owned())).await?;
+        self.note(step_output, |state| state.progress.code = Some(code.to_owned())).await?;
         Ok(Answer::Failed { run: self.run.clone(), code: code.to_owned() })
     }
 }
@@ -357,7 +368,7 @@ async fn attempt<'a>(
     step: &mut Step<'a>,
     work: impl AsyncFnOnce(&mut Step<'a>) -> Result<Answer, StepError>,
 ) -> Result<Answer, StepError> {
-    if step.origin.as_ref().is_some_and(|origin| origin.mode != step.run.mode) {
+    if step.state.origin().is_some_and(|origin| origin.mode != step.run.mode) {
         return Err(OriginError::Mismatch { what: "invocation's mode" }.into());
     }
     refuse_stopped(&step.state)?;
@@ -371,8 +382,8 @@ async fn attempt<'a>(
 }
 
 /// Fails if the run was cancelled or superseded.
-pub fn refuse_stopped(state: &RunState) -> Result<(), StepError> {
-    match (&state.cancelled_by, &state.superseded_by) {
+pub fn refuse_stopped<R>(state: &Run<R>) -> Result<(), StepError> {
+    match (state.cancelled_by(), state.superseded_by()) {
         (Some(by), _) => Err(StepError::Cancelled { by: by.clone() }),
         (None, Some(by)) => Err(StepError::Superseded { by: by.clone() }),
         (None, None) => Ok(()),
@@ -380,9 +391,9 @@ pub fn refuse_stopped(state: &RunState) -> Result<(), StepError> {
 }
 
 /// Fails if the run did not start within [`BEGINS_WITHIN`] of its request.
-fn refuse_late(state: &RunState, clock: &dyn Clock) -> Result<(), StepError> {
-    let late = || clock.seconds() - state.requested > BEGINS_WITHIN;
-    match state.status == Status::Requested && late() {
+fn refuse_late(state: &Run, clock: &dyn Clock) -> Result<(), StepError> {
+    let late = || clock.seconds() - state.request.requested > BEGINS_WITHIN;
+    match state.status() == Status::Requested && late() {
         true => Err(StepError::Late),
         false => Ok(()),
     }
@@ -402,9 +413,9 @@ async fn open_in(
     StepCall { run, draft }: StepCall,
     stores: impl Future<Output = Result<Stores, FunctionEnvironmentError>>,
 ) -> Result<Step<'_>, StepError> {
-    let (state, origin) = states.read_with_origin(&run.estate, &run.run).await?;
-    if state.status.is_final() {
-        let (run, status) = (run.run, state.status);
+    let state = states.read_run(&run.estate, &run.run).await?;
+    if state.status().is_final() {
+        let (run, status) = (run.run, state.status());
         return Err(RunStateError::Ended { run, status }.into());
     }
     let stores = stores.await?;
@@ -412,7 +423,6 @@ async fn open_in(
         environment,
         states,
         state,
-        origin,
         stores,
         run,
         redactor: Redactor::default(),

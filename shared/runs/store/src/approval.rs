@@ -18,7 +18,6 @@ use run_model::origin::Origin;
 use run_model::person::Authorship;
 use run_model::reference::{EstateReference, PlanReference};
 use run_model::run::Run;
-use run_model::state::RunState;
 use run_model::status::Status;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -182,15 +181,15 @@ pub enum ApprovalError {
 pub async fn check<'s>(
     states: &RunStates,
     deployment: &Deployment,
-    state: &'s RunState,
+    state: &'s Run,
     decision: Decision,
     principal: &Principal,
     plan_digest: &str,
 ) -> Result<&'s PlanReference, ApprovalError> {
-    let run = &state.run;
-    let not_waiting = || ApprovalError::NotWaiting { run: run.clone(), status: state.status };
-    let plan = state.plan.as_ref().ok_or_else(not_waiting)?;
-    if state.status != Status::WaitingForApproval {
+    let run = &state.id;
+    let not_waiting = || ApprovalError::NotWaiting { run: run.clone(), status: state.status() };
+    let plan = state.progress.plan.as_ref().ok_or_else(not_waiting)?;
+    if state.status() != Status::WaitingForApproval {
         return Err(not_waiting());
     }
     if plan.plan_digest != plan_digest {
@@ -210,13 +209,12 @@ pub async fn check<'s>(
 pub async fn check_author(
     states: &RunStates,
     deployment: &Deployment,
-    state: &RunState,
+    state: &Run,
     principal: &Principal,
 ) -> Result<(), ApprovalError> {
     if deployment.approvals(&state.estate.0).author_may_approve {
         return Ok(());
     }
-    let state = &states.verify(state.clone()).await?;
     let own = |author: &str| ApprovalError::OwnChange {
         principal: principal.clone(),
         author: author.to_owned(),
@@ -224,7 +222,7 @@ pub async fn check_author(
     let approver = deployment.person(deployment.git_logins(principal));
     let authors = authors(states, state).await?;
     let mut needs_login = !authors.is_empty();
-    if let Author::Principal(requester) = &state.author {
+    if let Author::Principal(requester) = &state.request.author {
         let logins = deployment.git_logins(requester);
         if requester == principal || logins.iter().any(|login| approver.has_login(login)) {
             return Err(own(requester.as_str()));
@@ -240,9 +238,9 @@ pub async fn check_author(
 
 /// The logins and addresses of the authors of a run's plan.
 pub async fn authors(states: &RunStates, state: &Run) -> Result<BTreeSet<String>, RunStateError> {
-    let mut rendering = states.rendering(&state.estate, &state.run).await?;
-    if rendering.is_none() && state.status == Status::Fetched {
-        rendering = states.early_plan(&state.estate, &state.run).await?.and_then(|it| it.rendering);
+    let mut rendering = states.rendering(&state.estate, &state.id).await?;
+    if rendering.is_none() && state.status() == Status::Fetched {
+        rendering = states.early_plan(&state.estate, &state.id).await?.and_then(|it| it.rendering);
     }
     authors_with(states, state, rendering.and_then(|rendering| rendering.authorship)).await
 }
@@ -259,12 +257,12 @@ pub async fn authors_with(
         // Without looked-up pull requests, every pusher counts as an author.
         let authors = included.iter().flat_map(|change| &change.authors).map(String::as_str);
         Authorship {
-            logins: authors.chain(state.logins()).map(str::to_owned).collect(),
+            logins: authors.chain(state.request.logins()).map(str::to_owned).collect(),
             ..Authorship::default()
         }
     });
     if state.kind() == RunKind::Push && !is_merged {
-        logins.extend(state.logins().map(str::to_owned));
+        logins.extend(state.request.logins().map(str::to_owned));
     }
     // If a push's webhook arrives after its commit was already seen, the pusher is recorded only in the ledger or in the `Origin` of
     // that commit's run. Check both.
@@ -273,7 +271,7 @@ pub async fn authors_with(
     let mut runs = BTreeSet::new();
     for change in direct {
         logins.extend(change.authors.iter().cloned());
-        runs.extend(Some(&change.run).filter(|run| **run != state.run));
+        runs.extend(Some(&change.run).filter(|run| **run != state.id));
     }
     let origins: Vec<_> = runs.into_iter().map(|run| states.origin(&state.estate, run)).collect();
     for origin in try_join_all(origins).await?.into_iter().flatten() {

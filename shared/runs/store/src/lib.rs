@@ -22,6 +22,7 @@ pub mod promotion;
 mod push;
 mod recent;
 mod recent_keys;
+mod released;
 pub mod rendering;
 pub mod states;
 pub mod stores;

@@ -7,25 +7,25 @@ use engine_model::environment::identifiers::RunId;
 use records::StoreError;
 use run_model::origin::Origin;
 use run_model::reference::EstateReference;
-use run_model::run::Run;
-use run_model::state::{NewRun, RunState};
+use run_model::run::{Run, StoredRun};
+use run_model::state::NewRun;
 
 /// The most compare-and-swap attempts. Other attempts of `fetch` may be writing too.
 const ATTEMPTS: u32 = 8;
 
 impl RunStates {
-    /// The origin that [`RunStates::begin`] would write for a run.
+    /// The origin of a run that is requested now.
     pub fn new_origin(&self, new: &NewRun) -> Origin {
         Origin::of(new, self.clock().seconds())
     }
 
-    /// Like [`RunStates::begin`], with an origin that the caller has completed.
+    /// Stores a new run. If the request is a repeat, returns the run's existing state.
     ///
     /// # Errors
     /// If the store fails.
-    pub async fn begin_with(&self, origin: Origin) -> Result<(RunState, Begun), RunStateError> {
+    pub async fn begin_run(&self, origin: Origin) -> Result<(StoredRun, Begun), RunStateError> {
         // Never add an `Origin` to an existing run: its state and any approval were written without one.
-        match self.read(&origin.estate, &origin.run).await {
+        match self.stored_run(&origin.estate, &origin.run).await {
             Ok(state) => return Ok((state, Begun::Repeated)),
             Err(RunStateError::Absent { .. }) => {}
             Err(error) => return Err(error),
@@ -40,7 +40,7 @@ impl RunStates {
             }
             Err(error) => return Err(error.into()),
         };
-        self.create(origin).await
+        self.create_state(origin).await
     }
 
     /// The trusted record of a run's request. `None` if the run is from a release that stored none, or was not started by the API.
@@ -55,30 +55,22 @@ impl RunStates {
         Ok(self.read_json(&keys::origin(estate, run)?).await?.map(|(origin, _)| origin))
     }
 
-    /// Reads a run's state and its origin, which is `None` as for [`RunStates::origin`].
-    #[doc(hidden)]
-    pub async fn read_with_origin(
-        &self,
-        estate: &EstateReference,
-        run: &RunId,
-    ) -> Result<(Run, Option<Origin>), RunStateError> {
-        let (state, origin) = futures::try_join!(self.read(estate, run), self.origin(estate, run))?;
-        Ok((Run::verify(origin.as_ref(), state), origin))
-    }
-
-    /// Reads a run's state, and replaces the request's details in it with the trusted ones from its [`Origin`].
+    /// Reads a run's state and its [`Origin`].
     #[doc(hidden)]
     pub async fn read_run(
         &self,
         estate: &EstateReference,
         run: &RunId,
     ) -> Result<Run, RunStateError> {
-        Ok(self.read_with_origin(estate, run).await?.0)
+        let (state, origin) =
+            futures::try_join!(self.stored_run(estate, run), self.origin(estate, run))?;
+        Ok(state.verify(origin))
     }
 
-    /// Replaces the request's details in an already loaded state with the trusted ones from the run's [`Origin`].
-    pub(crate) async fn verify(&self, state: RunState) -> Result<Run, RunStateError> {
-        Ok(Run::verify(self.origin(&state.estate, &state.run).await?.as_ref(), state))
+    /// Reads the [`Origin`] of a run whose state is already loaded.
+    pub async fn verify(&self, state: StoredRun) -> Result<Run, RunStateError> {
+        let origin = self.origin(&state.estate, &state.id).await?;
+        Ok(state.verify(origin))
     }
 
     /// Changes the trusted record of a run's request. Functions that run providers have no permission to do this.

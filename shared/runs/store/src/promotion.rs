@@ -8,8 +8,7 @@ use run_model::ledger::{Change, Ledger, Setback};
 use run_model::origin::Origin;
 use run_model::promotion::{Gap, GapReason, MOST_GAPS, Promotion};
 use run_model::reference::EstateReference;
-use run_model::run::Run;
-use run_model::state::RunState;
+use run_model::run::{Run, StoredRun};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Records which commits the earlier stages lack: first in the run's trusted [`Origin`], then in its state.
@@ -18,13 +17,13 @@ pub async fn record(
     run: &Run,
     promotion: Option<&Promotion>,
 ) -> Result<(), RunStateError> {
-    if run.order.promotion.as_ref() == promotion {
+    if run.request.promotion.as_ref() == promotion {
         return Ok(());
     }
     let in_origin = |origin: &mut Origin| origin.promotion = promotion.cloned();
-    states.change_origin(&run.estate, &run.run, in_origin).await?;
-    let in_state = |state: &mut RunState| state.order.promotion = promotion.cloned();
-    match states.change(&run.estate, &run.run, in_state).await {
+    states.change_origin(&run.estate, &run.id, in_origin).await?;
+    let in_state = |state: &mut StoredRun| state.request_copy_mut().promotion = promotion.cloned();
+    match states.change_run(&run.estate, &run.id, in_state).await {
         Ok(_) | Err(RunStateError::Ended { .. }) => Ok(()),
         Err(error) => Err(error),
     }
@@ -58,7 +57,7 @@ pub async fn add_titles(
 /// destroys, adopts or dismisses objects.
 pub fn brings_no_commit(run: &Run, ledger: &Ledger) -> bool {
     let is_applied = run.commit().is_some_and(|it| ledger.applied_commit() == Some(&it.sha));
-    is_applied || run.options.destroy || run.options.unresolved().is_some()
+    is_applied || run.request.options.destroy || run.request.options.unresolved().is_some()
 }
 
 /// The up-to-date list of estates in earlier stages that lack a run's commit.
@@ -75,7 +74,7 @@ pub async fn check_again(
     deployment: &Deployment,
     run: &Run,
 ) -> Result<Checked, RunStateError> {
-    let unchanged = Checked { promotion: run.order.promotion.clone(), has_grown: false };
+    let unchanged = Checked { promotion: run.request.promotion.clone(), has_grown: false };
     let earlier = deployment.earlier_estates(&run.estate);
     // If the list of estates that lack the commit is already truncated, there is no need to add to it: an approval that overrides the
     // order of stages also covers the estates that are not listed.
@@ -89,7 +88,7 @@ pub async fn check_again(
     let mut promotion = unchanged.promotion.unwrap_or_default();
     let (mut gaps, plan) = (Vec::new(), PlannedCommits::of(run, &own));
     for (estate, ledger) in &ledgers {
-        let found = match run.order.promotion {
+        let found = match run.request.promotion {
             None => Some((GapReason::NotChecked, Vec::new())),
             Some(_) => plan.undone_in(ledger),
         };
@@ -136,7 +135,7 @@ impl<'a> PlannedCommits<'a> {
     fn undone_in(&self, other: &Ledger) -> Option<(GapReason, Vec<String>)> {
         let is_at_commit =
             self.run.commit().is_some_and(|it| other.applied_commit() == Some(&it.sha));
-        let counts = |sha: &&str| match self.run.order.rollback {
+        let counts = |sha: &&str| match self.run.request.rollback {
             _ if is_at_commit => false,
             Some(_) => self.run.commit().is_some_and(|commit| commit.sha == *sha),
             None => !self.later.contains(sha),

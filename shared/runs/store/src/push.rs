@@ -3,7 +3,8 @@
 use crate::states::{RunStateError, RunStates};
 use run_model::ids::derived_id;
 use run_model::ledger::Applied;
-use run_model::state::{NewRun, RunState};
+use run_model::run::StoredRun;
+use run_model::state::NewRun;
 use run_model::status::Status;
 use run_model::title::Title;
 
@@ -15,18 +16,17 @@ impl RunStates {
         &self,
         new: NewRun,
         title: Option<Title>,
-    ) -> Result<RunState, RunStateError> {
+    ) -> Result<StoredRun, RunStateError> {
         let mut origin = self.new_origin(&new);
         origin.title = title;
-        let (state, _) = self.begin_with(origin.clone()).await?;
-        if state.status != Status::Applied {
+        let (state, _) = self.begin_run(origin.clone()).await?;
+        if state.status() != Status::Applied {
             return Ok(state);
         }
         let ledger = self.stored_ledger(&state.estate).await?.unwrap_or_default();
-        let is_undone =
-            |applied: &Applied| applied.run != state.run && ledger.planned == new.before;
+        let is_undone = |applied: &Applied| applied.run != state.id && ledger.planned == new.before;
         let Some(applied) = ledger.applied.clone().filter(is_undone) else { return Ok(state) };
         origin.run = derived_id(&[new.run.as_str(), applied.run.as_str()]);
-        Ok(self.begin_with(origin).await?.0)
+        Ok(self.begin_run(origin).await?.0)
     }
 }

@@ -5,7 +5,7 @@ use crate::states::{RunStateError, RunStates};
 use engine_model::environment::identifiers::RunId;
 use futures::future::try_join_all;
 use run_model::reference::EstateReference;
-use run_model::state::RunState;
+use run_model::run::StoredRun;
 use std::collections::BTreeSet;
 
 /// The batch size for reading states when the number needed is not known in advance.
@@ -16,11 +16,11 @@ impl RunStates {
     ///
     /// # Errors
     /// If the store fails or a state cannot be read.
-    pub async fn newest(
+    pub async fn newest_runs(
         &self,
         estate: &EstateReference,
         most: usize,
-    ) -> Result<Vec<RunState>, RunStateError> {
+    ) -> Result<Vec<StoredRun>, RunStateError> {
         let runs = self.listed(estate, most).await?;
         self.read_all(estate, &runs).await
     }
@@ -29,13 +29,13 @@ impl RunStates {
     /// `is_last` is true. Costs one listing, and reads at most one batch too many.
     ///
     /// # Errors
-    /// As [`RunStates::newest`].
-    pub async fn newest_until(
+    /// As [`RunStates::newest_runs`].
+    pub async fn newest_runs_until(
         &self,
         estate: &EstateReference,
         most: usize,
-        is_last: impl Fn(&RunState) -> bool + Send + Sync,
-    ) -> Result<Vec<RunState>, RunStateError> {
+        is_last: impl Fn(&StoredRun) -> bool + Send + Sync,
+    ) -> Result<Vec<StoredRun>, RunStateError> {
         let mut found = Vec::new();
         for runs in self.listed(estate, most).await?.chunks(AT_ONCE) {
             for state in self.read_all(estate, runs).await? {
@@ -49,18 +49,18 @@ impl RunStates {
         Ok(found)
     }
 
-    /// Adds the newest event-triggered drift checks to the result of [`RunStates::newest`], which leaves them out. They fill at most
+    /// Adds the newest event-triggered drift checks to the result of [`RunStates::newest_runs`], which leaves them out. They fill at most
     /// a fifth of the `most` entries.
     #[doc(hidden)]
     pub async fn with_event_checks(
         &self,
         estate: &EstateReference,
-        mut runs: Vec<RunState>,
+        mut runs: Vec<StoredRun>,
         most: usize,
-    ) -> Result<Vec<RunState>, RunStateError> {
+    ) -> Result<Vec<StoredRun>, RunStateError> {
         let checks = self.listed_in(keys::recent_event_checks(estate), most / 5).await?;
         runs.extend(self.read_all(estate, &checks).await?);
-        runs.sort_by_key(|run| std::cmp::Reverse(run.requested));
+        runs.sort_by_key(|run| std::cmp::Reverse(run.unverified_request().requested));
         runs.truncate(most);
         Ok(runs)
     }
@@ -90,9 +90,9 @@ impl RunStates {
         &self,
         estate: &EstateReference,
         runs: &[RunId],
-    ) -> Result<Vec<RunState>, RunStateError> {
+    ) -> Result<Vec<StoredRun>, RunStateError> {
         let states = runs.iter().map(|run| async move {
-            match self.read(estate, run).await {
+            match self.stored_run(estate, run).await {
                 // The run's state has expired, or is about to be written.
                 Err(RunStateError::Absent { .. }) => Ok(None),
                 read => read.map(Some),

@@ -5,13 +5,12 @@ use crate::{approval, keys};
 use engine_model::environment::identifiers::RunId;
 use records::StoreError;
 use run_model::artifact::ArtifactReference;
-use run_model::counts::{PlanCounts, RecordChanges};
-use run_model::lifecycle::{self, Event};
+use run_model::counts::{ChangeCounts, PlanCounts, RecordChanges};
 use run_model::person::Authorship;
 use run_model::reference::{EstateReference, PlanReference};
-use run_model::run::Run;
+use run_model::run::lifecycle::{self, Event};
+use run_model::run::{Run, StoredRun};
 use run_model::runner::StepName;
-use run_model::state::{ChangeCounts, RunState};
 use serde::{Deserialize, Serialize};
 
 /// The text and the page data of one plan, and which plan that is. A run has at most one, and it never changes.
@@ -56,12 +55,13 @@ impl Rendering {
     /// The rendering of a plan that has no text, changes nothing and needs no approval. The caller adds the rest.
     #[doc(hidden)]
     pub fn new(part: ArtifactReference, counts: PlanCounts, rendered: i64) -> Rendering {
+        let (changes, record_changes) = PlanCounts::split(Some(counts));
         Rendering {
             plan: None,
             preview: None,
             change_digest: None,
-            changes: counts.objects,
-            record_changes: counts.records,
+            changes: changes.unwrap_or_default(),
+            record_changes,
             has_changes: false,
             needs_approval: false,
             rendered,
@@ -75,7 +75,7 @@ impl Rendering {
 
     #[doc(hidden)]
     pub fn counts(&self) -> PlanCounts {
-        PlanCounts { objects: self.changes, records: self.record_changes }
+        PlanCounts::join(Some(self.changes), self.record_changes).unwrap_or_default()
     }
 }
 
@@ -112,71 +112,59 @@ impl RunStates {
         }
     }
 
-    /// Reads a run's state and passes it through [`RunStates::verified`].
-    ///
-    /// # Errors
-    /// As [`RunStates::read`] and [`RunStates::verified`].
-    pub async fn read_verified(
+    /// Reads a run's state and passes it through [`RunStates::with_rendering`].
+    pub async fn read_with_rendering(
         &self,
         estate: &EstateReference,
         run: &RunId,
-    ) -> Result<RunState, RunStateError> {
-        self.verified(self.read(estate, run).await?).await
+    ) -> Result<Run, RunStateError> {
+        self.with_rendering(self.stored_run(estate, run).await?).await
     }
 
-    /// Makes a run's state safe to show to an approver. The source and authors are taken from its trusted `Origin`, and the plan's
-    /// digest, counts and text from its [`Rendering`]. A run without an `Origin` keeps its stored values.
-    ///
-    /// # Errors
-    /// If the store fails, or a record cannot be read.
-    pub async fn verified(&self, state: RunState) -> Result<RunState, RunStateError> {
-        Ok(self.with_rendering(state).await?.into_state())
-    }
-
-    /// Like [`RunStates::verified`], for callers that make decisions about the run.
-    #[doc(hidden)]
-    pub async fn with_rendering(&self, mut state: RunState) -> Result<Run, RunStateError> {
+    /// Makes a run safe to show to an approver. The request is taken from its trusted `Origin`, and the plan's digest, counts and text
+    /// from its [`Rendering`]. A run without an `Origin` keeps its stored values.
+    pub async fn with_rendering(&self, mut state: StoredRun) -> Result<Run, RunStateError> {
         // Keep only references to step output in the `notes` folder. A forged one could name a plan file, which this role can read
         // but must not show.
         let is_note =
             |note: &ArtifactReference| note.key == format!("{}/{}", keys::notes(), note.digest);
-        state.notes.retain(is_note);
-        state.parts.retain(is_note);
-        state.held_up = state.held_up.filter(is_note);
-        state.progress.iter_mut().for_each(|log| log.parts.retain(is_note));
-        let (estate, run) = (&state.estate, &state.run);
+        state.progress.notes.retain(is_note);
+        state.progress.parts.retain(is_note);
+        state.progress.held_up = state.progress.held_up.filter(is_note);
+        state.progress.logs.iter_mut().for_each(|log| log.parts.retain(is_note));
+        let (estate, run) = (&state.estate, &state.id);
         let (origin, rendering) =
             futures::try_join!(self.origin(estate, run), self.rendering(estate, run))?;
-        let Some(origin) = origin else { return Ok(Run::verify(None, state)) };
+        let Some(origin) = origin else { return Ok(state.verify(None)) };
         let Some(rendering) = rendering else {
-            state.plan.clone_from(&origin.plan);
+            state.progress.plan.clone_from(&origin.plan);
             let state = lifecycle::handle(state, &Event::RenderingMissing).state;
-            return Ok(Run::verify(Some(&origin), state));
+            return Ok(state.verify(Some(origin)));
         };
-        let mut position = rendering.notes_before.min(state.notes.len());
+        let counts = rendering.counts();
+        let mut position = rendering.notes_before.min(state.progress.notes.len());
         let is_undecided = rendering.needs_approval
-            && !matches!(approval::find(self, &state.estate, &state.run).await, Ok(Some(_)));
+            && !matches!(approval::find(self, &state.estate, &state.id).await, Ok(Some(_)));
         if is_undecided {
             // A step's output can imitate a plan, so put the real plan last, where an approver reads it.
-            state.notes.extend(state.held_up.take());
-            position = state.notes.len();
+            state.progress.notes.extend(state.progress.held_up.take());
+            position = state.progress.notes.len();
         }
-        for log in &mut state.progress {
+        for log in &mut state.progress.logs {
             log.notes_before = match is_undecided || log.step == StepName::Plan {
                 true => log.notes_before.min(position),
                 false => log.notes_before.max(position).saturating_add(rendering.text.iter().len()),
             };
         }
-        state.notes.splice(position..position, rendering.text);
-        state.parts.push(rendering.part);
+        state.progress.notes.splice(position..position, rendering.text);
+        state.progress.parts.push(rendering.part);
         // A preview that failed shows its incomplete plan, but no counts.
-        if rendering.plan.is_some() || state.changes.is_some() {
-            state.changes = Some(rendering.changes);
-            state.record_changes = rendering.record_changes;
-            state.has_changes = rendering.has_changes;
+        if rendering.plan.is_some() || state.progress.changes.is_some() {
+            state.progress.changes = Some(counts);
+            state.progress.has_changes = rendering.has_changes;
         }
-        state.plan = rendering.plan;
-        Ok(Run::verify(Some(&origin), state))
+        state.progress.plan = rendering.plan;
+        Ok(state.verify(Some(origin)))
     }
 }
 

@@ -8,10 +8,11 @@ use engine_model::environment::clock::Clock;
 use engine_model::environment::identifiers::{RunId, WriteId};
 use engine_model::environment::random::Random;
 use records::{Key, RecordStore, StoreError, Version};
-use run_model::lifecycle::{self, Event, Transition};
 use run_model::origin::Origin;
 use run_model::reference::EstateReference;
-use run_model::state::{NewRun, RunState};
+use run_model::run::StoredRun;
+use run_model::run::lifecycle::{self, Event, Transition};
+use run_model::state::RunState;
 use run_model::status::Status;
 use std::sync::Arc;
 
@@ -121,48 +122,42 @@ impl RunStates {
         &*self.random
     }
 
-    /// Starts a run. If the request is a repeat, returns the run's existing state.
-    ///
-    /// # Errors
-    /// If the store fails.
-    pub async fn begin(&self, new: NewRun) -> Result<(RunState, Begun), RunStateError> {
-        self.begin_with(self.new_origin(&new)).await
-    }
-
     /// Writes the first state of a run whose request ([`Origin`]) is already stored.
-    #[doc(hidden)]
-    pub async fn create(&self, new: Origin) -> Result<(RunState, Begun), RunStateError> {
-        let state = new.first_state(WriteId::new(&*self.random), self.clock.seconds());
+    pub(crate) async fn create_state(
+        &self,
+        new: Origin,
+    ) -> Result<(StoredRun, Begun), RunStateError> {
+        let state = StoredRun::new(new, WriteId::new(&*self.random), self.clock.seconds());
         // Write the index entry first. If the request is interrupted, recovery can only find and
         // finish a run that is in the index.
         let entry = recent(&state)?;
-        match self.store.put_if_absent(&entry, state.run.to_string().into()).await {
+        match self.store.put_if_absent(&entry, state.id.to_string().into()).await {
             Ok(_) | Err(StoreError::Conflict { .. }) => {}
             Err(error) => return Err(error.into()),
         }
         self.join_tallies(&state).await?;
-        let key = keys::run_state(&state.estate, &state.run)?;
+        let key = keys::run_state(&state.estate, &state.id)?;
         match self.store.put_if_absent(&key, encoded(&state)).await {
             Ok(_) => {
                 self.index_new_run(&state).await;
                 Ok((state, Begun::New))
             }
             Err(StoreError::Conflict { .. }) => {
-                Ok((self.read(&state.estate, &state.run).await?, Begun::Repeated))
+                Ok((self.stored_run(&state.estate, &state.id).await?, Begun::Repeated))
             }
             Err(error) => Err(error.into()),
         }
     }
 
-    /// The state of a run.
+    /// A run as its state describes it. [`RunStates::read_run`] also verifies its request.
     ///
     /// # Errors
     /// If the run does not exist, its state cannot be decoded, or the store fails.
-    pub async fn read(
+    pub async fn stored_run(
         &self,
         estate: &EstateReference,
         run: &RunId,
-    ) -> Result<RunState, RunStateError> {
+    ) -> Result<StoredRun, RunStateError> {
         self.read_versioned(estate, run).await.map(|(state, _)| state)
     }
 
@@ -170,7 +165,7 @@ impl RunStates {
         &self,
         estate: &EstateReference,
         run: &RunId,
-    ) -> Result<(RunState, Version), RunStateError> {
+    ) -> Result<(StoredRun, Version), RunStateError> {
         let key = keys::run_state(estate, run)?;
         let record = self.store.get(&key).await?.ok_or_else(|| RunStateError::Absent {
             run: run.clone(),
@@ -178,7 +173,7 @@ impl RunStates {
         })?;
         let state = decoded(&key, &record.body)?;
         // Callers use the state's estate and run ID to look up its trusted request and its approval, so both must match the key.
-        if state.estate != *estate || state.run != *run {
+        if state.estate != *estate || state.id != *run {
             let problem = "it describes another run".to_owned();
             return Err(RunStateError::Unreadable { key: key.to_string(), problem });
         }
@@ -189,12 +184,12 @@ impl RunStates {
     ///
     /// # Errors
     /// If the run has ended ([`RunStateError::Ended`]) or does not exist, or the store fails.
-    pub async fn change(
+    pub async fn change_run(
         &self,
         estate: &EstateReference,
         run: &RunId,
-        change: impl Fn(&mut RunState) + Send + Sync,
-    ) -> Result<RunState, RunStateError> {
+        change: impl Fn(&mut StoredRun) + Send + Sync,
+    ) -> Result<StoredRun, RunStateError> {
         let transition = |mut state| {
             change(&mut state);
             Transition { state, effect: None }
@@ -217,22 +212,22 @@ impl RunStates {
         &self,
         estate: &EstateReference,
         run: &RunId,
-        transition: impl Fn(RunState) -> Transition + Send + Sync,
+        transition: impl Fn(StoredRun) -> Transition + Send + Sync,
     ) -> Result<Transition, RunStateError> {
         let key = keys::run_state(estate, run)?;
         let attempt = || async {
             let (state, version) = self.read_versioned(estate, run).await?;
-            let before = state.status;
+            let before = state.status();
             if before.is_final() {
                 // The function that ended the run may have crashed before it updated the summary.
                 self.summarize(&state).await;
-                return Err(RunStateError::Ended { run: run.clone(), status: state.status });
+                return Err(RunStateError::Ended { run: run.clone(), status: state.status() });
             }
             let Transition { mut state, effect } = transition(state);
             state.stamp(WriteId::new(&*self.random), self.clock.seconds());
-            if state.status.is_final() {
+            if state.status().is_final() {
                 // No execution is waiting any more.
-                state.task_token = None;
+                state.progress.task_token = None;
             }
             self.store.put_if_version(&key, encoded(&state), &version).await?;
             self.index_change(before, &state).await;
@@ -251,14 +246,14 @@ pub enum Begun {
     Repeated,
 }
 
-fn encoded(state: &RunState) -> bytes::Bytes {
+fn encoded(state: &StoredRun) -> bytes::Bytes {
     // Strings and numbers always serialize to JSON.
-    serde_json::to_vec(state).unwrap_or_default().into()
+    serde_json::to_vec(&RunState::from(state)).unwrap_or_default().into()
 }
 
-fn decoded(key: &Key, body: &[u8]) -> Result<RunState, RunStateError> {
+fn decoded(key: &Key, body: &[u8]) -> Result<StoredRun, RunStateError> {
     let unreadable = |problem: String| RunStateError::Unreadable { key: key.to_string(), problem };
     let state: RunState = serde_json::from_slice(body).map_err(|e| unreadable(e.to_string()))?;
     state.check_format().map_err(unreadable)?;
-    Ok(state)
+    Ok(state.into())
 }

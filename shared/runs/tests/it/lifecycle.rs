@@ -3,8 +3,11 @@
 use engine_model::environment::identifiers::{Principal, RunId};
 use run_model::artifact::ArtifactReference;
 use run_model::counts::PlanCounts;
-use run_model::lifecycle::{Effect, Event, PlanResult, Stop, Transition, handle, pending_effect};
 use run_model::reference::Outcome;
+use run_model::run::StoredRun;
+use run_model::run::lifecycle::{
+    Effect, Event, PlanResult, Stop, Transition, handle, pending_effect,
+};
 use run_model::state::RunState;
 use run_model::status::Status;
 use serde_json::json;
@@ -14,15 +17,15 @@ fn archive() -> ArtifactReference {
     ArtifactReference { key: "bundles/a".into(), digest: "a".into() }
 }
 
-fn requested(mode: &str, author: serde_json::Value) -> RunState {
+fn requested(mode: &str, author: serde_json::Value) -> StoredRun {
     let state = json!({
         "format": 1, "write_id": "w", "run": "r", "estate": "app", "mode": mode, "source": {"bundle": archive()},
         "author": author, "status": "requested", "requested": 0, "updated": 0,
     });
-    serde_json::from_value(state).unwrap()
+    serde_json::from_value::<RunState>(state).unwrap().into()
 }
 
-fn deploy() -> RunState {
+fn deploy() -> StoredRun {
     requested("deploy", json!({"principal": "ada"}))
 }
 
@@ -45,7 +48,7 @@ fn after(events: &[Event]) -> Transition {
 }
 
 /// Every reachable state, with each event and its result.
-fn transitions() -> Vec<(RunState, Event, Transition)> {
+fn transitions() -> Vec<(StoredRun, Event, Transition)> {
     use Outcome::*;
     let planned = |result| Event::Planned { changes: PlanCounts::default(), result };
     let mut events = vec![
@@ -69,7 +72,7 @@ fn transitions() -> Vec<(RunState, Event, Transition)> {
     while let Some(state) = open.pop() {
         for event in &events {
             let transition = handle(state.clone(), event);
-            if seen.insert(serde_json::to_string(&transition.state).unwrap()) {
+            if seen.insert(serde_json::to_string(&RunState::from(&transition.state)).unwrap()) {
                 open.push(transition.state.clone());
             }
             found.push((state.clone(), event.clone(), transition));
@@ -82,10 +85,10 @@ fn transitions() -> Vec<(RunState, Event, Transition)> {
 fn every_transition_keeps_the_rules() {
     let mut statuses = BTreeSet::new();
     for (before, event, Transition { state: after, effect }) in transitions() {
-        statuses.insert(after.status.to_string());
-        let case = (before.status, &event);
-        let enters = |status| before.status != status && after.status == status;
-        if before.status.is_final() {
+        statuses.insert(after.status().to_string());
+        let case = (before.status(), &event);
+        let enters = |status| before.status() != status && after.status() == status;
+        if before.status().is_final() {
             assert_eq!((&after, &effect), (&before, &None), "an ended run changed: {case:?}");
         }
         if before.is_stopped() {
@@ -93,11 +96,11 @@ fn every_transition_keeps_the_rules() {
             assert!(!enters(Status::Applying) && !enters(Status::WaitingForApproval), "{case:?}");
         }
         assert!(
-            after.status != Status::Applying || !after.is_stopped(),
+            after.status() != Status::Applying || !after.is_stopped(),
             "an apply was stopped: {case:?}"
         );
         if enters(Status::Approved) {
-            assert_eq!(before.status, Status::WaitingForApproval);
+            assert_eq!(before.status(), Status::WaitingForApproval);
         }
         if enters(Status::Applied) {
             assert_eq!(event, reported(Outcome::Applied, None));
@@ -133,9 +136,9 @@ fn a_failure_keeps_its_most_specific_reason() {
     let rejected =
         Event::Planned { changes, result: PlanResult::Rejected { code: "policy".into() } };
     let state = after(&[rejected, reported(Outcome::Failed, Some("States.Timeout"))]).state;
-    assert_eq!((state.status, state.code.as_deref()), (Status::Failed, Some("policy")));
+    assert_eq!((state.status(), state.progress.code.as_deref()), (Status::Failed, Some("policy")));
     assert_eq!(
-        after(&[reported(Outcome::Failed, Some("cancelled"))]).state.status,
+        after(&[reported(Outcome::Failed, Some("cancelled"))]).state.status(),
         Status::Cancelled
     );
 }

@@ -238,7 +238,7 @@ impl World {
     }
 
     async fn explanation(&self, run: &RunState) -> String {
-        explanation(&self.states.read(&run.estate, &run.run).await.unwrap()).unwrap()
+        explanation(&self.states.read_run(&run.estate, &run.run).await.unwrap()).unwrap()
     }
 }
 

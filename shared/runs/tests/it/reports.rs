@@ -21,11 +21,11 @@ use run_control::notify::{
     EstateLook, HostNotifier, Notifier, Report, SignedWebhook, SweepReport, comment, status_line,
 };
 use run_model::codes::UNTOUCHED;
+use run_model::counts::ChangeCounts;
 use run_model::deployment::HostKind;
 use run_model::host_error::HostErrorKind;
 use run_model::reference::Mode;
 use run_model::source::Commit;
-use run_model::state::ChangeCounts;
 use run_model::status::Status;
 use serde_json::json;
 use std::sync::{Arc, Mutex};

@@ -165,6 +165,7 @@ async fn an_approval_names_the_plan_that_was_looked_at() {
     let (states, _) = states();
     let deployment = Deployment::parse(DEPLOYMENT).unwrap();
     let state = waiting(&states, "network", Author::Login("grace".into())).await;
+    let state = states.verify(state.into()).await.unwrap();
     let check = async |digest| {
         let approved = Decision::Approved;
         approval::check(&states, &deployment, &state, approved, &ada(), digest).await.map(drop)
@@ -182,7 +183,8 @@ async fn decide(
     who: &Principal,
 ) -> Result<(), ApprovalError> {
     let deployment = Deployment::parse(DEPLOYMENT).unwrap();
-    approval::check(states, &deployment, state, decision, who, DIGEST).await.map(drop)
+    let state = states.verify(state.clone().into()).await?;
+    approval::check(states, &deployment, &state, decision, who, DIGEST).await.map(drop)
 }
 
 #[tokio::test]

@@ -45,6 +45,7 @@ use run_model::author::Author;
 use run_model::reference::{
     Answer, EstateReference, Invocation, Mode, Outcome, ReportInvocation, RunReference,
 };
+use run_model::run::Run;
 use run_model::source::{Commit, RunSource};
 use run_model::state::{NewRun, RunState};
 use run_step::environment::function::FunctionEnvironment;
@@ -249,7 +250,7 @@ impl Scene {
             code: code.map(str::to_owned),
             task_token: (outcome == Outcome::Waiting).then(|| "token".to_owned()),
         };
-        let notifiers = async |_state: RunState| {
+        let notifiers = async |_state: Run| {
             vec![
                 Ok(Box::new(Listener(told.clone())) as Box<dyn Notifier>),
                 Err(NotifyError { to: "nobody".into(), problem: "is not there".into() }),

@@ -4,6 +4,7 @@ use crate::steps::{FILES, scene, success};
 use engine_model::environment::identifiers::RunId;
 use run_control::notify::{Notifier, NotifyError, comment};
 use run_model::reference::{Answer, Invocation, Mode, Outcome, ReportInvocation};
+use run_model::run::Run;
 use run_model::state::RunState;
 use run_model::status::Status;
 use run_step::error::StepError;
@@ -53,7 +54,7 @@ async fn nobody_is_asked_to_approve_what_gave_way_to_a_newer_push() {
     states.change(&run.estate, &run.run, give_way).await.unwrap();
     let (outcome, task_token) = (Outcome::Waiting, Some("token".to_owned()));
     let invocation = ReportInvocation { run: run.clone(), outcome, code: None, task_token };
-    let told = async |_state: RunState| Vec::<Result<Box<dyn Notifier>, NotifyError>>::new();
+    let told = async |_state: Run| Vec::<Result<Box<dyn Notifier>, NotifyError>>::new();
     let asked = run_control::report::report(&scene.environment, invocation, None, told).await;
     let error = asked.unwrap_err();
     assert!(matches!(error, StepError::Superseded { .. }), "{error}");

@@ -20,8 +20,8 @@ use handlers::{OperationContext, source};
 use language::source::Sources;
 use run_model::codes::STOPPED;
 use run_model::deployment::DeployedEstate;
-use run_model::lifecycle::Event;
 use run_model::reference::{Answer, Invocation};
+use run_model::run::lifecycle::Event;
 use run_model::runner::{Compute, Runner, StepAnswer, StepName};
 use run_model::status::Status;
 use run_step::environment::estate_inputs::SessionName;
@@ -120,7 +120,7 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     // Skip the checks below if the apply may have written something, because it must be able to finish. An apply that was
     // interrupted before it opened its transaction has written nothing, but the transaction of an expired plan may have been
     // cleaned up.
-    let has_begun = step.state.status == Status::Applying;
+    let has_begun = step.state.status() == Status::Applying;
     let may_have_written = has_begun
         && (options.unresolved().is_some()
             || has_expired
@@ -129,7 +129,7 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
                 .map_err(RunError::from)?
                 .is_some());
     if !may_have_written {
-        if let Some(by) = step.state.stopped_by.clone() {
+        if let Some(by) = step.state.request.stopped_by.clone() {
             return Err(StepError::Cancelled { by });
         }
         if settings.read_only {
@@ -186,7 +186,7 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
     let request = ApplyRequest {
         plan: PlanToApply::Saved { bytes: &bytes, verifier: &key },
         run: step.run.run.clone(),
-        principal: step.state.author.principal(),
+        principal: step.state.request.author.principal(),
         approved_by,
         deadline: Some(deadline),
         ephemeral: given.values,
@@ -194,7 +194,7 @@ async fn work(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError>
         spill: None,
         // A run without an `Origin` began before the deployment was updated. It continues in the old state machine, which has no long
         // runner.
-        timing: step.origin.is_some().then_some(timing),
+        timing: step.state.origin().is_some().then_some(timing),
     };
     let log = LiveLog::attach(step, StepName::Apply, &mut context);
     let applying = handlers::apply::apply(&context, request);
@@ -241,7 +241,7 @@ async fn reject(
     code: RejectCode,
 ) -> Result<Answer, StepError> {
     let code = code.as_str().to_owned();
-    step.note(output, |state| state.code = Some(code.clone())).await?;
+    step.note(output, |state| state.progress.code = Some(code.clone())).await?;
     Ok(Answer::Rejected { run: step.run.clone(), code })
 }
 
@@ -301,7 +301,7 @@ async fn conclude(
             match (outcome.long_calls.as_slice(), stopped_by) {
                 // If the stop was requested before this invocation began, the apply pauses only if its transaction was never
                 // decided. The run can then end here.
-                ([_, ..], Some(by)) if step.state.stopped_by.is_some() => {
+                ([_, ..], Some(by)) if step.state.request.stopped_by.is_some() => {
                     Err(StepError::Stopped { by })
                 }
                 // Continue in Lambda. After a stop request, the next invocation only ends the run, so it needs no long runner.

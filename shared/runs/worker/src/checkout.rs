@@ -13,7 +13,7 @@ use language::variables::Resolved;
 use providers::limited;
 use providers::limits::{CallLimits, RefreshConcurrency};
 use run_model::deployment::{Deployment, is_inside};
-use run_model::reference::Mode;
+use run_model::kind::RunKind;
 use run_step::environment::estate_inputs::EstateInputs;
 use run_step::environment::function::{OpenBundle, find_estate};
 use run_step::environment::path_lock;
@@ -73,7 +73,7 @@ impl Checkout {
     async fn move_to_own_directory(&mut self, step: &Step<'_>) -> Result<(), StepError> {
         let Some(local) = &step.environment.local else { return Ok(()) };
         let estate = &step.run.estate.0;
-        let kind = if step.run.mode == Mode::Plan { "previewed" } else { "prepared" };
+        let kind = if step.state.kind() == RunKind::Preview { "previewed" } else { "prepared" };
         let folder = local.scratch().join(kind).join(encode(estate.as_str()));
         self.turn = Some(path_lock::lock(&folder).await);
         // Errors are ignored: if the removal fails, the move below fails too.

@@ -1,7 +1,8 @@
 //! Records the estates whose outputs a plan has read.
 
 use run_model::deployment::Deployment;
-use run_model::reference::{EstateReference, Mode};
+use run_model::kind::RunKind;
+use run_model::reference::EstateReference;
 use run_step::environment::estate_inputs::EstateInputs;
 use run_step::environment::function::OpenBundle;
 use run_step::error::StepError;
@@ -19,15 +20,18 @@ pub(crate) async fn note_read(
 ) -> Result<bool, StepError> {
     let mut read = deployed_estates_read(step, deployment, bundle, inputs)?;
     read.remove(&step.run.estate);
-    if step.run.mode == Mode::Plan || step.draft.is_some() || read == step.state.order.read {
+    if step.state.kind() == RunKind::Preview
+        || step.draft.is_some()
+        || read == step.state.progress.read
+    {
         return Ok(false);
     }
-    let awaited = step.state.order.awaited.as_ref();
+    let awaited = step.state.progress.awaited.as_ref();
     let is_early = awaited.is_some_and(|awaited| !read.is_subset(awaited));
     step.note(StepOutput::default(), |state| match is_early {
         // The set only grows from one attempt to the next, so the number of attempts is finite.
-        true => state.order.read.extend(read.iter().cloned()),
-        false => state.order.read.clone_from(&read),
+        true => state.progress.read.extend(read.iter().cloned()),
+        false => state.progress.read.clone_from(&read),
     })
     .await?;
     Ok(is_early)

@@ -7,7 +7,7 @@ use crate::long_runner::restartable_step;
 use crate::plan::{make_plan, plan_on};
 use crate::preview::{PreviewAnswer, store_result};
 use run_model::origin::OriginError;
-use run_model::reference::{Answer, Invocation, Mode, RunReference};
+use run_model::reference::{Answer, Invocation, RunReference};
 use run_model::runner::{Runner, StepAnswer, StepName};
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
@@ -50,7 +50,7 @@ pub async fn plan_early_or_finally(
     let draft = Draft::default();
     let call = StepCall { run: run.clone(), draft: Some(draft.clone()) };
     let planning = restartable_step(environment, call, StepName::Plan, runner, async |step| {
-        if step.origin()?.mode != Mode::Deploy {
+        if !step.origin()?.kind().plans_and_applies() {
             return Err(OriginError::Mismatch { what: "function" }.into());
         }
         step.origin()?.check_trusted_source()?;

@@ -10,10 +10,10 @@ pub(crate) async fn requester(step: &Step<'_>, name: StepName) -> Option<Princip
     match name {
         // A stop request for an apply is read from the run's trusted `Origin` and not from its state, which any function that runs
         // providers can write.
-        StepName::Apply => match &step.state.stopped_by {
+        StepName::Apply => match &step.state.request.stopped_by {
             Some(known) => Some(known.clone()),
             None => step.states.origin(estate, run).await.ok()??.stopped_by,
         },
-        _ => step.states.read(estate, run).await.ok()?.cancelled_by,
+        _ => step.states.stored_run(estate, run).await.ok()?.cancelled_by().cloned(),
     }
 }

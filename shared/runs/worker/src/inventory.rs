@@ -4,7 +4,7 @@ use engine_model::plan::Plan;
 use engine_model::plan::changes::Action;
 use engine_transaction::estate::{Estate, EstateReading};
 use handlers::plan::PlanOutcome;
-use run_model::reference::Mode;
+use run_model::kind::RunKind;
 use run_step::error::StepError;
 use run_step::output::StepOutput;
 use run_step::step::Step;
@@ -18,7 +18,7 @@ const REFRESH: i64 = 24 * 60 * 60;
 
 /// Publishes the estate's inventory after a plan. It reads the records again only if the published inventory may be out of date.
 pub(crate) async fn after_plan(step: &Step<'_>, estate: &Estate, outcome: &PlanOutcome) {
-    if step.run.mode == Mode::Plan || step.draft.is_some() {
+    if step.state.kind() == RunKind::Preview || step.draft.is_some() {
         return;
     }
     let (published, is_indexed, is_catalogued) = futures::join!(
@@ -58,10 +58,11 @@ pub(crate) async fn after_apply(
             planned.map(|(name, _)| name.to_string()).collect()
         }
     };
-    if changed == step.state.order.changed_outputs {
+    if changed == step.state.progress.changed_outputs {
         return Ok(());
     }
-    step.note(StepOutput::default(), |state| state.order.changed_outputs.clone_from(&changed)).await
+    step.note(StepOutput::default(), |state| state.progress.changed_outputs.clone_from(&changed))
+        .await
 }
 
 /// Publishes the estate's inventory, catalog and index of AWS identifiers. Returns the records that it read.

@@ -10,8 +10,8 @@ use engine_model::environment::stop::{Stop, StopCause};
 use handlers::OperationContext;
 use handlers::redaction::Redactor;
 use run_model::progress::ProgressLog;
+use run_model::run::StoredRun;
 use run_model::runner::StepName;
-use run_model::state::RunState;
 use run_step::environment::estate_inputs::EstateInputs;
 use run_step::error::StepError;
 use run_step::output::FinishedProgress;
@@ -87,7 +87,7 @@ impl LiveLog {
         // Everything is redacted again, because a secret may have become known after the line that repeats it.
         let mut whole = RedactedLog::default();
         self.redact_new_lines(&mut whole, inputs, &mut redactor);
-        let position = step.state.progress.len();
+        let position = step.state.progress.logs.len();
         step.progress = Some(FinishedProgress { step: self.name, position, text: whole.text });
         (result, interrupted_by)
     }
@@ -110,7 +110,7 @@ impl LiveLog {
         inputs: &EstateInputs,
         redactor: &mut Redactor,
     ) -> Infallible {
-        let log = ProgressLog::new(self.name, step.state.notes.len());
+        let log = ProgressLog::new(self.name, step.state.progress.notes.len());
         let mut stored = StoredLog { redacted: RedactedLog::default(), log, ends: Vec::new() };
         let mut published = 0;
         loop {
@@ -165,9 +165,10 @@ impl StoredLog {
         }
         self.log.tail = self.tail().to_owned();
         self.log.failures.clone_from(&self.redacted.failures);
-        let put =
-            |state: &mut RunState| self.log.put(&mut state.progress, step.state.progress.len());
-        step.states.change(&step.run.estate, &step.run.run, put).await?;
+        let put = |state: &mut StoredRun| {
+            self.log.put(&mut state.progress.logs, step.state.progress.logs.len())
+        };
+        step.states.change_run(&step.run.estate, &step.run.run, put).await?;
         Ok(())
     }
 

@@ -5,8 +5,8 @@ use engine_model::durations::LongCall;
 use engine_model::environment::stop::StopCause;
 use handlers::OperationContext;
 use run_model::reference::Answer;
+use run_model::run::Run;
 use run_model::runner::{Runner, StepAnswer, StepLocation, StepName};
-use run_model::state::RunState;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
 use run_step::output::StepOutput;
@@ -27,7 +27,7 @@ pub(crate) async fn movable_step<'a>(
     let mut moves = false;
     let answer = step(environment, invocation, async |step| {
         // A stopped apply only has to end its transaction, and must not wait for a build to do that.
-        let is_stopped = name == StepName::Apply && step.state.stopped_by.is_some();
+        let is_stopped = name == StepName::Apply && step.state.request.stopped_by.is_some();
         let is_long = is_known_to_be_long(&step.state, name) || trial::wants_long_runner(step);
         if runner.can_hand_over() && is_long && !is_stopped {
             moves = true;
@@ -60,8 +60,8 @@ pub(crate) async fn movable_step<'a>(
 
 /// Whether the step has needed the long runner before in this run. Apply starts by repeating the reads of validate, so
 /// it also needs the long runner if validate did.
-fn is_known_to_be_long(state: &RunState, name: StepName) -> bool {
-    let mut long = state.ran_on.iter().filter(|location| location.compute.is_long());
+fn is_known_to_be_long(state: &Run, name: StepName) -> bool {
+    let mut long = state.progress.ran_on.iter().filter(|location| location.compute.is_long());
     long.any(|location| {
         location.step == name || (location.step, name) == (StepName::Validate, StepName::Apply)
     })

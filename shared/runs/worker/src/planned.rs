@@ -30,7 +30,7 @@ pub(crate) async fn planned(
     {
         return Err(StepError::Mismatched);
     }
-    if let Some(origin) = &step.origin {
+    if let Some(origin) = step.state.origin() {
         origin.check_plan(reference, plan.contents_for_showing())?;
     }
     if trial::is_trial(&step.run.estate.0) && !trial::is_built_in(plan.contents_for_showing()) {

@@ -4,8 +4,9 @@
 
 use crate::long_runner::restartable_step;
 use crate::plan;
+use run_model::kind::RunKind;
 use run_model::origin::OriginError;
-use run_model::reference::{Answer, Invocation, Mode};
+use run_model::reference::{Answer, Invocation};
 use run_model::runner::{Runner, StepAnswer, StepName};
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
@@ -46,7 +47,7 @@ pub async fn preview_on(
     let draft = Draft::default();
     let call = StepCall { run: invocation.run, draft: Some(draft.clone()) };
     let answer = restartable_step(environment, call, StepName::Plan, runner, async |step| {
-        if step.origin()?.mode != Mode::Plan {
+        if step.origin()?.kind() != RunKind::Preview {
             return Err(OriginError::Mismatch { what: "function" }.into());
         }
         plan::make_plan(step, Some(runner)).await

@@ -83,7 +83,8 @@ impl Resolution<'_> {
                 "Error: the record of {address} changed after the plan was made. Nothing was changed."
             );
             let code = RejectCode::Stale.as_str().to_owned();
-            step.note(StepOutput::error(text), |state| state.code = Some(code.clone())).await?;
+            step.note(StepOutput::error(text), |state| state.progress.code = Some(code.clone()))
+                .await?;
             return Ok(Answer::Rejected { run: step.run.clone(), code });
         }
         let adopts = step.origin()?.options.adopt.is_some();
@@ -131,7 +132,7 @@ impl Resolution<'_> {
     /// The principal for the journal. The entry has no other field for the approver and the run, so this names them
     /// too.
     fn principal(&self, step: &Step<'_>) -> Principal {
-        let (author, run) = (step.state.author.principal(), &step.run.run);
+        let (author, run) = (step.state.request.author.principal(), &step.run.run);
         match &self.approved_by {
             Some(by) => Principal::from_stored(format!("{author} (run {run}, approved by {by})")),
             None => author,

@@ -10,8 +10,8 @@ use engine_model::verdict::{RejectCode, Verdict};
 use engine_transaction::transaction::is_only_busy;
 use handlers::source;
 use language::source::Sources;
-use run_model::lifecycle::Event;
 use run_model::reference::{Answer, Invocation, Mode};
+use run_model::run::lifecycle::Event;
 use run_model::runner::{Runner, StepAnswer, StepName};
 use run_step::environment::function::FunctionEnvironment;
 use run_step::environment::provider_cache::ProviderUse;
@@ -102,6 +102,6 @@ async fn work(step: &mut Step<'_>) -> Result<Answer, StepError> {
     }
     let view = PlanVerdicts { plan: plan.id.as_str(), verdicts: &outcome.verdicts };
     let code = view.code().unwrap_or(RejectCode::Stale).as_str().to_owned();
-    step.note(step_output, |state| state.code = Some(code.clone())).await?;
+    step.note(step_output, |state| state.progress.code = Some(code.clone())).await?;
     Ok(Answer::Rejected { run: step.run.clone(), code })
 }

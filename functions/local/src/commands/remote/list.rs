@@ -7,7 +7,6 @@ use crate::flags::Flags;
 use crate::session::Session;
 use run_api::client::in_query;
 use run_api::responses::{RunList, RunView};
-use run_model::counts::PlanCounts;
 use run_model::reference::Mode;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -42,7 +41,7 @@ impl DeployedRuns {
 }
 
 fn listed(run: &RunView) -> ListedRun {
-    let counts = run.changes.map(|objects| PlanCounts { objects, records: run.record_changes });
+    let counts = run.counts();
     ListedRun {
         run: run.run.clone(),
         started: Some(run.requested),

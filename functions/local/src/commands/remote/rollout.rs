@@ -13,7 +13,6 @@ use crate::reporter::to_stderr;
 use crate::session::Session;
 use run_api::client::{RemoteApi, in_query};
 use run_api::responses::{Approvable, RolloutApproved, RolloutEstate, RolloutView, RunDetails};
-use run_model::counts::PlanCounts;
 use run_model::source::RevisionName;
 use serde_json::{Value, json};
 use values::remedy::PLUMB;
@@ -106,10 +105,8 @@ fn table(rollout: &RolloutView) -> String {
 
 fn row(estate: &RolloutEstate) -> [String; 6] {
     let (run, early) = (estate.run.as_ref(), estate.early_plan.as_ref());
-    let own =
-        run.and_then(|it| Some(PlanCounts { objects: it.changes?, records: it.record_changes }));
-    let planned_early =
-        early.and_then(|it| Some(PlanCounts { objects: it.changes?, records: it.record_changes }));
+    let own = run.and_then(|it| it.counts());
+    let planned_early = early.and_then(|it| it.counts());
     let status = match (run, early) {
         (None, _) => "no run".to_owned(),
         (_, Some(early)) if early.approved_by.is_some() => "approved early".to_owned(),

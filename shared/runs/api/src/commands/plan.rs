@@ -9,8 +9,9 @@ use run_model::author::Author;
 use run_model::deployment::Action;
 use run_model::ids::derived_id;
 use run_model::reference::{EstateReference, Mode};
+use run_model::run::StoredRun;
 use run_model::source::{Commit, RunSource};
-use run_model::state::{NewRun, RunState};
+use run_model::state::NewRun;
 use std::collections::{BTreeMap, BTreeSet};
 use vcs::webhook::CommandComment;
 
@@ -53,10 +54,10 @@ impl Api<'_> {
         let known = self.states.pull_request(&comment.repository, comment.pull_request).await?;
         let begun: Vec<_> =
             estates.iter().map(|it| self.plan_again(it, known.as_ref(), comment)).collect();
-        let begun: Vec<Option<RunState>> = iter(begun).buffered(AT_ONCE).try_collect().await?;
-        let begun: Vec<RunState> = begun.into_iter().flatten().collect();
+        let begun: Vec<Option<StoredRun>> = iter(begun).buffered(AT_ONCE).try_collect().await?;
+        let begun: Vec<StoredRun> = begun.into_iter().flatten().collect();
         if let Some(commit) = &known {
-            let runs = begun.iter().map(|it| (it.estate.clone(), Some(it.run.clone()))).collect();
+            let runs = begun.iter().map(|it| (it.estate.clone(), Some(it.id.clone()))).collect();
             self.expect(commit, Mode::Plan, runs).await?;
         }
         let reply = match (names.is_empty(), estates.is_empty(), begun.is_empty()) {
@@ -80,7 +81,7 @@ impl Api<'_> {
         estate: &EstateReference,
         known: Option<&Commit>,
         comment: &CommandComment,
-    ) -> Result<Option<RunState>, ApiError> {
+    ) -> Result<Option<StoredRun>, ApiError> {
         let CommandComment { repository, pull_request, id, login, .. } = comment;
         let commit = match known {
             Some(commit) => Some(commit.clone()),
@@ -103,7 +104,7 @@ impl Api<'_> {
         });
         origin.wants_latest_commit = true;
         origin.title.clone_from(&comment.title);
-        Ok(Some(self.states.begin_with(origin).await?.0))
+        Ok(Some(self.states.begin_run(origin).await?.0))
     }
 }
 
@@ -111,11 +112,11 @@ impl Api<'_> {
 fn results(
     names: &BTreeSet<&String>,
     permitted: &BTreeSet<EstateReference>,
-    begun: &[RunState],
+    begun: &[StoredRun],
 ) -> String {
     let permitted: BTreeSet<&str> = permitted.iter().map(|estate| estate.0.as_str()).collect();
     let runs: BTreeMap<&str, &str> =
-        begun.iter().map(|state| (state.estate.0.as_str(), state.run.as_str())).collect();
+        begun.iter().map(|state| (state.estate.0.as_str(), state.id.as_str())).collect();
     let result = |name: &str| match runs.get(name) {
         Some(run) => format!("planning again in run {}.", code(run)),
         None if permitted.contains(name) => format!("not planned. {NO_EARLIER_PLAN}"),

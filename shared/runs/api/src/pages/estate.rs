@@ -26,7 +26,7 @@ impl Api<'_> {
         if request.has_version(&site) {
             return Ok(ApiResponse::not_modified());
         }
-        let states = self.states.newest(&estate, LISTED).await?;
+        let states = self.states.newest_runs(&estate, LISTED).await?;
         let summary = self.states.summary_with(&estate, &states).await?;
         site.live_version = Some(version_of(&summary));
 

@@ -8,7 +8,6 @@ use crate::{Api, ApiRequest, ApiResponse};
 use engine_model::verdict::Outcome;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_control::run_output::{details, early_part};
-use run_model::counts::PlanCounts;
 use run_model::explanation::obstacle;
 use run_model::status::Status;
 use run_store::summary::RunSummary;
@@ -86,10 +85,10 @@ impl Api<'_> {
         let Some(run) = &member.run else { return Ok(part) };
         let mut summary = RunSummary::of(run);
         if let Some(early) = member.early.plan.as_ref().and_then(|plan| plan.rendering.as_ref()) {
-            (summary.changes, summary.record_changes) = (Some(early.changes), early.record_changes);
+            summary.set_counts(early.counts());
         }
         part.run = Some(run_row(&self.deployment, &member.estate, &summary));
-        if run.status == Status::NothingToDo {
+        if run.status() == Status::NothingToDo {
             return Ok(part);
         }
         let stores = self.environment.stores_for_notes(&member.estate.0).await?;
@@ -101,7 +100,7 @@ impl Api<'_> {
         if reads_plan {
             let report = details(run, None, &stores, request.address().as_deref()).await;
             // The table already says what a run waits for.
-            let waiting = obstacle(run).filter(|_| !run.status.is_final());
+            let waiting = obstacle(run).filter(|_| !run.status().is_final());
             part.messages =
                 messages(&report).filter(|it| Some(&it.text) != waiting.as_ref()).collect();
             part.plan = report.plan;
@@ -123,7 +122,7 @@ impl Api<'_> {
         match &member.offer {
             Offer::Nothing => {}
             Offer::Approve { digest, needs_override } => {
-                let field = format!("{} {digest} {}", run.run, run.estate.0);
+                let field = format!("{} {digest} {}", run.id, run.estate.0);
                 part.offer = Some(RolloutOffer { field, needs_override: *needs_override });
             }
             Offer::Refused(why) => part.refusal = Some(why.clone()),
@@ -150,9 +149,7 @@ fn plans_to_read(members: &[Member]) -> Vec<bool> {
     let (mut room, mut fitting) = (MOST_CHANGES, vec![false; members.len()]);
     for (position, member) in order {
         let early = member.early.plan.as_ref().and_then(|it| Some(it.rendering.as_ref()?.counts()));
-        let own = member.run.as_ref().and_then(|run| {
-            Some(PlanCounts { objects: run.changes?, records: run.record_changes })
-        });
+        let own = member.run.as_ref().and_then(|run| run.progress.changes);
         if let Some(left) = room.checked_sub(own.or(early).unwrap_or_default().total()) {
             (room, fitting[position]) = (left, true);
         }
@@ -162,7 +159,7 @@ fn plans_to_read(members: &[Member]) -> Vec<bool> {
 
 fn status(rollout: &Rollout, members: &[Member]) -> (&'static str, Tone) {
     let statuses: Vec<Status> =
-        members.iter().filter_map(|it| Some(it.run.as_ref()?.status)).collect();
+        members.iter().filter_map(|it| Some(it.run.as_ref()?.status())).collect();
     let has = |wanted: &[Status]| statuses.iter().any(|status| wanted.contains(status));
     if has(&[Status::Approved, Status::Validated, Status::Applying]) {
         ("applying", Tone::Neutral)

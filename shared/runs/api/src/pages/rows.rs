@@ -2,7 +2,6 @@
 
 use run_model::author::Author;
 use run_model::codes::{BLOCKED, STOPPED};
-use run_model::counts::PlanCounts;
 use run_model::deployment::{DeployedEstate, Deployment, HostKind};
 use run_model::reference::{EstateReference, Mode};
 use run_model::source::Commit;
@@ -23,10 +22,9 @@ pub(super) fn run_row(
     run: &RunSummary,
 ) -> RunRow {
     let (status, tone) = status(run);
-    let counts = run.changes.map(|objects| PlanCounts { objects, records: run.record_changes });
-    let mut counts = counts.filter(|_| run.mode != Mode::Drift).unwrap_or_default();
+    let mut counts = run.counts().filter(|_| run.mode != Mode::Drift).unwrap_or_default();
     // The row highlights these separately.
-    let destroys = std::mem::take(&mut counts.objects.destroy);
+    let destroys = std::mem::take(&mut counts.destroy);
     let is_whole = run.mode == Mode::Deploy && run.operation.is_none() && run.trigger.is_none();
     let is_ordered =
         is_whole && (run.waits_for_upstream || run.status == Status::WaitingForApproval);

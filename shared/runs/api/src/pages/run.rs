@@ -7,7 +7,7 @@ use crate::{Api, ApiRequest, ApiResponse, PAGE_ROOM, response_size};
 use run_control::notify::APPROVE;
 use run_control::run_output::{details, find_approval};
 use run_model::deployment::Action;
-use run_model::state::RunState;
+use run_model::run::Run;
 use run_model::status::Status;
 use run_store::approval::Approval;
 use run_store::drift::DriftSincePlan;
@@ -26,13 +26,13 @@ impl Api<'_> {
     pub(crate) async fn run_page(
         &self,
         request: &ApiRequest,
-        state: &RunState,
+        state: &Run,
         drift: Option<&DriftSincePlan>,
     ) -> Result<ApiResponse, ApiError> {
         let approval = find_approval(&self.states, state).await;
         let mut site = self.site(request)?;
         site.live_version =
-            (!state.status.is_final()).then(|| version_of(&(state, &approval, drift)));
+            (!state.status().is_final()).then(|| version_of(&(state, &approval, drift)));
         if request.has_version(&site) {
             return Ok(ApiResponse::not_modified());
         }
@@ -47,7 +47,7 @@ impl Api<'_> {
             }
         }
         let refusal = self.approval_refusal(request, state).await.filter(|_| approval.is_none());
-        let choices = match (&refusal, &state.order.promotion) {
+        let choices = match (&refusal, &state.request.promotion) {
             (Some(_), _) => Choices::RejectOnly,
             (None, Some(promotion)) if promotion.needs_override() => Choices::OverrideOrReject,
             (None, _) => Choices::ApproveOrReject,
@@ -66,7 +66,7 @@ impl Api<'_> {
         let may_decide = self.permitted(request, Action::Approve, &state.estate).is_ok();
         let decision = decision(state, approval.as_ref(), &report).filter(|_| may_decide);
         let is_planning =
-            matches!(state.status, Status::Requested | Status::Fetched | Status::Planned);
+            matches!(state.status(), Status::Requested | Status::Fetched | Status::Planned);
         let may_get_form = decision.is_some() || (may_decide && is_planning);
         let mut activity = self.run_activity(request, state, &stores, PROGRESS_ROOM).await;
         // Hide the Cancel button if the page offers Reject, which has the same effect.
@@ -86,23 +86,23 @@ impl Api<'_> {
         }))
     }
 
-    fn run_links(&self, request: &ApiRequest, state: &RunState) -> Vec<Link> {
+    fn run_links(&self, request: &ApiRequest, state: &Run) -> Vec<Link> {
         let estate = state.estate.0.as_str();
         let mut links = vec![Link::estate("All runs of this estate", estate)];
         if let Some(commit) = state.commit() {
-            if !TallyId::all_of(state).is_empty() {
+            if !TallyId::all_of(&state.request).is_empty() {
                 links.push(Link::rollout("All runs of this commit", &commit.sha));
             }
             links.extend(commit_links(&self.deployment, commit, Label::Long));
         }
-        if let Some(newer) = &state.superseded_by {
+        if let Some(newer) = state.superseded_by() {
             links.push(Link::run("The run that replaced this one", estate, newer.as_str()));
         }
-        let order = &state.order;
+        let (progress, cause) = (&state.progress, state.request.cause.as_ref());
         let related = [
-            ("Waiting for", order.waiting_for.as_ref().map(|it| (&it.estate, &it.run))),
-            ("Blocked by", order.blocked_by.as_ref().map(|it| (&it.estate, &it.run))),
-            ("Started by", order.cause.as_ref().map(|it| (&it.after.estate, &it.after.run))),
+            ("Waiting for", progress.waiting_for.as_ref().map(|it| (&it.estate, &it.run))),
+            ("Blocked by", progress.blocked_by.as_ref().map(|it| (&it.estate, &it.run))),
+            ("Started by", cause.map(|it| (&it.after.estate, &it.after.run))),
         ];
         for (relation, other) in related {
             if let Some((estate, run)) = other
@@ -147,14 +147,14 @@ fn shorten_messages(report: &mut RunReport) {
 /// The approve and reject buttons that a page offers. There are none if the page does not show the plan, or a decision
 /// was already made.
 fn decision<'r>(
-    state: &'r RunState,
+    state: &'r Run,
     approval: Option<&Approval>,
     report: &'r RunReport,
 ) -> Option<Decision<'r>> {
-    let (plan, shown) = (state.plan.as_ref()?, report.plan.as_ref()?);
-    let waits = state.status == Status::WaitingForApproval && approval.is_none();
+    let (plan, shown) = (state.progress.plan.as_ref()?, report.plan.as_ref()?);
+    let waits = state.status() == Status::WaitingForApproval && approval.is_none();
     let shows_it = shown.id.as_deref() == Some(plan.id.as_str());
-    let page = RunPage { estate: state.estate.0.as_str(), run: state.run.as_str() };
+    let page = RunPage { estate: state.estate.0.as_str(), run: state.id.as_str() };
     let decision = Decision { page, plan: shown, plan_digest: &plan.plan_digest };
     (waits && shows_it).then_some(decision)
 }

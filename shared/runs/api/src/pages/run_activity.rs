@@ -6,7 +6,7 @@ use backends::stores::Stores;
 use run_control::run_log::{current_failures, last_progress};
 use run_model::deployment::Action;
 use run_model::reference::Mode;
-use run_model::state::RunState;
+use run_model::run::Run;
 use run_model::status::Status;
 use values::quote::percent_encoded;
 use views::page::{FieldKind, FormField, OperationForm, RunActivity, RunPhase};
@@ -16,7 +16,7 @@ impl Api<'_> {
     pub(super) async fn run_activity(
         &self,
         request: &ApiRequest,
-        state: &RunState,
+        state: &Run,
         stores: &Stores,
         room: usize,
     ) -> RunActivity {
@@ -31,21 +31,21 @@ impl Api<'_> {
     }
 
     /// Whether the run's page has a button for this user, now or after an update.
-    pub(super) fn may_control(&self, request: &ApiRequest, state: &RunState) -> bool {
+    pub(super) fn may_control(&self, request: &ApiRequest, state: &Run) -> bool {
         let may_cancel = self.permitted(request, Action::Cancel, &state.estate).is_ok();
         let may_retry = self.permitted_retry(request, state).is_ok();
-        match state.status.is_final() {
-            true => may_retry && is_retryable(state.status),
+        match state.status().is_final() {
+            true => may_retry && is_retryable(state.status()),
             false => may_retry || may_cancel,
         }
     }
 
-    fn run_control(&self, request: &ApiRequest, state: &RunState) -> Option<OperationForm> {
-        if is_retryable(state.status) {
+    fn run_control(&self, request: &ApiRequest, state: &Run) -> Option<OperationForm> {
+        if is_retryable(state.status()) {
             let description = match self.permitted_retry(request, state).ok()?.mode {
                 Mode::Drift => "Checks the branch for drift in a new run.",
                 Mode::Plan => "Plans again in a new run. Nothing is applied.",
-                _ if state.order.blocked_by.is_some() => {
+                _ if state.progress.blocked_by.is_some() => {
                     "Goes ahead without the run that blocked this one: plans the same source, and applies it after any approval that it needs."
                 }
                 Mode::Deploy | Mode::Apply => {
@@ -54,12 +54,12 @@ impl Api<'_> {
             };
             return Some(form(state, "retry", "Retry", description));
         }
-        let is_stopping = state.status == Status::Applying && state.stopped_by.is_some();
-        if state.status.is_final() || state.is_stopped() || is_stopping {
+        let is_stopping = state.status() == Status::Applying && state.request.stopped_by.is_some();
+        if state.status().is_final() || state.is_stopped() || is_stopping {
             return None;
         }
         self.permitted(request, Action::Cancel, &state.estate).ok()?;
-        Some(match state.status {
+        Some(match state.status() {
             Status::Applying => {
                 let description = "Calls in flight finish and are recorded. No new one starts.";
                 OperationForm { is_dangerous: true, ..form(state, "stop", "Stop", description) }
@@ -69,22 +69,22 @@ impl Api<'_> {
     }
 }
 
-fn phase(state: &RunState) -> RunPhase {
-    match state.status {
+fn phase(state: &Run) -> RunPhase {
+    match state.status() {
         Status::Applying => RunPhase::Applying,
         Status::WaitingForApproval => RunPhase::Idle,
-        Status::Fetched if state.order.waiting_for.is_some() => RunPhase::Idle,
+        Status::Fetched if state.progress.waiting_for.is_some() => RunPhase::Idle,
         status if status.is_final() => RunPhase::Idle,
         _ => RunPhase::Preparing,
     }
 }
 
-fn form(state: &RunState, verb: &str, button: &str, description: &str) -> OperationForm {
+fn form(state: &Run, verb: &str, button: &str, description: &str) -> OperationForm {
     let kind = FieldKind::Hidden(state.estate.0.to_string());
     OperationForm {
         title: button.to_owned(),
         description: description.to_owned(),
-        path: format!("runs/{}/{verb}", percent_encoded(state.run.as_str())),
+        path: format!("runs/{}/{verb}", percent_encoded(state.id.as_str())),
         fields: vec![FormField { name: "estate".to_owned(), label: String::new(), kind }],
         button: button.to_owned(),
         is_dangerous: false,

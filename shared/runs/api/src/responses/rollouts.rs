@@ -2,8 +2,8 @@
 
 use super::RunView;
 use super::tolerant::optional;
-use run_model::counts::RecordChanges;
-use run_model::state::ChangeCounts;
+use run_model::counts::ChangeCounts;
+use run_model::counts::{PlanCounts, RecordChanges};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -64,6 +64,12 @@ pub struct EarlyPlanView {
     /// The plan, with sensitive values masked. Only if the query names the estate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub text: Option<String>,
+}
+
+impl EarlyPlanView {
+    pub fn counts(&self) -> Option<PlanCounts> {
+        PlanCounts::join(self.changes, self.record_changes)
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

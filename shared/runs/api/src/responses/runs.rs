@@ -1,15 +1,15 @@
 //! The responses about runs.
 
 use super::tolerant::{Open, optional};
-use run_model::counts::RecordChanges;
+use run_model::counts::{ChangeCounts, PlanCounts, RecordChanges};
 use run_model::kind::RunKind;
 use run_model::options::RunOptions;
 use run_model::order::{Blocker, Reason, UpstreamRun};
 use run_model::promotion::Promotion;
 use run_model::reference::Mode;
+use run_model::run::{AnyRequest, Run};
 use run_model::runner::StepLocation;
 use run_model::source::Commit;
-use run_model::state::{ChangeCounts, RunState};
 use run_model::status::Status;
 use run_model::trigger::DriftTrigger;
 use run_store::drift::DriftSincePlan;
@@ -97,36 +97,43 @@ impl From<&UpstreamRun> for OtherRun {
     }
 }
 
-impl From<&RunState> for RunView {
-    fn from(state: &RunState) -> RunView {
-        let (order, plan) = (&state.order, state.plan.as_ref());
-        let cause = order.cause.as_ref();
-        let waiting_for = order.waiting_for.as_ref().filter(|_| !state.status.is_final());
+impl RunView {
+    pub fn counts(&self) -> Option<PlanCounts> {
+        PlanCounts::join(self.changes, self.record_changes)
+    }
+}
+
+impl<R: AnyRequest> From<&Run<R>> for RunView {
+    fn from(state: &Run<R>) -> RunView {
+        let (request, progress) = (state.unverified_request(), &state.progress);
+        let (cause, plan) = (request.cause.as_ref(), progress.plan.as_ref());
+        let (changes, record_changes) = PlanCounts::split(progress.changes);
+        let waiting_for = progress.waiting_for.as_ref().filter(|_| !state.status().is_final());
         RunView {
-            run: state.run.to_string(),
+            run: state.id.to_string(),
             estate: state.estate.0.to_string(),
-            mode: Open::Known(state.mode),
-            kind: Some(state.kind()),
-            status: Open::Known(state.status),
-            code: state.code.clone(),
-            changes: state.changes,
-            record_changes: state.record_changes,
-            has_changes: state.has_changes,
+            mode: Open::Known(request.mode),
+            kind: Some(request.kind()),
+            status: Open::Known(state.status()),
+            code: progress.code.clone(),
+            changes,
+            record_changes,
+            has_changes: progress.has_changes,
             plan: plan.map(|plan| plan.id.to_string()),
             plan_digest: plan.map(|plan| plan.plan_digest.clone()),
-            commit: state.commit().cloned(),
-            title: order.title.as_ref().map(ToString::to_string),
-            requested: state.requested,
-            author: state.author.principal().to_string(),
-            ran_on: state.ran_on.clone(),
-            options: (!state.options.is_empty()).then(|| state.shown_options()),
+            commit: request.commit.clone(),
+            title: request.title.as_ref().map(ToString::to_string),
+            requested: request.requested,
+            author: request.author.principal().to_string(),
+            ran_on: progress.ran_on.clone(),
+            options: (!request.options.is_empty()).then(|| state.shown_options()),
             cause: cause.map(|it| RunCause { reason: it.reason, after: OtherRun::from(&it.after) }),
-            rollback_of: order.rollback.clone(),
-            trigger: order.trigger,
+            rollback_of: request.rollback.clone(),
+            trigger: request.trigger,
             waiting_for: waiting_for.map(OtherRun::from),
-            blocked_by: order.blocked_by.clone(),
-            promotion: order.promotion.clone(),
-            stopped_by: state.stopped_by.as_ref().map(ToString::to_string),
+            blocked_by: progress.blocked_by.clone(),
+            promotion: request.promotion.clone(),
+            stopped_by: request.stopped_by.as_ref().map(ToString::to_string),
         }
     }
 }

@@ -117,12 +117,12 @@ impl Api<'_> {
     ) -> Result<bool, ApiError> {
         let (estate, id) = (named(&named_plan.estate)?, RunId::from_stored(&*named_plan.run));
         let principal = self.permitted(request, Action::Approve, &estate)?;
-        let run = self.states.with_rendering(self.states.read(&estate, &id).await?).await?;
+        let run = self.states.read_with_rendering(&estate, &id).await?;
         let commit =
             run.commit().map(|own| Commit { sha: sha.to_ascii_lowercase(), ..own.clone() });
-        if !commit
-            .is_some_and(|it| TallyId::all_of(&run).contains(&TallyId::of_commit(&it, run.mode)))
-        {
+        if !commit.is_some_and(|it| {
+            TallyId::all_of(&run.request).contains(&TallyId::of_commit(&it, run.request.mode))
+        }) {
             return Err(ApiError::Body(format!("run {id} is not part of this commit's rollout")));
         }
         let early = self.states.early_plan(&estate, &id).await?;
@@ -147,7 +147,7 @@ impl Api<'_> {
             decided: self.environment.clock.seconds(),
             logins: self.deployment.git_logins(principal).into_iter().map(str::to_owned).collect(),
             has_own_permission: own_entry.is_some_and(|it| it.may(Action::Approve, &run.estate.0)),
-            is_promoted: run.order.promotion.is_some(),
+            is_promoted: run.request.promotion.is_some(),
             rollback: plan.rollback,
             stopped: plan.stopped,
         }

@@ -11,9 +11,8 @@ use run_control::order::Graph;
 use run_model::deployment::Action;
 use run_model::promotion::Promotion;
 use run_model::reference::{EstateReference, Mode};
-use run_model::run::Run;
+use run_model::run::{AnyRequest, Run, StoredRun};
 use run_model::source::{Commit, RevisionName};
-use run_model::state::RunState;
 use run_model::status::Status;
 use run_store::approval;
 use run_store::early_plan::{EarlyApproval, EarlyPlan};
@@ -162,19 +161,19 @@ impl Api<'_> {
         &self,
         estate: &EstateReference,
         run: Option<&RunId>,
-    ) -> Result<Option<RunState>, RunStateError> {
+    ) -> Result<Option<StoredRun>, RunStateError> {
         let Some(run) = run else { return Ok(None) };
-        match self.states.read(estate, run).await {
+        match self.states.stored_run(estate, run).await {
             Err(RunStateError::Absent { .. }) => Ok(None),
             state => state.map(Some),
         }
     }
 
-    pub(crate) async fn early(&self, state: &RunState) -> Result<Early, RunStateError> {
+    pub(crate) async fn early(&self, state: &Run<impl AnyRequest>) -> Result<Early, RunStateError> {
         if !is_before_final_plan(state) {
             return Ok(Early::default());
         }
-        let (estate, run) = (&state.estate, &state.run);
+        let (estate, run) = (&state.estate, &state.id);
         let (plan, approval) = futures::try_join!(
             self.states.early_plan(estate, run),
             self.states.early_approval(estate, run)
@@ -189,9 +188,9 @@ impl Api<'_> {
         run: &Run,
         early: &Early,
     ) -> Result<Offer, ApiError> {
-        let is_waiting = run.status == Status::WaitingForApproval && !run.is_stopped();
+        let is_waiting = run.status() == Status::WaitingForApproval && !run.is_stopped();
         let early_digest = early.plan.as_ref().and_then(|plan| plan.digest.as_ref());
-        let digest = match &run.plan {
+        let digest = match &run.progress.plan {
             Some(plan) => Some(&plan.plan_digest).filter(|_| is_waiting),
             None => early_digest.filter(|_| early.approval.is_none()),
         };
@@ -219,7 +218,7 @@ impl Api<'_> {
     /// Checks that the principal is not an author, and that the run's stage may already be approved.
     async fn check_early_approver(&self, run: &Run, principal: &Principal) -> Result<(), ApiError> {
         let stage = self.deployment.stages.of(&run.estate).filter(|stage| stage.own_approval);
-        let is_held = run.order.promotion.is_none()
+        let is_held = run.request.promotion.is_none()
             && !self.deployment.earlier_estates(&run.estate).is_empty();
         if let Some(stage) = stage.filter(|_| is_held) {
             return Err(ApiError::StageNotReached { stage: stage.name.clone() });
@@ -231,15 +230,15 @@ impl Api<'_> {
     }
 }
 
-fn is_before_final_plan(state: &RunState) -> bool {
-    state.mode == Mode::Deploy
-        && state.status == Status::Fetched
-        && state.plan.is_none()
+fn is_before_final_plan(state: &Run<impl AnyRequest>) -> bool {
+    state.unverified_request().kind().plans_and_applies()
+        && state.status() == Status::Fetched
+        && state.progress.plan.is_none()
         && !state.is_stopped()
 }
 
 fn needs_override(run: &Run) -> bool {
-    run.order.promotion.as_ref().is_some_and(Promotion::needs_override)
+    run.request.promotion.as_ref().is_some_and(Promotion::needs_override)
 }
 
 impl Rollout {
@@ -247,7 +246,7 @@ impl Rollout {
     pub(crate) fn title(&self, members: &[Member]) -> Option<String> {
         let runs = members.iter().filter_map(|member| member.run.as_ref());
         let mut own = runs.filter(|run| run.commit().is_some_and(|it| it.sha == self.commit.sha));
-        own.find_map(|run| run.order.title.as_ref()).map(ToString::to_string)
+        own.find_map(|run| run.request.title.as_ref()).map(ToString::to_string)
     }
 }
 
@@ -255,19 +254,19 @@ impl Member {
     /// The estate, stage or decision that its run waits for.
     pub(crate) fn waits_for(&self) -> Option<String> {
         let run = self.run.as_ref()?;
-        let order = &run.order;
+        let order = &run.progress;
         let other = |estate: &EstateReference| match &order.held_by_stage {
             Some(stage) => format!("stage {stage}"),
             None if *estate == run.estate => "an earlier apply".to_owned(),
             None => estate.0.to_string(),
         };
-        match (run.status, &order.waiting_for, &order.blocked_by) {
+        match (run.status(), &order.waiting_for, &order.blocked_by) {
             (Status::WaitingForApproval, ..) if needs_override(run) => {
                 Some("an override".to_owned())
             }
             (Status::WaitingForApproval, ..) => Some("an approval".to_owned()),
             // Once a plan exists, the fields below are untrusted: the plan function could have written them.
-            _ if run.plan.is_some() => None,
+            _ if run.progress.plan.is_some() => None,
             (Status::Fetched, Some(upstream), _) => Some(other(&upstream.estate)),
             (Status::Failed, _, Some(blocker)) => {
                 Some(format!("a successful run of {}", blocker.estate.0))

@@ -5,6 +5,7 @@ use crate::error::ApiError;
 use crate::responses::{Approvable, EarlyPlanView, RolloutEstate, RolloutView, RunView};
 use crate::{Api, ApiRequest, ApiResponse};
 use run_control::run_output::early_text;
+use run_model::counts::PlanCounts;
 
 impl Api<'_> {
     pub(crate) async fn show_rollout(
@@ -41,12 +42,16 @@ impl Api<'_> {
     }
 
     fn estate_view(&self, member: &Member, text: Option<String>) -> RolloutEstate {
-        let early_plan = member.early.plan.as_ref().map(|plan| EarlyPlanView {
-            changes: plan.rendering.as_ref().map(|it| it.changes),
-            record_changes: plan.rendering.as_ref().map(|it| it.record_changes).unwrap_or_default(),
-            problem: plan.problem.clone(),
-            approved_by: member.early.approval.as_ref().map(|it| it.principal.to_string()),
-            text,
+        let early_plan = member.early.plan.as_ref().map(|plan| {
+            let (changes, record_changes) =
+                PlanCounts::split(plan.rendering.as_ref().map(|it| it.counts()));
+            EarlyPlanView {
+                changes,
+                record_changes,
+                problem: plan.problem.clone(),
+                approved_by: member.early.approval.as_ref().map(|it| it.principal.to_string()),
+                text,
+            }
         });
         let (approvable, approval_refusal) = match &member.offer {
             Offer::Nothing => (None, None),
@@ -58,7 +63,7 @@ impl Api<'_> {
         RolloutEstate {
             estate: member.estate.0.to_string(),
             stage: self.deployment.stages.of(&member.estate).map(|stage| stage.name.clone()),
-            run: member.run.as_deref().map(RunView::from),
+            run: member.run.as_ref().map(RunView::from),
             waits_for: member.waits_for(),
             early_plan,
             approvable,

@@ -3,7 +3,7 @@
 use super::cache;
 use run_model::deployment::{DeployedEstate, Deployment};
 use run_model::host_error::{HostError, RepositoryError};
-use run_model::reference::Mode;
+use run_model::kind::RunKind;
 use run_model::source::{Commit, RunSource};
 use run_step::error::StepError;
 use run_step::step::Step;
@@ -92,7 +92,9 @@ pub(super) async fn is_unrelated_proposal(
     repository: &dyn Repository,
     commit: &Commit,
 ) -> Result<bool, StepError> {
-    if !matches!((&step.state.source, step.run.mode), (RunSource::Commit(_), Mode::Plan)) {
+    if step.state.kind() != RunKind::Preview
+        || !matches!(step.state.request.source, RunSource::Commit(_))
+    {
         return Ok(false);
     }
     let history = History::new(step, repository, commit).await?;

@@ -1,8 +1,8 @@
 //! Records the dependencies between estates that the fetch step finds, so that [`crate::order`] can run the estates in order.
 
-use crate::order::{self, Graph};
+use crate::order::{Graph, self};
 use handlers::source::Source;
-use run_model::reference::Mode;
+use run_model::kind::RunKind;
 use run_model::used_outputs::UsedOutputs;
 use run_step::environment::function::OpenBundle;
 use run_step::error::StepError;
@@ -18,25 +18,25 @@ pub(super) async fn note_fetched(
 ) -> Result<(), StepError> {
     let Some(commit) = step.state.commit().cloned() else { return Ok(()) };
     let deployment = step.environment.deployment().await?;
-    let (tables, requested) = (&bundle.estates, step.state.requested);
-    let mut order = step.state.order.clone();
-    if step.origin()?.mode != Mode::Plan {
+    let (tables, requested) = (&bundle.estates, step.state.request.requested);
+    let mut progress = step.state.progress.clone();
+    if step.origin()?.kind() != RunKind::Preview {
         order::note_declared(&step.states, &deployment, &commit, tables, requested).await?;
-        order.uses = match bundle.settings.is_prepared() {
+        progress.uses = match bundle.settings.is_prepared() {
             true => UsedOutputs::All,
             false => UsedOutputs::of(&source.bundle),
         };
     } else if commit.pull_request.is_some() {
         let mut proposed = Graph::read(&step.states, &deployment).await?;
         proposed.declare(&deployment, &commit, tables, i64::MAX);
-        order.downstream = proposed.all_downstream(&step.run.estate);
+        progress.downstream = proposed.all_downstream(&step.run.estate);
     }
-    if order == step.state.order {
+    if progress == step.state.progress {
         return Ok(());
     }
     step.note(StepOutput::default(), |state| {
-        state.order.uses.clone_from(&order.uses);
-        state.order.downstream.clone_from(&order.downstream);
+        state.progress.uses.clone_from(&progress.uses);
+        state.progress.downstream.clone_from(&progress.downstream);
     })
     .await
 }
@@ -51,9 +51,5 @@ pub(super) async fn note_affected_by_destroy(step: &mut Step<'_>) -> Result<(), 
     let mut downstream =
         Graph::read(&step.states, &deployment).await?.all_downstream(&step.run.estate);
     downstream.remove(&step.run.estate);
-    let recorded = step.states.change_origin(&step.run.estate, &step.run.run, |origin| {
-        origin.downstream.clone_from(&downstream);
-    });
-    step.origin = Some(recorded.await?);
-    Ok(())
+    step.change_origin(|origin| origin.downstream.clone_from(&downstream)).await
 }

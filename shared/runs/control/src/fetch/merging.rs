@@ -5,9 +5,9 @@
 use super::cache;
 use super::changes::{History, known};
 use crate::notify::review_rules;
+use run_model::kind::RunKind;
 use run_model::origin::Origin;
 use run_model::preview_basis::{NotMerged, PreviewBasis};
-use run_model::reference::Mode;
 use run_model::source::Commit;
 use run_step::error::StepError;
 use run_step::step::Step;
@@ -28,15 +28,14 @@ pub(super) async fn commit_to_plan(
     repository: &dyn Repository,
     commit: &Commit,
 ) -> Result<String, StepError> {
-    if let Some(number) = commit.pull_request.filter(|_| step.run.mode == Mode::Plan)
+    if let Some(number) = commit.pull_request.filter(|_| step.state.kind() == RunKind::Preview)
         && step.origin()?.preview_basis.is_none()
         && let Some(basis) = choose(&History::new(step, repository, commit).await?, number).await?
     {
         let record = |origin: &mut Origin| {
             origin.preview_basis.get_or_insert_with(|| basis.clone());
         };
-        step.origin =
-            Some(step.states.change_origin(&step.run.estate, &step.run.run, record).await?);
+        step.change_origin(record).await?;
     }
     Ok(match &step.origin()?.preview_basis {
         Some(PreviewBasis::Merged { commit: merge, .. }) => merge.clone(),
@@ -92,8 +91,11 @@ async fn shared_merge(
     base: &str,
 ) -> Result<Result<String, NotMerged>, StepError> {
     let History { step, commit, .. } = history;
-    let name =
-        format!("{} merge {number} {}", commit.repository, step.state.requested / SHARED_FOR);
+    let name = format!(
+        "{} merge {number} {}",
+        commit.repository,
+        step.state.request.requested / SHARED_FOR
+    );
     let request = async {
         // Strings always have a JSON form.
         Ok(serde_json::to_vec(&merge(history, number, base).await?).unwrap_or_default().into())

@@ -82,7 +82,7 @@ pub(super) async fn admit(
     if code != UNTOUCHED {
         return step.failed(code, output).await.map(Some);
     }
-    step.note(output, |state| state.code = Some(UNTOUCHED.to_owned())).await?;
+    step.note(output, |state| state.progress.code = Some(UNTOUCHED.to_owned())).await?;
     Ok(Some(Answer::NothingToDo { run: step.run.clone() }))
 }
 
@@ -120,10 +120,10 @@ async fn proposal(history: &History<'_>, ledger: &Ledger) -> Result<Proposal, St
         (since(run.previous_commit()).await?, since(ledger.planned.as_deref()).await?);
     // An estate without a `paths` setting is planned on every push, even for an empty commit.
     let plans_every_push = history.settings.paths.is_empty();
-    let is_delivery = run.kind() == RunKind::Push && matches!(run.author, Author::Login(_));
+    let is_delivery = run.kind() == RunKind::Push && matches!(run.request.author, Author::Login(_));
     let is_forced = matches!(order(push.as_ref()), Order::Behind | Order::Diverged);
     let mut proposal = Proposal {
-        run: run.run.clone(),
+        run: run.id.clone(),
         commit: commit.to_owned(),
         scope: run.scope(),
         trigger: trigger(run),
@@ -178,7 +178,7 @@ async fn record_last_edit(
     if history.settings.paths.is_empty() {
         return Ok(());
     }
-    let edit = match (&run.order.cause, ledger.planned.as_deref().or(run.previous_commit())) {
+    let edit = match (&run.request.cause, ledger.planned.as_deref().or(run.previous_commit())) {
         (_, Some(base)) if proposal.differs_from_planned => last_edit(history, base).await?,
         (Some(cause), _) => states.last_edit(cause.after.estate.0.as_str(), commit).await?.sha,
         (None, _) => return Ok(()),
@@ -211,11 +211,11 @@ async fn last_edit(history: &History<'_>, base: &str) -> Result<String, StepErro
 }
 
 fn trigger(run: &Run) -> Trigger {
-    match (run.order.cause.as_ref().map(|cause| cause.reason), &run.source) {
+    match (run.request.cause.as_ref().map(|cause| cause.reason), &run.request.source) {
         (Some(Reason::OutputsChanged | Reason::Unblocked), _) => Trigger::Upstream,
         (Some(Reason::Stale), _) if run.kind() != RunKind::AutomaticRevert => Trigger::Repetition,
         (None, RunSource::Commit(_)) if run.previous_commit().is_some() => Trigger::Push,
-        (None, RunSource::Commit(_)) if run.before.is_some() => Trigger::NewBranch,
+        (None, RunSource::Commit(_)) if run.request.before.is_some() => Trigger::NewBranch,
         (None, RunSource::Commit(_)) => Trigger::Repetition,
         _ => Trigger::Request,
     }
@@ -261,7 +261,7 @@ fn delivered(run: &Run, head: &str, push: Option<CommitRange>) -> Vec<Change> {
     let others = commits.into_iter().flat_map(|commit| commit.authors);
     let others = (listed.len() == MOST_COMMITS).then(|| (ChangeSource::Other, others.collect()));
     let listed = listed.into_iter().map(|it| (ChangeSource::Commit(it.sha), it.authors));
-    let change = |(source, authors)| Change::new(&run.run, source, &authors | &run.named_authors());
+    let change = |(source, authors)| Change::new(&run.id, source, &authors | &run.named_authors());
     others.into_iter().chain(listed).map(change).collect()
 }
 

@@ -2,6 +2,7 @@
 
 use language::diagnostics::Diagnostics;
 use language::module::Module;
+use run_model::origin::Origin;
 use run_step::error::StepError;
 use run_step::output::StepOutput;
 use run_step::step::Step;
@@ -15,12 +16,9 @@ pub(super) async fn screen_requested(
 ) -> Result<Diagnostics, StepError> {
     let refusals = check_requested(&step.options(), module);
     if refusals.has_errors() {
-        let removed = step.states.change_origin(&step.run.estate, &step.run.run, |origin| {
-            origin.options = origin.options.without_values();
-        });
-        step.origin = Some(removed.await?);
-        step.note(StepOutput::default(), |state| state.options = state.options.without_values())
-            .await?;
+        let remove = |request: &mut Origin| request.options = request.options.without_values();
+        step.change_origin(remove).await?;
+        step.note(StepOutput::default(), |state| remove(state.request_copy_mut())).await?;
     }
     Ok(refusals)
 }

@@ -21,10 +21,10 @@ pub(super) async fn record(
         return Ok(());
     }
     let Some(title) = look_up(step, repository, commit).await else { return Ok(()) };
-    step.note(StepOutput::default(), |state| state.order.title = Some(title.clone())).await?;
+    step.note(StepOutput::default(), |state| state.request_copy_mut().title = Some(title.clone()))
+        .await?;
     let name = |origin: &mut Origin| origin.title = Some(title.clone());
-    step.origin = Some(step.states.change_origin(&step.run.estate, &step.run.run, name).await?);
-    Ok(())
+    step.change_origin(name).await
 }
 
 /// Asks the host for the commit's title. The runs of all estates share one cached response. A failure only leaves the run without a

@@ -1,11 +1,11 @@
 //! Adds details to a run's text output and report: the plan options, why the run started, and what it is waiting for. Callers must
-//! first verify the `RunState` against the run's `Origin`.
+//! first verify the `Run` against the run's `Origin`.
 
 use engine_model::verdict::RejectCode;
 use run_model::advice::audience;
 use run_model::explanation::obstacle;
 use run_model::order::{Cause, Reason};
-use run_model::state::RunState;
+use run_model::run::Run;
 use run_model::status::Status;
 use values::remedy;
 use views::run_report::{Fact, Message, NextStep, RunReport};
@@ -15,31 +15,32 @@ const MOST_NAMED: usize = 50;
 
 /// The lines that precede the output of a run's steps: its plan options and why it started. They must not change during the run, because
 /// a client that follows the log would then print text twice.
-pub(crate) fn preface(state: &RunState) -> String {
+pub(crate) fn preface(state: &Run) -> String {
     let options = options(state).map(|options| format!("Options: {options}"));
-    paragraph(options.into_iter().chain(state.order.cause.as_ref().map(Cause::explanation)))
+    paragraph(options.into_iter().chain(state.request.cause.as_ref().map(Cause::explanation)))
 }
 
 /// The lines after the output of a run's steps.
-pub(crate) fn postscript(state: &RunState, api: Option<&str>) -> String {
-    let waits = state.status == Status::WaitingForApproval;
+pub(crate) fn postscript(state: &Run, api: Option<&str>) -> String {
+    let waits = state.status() == Status::WaitingForApproval;
     let options = options(state).map(|options| format!("This plan was requested with: {options}"));
-    let for_approver = options.into_iter().chain(state.options.resolution()).filter(|_| waits);
+    let for_approver =
+        options.into_iter().chain(state.request.options.resolution()).filter(|_| waits);
     let obstacle = remedy::with(audience(state, api), || obstacle(state));
     let lines = for_approver
         .chain(rollback_warning(state))
         .chain(destroy_warning(state))
         .chain(stage_warning(state))
         .chain(obstacle);
-    let basis = preview_basis(state).filter(|_| state.status.is_final());
+    let basis = preview_basis(state).filter(|_| state.status().is_final());
     paragraph(lines.chain(basis).chain(replanning(state).map(str::to_owned)))
 }
 
 /// Adds a run's options, cause and warnings to the report for a page or a comment.
-pub(crate) fn annotate(report: &mut RunReport, state: &RunState, api: Option<&str>) {
+pub(crate) fn annotate(report: &mut RunReport, state: &Run, api: Option<&str>) {
     let options = options(state).map(|options| Fact::code("Options", options));
-    let cause = state.order.cause.as_ref().map(|cause| Fact::new("Cause", cause.explanation()));
-    let rollback = state.order.rollback.as_ref().map(|undone| Fact::code("Rollback of", undone));
+    let cause = state.request.cause.as_ref().map(|cause| Fact::new("Cause", cause.explanation()));
+    let rollback = state.request.rollback.as_ref().map(|undone| Fact::code("Rollback of", undone));
     report.facts.splice(0..0, rollback.into_iter().chain(options).chain(cause));
     let obstacle = remedy::with(audience(state, api), || obstacle(state));
     if let Some(text) = stage_warning(state) {
@@ -47,12 +48,12 @@ pub(crate) fn annotate(report: &mut RunReport, state: &RunState, api: Option<&st
         // them.
         report
             .messages
-            .insert(0, Message { error: state.status == Status::WaitingForApproval, text });
+            .insert(0, Message { error: state.status() == Status::WaitingForApproval, text });
     }
     let warnings = rollback_warning(state).into_iter().chain(destroy_warning(state));
     let warnings = warnings.chain(preview_basis(state));
-    for text in state.options.resolution().into_iter().chain(warnings).chain(obstacle) {
-        report.messages.push(Message { error: state.order.blocked_by.is_some(), text });
+    for text in state.request.options.resolution().into_iter().chain(warnings).chain(obstacle) {
+        report.messages.push(Message { error: state.progress.blocked_by.is_some(), text });
     }
     if let Some((next, replanning)) = report.next.as_mut().zip(replanning(state)) {
         next.sentence = format!("The plan is no longer valid. Nothing was changed. {replanning}");
@@ -60,8 +61,8 @@ pub(crate) fn annotate(report: &mut RunReport, state: &RunState, api: Option<&st
 }
 
 /// Names the estates downstream of a pull request's estate, in the Markdown of its comment.
-pub(crate) fn name_downstream(report: &mut RunReport, state: &RunState) {
-    if state.order.downstream.is_empty() || state.options.destroy {
+pub(crate) fn name_downstream(report: &mut RunReport, state: &Run) {
+    if state.downstream().is_empty() || state.request.options.destroy {
         return;
     }
     let sentence = format!(
@@ -75,27 +76,27 @@ pub(crate) fn name_downstream(report: &mut RunReport, state: &RunState) {
     }
 }
 
-pub(super) fn preview_basis(state: &RunState) -> Option<String> {
-    Some(state.order.preview_basis.as_ref()?.explanation(&state.commit()?.branch))
+pub(super) fn preview_basis(state: &Run) -> Option<String> {
+    Some(state.request.preview_basis.as_ref()?.explanation(&state.commit()?.branch))
 }
 
-pub(crate) fn rollback_warning(state: &RunState) -> Option<String> {
-    state.order.rollback.as_ref().map(|undone| {
+pub(crate) fn rollback_warning(state: &Run) -> Option<String> {
+    state.request.rollback.as_ref().map(|undone| {
         format!(
             "Warning: this is a rollback. The run's commit does not contain commit {undone}, so its plan may undo changes that were applied. A rollback always needs an approval."
         )
     })
 }
 
-fn stage_warning(state: &RunState) -> Option<String> {
-    let warning = state.order.promotion.as_ref()?.warning();
-    warning.filter(|_| state.plan.is_some())
+fn stage_warning(state: &Run) -> Option<String> {
+    let warning = state.request.promotion.as_ref()?.warning();
+    warning.filter(|_| state.progress.plan.is_some())
 }
 
 /// Names the estates that a plan to destroy may break.
-fn destroy_warning(state: &RunState) -> Option<String> {
-    let is_proposed = matches!(state.status, Status::WaitingForApproval | Status::Told);
-    (is_proposed && state.options.destroy && !state.order.downstream.is_empty()).then(|| {
+fn destroy_warning(state: &Run) -> Option<String> {
+    let is_proposed = matches!(state.status(), Status::WaitingForApproval | Status::Told);
+    (is_proposed && state.request.options.destroy && !state.downstream().is_empty()).then(|| {
         format!(
             "Warning: these estates are downstream of this one: {}. This run does not destroy them, and they may still use what it destroys.",
             downstream_names(state, str::to_owned)
@@ -103,21 +104,21 @@ fn destroy_warning(state: &RunState) -> Option<String> {
     })
 }
 
-fn downstream_names(state: &RunState, show: impl Fn(&str) -> String) -> String {
-    let downstream = &state.order.downstream;
+fn downstream_names(state: &Run, show: impl Fn(&str) -> String) -> String {
+    let downstream = state.downstream();
     let names = downstream.iter().take(MOST_NAMED).map(|it| show(it.0.as_str()));
     let more = downstream.len().checked_sub(MOST_NAMED).filter(|more| *more > 0);
     names.chain(more.map(|n| format!("and {n} more"))).collect::<Vec<_>>().join(", ")
 }
 
-fn options(state: &RunState) -> Option<String> {
-    (!state.options.is_empty()).then(|| state.shown_options().arguments().join(" "))
+fn options(state: &Run) -> Option<String> {
+    (!state.request.options.is_empty()).then(|| state.shown_options().arguments().join(" "))
 }
 
-fn replanning(state: &RunState) -> Option<&'static str> {
-    let is_stale = state.status == Status::Rejected
-        && state.code.as_deref() == Some(RejectCode::Stale.as_str());
-    let is_repetition = state.order.cause.as_ref().is_some_and(|it| it.reason == Reason::Stale);
+fn replanning(state: &Run) -> Option<&'static str> {
+    let is_stale = state.status() == Status::Rejected
+        && state.progress.code.as_deref() == Some(RejectCode::Stale.as_str());
+    let is_repetition = state.request.cause.as_ref().is_some_and(|it| it.reason == Reason::Stale);
     (is_stale && !is_repetition)
         .then_some("A new run plans again automatically, unless the estate has a newer run.")
 }

@@ -1,7 +1,7 @@
 //! Renders reports as commit statuses and pull request comments.
 
 use super::Report;
-use run_model::state::ChangeCounts;
+use run_model::counts::ChangeCounts;
 use run_model::trigger::DriftTrigger;
 use vcs::markers::marker;
 use views::comment::CommentOptions;

@@ -6,9 +6,9 @@ use run_model::advice;
 use run_model::author::Author;
 use run_model::promotion::Promotion;
 use run_model::reference::Mode;
+use run_model::run::Run;
 use run_model::runner::StepName;
 use run_model::source::{RevisionName, RunSource};
-use run_model::state::RunState;
 use run_model::status::Status;
 use run_store::approval::{Approval, Decision};
 use views::product::{COMMAND, shell_word};
@@ -21,16 +21,16 @@ pub const APPROVE: &str = "Approve";
 
 /// The report of a run. `api` is the address of the deployment's API, if it has one.
 pub fn run_report(
-    state: &RunState,
+    state: &Run,
     approval: Option<&Approval>,
     parts: Vec<StepReport>,
     api: Option<&str>,
 ) -> RunReport {
     let mut report = RunReport {
         estate: state.estate.0.to_string(),
-        run: Some(state.run.to_string()),
-        status: state.status.to_string(),
-        tone: tone(state.status),
+        run: Some(state.id.to_string()),
+        status: state.status().to_string(),
+        tone: tone(state.status()),
         facts: facts(state, approval),
         ..RunReport::default()
     };
@@ -57,15 +57,15 @@ fn time(seconds: i64) -> String {
     )
 }
 
-fn facts(state: &RunState, approval: Option<&Approval>) -> Vec<Fact> {
-    let mut facts = vec![Fact::new("Purpose", purpose(state.mode))];
-    facts.push(match &state.author {
+fn facts(state: &Run, approval: Option<&Approval>) -> Vec<Fact> {
+    let mut facts = vec![Fact::new("Purpose", purpose(state.request.mode))];
+    facts.push(match &state.request.author {
         Author::Login(login) => Fact::code("Changed by", login),
         Author::Principal(principal) => Fact::code("Requested by", principal.as_str()),
         Author::Schedule => Fact::new("Requested by", "a schedule"),
     });
-    facts.push(Fact::new("Requested", time(state.requested)));
-    match &state.source {
+    facts.push(Fact::new("Requested", time(state.request.requested)));
+    match &state.request.source {
         RunSource::Commit(commit) => {
             facts.push(Fact::code("Repository", &commit.repository));
             facts.push(Fact::code("Branch", &commit.branch));
@@ -87,7 +87,7 @@ fn facts(state: &RunState, approval: Option<&Approval>) -> Vec<Fact> {
         }
         RunSource::Bundle(bundle) => facts.push(Fact::code("Source archive", &bundle.digest)),
     }
-    facts.extend(state.order.title.as_ref().map(|title| Fact::new("Title", title.as_str())));
+    facts.extend(state.request.title.as_ref().map(|title| Fact::new("Title", title.as_str())));
     if let Some(approval) = approval {
         let name = match approval.decision {
             Decision::Approved => "Approved by",
@@ -96,13 +96,13 @@ fn facts(state: &RunState, approval: Option<&Approval>) -> Vec<Fact> {
         facts.push(Fact::code(name, approval.approver().as_str()));
         facts.push(Fact::new("Decided", time(approval.decided)));
     }
-    if let Some(by) = &state.cancelled_by {
+    if let Some(by) = state.cancelled_by() {
         facts.push(Fact::code("Cancelled by", by.as_str()));
     }
-    if let Some(by) = state.stopped_by.as_ref().filter(|_| state.cancelled_by.is_none()) {
+    if let Some(by) = state.request.stopped_by.as_ref().filter(|_| state.cancelled_by().is_none()) {
         facts.push(Fact::code("Stop requested by", by.as_str()));
     }
-    if let Some(by) = &state.superseded_by {
+    if let Some(by) = state.superseded_by() {
         facts.push(Fact::code("Superseded by run", by.as_str()));
     }
     for (step, name) in [
@@ -110,17 +110,17 @@ fn facts(state: &RunState, approval: Option<&Approval>) -> Vec<Fact> {
         (StepName::Validate, "Validate ran on"),
         (StepName::Apply, "Apply ran on"),
     ] {
-        let locations = state.ran_on.iter().filter(|location| location.step == step);
+        let locations = state.progress.ran_on.iter().filter(|location| location.step == step);
         let places: Vec<String> = locations.map(|location| location.compute.to_string()).collect();
         if !places.is_empty() {
             facts.push(Fact::new(name, places.join(", then ")));
         }
     }
-    facts.push(Fact::code("Run", state.run.as_str()));
-    if let Some(plan) = &state.plan {
+    facts.push(Fact::code("Run", state.id.as_str()));
+    if let Some(plan) = &state.progress.plan {
         facts.push(Fact::code("Plan digest", &plan.plan_digest));
     }
-    if let Some(code) = &state.code {
+    if let Some(code) = &state.progress.code {
         facts.push(Fact::code("Code", code));
     }
     facts
@@ -137,12 +137,12 @@ fn purpose(mode: Mode) -> &'static str {
 
 /// The next step that the user can take, with its commands.
 fn next(
-    state: &RunState,
+    state: &Run,
     approval: Option<&Approval>,
     path: &[PathStep],
     api: Option<&str>,
 ) -> Option<NextStep> {
-    let (run, estate) = (shell_word(state.run.as_str()), shell_word(state.estate.0.as_str()));
+    let (run, estate) = (shell_word(state.id.as_str()), shell_word(state.estate.0.as_str()));
     let remote = api.map_or_else(|| "URL".to_owned(), |api| shell_word(api.trim_end_matches('/')));
     let step = |sentence: &str, commands: Vec<(&str, String)>| {
         let commands = commands.into_iter().map(|(what, command)| (what.to_owned(), command));
@@ -156,11 +156,11 @@ fn next(
         step(sentence, vec![("Plan this commit again", submit)])
     };
     // In these modes the last step in `path` is the apply, so a run that stopped at its last step may have applied some changes.
-    let applies = matches!(state.mode, Mode::Deploy | Mode::Apply);
+    let applies = state.kind().applies();
     let stopped = path.last().is_some_and(|last| last.progress == Progress::Stopped);
-    match state.status {
+    match state.status() {
         Status::WaitingForApproval => {
-            let digest = shell_word(&state.plan.as_ref()?.plan_digest);
+            let digest = shell_word(&state.progress.plan.as_ref()?.plan_digest);
             let command = |verb: &str| {
                 format!("{COMMAND} -estate={estate} {verb} -remote={remote} -digest={digest} {run}")
             };
@@ -176,7 +176,7 @@ fn next(
             match approval.map(|approval| approval.decision) {
                 Some(Decision::Approved) => repeated("approved", "approve"),
                 Some(Decision::Declined) => repeated("declined", "reject"),
-                None if state.order.promotion.as_ref().is_some_and(Promotion::needs_override) => {
+                None if state.request.promotion.as_ref().is_some_and(Promotion::needs_override) => {
                     step(
                         "This plan goes ahead of an earlier stage. Fix that stage first. To approve the \
                      plan anyway, add -override to the command.",
@@ -190,20 +190,22 @@ fn next(
                 ),
             }
         }
-        Status::Rejected if state.code.as_deref() == Some(RejectCode::Policy.as_str()) => step(
-            "A policy rejected this plan. Nothing was changed. Fix the configuration or the \
+        Status::Rejected if state.progress.code.as_deref() == Some(RejectCode::Policy.as_str()) => {
+            step(
+                "A policy rejected this plan. Nothing was changed. Fix the configuration or the \
              policy, and push again.",
-            Vec::new(),
-        ),
+                Vec::new(),
+            )
+        }
         Status::Rejected => again("The plan is no longer valid. Nothing was changed. Plan again:"),
         Status::TimedOut => {
             again("The plan was not approved in time. Nothing was changed. Plan again:")
         }
-        Status::Applying if state.stopped_by.is_some() => step(
+        Status::Applying if state.request.stopped_by.is_some() => step(
             "The apply is stopping. Calls in flight finish and are recorded, and no new one starts.",
             Vec::new(),
         ),
-        Status::Failed if state.stopped_by.is_some() => step(
+        Status::Failed if state.request.stopped_by.is_some() => step(
             "The apply was stopped, and its finished changes are recorded. A retry plans what remains.",
             vec![("Retry", format!("{COMMAND} -estate={estate} retry -remote={remote} {run}"))],
         ),
@@ -216,9 +218,9 @@ fn next(
 }
 
 /// The run's steps, each marked as done, current, ahead, stopped or skipped.
-fn path(state: &RunState, approval: Option<&Approval>, report: &RunReport) -> Vec<PathStep> {
+fn path(state: &Run, approval: Option<&Approval>, report: &RunReport) -> Vec<PathStep> {
     use Status::{Applied, Applying, Approved, Validated};
-    let status = state.status;
+    let status = state.status();
     let passed = |statuses: &[Status]| statuses.contains(&status);
     let agreed = approval.is_some_and(|approval| approval.decision == Decision::Approved);
     let applied = status == Applied;
@@ -228,16 +230,16 @@ fn path(state: &RunState, approval: Option<&Approval>, report: &RunReport) -> Ve
     let passes = checked && !report.verdicts.iter().any(Verdict::is_reject);
     let validated = passed(&[Validated, Applying, Applied]) || report.applied.is_some() || passes;
     let approved = agreed || validated || status == Approved;
-    let planned = state.changes.is_some() || state.plan.is_some();
-    let fetched = planned || state.bundle.is_some();
+    let planned = state.progress.changes.is_some() || state.progress.plan.is_some();
+    let fetched = planned || state.progress.bundle.is_some();
     let by = match approval {
         Some(approval) if agreed => approval.principal.to_string(),
         _ => String::new(),
     };
     let found = report.plan.as_ref().map(summary_line).unwrap_or_default();
-    let by_author = state.author.principal().to_string();
+    let by_author = state.request.author.principal().to_string();
     let asked = ("Requested", true, by_author);
-    let steps = match state.mode {
+    let steps = match state.request.mode {
         Mode::Plan => vec![asked, ("Fetched", fetched, String::new()), ("Planned", planned, found)],
         Mode::Drift => {
             vec![asked, ("Fetched", fetched, String::new()), ("Compared", planned, found)]

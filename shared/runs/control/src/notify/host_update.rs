@@ -5,8 +5,8 @@ use super::comment::{comment, status_line};
 use run_model::codes::UNTOUCHED;
 use run_model::host_error::{HostError, HostErrorKind};
 use run_model::reference::Mode;
+use run_model::run::Run;
 use run_model::source::{Commit, RunSource};
-use run_model::state::RunState;
 use run_model::status::Status;
 use serde::{Deserialize, Serialize};
 use vcs::host::RepositoryHost;
@@ -56,10 +56,10 @@ pub(super) enum StatusKind {
 }
 
 impl StatusKind {
-    pub(super) fn of(state: &RunState) -> StatusKind {
-        match (state.mode, &state.source) {
+    pub(super) fn of(state: &Run) -> StatusKind {
+        match (state.request.mode, &state.request.source) {
             (Mode::Plan, RunSource::Revision(_) | RunSource::Bundle(_)) => StatusKind::Plan,
-            _ if !state.options.is_empty() => StatusKind::Operation,
+            _ if !state.request.options.is_empty() => StatusKind::Operation,
             _ => StatusKind::Estate,
         }
     }

@@ -9,6 +9,7 @@ mod listener;
 mod notifier;
 mod outbox;
 mod recipients;
+mod released;
 pub(crate) mod review_rules;
 mod section;
 mod shared_comment;
@@ -29,10 +30,11 @@ pub use sns::Topic;
 pub use sweep_report::{EstateLook, SweepReport};
 pub use webhook::SignedWebhook;
 
+use run_model::counts::{ChangeCounts, PlanCounts};
 use run_model::link::link;
 use run_model::reference::Mode;
+use run_model::run::Run;
 use run_model::source::Commit;
-use run_model::state::{ChangeCounts, RunState};
 use run_model::status::Status;
 use serde::Serialize;
 use views::run_report::RunReport;
@@ -74,18 +76,18 @@ pub struct Report {
 impl Report {
     /// The report for a run's state and the output of its steps. `api` is the address of the
     /// deployment's API, if it has one.
-    pub fn new(state: &RunState, text: String, api: Option<&str>) -> Report {
-        let (run, estate) = (state.run.to_string(), state.estate.0.to_string());
+    pub fn of(state: &Run, text: String, api: Option<&str>) -> Report {
+        let (run, estate) = (state.id.to_string(), state.estate.0.to_string());
         Report {
             link: api.map(|api| link(api, &estate, &run)),
             run,
             estate,
-            mode: state.mode,
-            status: state.status,
-            code: state.code.clone(),
-            changes: state.changes,
-            has_changes: state.has_changes,
-            plan_digest: state.plan.as_ref().map(|plan| plan.plan_digest.clone()),
+            mode: state.request.mode,
+            status: state.status(),
+            code: state.progress.code.clone(),
+            changes: PlanCounts::split(state.progress.changes).0,
+            has_changes: state.progress.has_changes,
+            plan_digest: state.progress.plan.as_ref().map(|plan| plan.plan_digest.clone()),
             commit: state.commit().cloned(),
             text,
             details: None,

@@ -8,9 +8,8 @@ use providers::https::Https;
 use run_model::codes::UNTOUCHED;
 use run_model::deployment::Deployment;
 use run_model::kind::RunKind;
-use run_model::reference::Mode;
+use run_model::run::Run;
 use run_model::source::Commit;
-use run_model::state::RunState;
 use std::sync::Arc;
 use vcs::host::RepositoryHosts;
 
@@ -20,7 +19,7 @@ pub async fn recipients(
     hosts: &RepositoryHosts,
     https: Arc<dyn Https>,
     sdk: &SdkConfig,
-    state: &RunState,
+    state: &Run,
 ) -> Vec<Result<Box<dyn Notifier>, NotifyError>> {
     let mut recipients: Vec<Result<Box<dyn Notifier>, NotifyError>> = Vec::new();
     // Do not notify the git host of a run with plan options, such as a destroy. A `HostNotifier` cannot see the options, so it would
@@ -39,14 +38,11 @@ pub async fn recipients(
 
 /// The commit on which the run's status should be posted. `None` if the run has no commit, is about drift, or its repository has no
 /// credentials.
-pub(super) fn reported_commit<'s>(
-    hosts: &RepositoryHosts,
-    state: &'s RunState,
-) -> Option<&'s Commit> {
+pub(super) fn reported_commit<'s>(hosts: &RepositoryHosts, state: &'s Run) -> Option<&'s Commit> {
     // Drift checks and automatic reverts of drift do not show whether their commit is applied, so they are not reported on it.
     let commit = state
         .commit()
-        .filter(|_| state.mode != Mode::Drift && state.kind() != RunKind::AutomaticRevert)?;
+        .filter(|_| !state.kind().is_check() && state.kind() != RunKind::AutomaticRevert)?;
     can_write(&hosts.deployment, &commit.repository).then_some(commit)
 }
 
@@ -62,11 +58,11 @@ pub(super) async fn listeners_of_run(
     hosts: &RepositoryHosts,
     https: Arc<dyn Https>,
     sdk: &SdkConfig,
-    state: &RunState,
+    state: &Run,
 ) -> Vec<Result<Box<dyn Notifier>, NotifyError>> {
-    match state.mode == Mode::Drift || state.code.as_deref() == Some(UNTOUCHED) {
+    match state.kind().is_check() || state.progress.code.as_deref() == Some(UNTOUCHED) {
         true => Vec::new(),
-        false => Listener::all(hosts, https, sdk, state.order.trigger).await,
+        false => Listener::all(hosts, https, sdk, state.request.trigger).await,
     }
 }
 

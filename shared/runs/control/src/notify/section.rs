@@ -7,11 +7,10 @@ use engine_model::environment::identifiers::RunId;
 use engine_model::verdict::Outcome;
 use run_model::author::Author;
 use run_model::codes::UNTOUCHED;
-use run_model::counts::PlanCounts;
 use run_model::promotion::Promotion;
 use run_model::reference::Mode;
+use run_model::run::Run;
 use run_model::source::Commit;
-use run_model::state::RunState;
 use run_model::status::Status;
 use run_model::title::Title;
 use serde::{Deserialize, Serialize};
@@ -62,7 +61,7 @@ pub(super) struct Section {
 impl Section {
     /// Builds an estate's section of the pull request comment from a run's report. `None` if the run has no commit, is a plan outside a
     /// pull request, or is for a push that does not affect the estate.
-    pub(super) fn of(report: &Report, state: &RunState) -> Option<Section> {
+    pub(super) fn of(report: &Report, state: &Run) -> Option<Section> {
         let (commit, is_preview) = (report.commit.clone()?, report.mode == Mode::Plan);
         let is_untouched = report.code.as_deref() == Some(UNTOUCHED) && report.status.is_success();
         if (is_preview && commit.pull_request.is_none()) || (!is_preview && is_untouched) {
@@ -75,14 +74,14 @@ impl Section {
         let waits = report.status == Status::WaitingForApproval;
         Some(Section {
             estate: report.estate.clone(),
-            run: state.run.clone(),
-            title: state.order.title.clone(),
+            run: state.id.clone(),
+            title: state.request.title.clone(),
             link: report.link.clone(),
             result: result(report, state, &details),
             text: if weight < Weight::Unchanged { text(report, &details) } else { String::new() },
             waiting_plan: report.plan_digest.clone().filter(|_| waits),
-            needs_api: matches!(state.author, Author::Principal(_))
-                || state.order.promotion.as_ref().is_some_and(Promotion::needs_override),
+            needs_api: matches!(state.request.author, Author::Principal(_))
+                || state.request.promotion.as_ref().is_some_and(Promotion::needs_override),
             is_reviewable: is_preview && report.status.is_success() && details.plan.is_some(),
             commit,
             is_preview,
@@ -110,7 +109,7 @@ fn weight(report: &Report, details: &RunReport) -> Weight {
     }
 }
 
-fn result(report: &Report, state: &RunState, details: &RunReport) -> String {
+fn result(report: &Report, state: &Run, details: &RunReport) -> String {
     let mut result = capitalized(&report.status.to_string());
     if let Some(code) = &report.code {
         // Sanitize the error code before it goes into Markdown. It may come from a step that runs the repository's providers, so it is
@@ -122,8 +121,8 @@ fn result(report: &Report, state: &RunState, details: &RunReport) -> String {
     if let Some(plan) = &details.plan {
         result.push_str(&format!(": {}", summary_line(plan)));
         result.extend(plan.limits().map(|limit| format!("; {limit}")));
-    } else if let Some(objects) = report.changes {
-        let counts = PlanCounts { objects, records: state.record_changes }.line();
+    } else if let Some(counts) = state.progress.changes {
+        let counts = counts.line();
         result.extend((!counts.is_empty()).then(|| format!(": {counts}")));
     }
     result

@@ -5,7 +5,7 @@ use super::Report;
 use super::notifier::{Notifier, NotifyError};
 use super::sweep_report::{EstateLook, SweepReport};
 use async_trait::async_trait;
-use run_model::state::RunState;
+use run_model::run::Run;
 use run_model::sweep::look;
 use run_store::events::is_first_failure;
 use run_store::states::RunStates;
@@ -16,14 +16,14 @@ use std::collections::BTreeSet;
 pub(super) struct SingleCheckNotifier {
     listener: Box<dyn Notifier>,
     states: RunStates,
-    state: RunState,
+    state: Run,
 }
 
 impl SingleCheckNotifier {
     pub(super) fn boxed(
         listener: Box<dyn Notifier>,
         states: &RunStates,
-        state: &RunState,
+        state: &Run,
     ) -> Box<dyn Notifier> {
         Box::new(SingleCheckNotifier { listener, states: states.clone(), state: state.clone() })
     }
@@ -32,7 +32,7 @@ impl SingleCheckNotifier {
 #[async_trait]
 impl Notifier for SingleCheckNotifier {
     async fn notify(&self, report: &Report) -> Result<(), NotifyError> {
-        let RunState { estate, run, .. } = &self.state;
+        let Run { estate, id: run, .. } = &self.state;
         let read = futures::try_join!(
             self.states.drift_transitions(estate, run),
             self.states.findings(estate),

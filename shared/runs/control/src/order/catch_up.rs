@@ -14,8 +14,9 @@ use run_model::ids::run_of;
 use run_model::order::Rollout;
 use run_model::reconcile::is_due;
 use run_model::reference::{EstateReference, Mode};
+use run_model::run::{Run, StoredRun};
 use run_model::source::{Commit, RunSource};
-use run_model::state::{NewRun, RunState};
+use run_model::state::NewRun;
 use run_step::error::StepError;
 use run_store::ledger::branch::Branch;
 use run_store::ledger::used_paths;
@@ -66,10 +67,7 @@ impl<'a> Coordinator<'a> {
 
     /// After a run has ended, checks whether its branch has newer commits that affect the estate, and makes sure that the branch's head
     /// has a run. Returns the rollout of the head if the estate has a run in it.
-    pub(super) async fn catch_up_after(
-        &self,
-        ended: &RunState,
-    ) -> Result<Option<Rollout>, StepError> {
+    pub(super) async fn catch_up_after(&self, ended: &Run) -> Result<Option<Rollout>, StepError> {
         let Some((repositories, commit)) = self.repositories.zip(ended.commit()) else {
             return Ok(None);
         };
@@ -83,7 +81,7 @@ impl<'a> Coordinator<'a> {
         let ledger = self.states.stored_ledger(estate).await?.unwrap_or_default();
         // The branch's head is compared with the estate's last planned commit. If there is none, use the ended run's commit, but only if
         // that run came from a push: a person who submits an older commit does not want the head to be planned too.
-        let is_push = matches!(ended.source, RunSource::Commit(_));
+        let is_push = matches!(ended.request.source, RunSource::Commit(_));
         let Some(base) = ledger.planned.as_ref().or(is_push.then_some(&commit.sha)) else {
             return Ok(None);
         };
@@ -137,7 +135,7 @@ impl<'a> Coordinator<'a> {
         let begun: Vec<_> =
             behind.iter().map(|(estate, before)| self.begin_at(estate, before, &head)).collect();
         let begun: Vec<_> = iter(begun).buffered(PARALLELISM).try_collect().await?;
-        let begun: Vec<RunState> = begun.into_iter().flatten().collect();
+        let begun: Vec<StoredRun> = begun.into_iter().flatten().collect();
         enlist(&self.states, &begun).await?;
         let starts: Vec<_> = begun.iter().map(|state| self.execute(state)).collect();
         iter(starts).buffer_unordered(PARALLELISM).try_collect::<()>().await?;
@@ -153,7 +151,7 @@ impl<'a> Coordinator<'a> {
         estate: &EstateReference,
         before: &str,
         head: &Commit,
-    ) -> Result<Option<RunState>, StepError> {
+    ) -> Result<Option<StoredRun>, StepError> {
         let entry = Entry::read(&self.states, &Rollout::of_commit(head), estate).await?;
         if let Some(entry) = entry.filter(|entry| entry.ending().is_none()) {
             return Ok(self.find(estate, &entry.run).await?);

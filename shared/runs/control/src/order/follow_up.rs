@@ -1,7 +1,7 @@
 //! Starts and wakes the runs that follow from a run that has ended, such as those of downstream estates.
 //!
 //! The ID of each new run is derived from the run that causes it, so a retry starts nothing twice. A new run's source and authors come
-//! from the trusted `Origin` records and the deployment's settings, never from a `RunState`, which providers could forge.
+//! from the trusted `Origin` records and the deployment's settings, never from a `StoredRun`, which providers could forge.
 
 use super::estate_record::{EstateRecord, HeldEstate, Hold};
 use super::graph::Graph;
@@ -14,14 +14,15 @@ use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::author::Author;
 use run_model::codes::{STOPPED, UNTOUCHED};
 use run_model::ids::derived_id;
+use run_model::kind::RunKind;
 use run_model::ledger::Ledger;
-use run_model::lifecycle::may_be_superseded;
 use run_model::order::{Cause, Reason, Rollout, UpstreamRun};
 use run_model::origin::Origin;
 use run_model::reference::{EstateReference, Mode};
-use run_model::run::Run;
+use run_model::run::lifecycle::may_be_superseded;
+use run_model::run::{Run, StoredRun};
 use run_model::source::{Revision, RevisionName, RunSource};
-use run_model::state::{NewRun, RunState};
+use run_model::state::NewRun;
 use run_model::status::Status;
 use run_step::error::StepError;
 use run_store::approval;
@@ -32,31 +33,30 @@ use std::collections::BTreeSet;
 /// A run that has ended.
 struct Ended {
     state: Run,
-    origin: Origin,
     rollout: Rollout,
 }
 
 impl Ended {
     fn cause(&self, reason: Reason) -> Cause {
-        let (estate, run) = (self.state.estate.clone(), self.state.run.clone());
+        let (estate, run) = (self.state.estate.clone(), self.state.id.clone());
         let after = UpstreamRun::new(estate, run, self.rollout.clone());
-        let chain = self.origin.cause.as_ref().map(|cause| cause.chain.clone());
+        let chain = self.state.request.cause.as_ref().map(|cause| cause.chain.clone());
         Cause::new(reason, after, chain.unwrap_or_default())
     }
 
     /// Whether the run may have resolved drift findings. A plan without changes counts too, because the configuration may have been
     /// edited to match the drifted values.
     fn may_have_repaired(&self) -> bool {
-        matches!(self.state.status, Status::Applied | Status::NothingToDo)
+        matches!(self.state.status(), Status::Applied | Status::NothingToDo)
             && !is_untouched(&self.state)
-            && !self.origin.options.destroys_estate()
+            && !self.state.request.options.destroys_estate()
     }
 
     /// Whether the run planned the whole estate and succeeded, so that the infrastructure now matches the configuration.
     fn is_complete(&self) -> bool {
-        self.state.status.is_success()
+        self.state.status().is_success()
             && !is_untouched(&self.state)
-            && !self.origin.options.is_partial()
+            && !self.state.request.options.is_partial()
     }
 }
 
@@ -66,19 +66,21 @@ impl Coordinator<'_> {
         estate: &EstateReference,
         run: &RunId,
     ) -> Result<(), StepError> {
-        let (state, origin) = self.states.read_with_origin(estate, run).await?;
-        let Some(origin) = origin.filter(|it| it.mode != Mode::Plan && state.status.is_final())
-        else {
+        let state = self.states.read_run(estate, run).await?;
+        if state.origin().is_none()
+            || state.kind() == RunKind::Preview
+            || !state.status().is_final()
+        {
             return Ok(());
-        };
+        }
 
-        let rollout = match origin.options.is_partial() {
+        let rollout = match state.request.options.is_partial() {
             true => Rollout::of_own(run),
             false => state.rollout(),
         };
-        let ended = Ended { state, origin, rollout };
+        let ended = Ended { state, rollout };
         let graph = self.learn_reads(&ended).await?;
-        if ended.origin.mode == Mode::Drift {
+        if ended.state.kind().is_check() {
             if let Some(revert) = self.begin_revert(ended.cause(Reason::Drift)).await? {
                 self.execute(&revert).await?;
             }
@@ -87,7 +89,7 @@ impl Coordinator<'_> {
         let ledger = self.states.ledger(&ended.state).await?;
         self.end_obsolete(estate, &ledger).await?;
         let follows_branch = ended.state.scope().is_full()
-            && ended.origin.rollback.is_none()
+            && ended.state.request.rollback.is_none()
             && !is_untouched(&ended.state);
         // Ignore a failure to check the branch for newer commits, because downstream runs must not wait for the git host. The next
         // comparison of branches with their estates starts any missing run.
@@ -95,7 +97,7 @@ impl Coordinator<'_> {
             true => Box::pin(self.catch_up_after(&ended.state)).await.unwrap_or_default(),
             false => None,
         };
-        if ended.origin.options.destroys_estate() && ended.state.status.is_success() {
+        if ended.state.request.options.destroys_estate() && ended.state.status().is_success() {
             EstateRecord::change(&self.states, estate, |it| it.hold = Some(Hold::Destroyed))
                 .await?;
         }
@@ -105,7 +107,7 @@ impl Coordinator<'_> {
         started.extend(self.settle(&ended, &ledger, successor).await?);
         if ended.may_have_repaired() {
             let cause = ended.cause(Reason::Repaired);
-            started.extend(self.begin_confirmation(&ended.origin, &ended.state, cause).await?);
+            started.extend(self.begin_confirmation(&ended.state, cause).await?);
         }
         let starts: Vec<_> = started.iter().map(|state| self.execute(state)).collect();
         iter(starts).buffer_unordered(PARALLELISM).try_collect::<()>().await?;
@@ -117,11 +119,11 @@ impl Coordinator<'_> {
     /// Updates the dependency graph with the estates whose remote state the ended run has read, and returns the graph. The old list is
     /// replaced only after a successful run of the whole estate on its branch, because any other run may not have read them all.
     async fn learn_reads(&self, ended: &Ended) -> Result<Graph, RunStateError> {
-        let Ended { state, origin, .. } = ended;
-        if !(ended.is_complete() && origin.on_branch && origin.mode != Mode::Apply) {
+        let (state, origin) = (&ended.state, &ended.state.request);
+        if !(ended.is_complete() && origin.on_branch && origin.kind() != RunKind::SavedPlan) {
             return Graph::read(&self.states, &self.deployment).await;
         }
-        let replace = |read: &mut BTreeSet<_>| read.clone_from(&state.order.read);
+        let replace = |read: &mut BTreeSet<_>| read.clone_from(&state.progress.read);
         Graph::change_read(&self.states, &self.deployment, &state.estate, replace).await
     }
 
@@ -129,8 +131,8 @@ impl Coordinator<'_> {
         &self,
         ended: &Ended,
         graph: &Graph,
-    ) -> Result<Vec<RunState>, StepError> {
-        if !ended.is_complete() && ended.state.order.changed_outputs.is_empty() {
+    ) -> Result<Vec<StoredRun>, StepError> {
+        if !ended.is_complete() && ended.state.progress.changed_outputs.is_empty() {
             return Ok(Vec::new());
         }
         let mut downstream = graph.all_downstream(&ended.state.estate);
@@ -139,7 +141,7 @@ impl Coordinator<'_> {
         }
         let plans: Vec<_> =
             downstream.iter().map(|estate| self.plan_if_affected(ended, graph, estate)).collect();
-        let started: Vec<Option<RunState>> =
+        let started: Vec<Option<StoredRun>> =
             iter(plans).buffered(PARALLELISM).try_collect().await?;
         Ok(started.into_iter().flatten().collect())
     }
@@ -149,9 +151,9 @@ impl Coordinator<'_> {
         ended: &Ended,
         graph: &Graph,
         estate: &EstateReference,
-    ) -> Result<Option<RunState>, StepError> {
+    ) -> Result<Option<StoredRun>, StepError> {
         let record = EstateRecord::read(&self.states, estate).await?;
-        let (upstream, changed) = (&ended.state.estate, &ended.state.order.changed_outputs);
+        let (upstream, changed) = (&ended.state.estate, &ended.state.progress.changed_outputs);
         let uses_changed = match graph.has_read(estate, upstream) {
             true => record.uses.any_of(changed),
             // The estate has not read the upstream estate's remote state, so it is unknown which outputs it uses. If it declares the
@@ -168,7 +170,7 @@ impl Coordinator<'_> {
                 // This estate's run was planned before the earlier stage had applied its commit, so approving it needs an override. That
                 // stage has now succeeded, so replace the run, unless a person has already approved, declined or cancelled it.
                 let is_undecided =
-                    |it: RunState| may_be_superseded(&it) || it.status == Status::TimedOut;
+                    |it: StoredRun| may_be_superseded(&it) || it.status() == Status::TimedOut;
                 if !self.find(estate, run).await?.is_some_and(is_undecided) {
                     return Ok(None);
                 }
@@ -182,7 +184,7 @@ impl Coordinator<'_> {
         let (run, now) = (follow_up_id(estate, &cause), self.now());
         let notify = |entry: &mut Option<Entry>| {
             let entry = entry.get_or_insert_with(|| Entry::pending(&run, now));
-            if entry.notified_by.insert(ended.state.run.clone()) && entry.run != run {
+            if entry.notified_by.insert(ended.state.id.clone()) && entry.run != run {
                 match entry.phase {
                     Phase::Pending => entry.owed = Some(cause.clone()),
                     Phase::Admitted | Phase::Ended(_) => entry.pass_to(&run, now),
@@ -191,7 +193,7 @@ impl Coordinator<'_> {
         };
         match Entry::change(&self.states, &ended.rollout, estate, notify).await? {
             Some(entry) if entry.run == run => {
-                self.begin_follow_up(estate, cause, &ended.origin).await
+                self.begin_follow_up(estate, cause, &ended.state.request).await
             }
             _ => Ok(None),
         }
@@ -213,7 +215,7 @@ impl Coordinator<'_> {
         estate: &EstateReference,
         cause: Cause,
         upstream: &Origin,
-    ) -> Result<Option<RunState>, StepError> {
+    ) -> Result<Option<StoredRun>, StepError> {
         let Some(source) = self.branch_of(estate) else { return Ok(None) };
         let mut origin =
             self.new_origin(follow_up_id(estate, &cause), estate, source, upstream).await?;
@@ -225,7 +227,7 @@ impl Coordinator<'_> {
             (origin.author, origin.authors) = (Author::Schedule, BTreeSet::new());
         }
         origin.cause = Some(cause);
-        Ok(Some(self.states.begin_with(origin).await?.0))
+        Ok(Some(self.states.begin_run(origin).await?.0))
     }
 
     async fn new_origin(
@@ -237,7 +239,7 @@ impl Coordinator<'_> {
     ) -> Result<Origin, RunStateError> {
         let mut authors = cause.authors.clone();
         if let Some(state) = self.find(&cause.estate, &cause.run).await? {
-            let state = Run::verify(Some(cause), state);
+            let state = state.verify(Some(cause.clone()));
             authors = approval::authors(&self.states, &state).await?;
         }
         Ok(self.states.new_origin(&NewRun {
@@ -258,18 +260,19 @@ impl Coordinator<'_> {
         &self,
         ended: &Ended,
         ledger: &Ledger,
-    ) -> Result<Option<RunState>, StepError> {
-        let Ended { state, origin, rollout } = ended;
-        let is_stale = state.status == Status::Rejected
-            && state.code.as_deref() == Some(RejectCode::Stale.as_str());
+    ) -> Result<Option<StoredRun>, StepError> {
+        let Ended { state, rollout } = ended;
+        let origin = &state.request;
+        let is_stale = state.status() == Status::Rejected
+            && state.progress.code.as_deref() == Some(RejectCode::Stale.as_str());
         let is_repetition = origin.cause.as_ref().is_some_and(|it| it.reason == Reason::Stale);
-        let is_unwanted = origin.stopped_by.is_some() || state.cancelled_by.is_some();
+        let is_unwanted = origin.stopped_by.is_some() || state.cancelled_by().is_some();
         if !is_stale || is_repetition || is_unwanted || origin.check_trusted_source().is_err() {
             return Ok(None);
         }
-        let run = derived_id(&["stale", state.run.as_str()]);
+        let run = derived_id(&["stale", state.id.as_str()]);
         // Do not plan again if a newer run exists: applying this older source would revert its configuration.
-        let newer = self.newer_run(state, ledger).await?.filter(|it| it.run != run);
+        let newer = self.newer_run(state, ledger).await?.filter(|it| it.id != run);
         if newer.is_some() && !origin.options.is_partial() {
             return Ok(None);
         }
@@ -277,10 +280,10 @@ impl Coordinator<'_> {
         let mut again = self.new_origin(run, &state.estate, source, origin).await?;
         (again.options, again.cause) = (origin.options.clone(), Some(ended.cause(Reason::Stale)));
         again.trigger = origin.trigger;
-        let (again, _) = self.states.begin_with(again).await?;
+        let (again, _) = self.states.begin_run(again).await?;
         let replace = |entry: &mut Option<Entry>| {
-            if let Some(entry) = entry.as_mut().filter(|entry| entry.run == state.run) {
-                entry.pass_to(&again.run, again.requested);
+            if let Some(entry) = entry.as_mut().filter(|entry| entry.run == state.id) {
+                entry.pass_to(&again.id, again.unverified_request().requested);
             }
         };
         Entry::change(&self.states, rollout, &state.estate, replace).await?;
@@ -290,19 +293,19 @@ impl Coordinator<'_> {
     /// Finds the estate's newest run that was requested after `older`, covers the whole estate, and is in progress or has succeeded.
     async fn newer_run(
         &self,
-        older: &RunState,
+        older: &Run,
         ledger: &Ledger,
-    ) -> Result<Option<RunState>, RunStateError> {
+    ) -> Result<Option<StoredRun>, RunStateError> {
         let open = ledger.runs.iter().rev().filter(|open| open.scope.is_full());
         for run in open.map(|open| &open.run).chain(ledger.applied.as_ref().map(|it| &it.run)) {
             let Some(state) = self.find(&older.estate, run).await? else { continue };
-            let is_live = state.status.is_success() || !state.status.is_final();
+            let is_live = state.status().is_success() || !state.status().is_final();
             // Request times are in whole seconds. Break a tie in favour of the run whose commit the ledger names as the last planned
             // one.
-            let is_planned =
-                |it: &RunState| it.commit().map(|it| &it.sha) == ledger.planned.as_ref();
-            let is_newer =
-                (state.requested, is_planned(&state)) > (older.requested, is_planned(older));
+            let recency = |it: &Origin| {
+                (it.requested, it.commit.as_ref().map(|it| &it.sha) == ledger.planned.as_ref())
+            };
+            let is_newer = recency(state.unverified_request()) > recency(&older.request);
             if is_newer && is_live {
                 return Ok(Some(state));
             }
@@ -314,18 +317,18 @@ impl Coordinator<'_> {
     /// that downstream runs can wait there. If no newer run is found, returns `of_head`, the rollout of the branch's head.
     async fn successor(
         &self,
-        state: &RunState,
+        state: &Run,
         ledger: &Ledger,
         of_head: Option<Rollout>,
     ) -> Result<Option<Rollout>, RunStateError> {
-        let is_stale = state.code.as_deref() == Some(RejectCode::Stale.as_str());
-        let newer = match (state.status, &state.superseded_by) {
+        let is_stale = state.progress.code.as_deref() == Some(RejectCode::Stale.as_str());
+        let newer = match (state.status(), state.superseded_by()) {
             (Status::Superseded, Some(run)) => self.find(&state.estate, run).await?,
             (Status::Superseded, None) => self.newer_run(state, ledger).await?,
             (Status::Rejected, _) if is_stale => self.newer_run(state, ledger).await?,
             _ => return Ok(None),
         };
-        Ok(newer.as_ref().map(RunState::rollout).or(of_head))
+        Ok(newer.map(|it| it.unverified_request().rollout()).or(of_head))
     }
 
     /// If the ended run did not bring the whole estate up to date, finds another run of the estate that is still in progress in the same
@@ -334,7 +337,7 @@ impl Coordinator<'_> {
         &self,
         ended: &Ended,
         ledger: &Ledger,
-    ) -> Result<Option<RunState>, RunStateError> {
+    ) -> Result<Option<StoredRun>, RunStateError> {
         if ended.is_complete() {
             return Ok(None);
         }
@@ -342,10 +345,12 @@ impl Coordinator<'_> {
             .runs
             .iter()
             .rev()
-            .filter(|open| open.run != ended.state.run && open.scope.is_full());
+            .filter(|open| open.run != ended.state.id && open.scope.is_full());
         let others = self.states.runs_in_flight(&ended.state.estate, others).await?;
         Ok(others.into_iter().find(|it| {
-            !it.is_stopped() && it.mode == Mode::Deploy && it.rollout() == ended.rollout
+            !it.is_stopped()
+                && it.unverified_request().kind().plans_and_applies()
+                && it.unverified_request().rollout() == ended.rollout
         }))
     }
 
@@ -357,36 +362,37 @@ impl Coordinator<'_> {
         ended: &Ended,
         ledger: &Ledger,
         successor: Option<Rollout>,
-    ) -> Result<Option<RunState>, StepError> {
-        let Ended { state, origin, rollout } = ended;
-        let (status, mut code, now) = (state.status, state.code.clone(), self.now());
+    ) -> Result<Option<StoredRun>, StepError> {
+        let Ended { state, rollout } = ended;
+        let origin = &state.request;
+        let (status, mut code, now) = (state.status(), state.progress.code.clone(), self.now());
         if status == Status::Applied && origin.stopped_by.is_some() {
             code = Some(STOPPED.to_owned());
             let event = Event::of(state, EventKind::StoppedLate);
             self.states.add_event(&TallyId::rollout(rollout), &event, "").await?;
         }
-        let ending = Ending { status, code, at: state.updated, successor };
+        let ending = Ending { status, code, at: state.progress.updated, successor };
         let pays = status.is_success() || status == Status::Superseded;
         // A run can apply the saved plan of an earlier run that timed out or was declined. If it succeeds, it overwrites the
         // unsuccessful result that the earlier run left in the rollout.
-        let completes = origin.mode == Mode::Apply && ended.is_complete();
+        let completes = origin.kind() == RunKind::SavedPlan && ended.is_complete();
         let sibling = self.sibling(ended, ledger).await?;
         let settle = |entry: &mut Option<Entry>| {
             let is_own = |it: &&mut Entry| match it.ending() {
-                None => it.run == state.run,
+                None => it.run == state.id,
                 Some(_) => completes,
             };
             let Some(entry) = entry.as_mut().filter(is_own) else { return };
             let owed = entry.owed.as_ref().filter(|_| pays);
             match (owed.map(|cause| follow_up_id(&state.estate, cause)), &sibling) {
-                (Some(run), _) if run != state.run => entry.pass_to(&run, now),
+                (Some(run), _) if run != state.id => entry.pass_to(&run, now),
                 (_, Some(sibling)) => {
-                    entry.pass_to(&sibling.run, sibling.requested);
-                    if sibling.order.awaited.is_some() {
+                    entry.pass_to(&sibling.id, sibling.unverified_request().requested);
+                    if sibling.progress.awaited.is_some() {
                         entry.phase = Phase::Admitted;
                     }
                 }
-                _ => (entry.run, entry.phase) = (state.run.clone(), Phase::Ended(ending.clone())),
+                _ => (entry.run, entry.phase) = (state.id.clone(), Phase::Ended(ending.clone())),
             }
         };
         let entry = Entry::change(&self.states, rollout, &state.estate, settle).await?;
@@ -405,8 +411,8 @@ impl Coordinator<'_> {
         // Wake the run only if it still waits for an upstream run. If it has moved on, its task token belongs to the wait for an
         // approval, which must not be ended here.
         let waiting =
-            state.filter(|it| it.status == Status::Fetched && it.order.waiting_for.is_some());
-        match waiting.and_then(|state| state.task_token) {
+            state.filter(|it| it.status() == Status::Fetched && it.progress.waiting_for.is_some());
+        match waiting.and_then(|state| state.progress.task_token) {
             Some(token) => Ok(unless_woken(self.executions.succeed(&token).await)?),
             None => Ok(()),
         }
@@ -417,6 +423,6 @@ fn follow_up_id(estate: &EstateReference, cause: &Cause) -> RunId {
     derived_id(&["follow-up", cause.after.run.as_str(), estate.0.as_str()])
 }
 
-fn is_untouched(state: &RunState) -> bool {
-    state.code.as_deref() == Some(UNTOUCHED)
+fn is_untouched(state: &Run) -> bool {
+    state.progress.code.as_deref() == Some(UNTOUCHED)
 }

@@ -12,11 +12,11 @@ use run_model::author::Author;
 use run_model::codes::{BLOCKED, STOPPED};
 use run_model::kind::RunKind;
 use run_model::ledger::Ledger;
-use run_model::lifecycle::Event;
-use run_model::order::{Blocker, Reason, Rollout, RunOrder, UpstreamRun};
+use run_model::order::{Blocker, Reason, Rollout, UpstreamRun};
+use run_model::progress::RunProgress;
 use run_model::reference::EstateReference;
-use run_model::run::Run;
-use run_model::state::RunState;
+use run_model::run::lifecycle::Event;
+use run_model::run::{Run, StoredRun};
 use run_model::status::Status;
 use run_step::error::StepError;
 use run_step::step::refuse_stopped;
@@ -49,7 +49,7 @@ struct Snapshot {
 
 /// A run that has fetched its configuration, with the facts needed to decide whether it may start planning.
 struct Candidate<'s> {
-    state: &'s RunState,
+    state: &'s Run,
     predecessors: Vec<EstateReference>,
     /// The rollouts that the run itself belongs to: that of its commit and, if another run caused it, that run's rollout.
     own: BTreeSet<Rollout>,
@@ -64,9 +64,9 @@ impl Coordinator<'_> {
         estate: &EstateReference,
         run: &RunId,
     ) -> Result<OrderAnswer, StepError> {
-        let (state, origin) = self.states.read_with_origin(estate, run).await?;
+        let state = self.states.read_run(estate, run).await?;
         let mut ledger = Ledger::default();
-        if origin.is_some() {
+        if state.origin().is_some() {
             ledger = self.states.enter_in_ledger(&state).await?;
             self.end_obsolete(estate, &ledger).await?;
         }
@@ -74,14 +74,14 @@ impl Coordinator<'_> {
             return Ok(OrderAnswer::Failed { code: stopped.code() });
         }
         // A run without a recorded request (`Origin`) is let through here, because the next step refuses it.
-        let Some(origin) = origin else { return Ok(OrderAnswer::Success) };
+        let Some(origin) = state.origin() else { return Ok(OrderAnswer::Success) };
         if origin.options.is_partial() || !origin.on_branch {
             let promotion = Box::pin(self.gaps_without_waiting(&state, &ledger)).await?;
             promotion::record(&self.states, &state, promotion.as_ref()).await?;
             return Ok(OrderAnswer::Success);
         }
         self.enter(&state).await?;
-        let learn = |read: &mut BTreeSet<_>| read.extend(state.order.read.iter().cloned());
+        let learn = |read: &mut BTreeSet<_>| read.extend(state.progress.read.iter().cloned());
         let graph = Graph::change_read(&self.states, &self.deployment, estate, learn).await?;
         let candidate = self.candidate(&state, &graph).await?;
         let (promotion, held) = match Box::pin(self.judge_stages(&state, &ledger, &graph)).await? {
@@ -106,10 +106,10 @@ impl Coordinator<'_> {
                 let behind = gap.map(|gap| gap.estate).filter(|_| is_of_head(&state, &ledger));
                 self.admit(&state, &graph, behind).await
             }
-            Verdict::Wait(upstream) if self.now() - state.requested < LONGEST_WAIT => {
+            Verdict::Wait(upstream) if self.now() - state.request.requested < LONGEST_WAIT => {
                 let hold = Hold::Waiting(candidate.rollouts.clone());
-                let wait = |order: &mut RunOrder| {
-                    (order.waiting_for, order.held_by_stage) =
+                let wait = |progress: &mut RunProgress| {
+                    (progress.waiting_for, progress.held_by_stage) =
                         (Some(upstream.clone()), stage.clone());
                 };
                 self.record(&state, Some(hold), wait).await?;
@@ -130,15 +130,17 @@ impl Coordinator<'_> {
         run: &RunId,
         token: String,
     ) -> Result<(), StepError> {
-        let keep = |state: &mut RunState| state.task_token = Some(token.clone());
-        let state = self.states.change(estate, run, keep).await?;
-        if let Some(upstream) = state.order.waiting_for.as_ref().filter(|_| !state.is_stopped()) {
+        let keep = |state: &mut StoredRun| state.progress.task_token = Some(token.clone());
+        let state = self.states.change_run(estate, run, keep).await?;
+        if let Some(upstream) = state.progress.waiting_for.as_ref().filter(|_| !state.is_stopped())
+        {
             let waiter = Waiter { estate: estate.clone(), run: run.clone() };
             waiter.register(&self.states, &upstream.run).await?;
             let is_running = match upstream.estate == *estate {
-                true => {
-                    self.find(estate, &upstream.run).await?.is_some_and(|it| !it.status.is_final())
-                }
+                true => self
+                    .find(estate, &upstream.run)
+                    .await?
+                    .is_some_and(|it| !it.status().is_final()),
                 false => (Entry::read(&self.states, &upstream.rollout, &upstream.estate).await?)
                     .is_some_and(|entry| entry.run == upstream.run && entry.ending().is_none()),
             };
@@ -153,22 +155,23 @@ impl Coordinator<'_> {
     /// reverts that run's changes, its plan could be made before they are applied and find nothing to do.
     async fn earlier_apply(
         &self,
-        state: &RunState,
+        state: &Run,
         ledger: &Ledger,
     ) -> Result<Option<UpstreamRun>, RunStateError> {
-        let is_requested = state.order.cause.is_none() && state.kind() != RunKind::Push;
-        let is_applying = |other: &RunState| {
-            matches!(other.status, Status::Approved | Status::Validated | Status::Applying)
+        let is_requested = state.request.cause.is_none() && state.kind() != RunKind::Push;
+        let is_applying = |other: &StoredRun| {
+            matches!(other.status(), Status::Approved | Status::Validated | Status::Applying)
                 && !other.is_stopped()
-                && self.now() - other.updated < SILENT_APPLY
+                && self.now() - other.progress.updated < SILENT_APPLY
         };
-        let others = ledger.runs.iter().filter(|other| other.run != state.run);
+        let others = ledger.runs.iter().filter(|other| other.run != state.id);
         let others = self.states.runs_in_flight(&state.estate, others).await?;
         for other in others.into_iter().filter(is_applying) {
-            let may_overtake = is_requested && self.now() - other.updated >= SILENT_FOR_A_PERSON;
-            if !may_overtake || !self.pass(&other, &state.run).await? {
-                let rollout = other.rollout();
-                return Ok(Some(UpstreamRun::new(other.estate, other.run, rollout)));
+            let may_overtake =
+                is_requested && self.now() - other.progress.updated >= SILENT_FOR_A_PERSON;
+            if !may_overtake || !self.pass(&other, &state.id).await? {
+                let rollout = other.unverified_request().rollout();
+                return Ok(Some(UpstreamRun::new(other.estate, other.id, rollout)));
             }
         }
         Ok(None)
@@ -177,25 +180,26 @@ impl Coordinator<'_> {
     /// Whether the run `by` can stop waiting for `silent`, an approved run that has reported nothing for a long time. If `silent` has not
     /// begun to apply, it may still be queued in CodeBuild and start later, so this marks it as superseded. If it is applying, returns
     /// true only if a person has stopped it.
-    async fn pass(&self, silent: &RunState, by: &RunId) -> Result<bool, RunStateError> {
-        let (estate, run) = (&silent.estate, &silent.run);
-        if silent.status == Status::Applying {
-            return Ok(self.states.read_with_origin(estate, run).await?.0.stopped_by.is_some());
+    async fn pass(&self, silent: &StoredRun, by: &RunId) -> Result<bool, RunStateError> {
+        let (estate, run) = (&silent.estate, &silent.id);
+        if silent.status() == Status::Applying {
+            return Ok(self.states.read_run(estate, run).await?.request.stopped_by.is_some());
         }
         let state = self.states.handle(estate, run, &Event::PassedBy(by.clone())).await?.state;
-        Ok(state.is_stopped() || state.status.is_final())
+        Ok(state.is_stopped() || state.status().is_final())
     }
 
     /// Records the run as its estate's current run in its rollout, so that downstream runs wait for it. Does nothing if a newer run of
     /// the estate is in progress there.
-    async fn enter(&self, state: &RunState) -> Result<(), RunStateError> {
+    async fn enter(&self, state: &Run) -> Result<(), RunStateError> {
         let enter = |entry: &mut Option<Entry>| {
-            let entry = entry.get_or_insert_with(|| Entry::pending(&state.run, state.requested));
-            if entry.run == state.run
+            let entry =
+                entry.get_or_insert_with(|| Entry::pending(&state.id, state.request.requested));
+            if entry.run == state.id
                 || entry.ending().is_some()
-                || entry.requested < state.requested
+                || entry.requested < state.request.requested
             {
-                entry.pass_to(&state.run, state.requested);
+                entry.pass_to(&state.id, state.request.requested);
             }
         };
         Entry::change(&self.states, &state.rollout(), &state.estate, enter).await.map(drop)
@@ -203,7 +207,7 @@ impl Coordinator<'_> {
 
     async fn candidate<'s>(
         &self,
-        state: &'s RunState,
+        state: &'s Run,
         graph: &Graph,
     ) -> Result<Candidate<'s>, RunStateError> {
         let own = own_rollouts(state);
@@ -271,23 +275,23 @@ impl Coordinator<'_> {
     /// override.
     async fn admit(
         &self,
-        state: &RunState,
+        state: &Run,
         graph: &Graph,
         behind: Option<EstateReference>,
     ) -> Result<OrderAnswer, StepError> {
         let admit = |entry: &mut Option<Entry>| {
-            if let Some(entry) = entry.as_mut().filter(|entry| entry.run == state.run) {
+            if let Some(entry) = entry.as_mut().filter(|entry| entry.run == state.id) {
                 (entry.phase, entry.owed) = (Phase::Admitted, None);
             }
         };
         Entry::change(&self.states, &state.rollout(), &state.estate, admit).await?;
         let mut awaited = graph.upstream(&state.estate);
-        awaited.extend(state.order.read.iter().cloned());
+        awaited.extend(state.progress.read.iter().cloned());
         if let Some(behind) = &behind {
-            HeldEstate::register(&self.states, behind, (&state.estate, &state.run)).await?;
+            HeldEstate::register(&self.states, behind, (&state.estate, &state.id)).await?;
         }
-        let hold = behind.map(|estate| Hold::AheadOf { estate, run: state.run.clone() });
-        self.record(state, hold, |order| order.awaited = Some(awaited.clone())).await?;
+        let hold = behind.map(|estate| Hold::AheadOf { estate, run: state.id.clone() });
+        self.record(state, hold, |progress| progress.awaited = Some(awaited.clone())).await?;
         Ok(OrderAnswer::Success)
     }
 
@@ -302,11 +306,10 @@ impl Coordinator<'_> {
             self.states.change_ledger(state, |ledger| ledger.hold(&blocker.run, now)).await?;
         }
         if stage.is_some() {
-            HeldEstate::register(&self.states, &blocker.estate, (&state.estate, &state.run))
-                .await?;
+            HeldEstate::register(&self.states, &blocker.estate, (&state.estate, &state.id)).await?;
         }
-        let block = |order: &mut RunOrder| {
-            (order.blocked_by, order.held_by_stage) = (Some(blocker.clone()), stage.clone());
+        let block = |progress: &mut RunProgress| {
+            (progress.blocked_by, progress.held_by_stage) = (Some(blocker.clone()), stage.clone());
         };
         self.record(state, Some(Hold::BlockedBy(blocker.estate.clone())), block).await?;
         Ok(OrderAnswer::Failed { code: BLOCKED.to_owned() })
@@ -315,28 +318,28 @@ impl Coordinator<'_> {
     /// Stores whether the run may plan, waits or is blocked, in the estate's record and the run's state.
     async fn record(
         &self,
-        state: &RunState,
+        state: &Run,
         hold: Option<Hold>,
-        change: impl Fn(&mut RunOrder) + Send + Sync,
+        change: impl Fn(&mut RunProgress) + Send + Sync,
     ) -> Result<(), RunStateError> {
         let record = |record: &mut EstateRecord| {
-            (record.uses, record.hold) = (state.order.uses.clone(), hold.clone());
+            (record.uses, record.hold) = (state.progress.uses.clone(), hold.clone());
         };
         EstateRecord::change(&self.states, &state.estate, record).await?;
-        let change = |state: &mut RunState| {
-            (state.task_token, state.order.waiting_for, state.order.blocked_by) =
+        let change = |state: &mut StoredRun| {
+            (state.progress.task_token, state.progress.waiting_for, state.progress.blocked_by) =
                 (None, None, None);
-            state.order.held_by_stage = None;
-            change(&mut state.order);
+            state.progress.held_by_stage = None;
+            change(&mut state.progress);
         };
-        self.states.change(&state.estate, &state.run, change).await.map(drop)
+        self.states.change_run(&state.estate, &state.id, change).await.map(drop)
     }
 }
 
 /// Whether the run is for the head of its branch and has no plan options, so that an automatic run of the head would do the same.
 fn is_of_head(run: &Run, ledger: &Ledger) -> bool {
     let is_head = run.commit().is_some_and(|commit| ledger.head.as_ref() == Some(&commit.sha));
-    is_head && run.options.is_empty()
+    is_head && run.request.options.is_empty()
 }
 
 impl Candidate<'_> {
@@ -364,11 +367,11 @@ impl Candidate<'_> {
     /// Whether an upstream run's unsuccessful end blocks this run. It does not if the upstream run ended before this run was requested,
     /// and either this run is deliberate (a person submitted it, or it repeats a stale plan) or the upstream run is in another rollout.
     fn is_blocked_by(&self, upstream: &UpstreamRun, ending: &Ending) -> bool {
-        let is_deliberate = match &self.state.order.cause {
+        let is_deliberate = match &self.state.request.cause {
             Some(cause) => cause.reason == Reason::Stale,
-            None => matches!(self.state.author, Author::Principal(_)),
+            None => matches!(self.state.request.author, Author::Principal(_)),
         };
-        let is_known = ending.at <= self.state.requested;
+        let is_known = ending.at <= self.state.request.requested;
         let is_waived = is_known && (is_deliberate || !self.own.contains(&upstream.rollout));
         ending.blocks() && !is_waived
     }

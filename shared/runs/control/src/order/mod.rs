@@ -27,10 +27,9 @@ use crate::window::Windows;
 use engine_model::environment::identifiers::RunId;
 use run_model::deployment::Deployment;
 use run_model::ledger::Ledger;
-use run_model::lifecycle;
 use run_model::order::UpstreamRun;
 use run_model::reference::{EstateReference, RunReference};
-use run_model::state::RunState;
+use run_model::run::{StoredRun, lifecycle};
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
 use run_store::states::{RunStateError, RunStates};
@@ -144,8 +143,8 @@ impl<'a> Coordinator<'a> {
         &self,
         estate: &EstateReference,
         run: &RunId,
-    ) -> Result<Option<RunState>, RunStateError> {
-        match self.states.read(estate, run).await {
+    ) -> Result<Option<StoredRun>, RunStateError> {
+        match self.states.stored_run(estate, run).await {
             Err(RunStateError::Absent { .. }) => Ok(None),
             read => read.map(Some),
         }
@@ -157,10 +156,10 @@ impl<'a> Coordinator<'a> {
     async fn recover(&self, open: &[&UpstreamRun]) -> Result<bool, StepError> {
         for UpstreamRun { estate, run, .. } in open {
             let Some(state) = self.find(estate, run).await? else { continue };
-            if self.now() - state.updated < ABANDONED_AFTER {
+            if self.now() - state.progress.updated < ABANDONED_AFTER {
                 break;
             }
-            if state.status.is_final() {
+            if state.status().is_final() {
                 self.follow_up(estate, run).await?;
                 return Ok(true);
             }
@@ -171,7 +170,7 @@ impl<'a> Coordinator<'a> {
     }
 
     /// Starts a run's execution, unless it has started.
-    async fn execute(&self, state: &RunState) -> Result<(), ExecutionError> {
+    async fn execute(&self, state: &StoredRun) -> Result<(), ExecutionError> {
         effects::perform(self.executions, lifecycle::start(state)).await
     }
 

@@ -7,8 +7,8 @@ use run_model::ids::derived_id;
 use run_model::options::RunOptions;
 use run_model::order::Cause;
 use run_model::origin::Origin;
+use run_model::run::{Run, StoredRun};
 use run_model::source::{RevisionName, RunSource};
-use run_model::state::RunState;
 use run_model::status::Status;
 use run_model::trigger::DriftTrigger;
 use run_step::error::StepError;
@@ -19,7 +19,7 @@ use std::collections::BTreeSet;
 impl Coordinator<'_> {
     /// Creates the run that automatically reverts drift, if the drift check in `cause` selected findings to revert. The run plans the
     /// estate's last applied commit, and supersedes no other run.
-    pub(super) async fn begin_revert(&self, cause: Cause) -> Result<Option<RunState>, StepError> {
+    pub(super) async fn begin_revert(&self, cause: Cause) -> Result<Option<StoredRun>, StepError> {
         let (estate, run) = (cause.after.estate.clone(), revert_id(&cause.after.run));
         if !self.deployment.reverts_automatically(&estate.0) {
             return Ok(None);
@@ -40,18 +40,17 @@ impl Coordinator<'_> {
         let entry = JournalEntry::new(origin.requested, &trigger.principal(), &[Action::Target]);
         entry.starting(&origin.run, &options).append(&self.states, &estate).await?;
         (origin.options, origin.cause) = (options, Some(cause));
-        Ok(Some(self.states.begin_with(origin).await?.0))
+        Ok(Some(self.states.begin_run(origin).await?.0))
     }
 
     /// After a successful run, creates a drift check to confirm whether the run has resolved the estate's open drift findings. `None` if
     /// there is no finding that the run could have resolved.
     pub(super) async fn begin_confirmation(
         &self,
-        origin: &Origin,
-        state: &RunState,
+        state: &Run,
         cause: Cause,
-    ) -> Result<Option<RunState>, StepError> {
-        let Origin { estate, run, options, .. } = origin;
+    ) -> Result<Option<StoredRun>, StepError> {
+        let Origin { estate, run, options, .. } = &state.request;
         let findings = self.states.findings(estate).await?;
         let open = findings.into_iter().filter(|finding| finding.kind.needs_attention());
         let mut addresses: BTreeSet<String> = open.map(|finding| finding.address).collect();
@@ -59,8 +58,8 @@ impl Coordinator<'_> {
             return Ok(None);
         }
         let plan = self.states.plan_basis(estate, run).await?.unwrap_or_default();
-        if state.status == Status::Applied {
-            self.states.note_applied(estate, &plan, state.updated).await?;
+        if state.status() == Status::Applied {
+            self.states.note_applied(estate, &plan, state.progress.updated).await?;
         }
         if options.is_targeted() {
             addresses.retain(|it| plan.written.contains(it) || options.targets_contain(it));

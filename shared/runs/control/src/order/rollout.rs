@@ -7,8 +7,8 @@ use futures::stream::{StreamExt, TryStreamExt, iter};
 use records::{Key, StoreError};
 use run_model::codes::STOPPED;
 use run_model::order::{Cause, Rollout};
-use run_model::reference::{EstateReference, Mode};
-use run_model::state::RunState;
+use run_model::reference::EstateReference;
+use run_model::run::{Run, StoredRun};
 use run_model::status::Status;
 use run_store::document::Document;
 use run_store::keys;
@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 pub(super) const MOST_ROLLOUTS: usize = 32;
 
 /// The rollouts that a run belongs to: that of its commit and, if another run caused it, that run's rollout.
-pub(super) fn own_rollouts(state: &RunState) -> BTreeSet<Rollout> {
+pub(super) fn own_rollouts(state: &Run) -> BTreeSet<Rollout> {
     state.commit().map(Rollout::of_commit).into_iter().chain([state.rollout()]).collect()
 }
 
@@ -108,12 +108,17 @@ impl Entry {
 }
 
 /// Registers the runs of a push in their rollout. Call it before any of them starts, so that each finds its upstream runs.
-pub async fn enlist(states: &RunStates, runs: &[RunState]) -> Result<(), RunStateError> {
+pub async fn enlist(states: &RunStates, runs: &[StoredRun]) -> Result<(), RunStateError> {
     let mut writes = Vec::new();
-    for state in runs.iter().filter(|it| it.mode == Mode::Deploy && it.status == Status::Requested)
-    {
-        let key = entry_key(&state.rollout(), &state.estate)?;
-        writes.push(put_once(states, key, Entry::pending(&state.run, state.requested)));
+    for state in runs.iter().filter(|it| {
+        it.unverified_request().kind().plans_and_applies() && it.status() == Status::Requested
+    }) {
+        let key = entry_key(&state.unverified_request().rollout(), &state.estate)?;
+        writes.push(put_once(
+            states,
+            key,
+            Entry::pending(&state.id, state.unverified_request().requested),
+        ));
     }
     iter(writes).buffer_unordered(PARALLELISM).try_collect().await
 }

@@ -127,7 +127,7 @@ impl Coordinator<'_> {
                 });
             }
         }
-        Err(RunStateError::Contended { run: run.run.clone() }.into())
+        Err(RunStateError::Contended { run: run.id.clone() }.into())
     }
 
     async fn promotion(
@@ -236,7 +236,13 @@ impl Coordinator<'_> {
             let full = ledger.runs.iter().filter(|open| open.scope.is_full());
             let others = self.states.runs_in_flight(estate, full).await?.into_iter().rev();
             let others: Vec<_> = others
-                .map(|it| UpstreamRun::new(estate.clone(), it.run.clone(), it.rollout()))
+                .map(|it| {
+                    UpstreamRun::new(
+                        estate.clone(),
+                        it.id.clone(),
+                        it.unverified_request().rollout(),
+                    )
+                })
                 .collect();
             prospect.open = self.first_open(&others).await?;
         }
@@ -249,13 +255,13 @@ fn blocker(estate: &EstateReference, run: RunId, ending: &Ending) -> Blocker {
 }
 
 fn is_requested(run: &Run) -> bool {
-    match &run.order.cause {
+    match &run.request.cause {
         Some(cause) => cause.reason == Reason::Stale,
-        None => matches!(run.author, Author::Principal(_)),
+        None => matches!(run.request.author, Author::Principal(_)),
     }
 }
 
 /// Whether a person requested the run at or after the time `failed`, and so wants it to proceed despite that failure.
 fn is_deliberate(run: &Run, failed: i64) -> bool {
-    is_requested(run) && failed <= run.requested
+    is_requested(run) && failed <= run.request.requested
 }

@@ -42,12 +42,11 @@ pub(crate) async fn is_wanted(
     hosts: &RepositoryHosts,
     RunReference { estate, run, .. }: &RunReference,
 ) -> Result<bool, StepError> {
-    let (state, Some(origin)) = states.read_with_origin(estate, run).await? else {
-        return Ok(false);
-    };
+    let state = states.read_run(estate, run).await?;
+    let Some(origin) = state.origin() else { return Ok(false) };
     let deployment = &hosts.deployment;
     // Do not plan early while waiting for an apply of the same estate, which would make the plan stale.
-    let waits = state.order.waiting_for.as_ref().is_some_and(|other| other.estate != *estate);
+    let waits = state.progress.waiting_for.as_ref().is_some_and(|other| other.estate != *estate);
     let may_apply = deployment.estate(&estate.0).is_ok_and(|settings| !settings.read_only);
     let needs_person = origin.needs_approval(deployment.approvals(&estate.0));
     let is_useful = waits && may_apply && needs_person && origin.options.is_empty();
@@ -118,7 +117,7 @@ async fn render_result(
         digest = early::remember(&step.states, step.origin()?, plan, random).await?;
         problem = digest.is_none().then(|| UNCOVERED.to_owned());
     }
-    let (rollback, stopped) = (step.state.order.rollback.clone(), ledger.stopped);
+    let (rollback, stopped) = (step.state.request.rollback.clone(), ledger.stopped);
     Ok(EarlyPlan { rendering: Some(rendering), digest, problem, messages, rollback, stopped })
 }
 

@@ -86,7 +86,7 @@ impl Contributions {
             // If another estate's run caused this run, the ledger has a change that stands for that cause. Leave it out, so that the
             // authors of the upstream change may still review this estate's pull request.
             if change.source != ChangeSource::Other
-                || change.run != run.run
+                || change.run != run.id
                 || run.kind() == RunKind::Push
             {
                 found.list.push(contribution);
@@ -178,5 +178,5 @@ async fn open(
         return Ok(None);
     }
     let host = hosts.retrying(&commit.repository, STEP_WAIT).await?;
-    Ok(Some(MergeLookup::new(host, hosts.clock.clone(), run.requested)))
+    Ok(Some(MergeLookup::new(host, hosts.clock.clone(), run.request.requested)))
 }

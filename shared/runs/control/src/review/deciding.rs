@@ -9,7 +9,7 @@ use crate::notify::PullRequest;
 use engine_model::environment::identifiers::{Principal, RunId};
 use run_model::deployment::Deployment;
 use run_model::origin::Origin;
-use run_model::reference::{Mode, PlanReference};
+use run_model::reference::PlanReference;
 use run_model::source::Commit;
 use run_store::approval::{self, ApprovalError, ApprovingReview};
 use run_store::states::{RunStateError, RunStates};
@@ -45,7 +45,8 @@ pub(crate) async fn decide(
     plan: RenderedPlan<'_>,
     reference: &PlanReference,
 ) -> Result<ReviewOutcome, ApprovalError> {
-    let applies = origin.mode == Mode::Deploy && origin.on_branch && origin.rollback.is_none();
+    let applies =
+        origin.kind().plans_and_applies() && origin.on_branch && origin.rollback.is_none();
     let Some(commit) = origin.commit.as_ref().filter(|_| applies) else {
         return Ok(ReviewOutcome::NotApplicable);
     };

@@ -22,9 +22,9 @@ use engine_model::environment::random::Random;
 use engine_model::plan::Plan;
 use engine_model::saved_plan::SavedPlan;
 use run_model::deployment::Deployment;
+use run_model::kind::RunKind;
 use run_model::origin::Origin;
-use run_model::reference::Mode;
-use run_model::state::RunState;
+use run_model::run::Run;
 use run_model::status::Status;
 use run_store::states::{RunStateError, RunStates};
 use shown::{Shown, ShownStore};
@@ -65,17 +65,17 @@ fn shown_changes(origin: &Origin, plan: RenderedPlan<'_>, random: &dyn Random) -
 pub(crate) async fn prepare_comment(
     states: &RunStates,
     deployment: &Deployment,
-    state: &RunState,
+    state: &Run,
     report: &mut Report,
 ) -> Result<(), RunStateError> {
-    let is_planned = matches!(state.status, Status::Told | Status::NothingToDo);
-    if !is_enabled(deployment, &state.estate.0) || state.mode != Mode::Plan || !is_planned {
+    let is_planned = matches!(state.status(), Status::Told | Status::NothingToDo);
+    if !is_enabled(deployment, &state.estate.0) || state.kind() != RunKind::Preview || !is_planned {
         return Ok(());
     }
     let details = report.details.as_mut().filter(|details| details.plan.is_some());
     let Some(details) = details else { return Ok(()) };
     let store = ShownStore { states, estate: &state.estate };
-    let Some(shown) = store.of_run(&state.run).await? else { return Ok(()) };
+    let Some(shown) = store.of_run(&state.id).await? else { return Ok(()) };
     let sentence = format!(
         "An approving review of this commit, given after this comment, approves exactly these \
          changes (digest `{}`). If the plan after the merge has the same changes, it is applied \
@@ -83,5 +83,5 @@ pub(crate) async fn prepare_comment(
         shown.changes.digest()
     );
     details.next = Some(NextStep { sentence, commands: Vec::new() });
-    Ok(store.add_comment(&comment(report), &state.run).await?)
+    Ok(store.add_comment(&comment(report), &state.id).await?)
 }

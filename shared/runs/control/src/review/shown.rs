@@ -95,7 +95,7 @@ impl ShownStore<'_> {
         let written = match self.states.read_json::<RunId>(&key).await? {
             None => store.put_if_absent(&key, json(run)).await,
             Some((holder, version)) => {
-                let status = self.states.read(self.estate, &holder).await?.status;
+                let status = self.states.stored_run(self.estate, &holder).await?.status();
                 if !matches!(status, Status::Rejected | Status::Superseded) {
                     return Ok(holder);
                 }

@@ -9,7 +9,7 @@ use engine_model::environment::identifiers::RunId;
 use engine_model::saved_plan::SavedPlan;
 use records::StoreError;
 use run_model::reference::EstateReference;
-use run_model::state::RunState;
+use run_model::run::Run;
 use run_model::status::Status;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -118,14 +118,14 @@ impl RunStates {
     #[doc(hidden)]
     pub async fn drift_since_plan(
         &self,
-        state: &RunState,
+        state: &Run,
     ) -> Result<Option<DriftSincePlan>, RunStateError> {
-        if state.status != Status::WaitingForApproval {
+        if state.status() != Status::WaitingForApproval {
             return Ok(None);
         }
         let mut findings = self.findings(&state.estate).await?;
-        findings.retain(|finding| is_outside_change_since(finding, state.requested));
-        self.compare_with_plan(&state.estate, &state.run, &findings).await
+        findings.retain(|finding| is_outside_change_since(finding, state.request.requested));
+        self.compare_with_plan(&state.estate, &state.id, &findings).await
     }
 
     /// Compares a run's plan with these findings. This takes one request, or none without findings.

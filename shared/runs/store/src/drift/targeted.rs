@@ -7,8 +7,9 @@ use run_model::options::RunOptions;
 use run_model::order::Cause;
 use run_model::origin::Origin;
 use run_model::reference::EstateReference;
+use run_model::run::StoredRun;
 use run_model::source::{Revision, RevisionName, RunSource};
-use run_model::state::{NewRun, RunState};
+use run_model::state::NewRun;
 use run_model::trigger::DriftTrigger;
 use std::collections::BTreeSet;
 
@@ -24,13 +25,13 @@ impl RunStates {
         trigger: DriftTrigger,
         targets: BTreeSet<String>,
         cause: Option<Cause>,
-    ) -> Result<Option<RunState>, RunStateError> {
+    ) -> Result<Option<StoredRun>, RunStateError> {
         let Some(mut origin) = self.origin_on_branch(deployment, estate, run, trigger) else {
             return Ok(None);
         };
         origin.options = RunOptions::targeting(targets).unwrap_or_default();
         origin.cause = cause;
-        Ok(Some(self.begin_with(origin).await?.0))
+        Ok(Some(self.begin_run(origin).await?.0))
     }
 
     /// Builds the request ([`Origin`]) for a run of the head of an estate's branch. `None` if the estate has no repository.

@@ -9,7 +9,7 @@ use super::pacing::Targets;
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use run_model::kind::RunKind;
-use run_model::state::RunState;
+use run_model::run::Run;
 use run_model::status::Status;
 use std::collections::BTreeSet;
 
@@ -35,33 +35,34 @@ impl Marks {
 }
 
 /// Whether a run is a failed event-triggered check that is not followed by a check of the whole estate.
-fn is_final_failure(state: &RunState) -> bool {
+fn is_final_failure(state: &Run) -> bool {
     state.kind() == RunKind::EventCheck
-        && match state.status {
-            Status::Failed => state.options.targets.is_empty(),
+        && match state.status() {
+            Status::Failed => state.request.options.targets.is_empty(),
             Status::Rejected | Status::TimedOut => true,
             _ => false,
         }
 }
 
 /// Records the run if it is a failed event-triggered check. Repeating it changes nothing.
-pub async fn note_failure(states: &RunStates, state: &RunState) -> Result<(), RunStateError> {
+pub async fn note_failure(states: &RunStates, state: &Run) -> Result<(), RunStateError> {
     if !is_final_failure(state) {
         return Ok(());
     }
     let note = |marks: &mut Option<Marks>| {
-        let new = || Failure { first: state.run.clone(), last: state.updated, retried: None };
+        let new =
+            || Failure { first: state.id.clone(), last: state.progress.updated, retried: None };
         let failure = marks.get_or_insert_default().failure.get_or_insert_with(new);
-        failure.last = failure.last.max(state.updated);
+        failure.last = failure.last.max(state.progress.updated);
     };
     states.change_document(&keys::event_marks(&state.estate)?, note).await.map(drop)
 }
 
 /// Whether the estate's event-triggered checks started to fail with this run.
-pub async fn is_first_failure(states: &RunStates, state: &RunState) -> Result<bool, RunStateError> {
+pub async fn is_first_failure(states: &RunStates, state: &Run) -> Result<bool, RunStateError> {
     if !is_final_failure(state) {
         return Ok(false);
     }
     let failure = Marks::read(states, &state.estate).await?.failure;
-    Ok(failure.is_some_and(|failure| failure.first == state.run))
+    Ok(failure.is_some_and(|failure| failure.first == state.id))
 }

@@ -11,7 +11,7 @@ pub(super) fn ending(run: &Run, status: Status) -> Ending {
         Status::NothingToDo => Ending::Unchanged,
         Status::Superseded | Status::Told => Ending::Skipped,
         Status::Declined | Status::Cancelled => Ending::SetBack(Setback::Refused),
-        Status::Failed if run.plan.is_some() => Ending::SetBack(Setback::PartlyApplied),
+        Status::Failed if run.progress.plan.is_some() => Ending::SetBack(Setback::PartlyApplied),
         _ => Ending::Failed,
     }
 }

@@ -17,12 +17,10 @@ use ending::ending;
 use engine_model::environment::identifiers::RunId;
 use records::Version;
 use run_model::ledger::{Ending, Ledger, OpenRun};
-use run_model::lifecycle::{self, Effect, Event};
-use run_model::origin::Origin;
-use run_model::reference::{EstateReference, Mode};
-use run_model::run::Run;
+use run_model::reference::EstateReference;
+use run_model::run::lifecycle::{self, Effect, Event};
+use run_model::run::{Run, StoredRun};
 use run_model::source::RunSource;
-use run_model::state::RunState;
 use run_model::status::Status;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -95,7 +93,7 @@ impl RunStates {
             self.store().put_if_version(&key, body.into(), &version).await?;
             Ok((stored.ledger, result))
         };
-        retry_for_run(&run.run, ATTEMPTS, attempt).await
+        retry_for_run(&run.id, ATTEMPTS, attempt).await
     }
 
     /// Adds a run to its estate's ledger if `fetch` has not done so: an upload, the apply of an earlier plan, or a run that an earlier
@@ -103,7 +101,7 @@ impl RunStates {
     #[doc(hidden)]
     pub async fn enter_in_ledger(&self, run: &Run) -> Result<Ledger, RunStateError> {
         let enter = |ledger: &mut Ledger| {
-            if ledger.open_run(&run.run).is_none() {
+            if ledger.open_run(&run.id).is_none() {
                 upgrade::enter(ledger, run);
             }
         };
@@ -112,36 +110,32 @@ impl RunStates {
 
     /// Records how a run has ended. `status` must come from the state machine, because providers can write the run's state.
     #[doc(hidden)]
-    pub async fn close_in_ledger(
-        &self,
-        run: &Run,
-        origin: &Origin,
-        status: Status,
-    ) -> Result<(), RunStateError> {
+    pub async fn close_in_ledger(&self, run: &Run, status: Status) -> Result<(), RunStateError> {
         let (ending, now) = (ending(run, status), self.clock().seconds());
         // If a push's run failed or was cancelled before `fetch` added it to the ledger, add it now: later plans still include its
         // commit.
-        let is_unfetched_push = origin.archive.is_none()
-            && matches!((&origin.source, origin.mode), (RunSource::Commit(_), Mode::Deploy))
+        let is_unfetched_push = run.request.archive.is_none()
+            && run.kind().plans_and_applies()
+            && matches!(run.request.source, RunSource::Commit(_))
             && matches!(ending, Ending::Failed | Ending::SetBack(_));
         let close = |ledger: &mut Ledger| {
-            let is_known = ledger.open_run(&run.run).is_some()
-                || ledger.unapplied.iter().any(|change| change.run == run.run);
+            let is_known = ledger.open_run(&run.id).is_some()
+                || ledger.unapplied.iter().any(|change| change.run == run.id);
             if is_unfetched_push && !is_known {
                 run.input_change().into_iter().for_each(|change| ledger.add(change));
                 ledger.open(run.ledger_entry());
             }
-            if origin.stopped_by.is_some()
+            if run.request.stopped_by.is_some()
                 && !status.is_success()
-                && ledger.open_run(&run.run).is_some()
+                && ledger.open_run(&run.id).is_some()
             {
-                ledger.hold(&run.run, now);
+                ledger.hold(&run.id, now);
             }
             // The run may have become a rollback after it was added to the ledger, so copy that fact from its `Origin`.
-            for open in ledger.runs.iter_mut().filter(|open| open.run == run.run) {
-                open.rollback.clone_from(&origin.rollback);
+            for open in ledger.runs.iter_mut().filter(|open| open.run == run.id) {
+                open.rollback.clone_from(&run.request.rollback);
             }
-            ledger.close(&run.run, ending);
+            ledger.close(&run.id, ending);
         };
         self.change_ledger(run, close).await.map(drop)
     }
@@ -152,12 +146,12 @@ impl RunStates {
         &self,
         estate: &EstateReference,
         runs: impl Iterator<Item = &'l OpenRun> + Send,
-    ) -> Result<Vec<RunState>, RunStateError> {
-        let reads: Vec<_> = runs.map(|open| self.read(estate, &open.run)).collect();
+    ) -> Result<Vec<StoredRun>, RunStateError> {
+        let reads: Vec<_> = runs.map(|open| self.stored_run(estate, &open.run)).collect();
         let mut states = Vec::new();
         for state in futures::future::join_all(reads).await {
             match state {
-                Ok(state) if !state.status.is_final() => states.push(state),
+                Ok(state) if !state.status().is_final() => states.push(state),
                 Ok(_) | Err(RunStateError::Absent { .. }) => {}
                 Err(error) => return Err(error),
             }
@@ -177,10 +171,10 @@ impl RunStates {
         let obsolete =
             ledger.runs.iter().filter(|it| it.superseded_by.is_some() || it.overtaken_by.is_some());
         for state in self.runs_in_flight(estate, obsolete).await? {
-            let Some(open) = ledger.open_run(&state.run) else { continue };
+            let Some(open) = ledger.open_run(&state.id) else { continue };
             let by = match (&open.superseded_by, &open.overtaken_by) {
-                (None, Some(newer)) if state.status == Status::WaitingForApproval => {
-                    self.label_rollback(estate, &state.run, &newer.commit).await?;
+                (None, Some(newer)) if state.status() == Status::WaitingForApproval => {
+                    self.label_rollback(estate, &state.id, &newer.commit).await?;
                     continue;
                 }
                 (None, newer) => newer.as_ref().map(|newer| newer.run.clone()),
@@ -190,7 +184,7 @@ impl RunStates {
             // Most of these runs were stopped by an earlier call, and need no write.
             let transition = match lifecycle::may_be_superseded(&state) {
                 false => lifecycle::handle(state, &event),
-                true => match self.handle(estate, &state.run, &event).await {
+                true => match self.handle(estate, &state.id, &event).await {
                     Err(RunStateError::Ended { .. }) => continue,
                     handled => handled?,
                 },
@@ -209,7 +203,10 @@ impl RunStates {
         let undone = Some(undone.to_owned());
         let labelled = async {
             self.change_origin(estate, run, |origin| origin.rollback.clone_from(&undone)).await?;
-            self.change(estate, run, |state| state.order.rollback.clone_from(&undone)).await
+            self.change_run(estate, run, |state| {
+                state.request_copy_mut().rollback.clone_from(&undone)
+            })
+            .await
         };
         match labelled.await {
             Err(RunStateError::Ended { .. } | RunStateError::Absent { .. }) => Ok(()),

@@ -8,8 +8,8 @@ use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use records::{StoreError, Version};
 use run_model::author::Author;
-use run_model::reference::{EstateReference, Mode};
-use run_model::state::RunState;
+use run_model::reference::EstateReference;
+use run_model::run::StoredRun;
 use run_model::status::Status;
 use serde::{Deserialize, Serialize};
 
@@ -27,30 +27,33 @@ pub(super) struct VersionedSummary {
 
 impl RunStates {
     /// Indexes a run whose first state was just written.
-    pub(crate) async fn index_new_run(&self, state: &RunState) {
+    pub(crate) async fn index_new_run(&self, state: &StoredRun) {
         let _ = self.index_run_id(state).await;
         // Summarise only runs that a principal requested. A webhook may start a run for every estate, and most of those end at once;
         // the rest are summarised after `fetch`.
-        if state.mode != Mode::Drift && matches!(state.author, Author::Principal(_)) {
+        if !state.unverified_request().kind().is_check()
+            && matches!(state.unverified_request().author, Author::Principal(_))
+        {
             self.summarize(state).await;
         }
     }
 
     /// Updates the summary after a write to a run's state. Functions that run providers cannot write summaries, so this skips the
     /// statuses that they set; readers find those in the states.
-    pub(crate) async fn index_change(&self, before: Status, state: &RunState) {
-        let is_listed = match state.status {
-            Status::Fetched | Status::Approved => state.status != before,
+    pub(crate) async fn index_change(&self, before: Status, state: &StoredRun) {
+        let is_listed = match state.status() {
+            Status::Fetched | Status::Approved => state.status() != before,
             status => status == Status::WaitingForApproval || status.is_final(),
         };
-        if is_listed && (state.mode != Mode::Drift || state.status.is_final()) {
+        if is_listed && (!state.unverified_request().kind().is_check() || state.status().is_final())
+        {
             self.summarize(state).await;
         }
     }
 
     /// Adds a run to its estate's summary, if that is possible now.
     #[doc(hidden)]
-    pub async fn summarize(&self, state: &RunState) {
+    pub async fn summarize(&self, state: &StoredRun) {
         let _ = self.summary_with(&state.estate, std::slice::from_ref(state)).await;
     }
 
@@ -59,7 +62,7 @@ impl RunStates {
     pub async fn summary_with(
         &self,
         estate: &EstateReference,
-        states: &[RunState],
+        states: &[StoredRun],
     ) -> Result<EstateSummary, RunStateError> {
         let add = |summary: &mut EstateSummary| states.iter().rev().for_each(|s| summary.add(s));
         Ok(self.update_summary(estate, add).await?.0.summary)
@@ -121,7 +124,8 @@ impl RunStates {
     ) -> Result<EstateSummary, RunStateError> {
         let runs = self.listed(estate, REBUILT_FROM).await?;
         *requests += 1 + runs.len();
-        let states = futures::future::join_all(runs.iter().map(|run| self.read(estate, run))).await;
+        let states =
+            futures::future::join_all(runs.iter().map(|run| self.stored_run(estate, run))).await;
         let mut summary = EstateSummary::default();
         for state in states.into_iter().rev() {
             match state {

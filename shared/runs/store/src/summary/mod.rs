@@ -17,12 +17,12 @@ pub use budget::ReadBudget;
 use engine_model::environment::identifiers::RunId;
 use run_model::author::Author;
 use run_model::codes::UNTOUCHED;
-use run_model::counts::RecordChanges;
+use run_model::counts::{ChangeCounts, PlanCounts, RecordChanges};
 use run_model::kind::RunKind;
 use run_model::options::RunOptions;
 use run_model::reference::Mode;
+use run_model::run::{AnyRequest, Run, StoredRun};
 use run_model::source::Commit;
-use run_model::state::{ChangeCounts, RunState};
 use run_model::status::Status;
 use run_model::sweep;
 use run_model::title::Title;
@@ -96,35 +96,45 @@ pub struct RunSummary {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub title: Option<Title>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub changes: Option<ChangeCounts>,
+    changes: Option<ChangeCounts>,
     #[serde(default, skip_serializing_if = "RecordChanges::is_empty")]
-    pub record_changes: RecordChanges,
+    record_changes: RecordChanges,
     /// Whether the run was cancelled or superseded, even if it has not ended yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     stopped: bool,
 }
 
 impl RunSummary {
-    pub fn of(state: &RunState) -> RunSummary {
+    pub fn of(state: &Run<impl AnyRequest>) -> RunSummary {
+        let request = state.unverified_request();
+        let (changes, record_changes) = PlanCounts::split(state.progress.changes);
         RunSummary {
-            run: state.run.clone(),
-            mode: state.mode,
+            run: state.id.clone(),
+            mode: request.mode,
             operation: Operation::of(&state.shown_options()),
-            trigger: state.order.trigger,
-            is_rollback: state.order.rollback.is_some(),
-            status: state.status,
-            waits_for_upstream: state.order.waiting_for.is_some() && !state.status.is_final(),
-            code: state.code.clone(),
-            requested: state.requested,
-            updated: state.updated,
-            author: state.author.clone(),
-            logins: state.logins().take(AUTHORS).map(str::to_owned).collect(),
-            commit: state.commit().cloned(),
-            title: state.order.title.clone(),
-            changes: state.changes,
-            record_changes: state.record_changes,
+            trigger: request.trigger,
+            is_rollback: request.rollback.is_some(),
+            status: state.status(),
+            waits_for_upstream: state.progress.waiting_for.is_some() && !state.status().is_final(),
+            code: state.progress.code.clone(),
+            requested: request.requested,
+            updated: state.progress.updated,
+            author: request.author.clone(),
+            logins: request.logins().take(AUTHORS).map(str::to_owned).collect(),
+            commit: request.commit.clone(),
+            title: request.title.clone(),
+            changes,
+            record_changes,
             stopped: state.is_stopped(),
         }
+    }
+
+    pub fn counts(&self) -> Option<PlanCounts> {
+        PlanCounts::join(self.changes, self.record_changes)
+    }
+
+    pub fn set_counts(&mut self, counts: PlanCounts) {
+        (self.changes, self.record_changes) = PlanCounts::split(Some(counts));
     }
 
     /// Whether the run ended because its commit does not affect the estate.
@@ -169,17 +179,17 @@ impl EstateSummary {
     }
 
     /// Adds a run or updates it. Adding the same state again changes nothing.
-    fn add(&mut self, state: &RunState) {
-        match state.mode {
-            Mode::Drift if state.status.is_final() => self.add_check(state),
+    fn add(&mut self, state: &StoredRun) {
+        match state.unverified_request().mode {
+            Mode::Drift if state.status().is_final() => self.add_check(state),
             Mode::Drift => {}
             _ => self.add_run(RunSummary::of(state)),
         }
     }
 
-    fn add_check(&mut self, state: &RunState) {
+    fn add_check(&mut self, state: &StoredRun) {
         let mut check = sweep::look(state, Vec::new(), None).0;
-        if matches!(state.kind(), RunKind::EventCheck | RunKind::RepairCheck) {
+        if matches!(state.unverified_request().kind(), RunKind::EventCheck | RunKind::RepairCheck) {
             // A targeted check says nothing about the whole estate, unless it has resolved the last findings of the
             // previous check.
             let had_drifted = |last: &DriftLook| last.outcome == DriftOutcome::Drifted;

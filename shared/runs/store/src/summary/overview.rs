@@ -133,7 +133,7 @@ impl RunStates {
     ) -> Result<Option<(EstateReference, EstateSummary)>, RunStateError> {
         let mut outdated = Vec::new();
         for known in runs {
-            match self.read(estate, &known.run).await {
+            match self.stored_run(estate, &known.run).await {
                 Ok(state) if RunSummary::of(&state) == *known => {}
                 Ok(state) => outdated.push((&known.run, Some(state))),
                 Err(RunStateError::Absent { .. } | RunStateError::Unreadable { .. }) => {

@@ -7,15 +7,15 @@ use engine_model::environment::identifiers::RunId;
 use futures::future::try_join_all;
 use records::{StoreError, Version};
 use run_model::reference::EstateReference;
-use run_model::state::RunState;
+use run_model::run::StoredRun;
 
 /// The most estates that are searched for a run that is missing from the index of run IDs.
 const SEARCHED: usize = 200;
 const AT_ONCE: usize = 20;
 
 impl RunStates {
-    pub(super) async fn index_run_id(&self, state: &RunState) -> Result<(), StoreError> {
-        let key = keys::estate_of_run(&state.run)?;
+    pub(super) async fn index_run_id(&self, state: &StoredRun) -> Result<(), StoreError> {
+        let key = keys::estate_of_run(&state.id)?;
         stored::write(self.store(), &key, &state.estate, &Version::absent()).await.map(drop)
     }
 
@@ -32,7 +32,7 @@ impl RunStates {
         }
         for estates in candidates.chunks(AT_ONCE).take(SEARCHED / AT_ONCE) {
             let found = try_join_all(estates.iter().map(|estate| async move {
-                match self.read(estate, run).await {
+                match self.stored_run(estate, run).await {
                     Err(RunStateError::Absent { .. }) => Ok(None),
                     read => read.map(|state| Some(state.estate)),
                 }

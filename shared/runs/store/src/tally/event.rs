@@ -4,7 +4,7 @@
 use engine_model::environment::identifiers::RunId;
 use engine_model::record_format::key::{Decoded, decode, encode};
 use run_model::artifact::digest;
-use run_model::state::RunState;
+use run_model::run::{AnyRequest, Run};
 use serde::{Deserialize, Serialize};
 
 /// The characters of a digest in a key.
@@ -70,18 +70,18 @@ pub struct Event {
 }
 
 impl Event {
-    pub fn of(state: &RunState, kind: EventKind) -> Event {
+    pub fn of(state: &Run<impl AnyRequest>, kind: EventKind) -> Event {
         let detail = match kind {
-            EventKind::Held => state.order.waiting_for.as_ref().map(|it| short(it.run.as_str())),
-            EventKind::Waiting => state.plan.as_ref().map(|plan| short(&plan.plan_digest)),
+            EventKind::Held => state.progress.waiting_for.as_ref().map(|it| short(it.run.as_str())),
+            EventKind::Waiting => state.progress.plan.as_ref().map(|plan| short(&plan.plan_digest)),
             _ => None,
         };
         Event {
             estate: state.estate.0.to_string(),
-            run: state.run.clone(),
+            run: state.id.clone(),
             kind,
-            requested: state.requested,
-            is_follow_up: state.order.cause.is_some(),
+            requested: state.unverified_request().requested,
+            is_follow_up: state.unverified_request().cause.is_some(),
             detail: detail.unwrap_or_default(),
         }
     }

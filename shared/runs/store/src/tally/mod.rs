@@ -18,9 +18,10 @@ use engine_model::environment::identifiers::RunId;
 use records::StoreError;
 use run_model::ids::derived_id;
 use run_model::order::Rollout;
+use run_model::origin::Origin;
 use run_model::reference::{EstateReference, Mode};
+use run_model::run::StoredRun;
 use run_model::source::{Commit, RunSource};
-use run_model::state::RunState;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -50,14 +51,14 @@ impl TallyId {
 
     /// The progress records that a run counts towards: that of the rollout that caused it, and that of its own commit. A run with
     /// plan options, or one started for drift, counts towards none.
-    pub fn all_of(state: &RunState) -> Vec<TallyId> {
-        let is_whole = state.options.is_empty() && state.order.trigger.is_none();
-        match (state.mode, &state.source) {
+    pub fn all_of(request: &Origin) -> Vec<TallyId> {
+        let is_whole = request.options.is_empty() && !request.kind().has_chosen_targets();
+        match (request.mode, &request.source) {
             (Mode::Plan, RunSource::Commit(commit)) if is_whole => vec![TallyId::previews(commit)],
             (Mode::Deploy | Mode::Apply, _) if is_whole => {
-                let cause =
-                    state.order.cause.as_ref().map(|it| TallyId::rollout(&it.after.rollout));
-                let own = state.commit().map(|commit| TallyId::of_commit(commit, state.mode));
+                let cause = request.cause.as_ref().map(|it| TallyId::rollout(&it.after.rollout));
+                let own =
+                    request.commit.as_ref().map(|commit| TallyId::of_commit(commit, request.mode));
                 let mut all: Vec<TallyId> = cause.into_iter().chain(own).collect();
                 all.dedup();
                 all
@@ -240,9 +241,9 @@ impl RunStates {
 
     /// Adds a follow-up run to the progress records of its rollout and commit. This happens before the run that caused it is closed,
     /// so the rollout never looks complete too early.
-    pub(crate) async fn join_tallies(&self, state: &RunState) -> Result<(), RunStateError> {
-        if state.order.cause.is_some() {
-            for id in TallyId::all_of(state) {
+    pub(crate) async fn join_tallies(&self, state: &StoredRun) -> Result<(), RunStateError> {
+        if state.unverified_request().cause.is_some() {
+            for id in TallyId::all_of(state.unverified_request()) {
                 self.add_event(&id, &Event::of(state, EventKind::Joined), "").await?;
             }
         }

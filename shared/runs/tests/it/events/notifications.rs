@@ -1,6 +1,7 @@
 //! The webhook's notifications about drift checks that are not part of a scan, and about automatic reverts.
 
 use super::{DEPLOYMENT, World, group, put_settings};
+use crate::as_run;
 use async_trait::async_trait;
 use aws_config::SdkConfig;
 use bytes::Bytes;
@@ -56,7 +57,7 @@ pub(super) async fn messages(world: &World, run: &RunState) -> Vec<Value> {
     };
     let outbox = Outbox::open(environment, &hosts).await.unwrap();
     let state = world.scene.state(&run.reference()).await;
-    for notifier in outbox.recipients(&SdkConfig::builder().build(), &state).await {
+    for notifier in outbox.recipients(&SdkConfig::builder().build(), &as_run(&state)).await {
         notifier.unwrap().notify(&Report::new(&state, String::new(), None)).await.unwrap();
     }
     std::mem::take(&mut endpoint.0.lock().unwrap())

@@ -2,6 +2,7 @@
 
 use super::fake_host::response;
 use super::rig::{GITHUB, Rig, rig_with};
+use crate::as_run;
 use aws_config::SdkConfig;
 use engine_model::environment::clock::{Clock, moment};
 use run_control::notify::{Delivery, NotifyError, Report};
@@ -48,7 +49,7 @@ impl Rig {
         let report = Report::new(&state, "canary-text".into(), Some("https://api.example"));
         let (outbox, mut failures) = (self.outbox().await, Vec::new());
         self.host.json("/pulls", &json!([]));
-        for notifier in outbox.recipients(&SdkConfig::builder().build(), &state).await {
+        for notifier in outbox.recipients(&SdkConfig::builder().build(), &as_run(&state)).await {
             failures.extend(notifier.unwrap().notify(&report).await.err());
         }
         (failures, outbox.response(None).delivery)
@@ -133,7 +134,9 @@ async fn an_automatic_revert_is_announced_as_such_and_sets_no_commit_status() {
     (state.status, state.order.cause) = (Status::Applied, serde_json::from_value(cause).unwrap());
     state.order.trigger = Some(DriftTrigger::AutoRevert);
     let report = Report::new(&state, String::new(), None);
-    for notifier in rig.outbox().await.recipients(&SdkConfig::builder().build(), &state).await {
+    for notifier in
+        rig.outbox().await.recipients(&SdkConfig::builder().build(), &as_run(&state)).await
+    {
         notifier.unwrap().notify(&report).await.unwrap();
     }
     let message = rig.host.take_chats()["everything"].to_string();

@@ -2,6 +2,7 @@
 
 use super::fake_host::response;
 use super::rig::{GITHUB, GITLAB, Rig, rig};
+use crate::as_run;
 use aws_config::SdkConfig;
 use bytes::Bytes;
 use engine_model::environment::clock::{Clock, moment};
@@ -38,7 +39,8 @@ impl Rig {
     ) -> (Box<dyn Notifier>, Report) {
         let mut state: RunState = self.scene.state(run).await;
         state.status = status;
-        let notifier = outbox.recipients(&SdkConfig::builder().build(), &state).await.remove(0);
+        let notifier =
+            outbox.recipients(&SdkConfig::builder().build(), &as_run(&state)).await.remove(0);
         (notifier.unwrap(), Report::new(&state, format!("text of {} {status}", run.run), None))
     }
 

@@ -175,6 +175,7 @@ async fn principals_with_a_login_in_common_are_one_person() {
     let (environment, state) = (&rig.scene.environment, rig.scene.state(run.run()).await);
     let (states, deployment) =
         (environment.run_states().await.unwrap(), environment.deployment().await.unwrap());
+    let state = states.verify(state.into()).await.unwrap();
     for (name, _) in people {
         let who = Principal::from_stored(name);
         let checked =

@@ -93,7 +93,7 @@ impl Scene {
 
     async fn log(&self, run: &RunReference) -> String {
         let states = self.environment.run_states().await.unwrap();
-        let state = states.read_verified(&run.estate, &run.run).await.unwrap();
+        let state = states.read_with_rendering(&run.estate, &run.run).await.unwrap();
         run_log(&state, &self.environment.stores(&run.estate.0).await.unwrap(), None).await
     }
 
@@ -268,7 +268,7 @@ async fn a_stop_records_the_call_in_flight_and_starts_no_other() {
     assert_eq!(report.status, Status::Failed);
     assert!(!scene.log(&run).await.contains("terraform_data.b: Creating"));
     let states = scene.environment.run_states().await.unwrap();
-    let (state, _) = states.read_with_origin(&run.estate, &run.run).await.unwrap();
+    let state = states.read_run(&run.estate, &run.run).await.unwrap();
     let ledger = states.ledger(&state).await.unwrap();
     assert_eq!((ledger.applied, ledger.unapplied[0].setback), (None, Some(Setback::PartlyApplied)));
 

@@ -231,7 +231,8 @@ async fn an_author_cannot_approve_after_being_removed_from_the_state() {
     scene.change(&run, |state| state.author = Author::Schedule).await;
     let states = scene.environment.run_states().await.unwrap();
     let deployment = scene.environment.deployment().await.unwrap();
-    let (state, ada) = (scene.state(&run).await, Principal::from_stored("ada"));
+    let state = states.read_run(&run.estate, &run.run).await.unwrap();
+    let ada = Principal::from_stored("ada");
     let digest = run.plan.unwrap().plan_digest;
     let checked = approval::check(&states, &deployment, &state, Decision::Approved, &ada, &digest);
     assert!(matches!(checked.await, Err(ApprovalError::OwnChange { .. })));

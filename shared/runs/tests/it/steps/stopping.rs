@@ -6,6 +6,7 @@ use engine_model::environment::identifiers::Principal;
 use jiff::Timestamp;
 use run_control::notify::{Notifier, NotifyError};
 use run_model::reference::{Answer, Mode, Outcome, ReportInvocation, RunReference};
+use run_model::run::Run;
 use run_model::state::RunState;
 use run_model::status::Status;
 use run_step::error::StepError;
@@ -72,7 +73,7 @@ async fn nobody_is_asked_to_approve_a_run_that_was_stopped() {
     states.change(&run.estate, &run.run, stop).await.unwrap();
     let (outcome, task_token) = (Outcome::Waiting, Some("token".to_owned()));
     let invocation = ReportInvocation { run: run.clone(), outcome, code: None, task_token };
-    let told = async |_state: RunState| Vec::<Result<Box<dyn Notifier>, NotifyError>>::new();
+    let told = async |_state: Run| Vec::<Result<Box<dyn Notifier>, NotifyError>>::new();
     let asked = run_control::report::report(&scene.environment, invocation, None, told).await;
     let error = asked.unwrap_err();
     assert!(matches!(error, StepError::Cancelled { .. }), "{error}");

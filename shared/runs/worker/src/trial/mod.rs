@@ -46,5 +46,5 @@ pub(crate) async fn probe(
 }
 
 fn stage(step: &Step<'_>) -> Option<Stage> {
-    Stage::probing(&step.run.estate.0, &step.origin.as_ref()?.options)
+    Stage::probing(&step.run.estate.0, &step.state.origin()?.options)
 }

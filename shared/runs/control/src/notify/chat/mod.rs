@@ -11,7 +11,7 @@ use run_model::deployment::ChatEvent;
 use run_model::explanation;
 use run_model::kind::RunKind;
 use run_model::reference::Mode;
-use run_model::state::RunState;
+use run_model::run::Run;
 use run_model::status::Status;
 use serde::{Deserialize, Serialize};
 use views::findings::Finding;
@@ -36,8 +36,8 @@ pub(super) struct ChatMessage {
 
 /// The kind of chat notification that a run in this state triggers, if any. Plan-only runs, such as those of pull requests, trigger
 /// none.
-pub(super) fn event_of(state: &RunState) -> Option<ChatEvent> {
-    match (state.mode, state.status) {
+pub(super) fn event_of(state: &Run) -> Option<ChatEvent> {
+    match (state.request.mode, state.status()) {
         (Mode::Plan, _) => None,
         (Mode::Drift, status) => status.is_success().then_some(ChatEvent::Drift),
         (_, Status::WaitingForApproval) => Some(ChatEvent::Waiting),
@@ -48,19 +48,19 @@ pub(super) fn event_of(state: &RunState) -> Option<ChatEvent> {
 }
 
 impl ChatMessage {
-    pub(super) fn of_run(report: &Report, state: &RunState) -> ChatMessage {
+    pub(super) fn of_run(report: &Report, state: &Run) -> ChatMessage {
         let commit = report.commit.as_ref().map(|commit| {
             let sha: String = commit.sha.chars().take(SHORT_HASH).collect();
             format!("Commit {sha} on {} of {}", commit.branch, commit.repository)
         });
-        let subject = state.order.title.as_ref().map(|title| format!("Title: {title}"));
+        let subject = state.request.title.as_ref().map(|title| format!("Title: {title}"));
         let source: Vec<String> = commit.into_iter().chain(subject).collect();
-        let mut lines = vec![format!("Run {} by {}", report.run, state.author.principal())];
+        let mut lines = vec![format!("Run {} by {}", report.run, state.request.author.principal())];
         lines.extend(source.iter().cloned());
         lines.extend(explanation::explanation(state));
         let waits = report.status == Status::WaitingForApproval;
         let label = if waits { "Review the plan" } else { "Open the run" };
-        let title = headline(report, state.order.trigger);
+        let title = headline(report, state.request.trigger);
         ChatMessage {
             title,
             lines,

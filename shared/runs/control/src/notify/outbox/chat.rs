@@ -9,14 +9,13 @@ use crate::notify::sweep_report::SweepReport;
 use async_trait::async_trait;
 use futures::future::join_all;
 use run_model::deployment::ChatTable;
-use run_model::reference::Mode;
-use run_model::state::RunState;
+use run_model::run::Run;
 use std::collections::BTreeMap;
 
 /// Sends the chat message about one run to every channel that subscribes to its estate and kind of event.
 pub(super) struct ChatNotifier {
     outbox: Outbox,
-    state: RunState,
+    state: Run,
     /// The channels, keyed by the name of the secret with their webhook URL. A channel that is configured several times thus gets one
     /// message.
     channels: BTreeMap<String, ChatTable>,
@@ -24,7 +23,7 @@ pub(super) struct ChatNotifier {
 
 impl ChatNotifier {
     /// `None` if no channel receives anything about this run.
-    pub(super) fn of(outbox: &Outbox, state: &RunState) -> Option<ChatNotifier> {
+    pub(super) fn of(outbox: &Outbox, state: &Run) -> Option<ChatNotifier> {
         let event = event_of(state)?;
         let chats = outbox.hosts.deployment.notifications.chat.iter();
         let channels: BTreeMap<_, _> = chats
@@ -36,10 +35,10 @@ impl ChatNotifier {
     }
 
     async fn message(&self, report: &Report) -> Result<Option<ChatMessage>, NotifyError> {
-        if self.state.mode != Mode::Drift {
+        if !self.state.kind().is_check() {
             return Ok(Some(ChatMessage::of_run(report, &self.state)));
         }
-        let found = self.outbox.states.drift_transitions(&self.state.estate, &self.state.run).await;
+        let found = self.outbox.states.drift_transitions(&self.state.estate, &self.state.id).await;
         let found = found.map_err(|error| NotifyError {
             to: "the chat channels".to_owned(),
             problem: error.to_string(),
@@ -55,7 +54,7 @@ impl Notifier for ChatNotifier {
         let message = |chat: &ChatTable| Message {
             destination: chat.url_secret.clone(),
             created: self.outbox.hosts.clock.seconds(),
-            body: Body::Chat { run: self.state.run.clone(), payload: text.payload(chat.service) },
+            body: Body::Chat { run: self.state.id.clone(), payload: text.payload(chat.service) },
         };
         let messages: Vec<Message> = self.channels.values().map(message).collect();
         let retry = self.outbox.retry_for(report.status);

@@ -42,8 +42,8 @@ use run_model::host_error::{HostError, HostErrorKind, RepositoryError};
 use run_model::ids::derived_id;
 use run_model::kind::RunKind;
 use run_model::reference::{Answer, Mode, RunReference};
+use run_model::run::Run;
 use run_model::source::Commit;
-use run_model::state::RunState;
 use run_model::status::Status;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
@@ -334,10 +334,10 @@ impl Outbox {
     pub async fn recipients(
         &self,
         sdk: &SdkConfig,
-        state: &RunState,
+        state: &Run,
     ) -> Vec<Result<Box<dyn Notifier>, NotifyError>> {
         let mut recipients: Vec<Result<Box<dyn Notifier>, NotifyError>> = Vec::new();
-        if TallyId::all_of(state).is_empty() {
+        if TallyId::all_of(&state.request).is_empty() {
             if reported_commit(&self.hosts, state).is_some() {
                 let kind = StatusKind::of(state);
                 let (outbox, position) = (self.clone(), Position::of(state));
@@ -353,7 +353,7 @@ impl Outbox {
         let https = self.hosts.https.clone();
         // A drift check outside a scheduled scan reports its findings to SNS and the webhook itself. The next scan would not report
         // them, because by then they are no longer new.
-        if state.mode == Mode::Drift && state.kind() != RunKind::ScheduledCheck {
+        if state.kind().is_check() && state.kind() != RunKind::ScheduledCheck {
             let wrap = |listener| SingleCheckNotifier::boxed(listener, &self.states, state);
             let listeners = listeners(&self.hosts, https, sdk).await;
             recipients.extend(listeners.into_iter().map(|listener| listener.map(wrap)));

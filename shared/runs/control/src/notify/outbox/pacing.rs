@@ -97,8 +97,8 @@ async fn is_busy(states: &RunStates, tally: &Tally) -> Result<bool, RunStateErro
     let waiting = tally.estates.iter().filter(|(_, (_, phase))| *phase == Phase::Waiting);
     for (estate, (run, _)) in waiting.take(SAMPLED) {
         let (Ok(estate), Some(run)) = (EstateName::new(estate), run) else { continue };
-        let state = states.read(&EstateReference(estate), run).await?;
-        if state.status != Status::WaitingForApproval || state.is_stopped() {
+        let state = states.stored_run(&EstateReference(estate), run).await?;
+        if state.status() != Status::WaitingForApproval || state.is_stopped() {
             return Ok(true);
         }
     }

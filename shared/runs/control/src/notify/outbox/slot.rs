@@ -10,9 +10,9 @@ use engine_model::environment::identifiers::RunId;
 use records::{Key, StoreError};
 use run_model::artifact::digest;
 use run_model::host_error::HostError;
-use run_model::reference::Mode;
+use run_model::kind::RunKind;
+use run_model::run::Run;
 use run_model::source::Commit;
-use run_model::state::RunState;
 use run_store::keys;
 use run_store::states::{RunStateError, RunStates, retry_for_run};
 use serde::de::DeserializeOwned;
@@ -33,13 +33,13 @@ pub(super) struct Position {
 }
 
 impl Position {
-    pub(super) fn of(state: &RunState) -> Position {
-        let (run, requested) = (state.run.clone(), state.requested);
+    pub(super) fn of(state: &Run) -> Position {
+        let (run, requested) = (state.id.clone(), state.request.requested);
         Position {
             run,
             requested,
-            is_final: state.status.is_final(),
-            is_preview: Some(state.mode == Mode::Plan),
+            is_final: state.status().is_final(),
+            is_preview: Some(state.kind() == RunKind::Preview),
         }
     }
 

@@ -15,8 +15,9 @@ use crate::notify::sweep_report::SweepReport;
 use async_trait::async_trait;
 use futures::future::join_all;
 use run_model::codes::UNTOUCHED;
+use run_model::kind::RunKind;
 use run_model::reference::Mode;
-use run_model::state::RunState;
+use run_model::run::Run;
 use run_model::status::Status;
 use run_store::states::RunStateError;
 use run_store::tally::{Event, EventKind, TallyId};
@@ -26,14 +27,14 @@ use std::collections::BTreeSet;
 /// request's plan, or a run of a rollout.
 pub(super) struct TallyNotifier {
     pub(super) outbox: Outbox,
-    pub(super) state: RunState,
+    pub(super) state: Run,
 }
 
-pub(super) fn progress(state: &RunState, kind: EventKind) -> Progress {
+pub(super) fn progress(state: &Run, kind: EventKind) -> Progress {
     Progress {
-        holder: state.run.clone(),
+        holder: state.id.clone(),
         repository: state.commit().map(|commit| commit.repository.clone()),
-        tallies: TallyId::all_of(state),
+        tallies: TallyId::all_of(&state.request),
         event: Some(Event::of(state, kind)),
         announcement: String::new(),
         is_overdue: false,
@@ -83,7 +84,7 @@ impl TallyNotifier {
     /// commit's webhook normally stores it, but a `plumb plan` comment can start a run even if that webhook was lost.
     async fn expect_other_previews(&self) -> Result<(), RunStateError> {
         let Outbox { states, hosts, .. } = &self.outbox;
-        if let Some(commit) = self.state.commit().filter(|_| self.state.mode == Mode::Plan)
+        if let Some(commit) = self.state.commit().filter(|_| self.state.kind() == RunKind::Preview)
             && states.tally_members(&TallyId::previews(commit)).await?.is_none()
         {
             // Ignore the returned message for updating the commit's status. The caller is about to send that update anyway.
@@ -102,7 +103,7 @@ impl Notifier for TallyNotifier {
             problem: error.to_string(),
         });
         let mut progress = progress(state, kind);
-        if kind.needs_attention() && state.mode != Mode::Plan {
+        if kind.needs_attention() && state.kind() != RunKind::Preview {
             // Strings always have a JSON form.
             progress.announcement =
                 serde_json::to_string(&ChatMessage::of_run(report, state)).unwrap_or_default();

@@ -3,6 +3,7 @@
 use super::comment;
 use crate::api::webhooks::{delivery, gitlab_delivery, pull_request, runs, signature};
 use crate::api::{ADA, DEPLOYMENT, DIGEST, GRACE, SECRET, Scene, Vault, reference, scene};
+use crate::as_run;
 use crate::reports::fake_host::FakeHost;
 use async_trait::async_trait;
 use aws_config::SdkConfig;
@@ -114,7 +115,7 @@ impl Team {
         self.scene.wait(run, estate).await;
         let state = self.scene.state(run, estate).await;
         let recipients =
-            self.outbox().await.recipients(&SdkConfig::builder().build(), &state).await;
+            self.outbox().await.recipients(&SdkConfig::builder().build(), &as_run(&state)).await;
         recipients[0]
             .as_ref()
             .unwrap()

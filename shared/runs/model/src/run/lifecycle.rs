@@ -1,11 +1,11 @@
 //! The life of a run. [`handle`] is the only code that changes a status, or stops a run.
 
+use super::{AnyRequest, Run, StoredRun};
 use crate::artifact::ArtifactReference;
 use crate::codes::{ABANDONED, CANCELLED, SUPERSEDED};
 use crate::counts::PlanCounts;
 use crate::kind::RunKind;
 use crate::reference::{Outcome, PlanReference, RunReference};
-use crate::state::RunState;
 use crate::status::Status;
 use engine_model::environment::identifiers::{Principal, RunId};
 
@@ -77,22 +77,22 @@ pub enum Stop {
 /// The result of an event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Transition {
-    pub state: RunState,
+    pub state: StoredRun,
     pub effect: Option<Effect>,
 }
 
 /// Applies an event to a run. A run that has ended never changes, and an event that comes too late changes nothing.
-pub fn handle(mut state: RunState, event: &Event) -> Transition {
+pub fn handle(mut state: StoredRun, event: &Event) -> Transition {
     let mut effect = None;
     match (event, state.status) {
         (_, status) if status.is_final() => {}
         (Event::Fetched(archive), _) => {
-            (state.status, state.bundle) = (Status::Fetched, Some(archive.clone()));
+            (state.status, state.progress.bundle) = (Status::Fetched, Some(archive.clone()));
         }
         (Event::Planned { changes, result }, _) => record_plan(&mut state, *changes, result),
         (Event::RenderingMissing, Status::WaitingForApproval) => state.status = Status::Planned,
         (Event::Approved, Status::WaitingForApproval) => {
-            (state.status, state.task_token) = (Status::Approved, None);
+            (state.status, state.progress.task_token) = (Status::Approved, None);
         }
         (Event::RenderingMissing | Event::Approved, _) => {}
         (Event::Validated, _) => state.status = Status::Validated,
@@ -121,12 +121,12 @@ pub fn handle(mut state: RunState, event: &Event) -> Transition {
         (Event::Reported { outcome, code, task_token }, _) => {
             state.status = reported_status(&state, *outcome, code.as_deref());
             // A code that a step has set is more specific than the state machine's error name.
-            state.code = state.code.or_else(|| code.clone());
-            state.task_token.clone_from(task_token);
+            state.progress.code = state.progress.code.or_else(|| code.clone());
+            state.progress.task_token.clone_from(task_token);
         }
         (Event::NeverStarted, Status::Requested) | (Event::Abandoned, _) => {
             state.status = Status::Failed;
-            state.code.get_or_insert_with(|| ABANDONED.to_owned());
+            state.progress.code.get_or_insert_with(|| ABANDONED.to_owned());
         }
         (Event::NeverStarted, _) => {}
     }
@@ -134,29 +134,30 @@ pub fn handle(mut state: RunState, event: &Event) -> Transition {
 }
 
 /// The effect that a stored state calls for. Anyone can use it to complete the work of a function that died after its write.
-pub fn pending_effect(state: &RunState) -> Option<Effect> {
+pub fn pending_effect(state: &Run<impl AnyRequest>) -> Option<Effect> {
     wake(state).or_else(|| start(state))
 }
 
 /// Starts a run, unless it has started or is left to its drift scan.
-pub fn start(state: &RunState) -> Option<Effect> {
-    let is_due = state.status == Status::Requested && state.kind() != RunKind::ScheduledCheck;
+pub fn start(state: &Run<impl AnyRequest>) -> Option<Effect> {
+    let is_due = state.status == Status::Requested
+        && state.unverified_request().kind() != RunKind::ScheduledCheck;
     is_due.then(|| Effect::Start(state.reference()))
 }
 
 /// Whether the run is neither approved nor stopped, so that a newer push can still replace it.
-pub fn may_be_superseded(state: &RunState) -> bool {
+pub fn may_be_superseded<R>(state: &Run<R>) -> bool {
     use Status::{Fetched, Planned, Requested, WaitingForApproval};
     matches!(state.status, Requested | Fetched | Planned | WaitingForApproval)
         && !state.is_stopped()
 }
 
 /// The status that an outcome of the state machine stands for.
-pub fn reported_status(state: &RunState, outcome: Outcome, code: Option<&str>) -> Status {
+pub fn reported_status<R>(state: &Run<R>, outcome: Outcome, code: Option<&str>) -> Status {
     match outcome {
         Outcome::Waiting => Status::WaitingForApproval,
         Outcome::Applied => Status::Applied,
-        Outcome::Planned if state.has_changes => Status::Told,
+        Outcome::Planned if state.progress.has_changes => Status::Told,
         Outcome::Planned => Status::NothingToDo,
         Outcome::Rejected => Status::Rejected,
         Outcome::Declined => Status::Declined,
@@ -169,21 +170,22 @@ pub fn reported_status(state: &RunState, outcome: Outcome, code: Option<&str>) -
     }
 }
 
-fn wake(state: &RunState) -> Option<Effect> {
-    let task_token = state.task_token.clone().filter(|_| state.is_stopped())?;
+fn wake<R>(state: &Run<R>) -> Option<Effect> {
+    let task_token = state.progress.task_token.clone().filter(|_| state.is_stopped())?;
     let stop = if state.cancelled_by.is_some() { Stop::Cancelled } else { Stop::Superseded };
     Some(Effect::Wake { task_token, stop })
 }
 
-fn record_plan(state: &mut RunState, changes: PlanCounts, result: &PlanResult) {
-    (state.status, state.has_changes) = (Status::Planned, true);
-    (state.changes, state.record_changes) = (Some(changes.objects), changes.records);
+fn record_plan(state: &mut StoredRun, changes: PlanCounts, result: &PlanResult) {
+    (state.status, state.progress.has_changes) = (Status::Planned, true);
+    state.progress.changes = Some(changes);
     match result {
-        PlanResult::Saved(plan) => state.plan = Some(plan.clone()),
-        PlanResult::Shown { has_changes } => state.has_changes = *has_changes,
-        PlanResult::Rejected { code } => state.code = Some(code.clone()),
+        PlanResult::Saved(plan) => state.progress.plan = Some(plan.clone()),
+        PlanResult::Shown { has_changes } => state.progress.has_changes = *has_changes,
+        PlanResult::Rejected { code } => state.progress.code = Some(code.clone()),
         PlanResult::Checked { findings, needs_attention } => {
-            (state.findings, state.has_changes) = (Some(findings.clone()), *needs_attention);
+            (state.progress.findings, state.progress.has_changes) =
+                (Some(findings.clone()), *needs_attention);
         }
     }
 }

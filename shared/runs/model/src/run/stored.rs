@@ -1,0 +1,195 @@
+//! A run as its state describes it, and the conversions between that and the stored form, [`RunState`].
+
+use super::{AnyRequest, Run};
+use crate::counts::PlanCounts;
+use crate::order::RunOrder;
+use crate::origin::Origin;
+use crate::progress::RunProgress;
+use crate::source::RunSource;
+use crate::state::{FORMAT, NewRun, RunState};
+use crate::status::Status;
+use engine_model::environment::identifiers::WriteId;
+
+/// A run whose origin has not been read. Lists of runs use it, because it costs one read instead of two.
+pub type StoredRun = Run<RequestCopy>;
+
+/// The parts of a request that the run's state repeats. The other fields have values that permit nothing.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RequestCopy(Origin);
+
+impl AnyRequest for RequestCopy {
+    fn unverified(&self) -> &Origin {
+        &self.0
+    }
+}
+
+impl StoredRun {
+    /// The state with which a run begins.
+    pub fn new(origin: Origin, write_id: WriteId, now: i64) -> StoredRun {
+        let (bundle, plan) = (origin.archive.clone(), origin.plan.clone());
+        Run {
+            id: origin.run.clone(),
+            estate: origin.estate.clone(),
+            request: RequestCopy(Origin { requested: now, ..origin }),
+            progress: RunProgress { updated: now, bundle, plan, ..RunProgress::default() },
+            status: Status::Requested,
+            cancelled_by: None,
+            superseded_by: None,
+            has_origin: false,
+            write_id,
+        }
+    }
+
+    /// Takes the request from the run's origin. A run of a release that stored none keeps its copy.
+    pub fn verify(self, origin: Option<Origin>) -> Run {
+        Run {
+            id: self.id,
+            estate: self.estate,
+            has_origin: origin.is_some(),
+            request: origin.unwrap_or(self.request.0),
+            progress: self.progress,
+            status: self.status,
+            cancelled_by: self.cancelled_by,
+            superseded_by: self.superseded_by,
+            write_id: self.write_id,
+        }
+    }
+
+    /// The copy of the request, to repeat a change of the origin that lists of runs show.
+    pub fn request_copy_mut(&mut self) -> &mut Origin {
+        &mut self.request.0
+    }
+
+    /// Marks the state as a new version, which is about to be written.
+    pub fn stamp(&mut self, write_id: WriteId, now: i64) {
+        (self.write_id, self.progress.updated) = (write_id, now);
+    }
+}
+
+impl From<RunState> for StoredRun {
+    fn from(state: RunState) -> StoredRun {
+        let (commit, order) = (state.commit().cloned(), state.order);
+        let new = NewRun {
+            run: state.run.clone(),
+            estate: state.estate.clone(),
+            mode: state.mode,
+            source: state.source,
+            before: state.before,
+            author: state.author,
+            authors: state.authors,
+            bundle: None,
+            plan: None,
+        };
+        let request = Origin {
+            commit,
+            options: state.options,
+            cause: order.cause,
+            trigger: order.trigger,
+            downstream: order.downstream.clone(),
+            rollback: order.rollback,
+            unconfirmed: true,
+            preview_basis: order.preview_basis,
+            title: order.title,
+            stopped_by: state.stopped_by,
+            promotion: order.promotion,
+            ..Origin::of(&new, state.requested)
+        };
+        let progress = RunProgress {
+            updated: state.updated,
+            code: state.code,
+            execution: state.execution,
+            task_token: state.task_token,
+            bundle: state.bundle,
+            plan: state.plan,
+            changes: PlanCounts::join(state.changes, state.record_changes),
+            has_changes: state.has_changes,
+            findings: state.findings,
+            notes: state.notes,
+            held_up: state.held_up,
+            parts: state.parts,
+            logs: state.progress,
+            ran_on: state.ran_on,
+            waiting_for: order.waiting_for,
+            blocked_by: order.blocked_by,
+            held_by_stage: order.held_by_stage,
+            supersedes: order.supersedes,
+            downstream: order.downstream,
+            uses: order.uses,
+            awaited: order.awaited,
+            read: order.read,
+            changed_outputs: order.changed_outputs,
+        };
+        Run {
+            id: state.run,
+            estate: state.estate,
+            request: RequestCopy(request),
+            progress,
+            status: state.status,
+            cancelled_by: state.cancelled_by,
+            superseded_by: state.superseded_by,
+            has_origin: false,
+            write_id: state.write_id,
+        }
+    }
+}
+
+impl<R: AnyRequest> From<&Run<R>> for RunState {
+    fn from(run: &Run<R>) -> RunState {
+        let (request, progress) = (run.unverified_request().clone(), run.progress.clone());
+        let (changes, record_changes) = PlanCounts::split(progress.changes);
+        let downstream = match run.has_origin && request.options.destroy {
+            true => request.downstream,
+            false => progress.downstream,
+        };
+        RunState {
+            format: FORMAT,
+            write_id: run.write_id.clone(),
+            run: run.id.clone(),
+            estate: run.estate.clone(),
+            mode: request.mode,
+            resolved: request.commit.filter(|_| matches!(request.source, RunSource::Revision(_))),
+            source: request.source,
+            before: request.before,
+            author: request.author,
+            authors: request.authors,
+            status: run.status,
+            code: progress.code,
+            requested: request.requested,
+            updated: progress.updated,
+            execution: progress.execution,
+            bundle: progress.bundle,
+            plan: progress.plan,
+            changes,
+            record_changes,
+            has_changes: progress.has_changes,
+            cancelled_by: run.cancelled_by.clone(),
+            stopped_by: request.stopped_by,
+            superseded_by: run.superseded_by.clone(),
+            task_token: progress.task_token,
+            notes: progress.notes,
+            held_up: progress.held_up,
+            parts: progress.parts,
+            progress: progress.logs,
+            ran_on: progress.ran_on,
+            findings: progress.findings,
+            options: request.options,
+            order: RunOrder {
+                cause: request.cause,
+                trigger: request.trigger,
+                rollback: request.rollback,
+                preview_basis: request.preview_basis,
+                title: request.title,
+                promotion: request.promotion,
+                held_by_stage: progress.held_by_stage,
+                waiting_for: progress.waiting_for,
+                blocked_by: progress.blocked_by,
+                supersedes: progress.supersedes,
+                downstream,
+                uses: progress.uses,
+                awaited: progress.awaited,
+                read: progress.read,
+                changed_outputs: progress.changed_outputs,
+            },
+        }
+    }
+}
