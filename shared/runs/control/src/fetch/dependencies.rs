@@ -1,6 +1,6 @@
 //! Records the dependencies between estates that the fetch step finds, so that [`crate::order`] can run the estates in order.
 
-use crate::order::{Graph, self};
+use crate::order::{self, Graph};
 use handlers::source::Source;
 use run_model::kind::RunKind;
 use run_model::used_outputs::UsedOutputs;

@@ -1,0 +1,168 @@
+//! The last part of the plan step: judges the plan, and then stores, shows or classifies it.
+
+use super::planning::Planned;
+use super::prepare::Prepared;
+use super::purpose::Purpose;
+use crate::long_runner::calls_too_long;
+use crate::{checks, drift_check, written_files};
+use backends::RunError;
+use engine_model::saved_plan::SavedPlan;
+use engine_model::verdict::{Outcome, Verdict};
+use handlers::policy::PolicyGate;
+use modules::bundle::BundleFiles;
+use run_model::codes::TOO_LONG;
+use run_model::counts::PlanCounts;
+use run_model::deployment::Deployment;
+use run_model::reference::{Answer, PlanReference};
+use run_model::run::lifecycle::{Event, PlanResult};
+use run_model::runner::Runner;
+use run_step::error::StepError;
+use run_step::masks::Masks;
+use run_step::output::{StepOutput, counts};
+use run_step::step::Step;
+use run_store::artifact::{self, ArtifactError};
+use run_store::keys;
+use views::PlanView;
+use views::verdicts::PlanVerdicts;
+
+pub(super) async fn conclude(
+    step: &mut Step<'_>,
+    deployment: &Deployment,
+    purpose: Purpose,
+    prepared: &Prepared,
+    Planned { saved, diagnostics, mut verdicts, unset }: Planned,
+    runner: Option<&Runner>,
+) -> Result<Answer, StepError> {
+    let sources = &prepared.source.configuration.sources;
+    let mut output = StepOutput::default().diagnostics(&diagnostics, sources, &step.redactor)?;
+    if diagnostics.has_errors() {
+        // The errors matter more than an incomplete plan that cannot be encoded.
+        let output = show(step, &saved, output.clone()).await.unwrap_or(output);
+        return step.failed("plan", output).await;
+    }
+    let view = PlanView::new(&saved.plan);
+    let (changes, has_changes) = (counts(&view), view.is_applyable());
+    let is_read_only = prepared.checkout.settings.estate.read_only;
+    let has_work = has_changes || step.state.request.options.unresolved().is_some();
+    let is_stored = purpose == Purpose::Apply && has_work && !is_read_only;
+    // Collect the files before the checks run, so that files which a check writes are not stored with the plan.
+    let written = match is_stored {
+        true => written_files::collect(step, &prepared.checkout).await?,
+        false => None,
+    };
+
+    let (is_judged, mut too_long) = (has_changes && purpose != Purpose::Check, None);
+    if is_judged {
+        verdicts.extend(evaluate_policy(step, deployment, prepared, &saved).await);
+        let checked = checks::run(step, deployment, &prepared.checkout, &saved, output);
+        let (found, checked) = Box::pin(checked).await?;
+        verdicts.extend(found);
+        output = checked;
+        if let Some(runner) = runner.filter(|_| !is_read_only) {
+            let (durations, time) =
+                (deployment.durations(&step.run.estate.0), runner.longest_invocation());
+            let calls =
+                handlers::apply::long_calls(&prepared.context, &saved, &durations, time).await?;
+            too_long = (!calls.is_empty()).then(|| calls_too_long(&calls, runner));
+        }
+    }
+    let may_be_applied = is_judged && !is_read_only && too_long.is_none();
+    output = with_verdicts(output, &saved, &verdicts, may_be_applied)?;
+    let mut rejection =
+        PlanVerdicts { plan: "", verdicts: &verdicts }.code().map(|code| code.as_str());
+    if let Some(error) = too_long {
+        output = output.and_error(format!("Error: {error}"));
+        rejection.get_or_insert(TOO_LONG);
+    }
+
+    let run = step.run.clone();
+    let (result, answer) = match (rejection, purpose) {
+        // A rejected plan cannot be approved, so it is not stored.
+        (Some(code), _) => (
+            PlanResult::Rejected { code: code.to_owned() },
+            Answer::Rejected { run, code: code.to_owned() },
+        ),
+        (None, Purpose::Check) => {
+            let context = &prepared.context;
+            let check = drift_check::conclude(step, deployment, context, &saved, &unset, output);
+            return Box::pin(check).await;
+        }
+        _ if is_stored => return store(step, deployment, saved, changes, written, output).await,
+        _ => (PlanResult::Shown { has_changes }, Answer::NothingToDo { run }),
+    };
+    let output = show(step, &saved, output).await?;
+    step.advance(output, Event::Planned { changes, result }).await?;
+    Ok(answer)
+}
+
+async fn evaluate_policy(
+    step: &Step<'_>,
+    deployment: &Deployment,
+    prepared: &Prepared,
+    plan: &SavedPlan,
+) -> Vec<Verdict> {
+    let Some(table) = deployment.policy(&step.run.estate.0) else { return Vec::new() };
+    let gate = PolicyGate {
+        table: table.clone(),
+        directory: step.environment.scratch.clone(),
+        environment: prepared.checkout.path.added_to(step.environment),
+    };
+    gate.evaluate(plan).await
+}
+
+fn with_verdicts(
+    output: StepOutput,
+    plan: &SavedPlan,
+    verdicts: &[Verdict],
+    may_be_applied: bool,
+) -> Result<StepOutput, StepError> {
+    if verdicts.is_empty() {
+        return Ok(output);
+    }
+    // The verdicts' text ends with whether the plan can be applied, which would mislead here.
+    if !may_be_applied && verdicts.iter().all(|verdict| verdict.outcome == Outcome::Pass) {
+        return Ok(output.checked(verdicts));
+    }
+    output.verdicts(plan.id.as_str(), verdicts)
+}
+
+/// Signs and stores a plan, with the files that planning has written.
+async fn store(
+    step: &mut Step<'_>,
+    deployment: &Deployment,
+    mut saved: SavedPlan,
+    changes: PlanCounts,
+    written: Option<BundleFiles>,
+    output: StepOutput,
+) -> Result<Answer, StepError> {
+    let id = saved.id.clone();
+    let key =
+        String::from(keys::saved_plan(&step.run.estate, id.as_str()).map_err(ArtifactError::from)?);
+    if let Some(written) = &written {
+        saved.options.written_files_digest = Some(written_files::keep(step, written, &key).await?);
+    }
+    Masks::of(&saved.plan, &step.redactor).store(&*step.stores.artifacts, &key).await?;
+    let encoded = saved.encode(&step.environment.key().await?).await.map_err(RunError::from)?;
+    let artifact = artifact::put(&*step.stores.artifacts, &key, encoded.bytes).await?;
+    let plan = PlanReference { id, plan_digest: encoded.digest.to_string(), artifact };
+    step.run.plan = Some(plan.clone());
+    step.advance(output, Event::Planned { changes, result: PlanResult::Saved(plan) }).await?;
+    let run = step.run.clone();
+    Ok(match step.origin()?.needs_approval(deployment.approvals(&run.estate.0)) {
+        true => Answer::ApprovalRequired { run },
+        false => Answer::Success { run },
+    })
+}
+
+/// Outputs a plan that will not be stored. A preview's or early plan goes into the step's result for `report` to render, because an
+/// approval can depend on it. Any other unstored plan cannot be approved, so it is rendered here.
+async fn show(
+    step: &Step<'_>,
+    plan: &SavedPlan,
+    output: StepOutput,
+) -> Result<StepOutput, StepError> {
+    match &step.draft {
+        Some(draft) => draft.set_plan(plan, &step.redactor).await.map(|()| output),
+        None => output.with_plan(&PlanView::new(&plan.plan)),
+    }
+}

@@ -1,0 +1,137 @@
+//! The second part of the plan step: runs the engine, and completes its plan.
+
+use super::prepare::Prepared;
+use super::purpose::Purpose;
+use crate::apply_overlap::overlaps_apply;
+use crate::live_log::LiveLog;
+use crate::long_runner::refuse_interrupted;
+use crate::{dependencies, inventory, resolution};
+use engine_model::plan::clean::RefreshScope;
+use engine_model::saved_plan::SavedPlan;
+use engine_model::verdict::Verdict;
+use engine_plan::planner::{AbsentInstances, PlanOptions};
+use handlers::drift::UnsetAttributes;
+use handlers::plan::PlanRequest;
+use handlers::refresh::{IndexAccess, RefreshSettings, SuspectedDrift};
+use language::diagnostics::Diagnostics;
+use project_settings::Refresh;
+use run_model::codes::SUPERSEDED;
+use run_model::deployment::Deployment;
+use run_model::kind::RunKind;
+use run_model::reference::Answer;
+use run_model::runner::StepName;
+use run_step::error::StepError;
+use run_step::output::StepOutput;
+use run_step::step::Step;
+use run_step::variables;
+use run_step::workload::{self, Workload};
+use run_store::events;
+use std::ops::ControlFlow::{self, Break, Continue};
+use std::sync::Arc;
+
+/// A plan that has not been judged yet. It is incomplete if `diagnostics` has errors.
+pub(super) struct Planned {
+    pub(super) saved: SavedPlan,
+    pub(super) diagnostics: Diagnostics,
+    /// The results of checking the records that it was made from.
+    pub(super) verdicts: Vec<Verdict>,
+    /// Collected only for a drift check.
+    pub(super) unset: Arc<UnsetAttributes>,
+}
+
+/// Breaks with the step's response if the plan has to be made again.
+pub(super) async fn plan(
+    step: &mut Step<'_>,
+    deployment: &Deployment,
+    purpose: Purpose,
+    prepared: &mut Prepared,
+) -> Result<ControlFlow<Answer, Planned>, StepError> {
+    let (kind, options) = (step.state.kind(), step.options());
+    let request = request(step, purpose, prepared).await?;
+    // Advice against `-target` does not apply to targets that the deployment has chosen.
+    let advice = request.options.targeting_warning().filter(|_| kind.has_chosen_targets());
+    let Prepared { context, source, is_scratch, warnings, inputs, checkout, .. } = prepared;
+    let unset = Arc::new(UnsetAttributes::default());
+    if purpose == Purpose::Check {
+        context.environment.hooks.push(unset.clone());
+    }
+    // A check can print any value of the state, also of a data source that no change shows.
+    if !deployment.checks_of(&step.run.estate.0).is_empty() {
+        context.environment.hooks.push(step.redactor.observer());
+    }
+    let log = LiveLog::attach(step, StepName::Plan, context);
+    let planning = handlers::plan::plan(context, request);
+    let (outcome, cancelled_by) = log.record(step, inputs, Box::pin(planning)).await;
+    step.redact(inputs);
+    if let Some(by) = cancelled_by {
+        return Err(StepError::Cancelled { by });
+    }
+    refuse_interrupted(context)?;
+    if dependencies::note_read(step, deployment, &checkout.bundle, inputs).await? {
+        return Ok(Break(Answer::Continue { run: step.run.clone() }));
+    }
+    let mut outcome = outcome?;
+    if kind == RunKind::EventCheck && Box::pin(overlaps_apply(context, &outcome.saved)).await? {
+        let text = "An apply ran during this check, so the check will be repeated.";
+        return step.failed(SUPERSEDED, StepOutput::default().line(text)).await.map(Break);
+    }
+
+    outcome.saved.read_once(&variables::language_settings(&checkout.bundle).read_once);
+    outcome.saved.lineage.take_if(|_| *is_scratch);
+    outcome.saved.options.archive_digest =
+        step.run.bundle.as_ref().map(|bundle| bundle.digest.clone());
+    outcome.diagnostics =
+        outcome.diagnostics.into_iter().filter(|it| Some(it) != advice.as_ref()).collect();
+    let mut diagnostics = std::mem::take(warnings);
+    diagnostics.extend(outcome.diagnostics.iter().cloned());
+    diagnostics.extend(options.unmatched(outcome.plan()));
+    // No apply follows these runs, so an unknown identity must not hide their findings.
+    let only_reports = purpose == Purpose::Check || checkout.settings.estate.read_only;
+    let identity = inputs.identities.check(&outcome.saved, &source.configuration).into_iter();
+    diagnostics.extend(identity.map(|it| if only_reports { it.as_warning() } else { it }));
+    step.redactor.of_plan(outcome.plan());
+    Box::pin(inventory::after_plan(step, &context.estate, &outcome)).await;
+    Box::pin(resolution::plan(&options, context, &mut outcome.saved)).await?;
+    // Count both changes and refreshed objects, because a refresh-only plan has no changes and a first plan has refreshed nothing.
+    let resources = outcome.plan().changes.resources.len().max(outcome.plan().refreshed.len());
+    workload::note(|so_far| Workload { resources, ..so_far });
+    Ok(Continue(Planned { saved: outcome.saved, diagnostics, verdicts: outcome.verdicts, unset }))
+}
+
+async fn request(
+    step: &Step<'_>,
+    purpose: Purpose,
+    prepared: &Prepared,
+) -> Result<PlanRequest, StepError> {
+    let options = &step.state.request.options;
+    // A refresh-only plan must report a deleted object even if other expressions refer to it. A plan that may be applied behaves as
+    // in Terraform.
+    let absent = match options.refresh_only {
+        true => AbsentInstances::LeftOut,
+        false => AbsentInstances::Unknown,
+    };
+    let options = PlanOptions { absent, ..options.for_planning()? };
+    // A commit may choose to skip unchanged instances, but only the deployment sets how old their last read may be.
+    let table = prepared.checkout.bundle.estates.get(step.run.estate.0.as_str());
+    let chosen = match purpose {
+        Purpose::Check => Some(Refresh::All),
+        _ => table.and_then(|table| table.refresh),
+    };
+    let refresh = RefreshSettings {
+        scope: step.environment.project()?.plans.refresh_scope(chosen),
+        access: if purpose == Purpose::Draft { IndexAccess::Read } else { IndexAccess::ReadWrite },
+    };
+    let suspected_drift = match refresh.scope {
+        RefreshScope::All => SuspectedDrift::default(),
+        _ => events::suspected_drift(&step.states, &step.run.estate).await,
+    };
+    Ok(PlanRequest {
+        source: prepared.source.clone(),
+        variables: prepared.variables.clone(),
+        options,
+        new_estate: prepared.new_estate,
+        expiry: prepared.context.terms.plan_expiry,
+        refresh,
+        suspected_drift,
+    })
+}

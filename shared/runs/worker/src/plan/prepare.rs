@@ -1,0 +1,101 @@
+//! The first part of the plan step: opens the checkout, loads its configuration and variables, and selects the state.
+
+use super::purpose::Purpose;
+use crate::checkout::Checkout;
+use crate::state_source::DeployedState;
+use crate::{dependencies, preparation};
+use backends::RunError;
+use engine_apply::context::Variables;
+use engine_model::state::existing_state::NewEstate;
+use handlers::OperationContext;
+use handlers::source::Source;
+use language::diagnostics::Diagnostics;
+use run_model::deployment::Deployment;
+use run_model::reference::Answer;
+use run_step::environment::estate_inputs::EstateInputs;
+use run_step::environment::provider_cache::ProviderUse;
+use run_step::error::StepError;
+use run_step::step::Step;
+use run_step::variables;
+use std::ops::ControlFlow::{self, Break, Continue};
+
+/// Everything that a plan is made from.
+pub(super) struct Prepared {
+    pub(super) context: OperationContext,
+    pub(super) source: Source,
+    pub(super) variables: Variables,
+    pub(super) new_estate: NewEstate,
+    /// Whether `context` has a scratch estate in the place of one without records.
+    pub(super) is_scratch: bool,
+    pub(super) warnings: Diagnostics,
+    pub(super) inputs: EstateInputs,
+    /// Last, so that it is dropped after the providers that run in its directory.
+    pub(super) checkout: Checkout,
+}
+
+/// Breaks with the step's response if the configuration has errors, or the run has to wait for another estate.
+pub(super) async fn prepare(
+    step: &mut Step<'_>,
+    deployment: &Deployment,
+    purpose: Purpose,
+) -> Result<ControlFlow<Answer, Prepared>, StepError> {
+    let (environment, estate) = (step.environment, step.run.estate.0.clone());
+    let mut checkout = Box::pin(Checkout::open(step, deployment)).await?;
+    Box::pin(preparation::run_command(step, deployment, &checkout)).await?;
+    let mut inputs = step.inputs(&checkout.settings.estate, &checkout.settings.estate.plan).await?;
+    checkout.complete_environment(step, &mut inputs);
+    let finished = Box::pin(preparation::finish(step, &mut checkout, &mut inputs)).await;
+    let Checkout { bundle, settings, .. } = &checkout;
+    // Preparation may have failed because it read the outputs of an estate that this run did not wait for. If so, schedule the run
+    // again behind that estate instead of failing it.
+    if finished.is_err() && dependencies::note_read(step, deployment, bundle, &inputs).await? {
+        return Ok(Break(Answer::Continue { run: step.run.clone() }));
+    }
+
+    let mut diagnostics = finished?;
+    let (source, found) = checkout.load(step);
+    diagnostics.extend(found);
+    if bundle.settings.is_prepared() && !diagnostics.has_errors() {
+        diagnostics.extend(preparation::check_providers(&checkout, &source.configuration));
+    }
+    let (given, found) = checkout.variables(step, &source, &inputs);
+    let module = &source.configuration.root.module;
+    diagnostics.extend(found);
+    diagnostics.extend(variables::check_requested(&step.state.request.options, module));
+    diagnostics.extend(settings.check_variables(module));
+    diagnostics.extend(given.refuse_missing(module));
+    if diagnostics.has_errors() {
+        return step.misconfigured(&diagnostics, &source).await.map(Break);
+    }
+
+    let used_for = ProviderUse::Planning(step.run.mode);
+    let mut context = environment
+        .context_for(used_for, &estate, &step.stores, bundle, &inputs, Vec::new())
+        .await?;
+    checkout.configure(&mut context);
+    let state = DeployedState::resolve(step, &mut context, &checkout, &source, &inputs).await?;
+    let selected = state.select_in_workspace(step, &mut context, settings, &inputs);
+    let selected = match Box::pin(selected).await? {
+        Ok(selected) => selected,
+        Err(error) => return step.misconfigured(&error.into(), &source).await.map(Break),
+    };
+    diagnostics.extend(selected.external.into_iter().chain(selected.caveat));
+    diagnostics.extend(state.terraform.workspace_warning(&source.bundle).await);
+    // If an estate has no records yet, planning would create it in the store. A preview must not do that, and declaring an estate
+    // new needs an approval first, so both plan against a scratch estate.
+    let is_scratch = (purpose == Purpose::Draft || step.state.request.options.new_estate)
+        && context.estate.read_header().await.map_err(RunError::from)?.is_none();
+    if is_scratch {
+        (context.estate, context.contract) = (state.terraform.scratch_estate()?, None);
+    }
+    Ok(Continue(Prepared {
+        context,
+        source,
+        variables: given.values,
+        new_estate: if selected.is_new { NewEstate::Declared } else { NewEstate::NotDeclared },
+        is_scratch,
+        warnings: diagnostics,
+        inputs,
+        checkout,
+    }))
+}
