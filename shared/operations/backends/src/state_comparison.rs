@@ -85,7 +85,6 @@ pub async fn state_as_file(estate: &Estate, terraform_version: &str) -> Result<V
 }
 
 /// Fails if the state file is marked as migrated to records other than those with this header.
-#[doc(hidden)]
 pub fn require_own_pointer(
     header: Option<&EstateHeader>,
     place: &str,

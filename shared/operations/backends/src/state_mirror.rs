@@ -71,12 +71,10 @@ pub trait MirrorPlace: Send + Sync {
     /// If it cannot be written.
     async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, MirrorError>;
     /// Runs before each update of the mirror.
-    #[doc(hidden)]
     async fn prepare(&self, _estate: &Estate) -> Result<(), MirrorError> {
         Ok(())
     }
     /// Releases the lock that a cancelled update has left.
-    #[doc(hidden)]
     async fn release(&self) -> Result<(), MirrorError> {
         Ok(())
     }

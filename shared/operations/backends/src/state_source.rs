@@ -155,7 +155,6 @@ impl TerraformState {
     }
 
     /// A warning if the configuration uses `terraform.workspace`, and Terraform's runs had another value for it.
-    #[doc(hidden)]
     pub async fn workspace_warning(&self, bundle: &Bundle) -> Option<Diagnostic> {
         let uses_value = |file: &[u8]| {
             let text = String::from_utf8_lossy(file);
@@ -174,7 +173,6 @@ impl TerraformState {
     }
 
     /// Fails if Terraform's state can be read and points to records other than those of `estate`.
-    #[doc(hidden)]
     pub async fn refuse_other_records(&self, estate: Option<&Estate>) -> Result<(), RunError> {
         let Ok(BackendState { place, file: Some(file) }) = self.read().await else { return Ok(()) };
         if Pointer::find(&file).is_none() {
@@ -185,7 +183,6 @@ impl TerraformState {
 
     /// Fails if this state is known not to be the one that the records of `estate` replaced. That is so if it has objects but lacks the
     /// [`Pointer`] that the migration wrote, because a state keeps that marker when it moves.
-    #[doc(hidden)]
     pub async fn refuse_unrelated(&self, estate: &Estate) -> Result<(), RunError> {
         // The header cannot be read if the estate is sealed for a move to another store. That move has already passed this check.
         let Ok(Some(header)) = estate.read_header().await else { return Ok(()) };
@@ -202,7 +199,6 @@ impl TerraformState {
 
     /// If the mirror is this state's own object, wraps it so that writes honor the backend's locks
     /// and digest.
-    #[doc(hidden)]
     pub async fn guard_mirror(
         &self,
         mirror: Box<dyn MirrorPlace>,
@@ -218,7 +214,6 @@ impl TerraformState {
     }
 
     /// Uses this state as the mirror, for `mirror = "backend"`.
-    #[doc(hidden)]
     pub async fn as_mirror(&self, estate: &Estate) -> Result<Box<dyn MirrorPlace>, MirrorError> {
         if let Some(place) = self.path() {
             let problem =
@@ -278,7 +273,6 @@ impl TerraformState {
     }
 
     /// Why the state cannot be read, if it cannot.
-    #[doc(hidden)]
     pub async fn read_error(&self) -> Option<BackendError> {
         match self.is_absent_file() {
             true => None,

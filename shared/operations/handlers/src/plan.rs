@@ -310,7 +310,6 @@ pub(crate) async fn first_reading(
 ///
 /// # Errors
 /// If they cannot be read, a record has vanished, or state may exist elsewhere.
-#[doc(hidden)]
 pub async fn read_checked(
     context: &OperationContext,
     source: &Source,

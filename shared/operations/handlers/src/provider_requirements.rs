@@ -30,7 +30,6 @@ pub fn version_constraints(
 
 /// An error for each provider that the lock file lacks, or has in a version that the configuration does not allow. `command` says how
 /// to update the file.
-#[doc(hidden)]
 pub fn check_locks(configuration: &Configuration, locks: &Locks, command: &str) -> Diagnostics {
     let required = match version_constraints(configuration) {
         Ok(required) => required,

@@ -4,7 +4,6 @@
 mod escapes;
 mod stream;
 
-#[doc(hidden)]
 pub use stream::Unfinished;
 
 use engine_apply::context::Variables;
@@ -36,7 +35,6 @@ pub struct Redactor {
 }
 
 /// Finds out whether a text contains a secret. Unlike [`Redactor::conceal`], it does not try each secret in turn.
-#[doc(hidden)]
 pub struct SecretDetector {
     /// The secrets, sorted. None is a prefix of another, so a text can start only with the last secret that is not greater than it.
     words: Vec<String>,
@@ -150,13 +148,11 @@ fn secret_words(value: Value, sensitive: bool) -> Vec<String> {
 
 impl Redactor {
     /// A hook through which this redactor and its clones learn the secrets that an apply produces.
-    #[doc(hidden)]
     pub fn observer(&self) -> Arc<dyn Hook> {
         self.observed.clone()
     }
 
     /// A copy that does not share the secrets which this redactor learns through [`Redactor::observer`].
-    #[doc(hidden)]
     #[must_use]
     pub fn fork(&self) -> Redactor {
         Redactor { words: self.words.clone(), observed: Arc::default() }
@@ -229,13 +225,11 @@ impl Redactor {
     }
 
     /// Learns the marked parts of a value.
-    #[doc(hidden)]
     pub fn add_marked(&mut self, value: &Value) {
         self.learn(value.clone(), false);
     }
 
     /// A detector of the secrets that are known now.
-    #[doc(hidden)]
     pub fn detector(&self) -> SecretDetector {
         let observed = self.observed.words();
         let all: BTreeSet<&String> =
@@ -259,7 +253,6 @@ impl Redactor {
     }
 
     /// Like [`Redactor::conceal`], for a program's whole output. Also removes what could rewrite a reader's terminal.
-    #[doc(hidden)]
     pub fn conceal_log(&self, text: &str) -> String {
         let (mut plain, _) = escapes::without_escapes(&self.conceal(text));
         plain.retain(|character| !character.is_control() || matches!(character, '\n' | '\t'));

@@ -107,7 +107,6 @@ impl RemoteApi {
     }
 
     /// Sends the secret of a trial's grant with every request.
-    #[doc(hidden)]
     #[must_use]
     pub fn in_trial(self, secret: Secret) -> RemoteApi {
         RemoteApi { trial_secret: Some(secret), ..self }
@@ -137,7 +136,6 @@ impl RemoteApi {
     ///
     /// # Errors
     /// As [`RemoteApi::get`]. The status is 400 if the text has no such offset.
-    #[doc(hidden)]
     pub async fn get_run_from(&self, path: &str, offset: usize) -> Result<Value, RemoteApiError> {
         let (mut offset, mut text) = (offset as u64, String::new());
         loop {

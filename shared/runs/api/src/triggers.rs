@@ -146,7 +146,6 @@ impl Api<'_> {
     ///
     /// # Errors
     /// If the execution cannot be started.
-    #[doc(hidden)]
     pub async fn reconcile(&self, occasion: &str) -> Result<(), ApiError> {
         if Branch::all_followed(&self.deployment).is_empty() {
             return Ok(());

@@ -64,9 +64,7 @@ pub enum WindowAnswer {
 
 /// Collects each estate's CloudTrail events for a short period (a window), and then starts one drift check for them.
 pub struct Windows<'a> {
-    #[doc(hidden)]
     pub states: &'a RunStates,
-    #[doc(hidden)]
     pub deployment: &'a Deployment,
     executions: &'a dyn Executions,
 }
@@ -121,7 +119,6 @@ impl<'a> Windows<'a> {
 
     /// Changes the record of the instances that CloudTrail events have named. If any instance waits for a drift check, makes sure
     /// that an execution exists to start it.
-    #[doc(hidden)]
     pub async fn change_marks<E: From<RunStateError> + From<ExecutionError>>(
         &self,
         estate: &EstateReference,

@@ -84,13 +84,11 @@ impl RunOptions {
     }
 
     /// Options that only name targets.
-    #[doc(hidden)]
     pub fn targeting(targets: BTreeSet<String>) -> Result<RunOptions, OptionsError> {
         RunOptions { targets, ..RunOptions::default() }.normalized()
     }
 
     /// The same options without the values of variables.
-    #[doc(hidden)]
     pub fn without_values(&self) -> RunOptions {
         let variables = self.variables.keys().map(|name| (name.clone(), HIDDEN.to_owned()));
         RunOptions { variables: variables.collect(), ..self.clone() }
@@ -98,42 +96,35 @@ impl RunOptions {
 
     /// Whether these stored options match the `requested` ones. They also match with the variables' values hidden, which is how
     /// refused variables are stored.
-    #[doc(hidden)]
     pub fn came_from(&self, requested: &RunOptions) -> bool {
         self == requested || *self == requested.without_values()
     }
 
     /// Whether the run leaves part of the configuration unapplied. Such a run neither waits for other estates nor holds them up.
-    #[doc(hidden)]
     pub fn is_partial(&self) -> bool {
         self.mode() != PlanMode::Normal || !self.targets.is_empty() || self.unresolved().is_some()
     }
 
-    #[doc(hidden)]
     pub fn is_targeted(&self) -> bool {
         self.planned_targets().next().is_some()
     }
 
     /// Whether one of the targets is this instance, or a resource or module that contains it.
-    #[doc(hidden)]
     pub fn targets_contain(&self, address: &str) -> bool {
         let rests = self.planned_targets().filter_map(|target| address.strip_prefix(&**target));
         rests.into_iter().any(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
     }
 
-    #[doc(hidden)]
     pub fn destroys_estate(&self) -> bool {
         self.destroy && self.targets.is_empty()
     }
 
     /// The change to adopt or dismiss.
-    #[doc(hidden)]
     pub fn unresolved(&self) -> Option<&Unresolved> {
         self.adopt.as_ref().or(self.dismiss.as_ref())
     }
 
     /// The permissions that the options need, in addition to `plan`.
-    #[doc(hidden)]
     pub fn actions(&self) -> Vec<Action> {
         let needed = [
             (self.destroy, Action::Destroy),
@@ -149,7 +140,6 @@ impl RunOptions {
     }
 
     /// Checks the options, and spells their addresses as plans do.
-    #[doc(hidden)]
     pub fn normalized(mut self) -> Result<RunOptions, OptionsError> {
         if let Some(problem) = self.contradiction() {
             return Err(OptionsError(problem.to_owned()));
@@ -208,7 +198,6 @@ impl RunOptions {
     }
 
     /// The engine's options.
-    #[doc(hidden)]
     pub fn for_planning(&self) -> Result<PlanOptions, OptionsError> {
         Ok(PlanOptions {
             mode: self.mode(),
@@ -219,7 +208,6 @@ impl RunOptions {
     }
 
     /// Says what an adoption or a dismissal does, since its plan shows no changes.
-    #[doc(hidden)]
     pub fn resolution(&self) -> Option<String> {
         let Unresolved { address, id, run } = self.unresolved()?;
         let result = match run {
@@ -271,7 +259,6 @@ impl RunOptions {
 }
 
 impl Unresolved {
-    #[doc(hidden)]
     pub fn instance(&self) -> Result<ResourceInstance, OptionsError> {
         instance(&self.address)
     }

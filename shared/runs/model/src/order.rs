@@ -29,25 +29,20 @@ pub struct RunOrder {
     /// For a rollback, the newer commit whose changes it undoes. This is an untrusted copy of the field in
     /// [`Origin`](crate::origin::Origin).
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub rollback: Option<String>,
     /// For a pull request that is behind its branch, whether its head or its merge was planned. Copied from the run's
     /// [`Origin`](crate::origin::Origin).
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub preview_basis: Option<PreviewBasis>,
     /// The title of its pull request or commit. This is an untrusted copy of the field in [`Origin`](crate::origin::Origin).
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub title: Option<Title>,
     /// Which commits the earlier stages lack. Set once the run stops waiting for those stages. This is an untrusted copy of the
     /// field in [`Origin`](crate::origin::Origin).
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub promotion: Option<Promotion>,
     /// The earlier stage whose run it waits for, or was blocked by.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub held_by_stage: Option<String>,
     /// The run that it waits for.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -77,7 +72,6 @@ pub struct RunOrder {
 }
 
 impl RunOrder {
-    #[doc(hidden)]
     pub fn is_empty(&self) -> bool {
         *self == RunOrder::default()
     }
@@ -125,7 +119,6 @@ pub struct UpstreamRun {
 }
 
 impl UpstreamRun {
-    #[doc(hidden)]
     pub fn new(estate: EstateReference, run: RunId, rollout: Rollout) -> UpstreamRun {
         UpstreamRun { estate, run, rollout }
     }
@@ -147,12 +140,10 @@ pub struct Blocker {
 }
 
 impl Cause {
-    #[doc(hidden)]
     pub fn new(reason: Reason, after: UpstreamRun, chain: BTreeSet<EstateReference>) -> Cause {
         Cause { reason, after, chain }
     }
 
-    #[doc(hidden)]
     pub fn explanation(&self) -> String {
         let (estate, run) = (&self.after.estate.0, &self.after.run);
         let because = match self.reason {
@@ -171,7 +162,6 @@ impl Cause {
 }
 
 impl Blocker {
-    #[doc(hidden)]
     pub fn new(
         estate: EstateReference,
         run: RunId,
@@ -181,7 +171,6 @@ impl Blocker {
         Blocker { estate, run, status, code }
     }
 
-    #[doc(hidden)]
     pub fn explanation(&self, stage: Option<&str>) -> String {
         let ending = match (self.status, &self.code) {
             (None, _) => "did not end within a week".to_owned(),
@@ -210,18 +199,15 @@ impl Blocker {
 pub struct Rollout(RunId);
 
 impl Rollout {
-    #[doc(hidden)]
     pub fn of_commit(commit: &Commit) -> Rollout {
         Rollout(derived_id(&["rollout", &commit.repository, &commit.sha]))
     }
 
     /// A rollout that only this run and its follow-ups belong to.
-    #[doc(hidden)]
     pub fn of_own(run: &RunId) -> Rollout {
         Rollout(run.clone())
     }
 
-    #[doc(hidden)]
     pub fn id(&self) -> &RunId {
         &self.0
     }

@@ -42,7 +42,6 @@ pub struct Origin {
     pub authors: BTreeSet<String>,
     /// The other unapplied commits that its plan includes.
     #[serde(default, skip_serializing_if = "EarlierCommits::is_empty")]
-    #[doc(hidden)]
     pub earlier_commits: EarlierCommits,
     /// When it was requested, in seconds since the epoch.
     pub requested: i64,
@@ -68,32 +67,25 @@ pub struct Origin {
     pub downstream: BTreeSet<EstateReference>,
     /// For a rollback, the newer commit whose changes it undoes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub rollback: Option<String>,
     /// Whether the run needs an approval regardless of policy. It does if no push is known to have changed its estate, or if a
     /// person stopped an earlier run.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[doc(hidden)]
     pub unconfirmed: bool,
     /// Whether `fetch` still has to replace the commit with the latest one of its pull request.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[doc(hidden)]
     pub wants_latest_commit: bool,
     /// For a pull request that is behind its branch, whether the source archive is that of the merge. `commit` stays its head.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub preview_basis: Option<PreviewBasis>,
     /// The title of its pull request, or else the subject of its commit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub title: Option<Title>,
     /// Who asked the run to stop. If the apply has begun, the apply step is still invoked so that it can end its transaction.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub stopped_by: Option<Principal>,
     /// Which commits the earlier stages lack. Set once the run stops waiting for those stages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub promotion: Option<Promotion>,
 }
 
@@ -135,7 +127,6 @@ pub enum OriginError {
 
 impl Origin {
     /// The origin of a run that was requested at this time, without options.
-    #[doc(hidden)]
     pub fn of(new: &NewRun, requested: i64) -> Origin {
         Origin {
             run: new.run.clone(),
@@ -217,7 +208,6 @@ impl Origin {
 
     /// Whether the run needs an approval. Even if the estate's policy requires none, a run needs one if it has plan options, is a
     /// rollback, is marked `unconfirmed`, or has a commit that an earlier stage lacks.
-    #[doc(hidden)]
     pub fn needs_approval(&self, policy: &Approvals) -> bool {
         policy.required
             || !self.options.is_empty()
@@ -227,27 +217,23 @@ impl Origin {
     }
 
     /// Whether an earlier stage lacks the run's commit. Only a person's explicit override then approves it.
-    #[doc(hidden)]
     pub fn needs_override(&self) -> bool {
         self.promotion.as_ref().is_some_and(Promotion::needs_override)
     }
 
     /// Checks that an invocation names this origin's source archive.
-    #[doc(hidden)]
     pub fn check_archive(&self, run: &RunReference) -> Result<(), OriginError> {
         require(self.archive.is_some() && self.archive == run.bundle, "source archive")
     }
 
     /// Checks that the source may run with the roles of `plan`, `validate` and `apply`. A commit must be on the estate's branch. An
     /// upload, which needs the `upload` permission, must not belong to a plan-only run.
-    #[doc(hidden)]
     pub fn check_trusted_source(&self) -> Result<(), OriginError> {
         let upload = matches!(self.source, RunSource::Bundle(_)) && self.mode != Mode::Plan;
         if self.on_branch || upload { Ok(()) } else { Err(OriginError::OffBranch) }
     }
 
     /// Checks that the run may apply this plan. It does not verify the plan's MAC.
-    #[doc(hidden)]
     pub fn check_plan(
         &self,
         reference: &PlanReference,
@@ -263,7 +249,6 @@ impl Origin {
     }
 
     /// Checks that a plan was made from this origin's archive, with the options that were requested.
-    #[doc(hidden)]
     pub fn check_planned_as_requested(&self, plan: &SavedPlan) -> Result<(), OriginError> {
         let options = &plan.options;
         let archive = self.archive.as_ref().map(|archive| &archive.digest);

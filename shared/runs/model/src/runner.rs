@@ -81,7 +81,6 @@ pub struct StepLocation {
 }
 
 /// How the timeout of a build compares with the one that the stack has asked for.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum BuildTimeout {
@@ -97,11 +96,8 @@ pub enum BuildTimeout {
 /// One invocation of a step: where it runs, how much time it has, and whether it can hand over to a long runner.
 #[derive(Clone, Debug)]
 pub struct Runner {
-    #[doc(hidden)]
     pub compute: Compute,
-    #[doc(hidden)]
     pub started: Timestamp,
-    #[doc(hidden)]
     pub deadline: Deadline,
     long_runner: Option<Duration>,
     build_timeout: BuildTimeout,
@@ -125,19 +121,16 @@ impl Runner {
         Runner { long_runner: Some(time), ..self }
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub fn with_build_timeout(self, build_timeout: BuildTimeout) -> Runner {
         Runner { build_timeout, ..self }
     }
 
-    #[doc(hidden)]
     pub fn build_timeout(&self) -> BuildTimeout {
         self.build_timeout
     }
 
     /// A warning for the run's output, if the step may have less time than the stack has asked for.
-    #[doc(hidden)]
     pub fn warning(&self) -> Option<String> {
         match self.build_timeout {
             BuildTimeout::AsRequested => None,
@@ -152,20 +145,17 @@ impl Runner {
         }
     }
 
-    #[doc(hidden)]
     pub fn can_hand_over(&self) -> bool {
         self.long_runner.is_some()
     }
 
     /// The most time that this deployment can give to one provider call.
-    #[doc(hidden)]
     pub fn longest_invocation(&self) -> Duration {
         let own = self.deadline.end.duration_since(self.started);
         self.long_runner.unwrap_or_else(|| Duration::try_from(own).unwrap_or_default())
     }
 
     /// Says how to give a step more time than [`Runner::longest_invocation`].
-    #[doc(hidden)]
     pub fn remedy(&self) -> &'static str {
         match self.can_hand_over() || self.compute.is_long() {
             true if matches!(self.build_timeout, BuildTimeout::Shortened { .. }) => {

@@ -25,7 +25,6 @@ pub const BEGINS_WITHIN: i64 = 24 * 60 * 60;
 /// The state of a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunState {
-    #[doc(hidden)]
     pub format: u32,
     pub(crate) write_id: WriteId,
     pub run: RunId,
@@ -69,7 +68,6 @@ pub struct RunState {
     pub changes: Option<ChangeCounts>,
     /// The plan's counts of forgotten and moved objects.
     #[serde(default, skip_serializing_if = "RecordChanges::is_empty")]
-    #[doc(hidden)]
     pub record_changes: RecordChanges,
     /// Whether the plan changes anything, or found drift.
     #[serde(default)]
@@ -79,7 +77,6 @@ pub struct RunState {
     pub cancelled_by: Option<Principal>,
     /// Who asked the run to stop. This is stored only in the run's `Origin`.
     #[serde(skip)]
-    #[doc(hidden)]
     pub stopped_by: Option<Principal>,
     /// The newer push's run that replaced it. Once this is set, no further step starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -99,7 +96,6 @@ pub struct RunState {
     pub parts: Vec<ArtifactReference>,
     /// The progress of each invocation of plan and apply, in order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[doc(hidden)]
     pub progress: Vec<ProgressLog>,
     /// Where plan, validate and apply ran, in order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -117,7 +113,6 @@ pub struct RunState {
 
 impl RunState {
     /// Fails if the state was stored in a format that this version cannot read.
-    #[doc(hidden)]
     pub fn check_format(&self) -> Result<(), String> {
         match self.format {
             FORMAT => Ok(()),

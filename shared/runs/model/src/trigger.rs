@@ -24,7 +24,6 @@ pub enum DriftTrigger {
 
 impl DriftTrigger {
     /// The name that runs, approvals and journals show.
-    #[doc(hidden)]
     pub fn principal(self) -> Principal {
         Principal::from_stored(match self {
             DriftTrigger::Events => "cloudtrail",
@@ -33,12 +32,10 @@ impl DriftTrigger {
         })
     }
 
-    #[doc(hidden)]
     pub fn author(self) -> Author {
         Author::Principal(self.principal())
     }
 
-    #[doc(hidden)]
     pub fn mode(self) -> Mode {
         match self {
             DriftTrigger::Events | DriftTrigger::Repair => Mode::Drift,

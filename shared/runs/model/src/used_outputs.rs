@@ -24,7 +24,6 @@ pub enum UsedOutputs {
 
 impl UsedOutputs {
     /// Reads every expression in the configuration files that mention a remote state.
-    #[doc(hidden)]
     pub fn of(configuration: &Bundle) -> UsedOutputs {
         let (sources, mut traversals) = (Sources::new(), Vec::new());
         for (name, text) in &configuration.files {
@@ -50,7 +49,6 @@ impl UsedOutputs {
     }
 
     /// Whether one of these outputs is used.
-    #[doc(hidden)]
     pub fn any_of(&self, outputs: &BTreeSet<String>) -> bool {
         match self {
             UsedOutputs::All => !outputs.is_empty(),

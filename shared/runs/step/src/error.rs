@@ -67,7 +67,6 @@ pub enum StepError {
     #[error("{0}")]
     Modules(String),
     /// A tool cannot be mirrored or installed.
-    #[doc(hidden)]
     #[error(transparent)]
     Tool(#[from] ToolError),
     /// The estate's `prepare` command or Terragrunt failed, or left a checkout that cannot be used.

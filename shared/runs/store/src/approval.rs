@@ -69,7 +69,6 @@ pub struct ApprovingReview {
 }
 
 impl ApprovingReview {
-    #[doc(hidden)]
     pub fn new(
         principal: Principal,
         url: String,

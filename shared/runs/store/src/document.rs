@@ -23,13 +23,11 @@ pub trait Document: Clone + PartialEq + Serialize + DeserializeOwned {
 
 impl RunStates {
     /// Reads a document with one request.
-    #[doc(hidden)]
     pub async fn document<T: Document>(&self, key: &Key) -> Result<Option<T>, RunStateError> {
         Ok(read(self.store(), key).await?.0)
     }
 
     /// Reads a record and its version, for a caller that writes it by other rules than [`Self::change_document`].
-    #[doc(hidden)]
     pub async fn read_json<T: DeserializeOwned>(
         &self,
         key: &Key,
@@ -40,7 +38,6 @@ impl RunStates {
 
     /// Changes, or creates, a document and returns it. `change` may be called several times. Nothing is written if it changes
     /// nothing or leaves `None`.
-    #[doc(hidden)]
     pub async fn change_document<T: Document>(
         &self,
         key: &Key,

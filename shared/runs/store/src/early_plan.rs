@@ -65,7 +65,6 @@ impl EarlyApproval {
 }
 
 impl RunStates {
-    #[doc(hidden)]
     pub async fn early_plan(
         &self,
         estate: &EstateReference,
@@ -75,7 +74,6 @@ impl RunStates {
     }
 
     /// Stores the plan that a run made while waiting for other estates, unless one is already stored for the run.
-    #[doc(hidden)]
     pub async fn record_early_plan(
         &self,
         estate: &EstateReference,
@@ -88,7 +86,6 @@ impl RunStates {
         self.change_document(&keys::early_plan(estate, run)?, add).await.map(drop)
     }
 
-    #[doc(hidden)]
     pub async fn early_approval(
         &self,
         estate: &EstateReference,
@@ -99,7 +96,6 @@ impl RunStates {
 
     /// Stores the approval of the plan that a run made while waiting for other estates. Replaces any earlier approval, which may have
     /// become invalid.
-    #[doc(hidden)]
     pub async fn record_early_approval(
         &self,
         estate: &EstateReference,

@@ -87,7 +87,6 @@ impl Document for Inventory {}
 
 impl Inventory {
     /// Summarises an estate's records. `redactor` must know the secrets that outputs may repeat.
-    #[doc(hidden)]
     pub fn of(run: RunId, now: i64, reading: &EstateReading, redactor: &Redactor) -> Inventory {
         let mut room = OUTPUT_ROOM;
         let outputs = reading.state.outputs.iter();
@@ -102,13 +101,11 @@ impl Inventory {
     }
 
     /// Whether an instance needs attention.
-    #[doc(hidden)]
     pub fn has_problems(&self) -> bool {
         self.resources.first().is_some_and(|resource| resource.status != ResourceStatus::Ok)
     }
 
     /// The estate's inventory, with one request. `None` until a run has published one.
-    #[doc(hidden)]
     pub async fn read(
         states: &RunStates,
         estate: &EstateReference,
@@ -117,7 +114,6 @@ impl Inventory {
     }
 
     /// Replaces the estate's inventory, unless that was made later.
-    #[doc(hidden)]
     pub async fn publish(
         &self,
         states: &RunStates,

@@ -56,7 +56,6 @@ impl RunStates {
     }
 
     /// Reads a run's state and its [`Origin`].
-    #[doc(hidden)]
     pub async fn read_run(
         &self,
         estate: &EstateReference,
@@ -74,7 +73,6 @@ impl RunStates {
     }
 
     /// Changes the trusted record of a run's request. Functions that run providers have no permission to do this.
-    #[doc(hidden)]
     pub async fn change_origin(
         &self,
         estate: &EstateReference,

@@ -11,7 +11,6 @@ use run_model::title::Title;
 impl RunStates {
     /// Records the run of a push, or finds the one that an earlier delivery has recorded. If that run was applied and then undone by
     /// a force push, the same push has happened a second time, and gets a new run.
-    #[doc(hidden)]
     pub async fn begin_push(
         &self,
         new: NewRun,

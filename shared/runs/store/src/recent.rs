@@ -51,7 +51,6 @@ impl RunStates {
 
     /// Adds the newest event-triggered drift checks to the result of [`RunStates::newest_runs`], which leaves them out. They fill at most
     /// a fifth of the `most` entries.
-    #[doc(hidden)]
     pub async fn with_event_checks(
         &self,
         estate: &EstateReference,

@@ -27,7 +27,6 @@ pub struct Rendering {
     pub changes: ChangeCounts,
     /// The plan's counts of forgotten and moved objects.
     #[serde(default, skip_serializing_if = "RecordChanges::is_empty")]
-    #[doc(hidden)]
     pub record_changes: RecordChanges,
     /// Whether the plan changes anything.
     pub has_changes: bool,
@@ -43,17 +42,14 @@ pub struct Rendering {
     pub notes_before: usize,
     /// The authors of the plan, if they matter for its approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub authorship: Option<Authorship>,
     /// The pull request whose merge made the run's commit, if the authors were looked up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub pull_request: Option<u64>,
 }
 
 impl Rendering {
     /// The rendering of a plan that has no text, changes nothing and needs no approval. The caller adds the rest.
-    #[doc(hidden)]
     pub fn new(part: ArtifactReference, counts: PlanCounts, rendered: i64) -> Rendering {
         let (changes, record_changes) = PlanCounts::split(Some(counts));
         Rendering {
@@ -73,7 +69,6 @@ impl Rendering {
         }
     }
 
-    #[doc(hidden)]
     pub fn counts(&self) -> PlanCounts {
         PlanCounts::join(Some(self.changes), self.record_changes).unwrap_or_default()
     }
@@ -93,7 +88,6 @@ impl RunStates {
     }
 
     /// Stores a rendering, and returns the one that was stored first.
-    #[doc(hidden)]
     pub async fn record_rendering(
         &self,
         estate: &EstateReference,

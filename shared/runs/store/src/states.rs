@@ -107,17 +107,14 @@ impl RunStates {
         RunStates { store, clock, random }
     }
 
-    #[doc(hidden)]
     pub fn store(&self) -> &dyn RecordStore {
         &*self.store
     }
 
-    #[doc(hidden)]
     pub fn clock(&self) -> &dyn Clock {
         &*self.clock
     }
 
-    #[doc(hidden)]
     pub fn random(&self) -> &dyn Random {
         &*self.random
     }
@@ -198,7 +195,6 @@ impl RunStates {
     }
 
     /// Applies an event to a run that has not ended, and stores the result. The caller carries out its effect.
-    #[doc(hidden)]
     pub async fn handle(
         &self,
         estate: &EstateReference,

@@ -32,7 +32,6 @@ pub struct DeploymentStores<'a> {
 impl<'a> DeploymentStores<'a> {
     /// The stores of a `plumb serve` whose folder is `root`. Run states stay in that folder even if the records are in S3: another
     /// server, or a stack, may use the same bucket, and cannot continue them.
-    #[doc(hidden)]
     pub fn of_server(
         project: &'a Project,
         root: &'a Path,

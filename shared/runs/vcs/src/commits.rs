@@ -25,7 +25,6 @@ pub struct RangeCommit {
 }
 
 impl RangeCommit {
-    #[doc(hidden)]
     pub fn new(
         sha: String,
         authors: impl IntoIterator<Item = String>,

@@ -46,7 +46,6 @@ pub trait Repository: Send + Sync {
     ///
     /// # Errors
     /// If a request fails.
-    #[doc(hidden)]
     async fn additions(&self, base: &str, head: &str) -> Result<Additions, HostError> {
         let comparison = self.compare(base, head).await?;
         let commits = (comparison == Comparison::Contained).then(Vec::new);
@@ -57,7 +56,6 @@ pub trait Repository: Send + Sync {
     ///
     /// # Errors
     /// If the request fails.
-    #[doc(hidden)]
     async fn message(&self, _sha: &str) -> Result<String, HostError> {
         Ok(String::new())
     }
@@ -66,7 +64,6 @@ pub trait Repository: Send + Sync {
     ///
     /// # Errors
     /// If the request fails.
-    #[doc(hidden)]
     async fn pull_request_head(&self, _number: u64) -> Result<Option<String>, HostError> {
         Ok(None)
     }
@@ -75,7 +72,6 @@ pub trait Repository: Send + Sync {
     ///
     /// # Errors
     /// If a request fails.
-    #[doc(hidden)]
     async fn test_merge(&self, _number: u64) -> Result<TestMerge, HostError> {
         Ok(TestMerge::Unavailable)
     }

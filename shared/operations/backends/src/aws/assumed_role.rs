@@ -71,13 +71,11 @@ impl AssumedRole {
         AssumedRole::assume_named(own, clock, role, AssumedRole::session_name(run), &[]).await
     }
 
-    #[doc(hidden)]
     pub fn session_name(run: &RunId) -> String {
         format!("plumbline-{run}")
     }
 
     /// Begins a session with this name. It has the tags only if the role allows `sts:TagSession`.
-    #[doc(hidden)]
     pub async fn assume_named(
         own: Arc<dyn StoreEnvironment>,
         clock: Arc<dyn Clock>,

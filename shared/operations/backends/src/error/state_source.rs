@@ -37,7 +37,6 @@ pub enum StateSourceError {
          use `-new-estate`",
         from = shell_word(former)
     )]
-    #[doc(hidden)]
     InDefaultStore {
         /// The estate's store.
         store: String,
@@ -50,7 +49,6 @@ pub enum StateSourceError {
          could replace or destroy all of their resources.\n\nCheck the backend block, and backend_config in deployment.toml. If the \
          state has only moved, run `{PLUMB} init -keep-records` on the deployment's records, with the new backend"
     )]
-    #[doc(hidden)]
     OtherBackend {
         /// The backend that the records were migrated from.
         recorded: BackendLocation,
@@ -62,7 +60,6 @@ pub enum StateSourceError {
         "{place} holds another state than the one that these records replaced. Nothing was copied. To work on that state, run `{PLUMB} \
          init -reconfigure` with all of its -backend-config options"
     )]
-    #[doc(hidden)]
     Unrelated { place: String },
     /// The same Terraform state was already migrated to another estate.
     #[error(
@@ -70,7 +67,6 @@ pub enum StateSourceError {
          was changed.\n\nIf the unit was moved, set that estate's `directory` in plumb.toml to this unit, and remove the new entry. \
          If it was copied, give it a backend key of its own"
     )]
-    #[doc(hidden)]
     SharedBackend {
         /// The other estate.
         estate: String,
@@ -92,7 +88,6 @@ pub enum StateSourceError {
          store does not have those records. Nothing was changed.\n\n{}",
         pointer.store, pointer.estate, pointer.advice()
     )]
-    #[doc(hidden)]
     HandedOver {
         place: String,
         /// The marker in the state that names the records.
@@ -105,7 +100,6 @@ pub enum StateSourceError {
          records, and import what only this copy has",
         pointer.store, pointer.estate
     )]
-    #[doc(hidden)]
     Forked {
         place: String,
         /// The marker in the state that names the other records.

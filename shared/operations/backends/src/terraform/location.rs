@@ -35,7 +35,6 @@ const CREDENTIALS: [&str; 5] = ["password", "secret", "sig", "token", "user"];
 
 impl BackendSettings {
     /// The value of `terraform.workspace`. If a `cloud` block names a workspace, that name replaces `default`.
-    #[doc(hidden)]
     pub fn workspace_value(&self, selected: &str) -> String {
         let named = self.location().0.remove("workspaces.name").filter(|_| self.kind == "cloud");
         named.filter(|_| selected == DEFAULT_WORKSPACE).unwrap_or_else(|| selected.to_owned())
@@ -43,7 +42,6 @@ impl BackendSettings {
 
     /// Names a workspace's state in the same way for all settings that lead to it, such as a `cloud` block and a `remote` backend.
     /// `None` if settings are missing, or the backend has no such name.
-    #[doc(hidden)]
     pub fn state_id(&self, workspace: &str) -> Option<String> {
         backend_of(&self.kind)?.state_id(self, workspace)
     }
@@ -81,7 +79,6 @@ impl BackendSettings {
     }
 
     /// Whether settings that identify the state may have been left to `-backend-config`.
-    #[doc(hidden)]
     pub fn may_be_partial(&self) -> bool {
         backend_of(&self.kind).is_some_and(|backend| backend.may_be_partial(self))
     }
@@ -98,7 +95,6 @@ impl BackendSettings {
     }
 
     /// Adds the settings that an estate has recorded for the same type of backend, and that are missing here.
-    #[doc(hidden)]
     pub fn complete_from(&mut self, recorded: &BackendLocation) {
         let recorded = BackendSettings::of_location(recorded);
         for (name, value) in recorded.settings.into_iter().filter(|_| recorded.kind == self.kind) {
@@ -130,7 +126,6 @@ impl BackendSettings {
 
 impl BackendReader {
     /// The location for an estate to record. For HCP Terraform it adds the host, and the organization from the environment.
-    #[doc(hidden)]
     pub fn full_location(&self, settings: &BackendSettings) -> BackendLocation {
         let mut location = settings.location();
         if settings.is_hcp() {

@@ -112,7 +112,6 @@ impl BackendSettings {
     }
 
     /// Adds `-backend-config=NAME=VALUE`. Lists and objects are written as in a file.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_argument(mut self, name: &str, value: &str) -> BackendSettings {
         if value.starts_with(['[', '{']) {

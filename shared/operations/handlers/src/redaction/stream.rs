@@ -14,7 +14,6 @@ pub struct Unfinished {
 
 impl Redactor {
     /// Like [`Redactor::conceal_piece`], and removes escape sequences.
-    #[doc(hidden)]
     pub fn conceal_output(&self, unfinished: &mut Unfinished, piece: &str) -> String {
         let text = std::mem::take(&mut unfinished.escape) + piece;
         let (plain, rest) = without_escapes(&text);
@@ -25,7 +24,6 @@ impl Redactor {
     /// Redacts the next piece of a text that arrives in pieces, including secrets that span several pieces. `begun` holds the end of the
     /// earlier pieces if that is the start of a secret. If a piece ends with the start of a secret, that start is hidden only if it has
     /// at least six characters.
-    #[doc(hidden)]
     pub fn conceal_piece(&self, begun: &mut String, piece: &str) -> String {
         let observed = self.observed.words();
         let mut sets = vec![&self.words, &observed.results, &observed.arguments];

@@ -45,7 +45,6 @@ pub struct ReconcileRequest {
 
 impl<'a> Coordinator<'a> {
     /// Gives the coordinator access to the git repositories. Without it, the coordinator cannot find pushes whose webhooks were lost.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_repositories(self, repositories: &'a dyn Repositories) -> Coordinator<'a> {
         Coordinator { repositories: Some(repositories), ..self }
@@ -56,7 +55,6 @@ impl<'a> Coordinator<'a> {
     ///
     /// # Errors
     /// If a git host or the store fails. The other branches are still handled, and repeating the call finishes the work.
-    #[doc(hidden)]
     pub async fn reconcile(&self, invocation: ReconcileInvocation) -> Result<(), StepError> {
         let mut branches = Branch::all_followed(&self.deployment);
         branches.retain(|it| invocation.reconcile.branch.as_ref().is_none_or(|only| only == it));

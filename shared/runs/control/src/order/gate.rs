@@ -58,7 +58,6 @@ struct Candidate<'s> {
 }
 
 impl Coordinator<'_> {
-    #[doc(hidden)]
     pub async fn check(
         &self,
         estate: &EstateReference,

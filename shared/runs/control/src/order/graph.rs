@@ -186,7 +186,6 @@ impl Graph {
 
     /// Sorts estates so that each comes after those that it depends on. In a cycle, the dependency that leads back to the first visited
     /// estate is ignored.
-    #[doc(hidden)]
     pub fn in_order(&self, estates: &Estates) -> Vec<EstateReference> {
         let (mut entered, mut sorted) = (BTreeSet::new(), Vec::new());
         let mut stack: Vec<_> = estates.iter().rev().map(|estate| (estate, false)).collect();

@@ -45,7 +45,6 @@ pub enum ChatEvent {
 
 impl ChatTable {
     /// Whether the channel receives this event for this estate.
-    #[doc(hidden)]
     pub fn receives(&self, estate: &str, event: ChatEvent) -> bool {
         self.events.as_ref().is_none_or(|events| events.contains(&event))
             && self.estates.as_ref().is_none_or(|all| all.iter().any(|it| matches(it, estate)))

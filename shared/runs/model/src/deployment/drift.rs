@@ -43,18 +43,15 @@ impl DriftTable {
 }
 
 impl MuteRule {
-    #[doc(hidden)]
     pub fn matches_estate(&self, estate: &str) -> bool {
         self.estates.as_ref().is_none_or(|patterns| patterns.iter().any(|it| matches(it, estate)))
     }
 
-    #[doc(hidden)]
     pub fn matches_address(&self, instance: &str) -> bool {
         contains(&self.address, instance)
     }
 
     /// Whether the rule can match an instance of a resource block, whose keys are not known.
-    #[doc(hidden)]
     pub fn may_match_block(&self, block: &str) -> bool {
         let mut parts = self.address.split('[');
         let first = parts.next().unwrap_or_default();
@@ -63,7 +60,6 @@ impl MuteRule {
     }
 
     /// Whether the rule can match a finding about this top-level attribute, whose keys are not known.
-    #[doc(hidden)]
     pub fn may_match_attribute(&self, name: &str) -> bool {
         let Some(pattern) = &self.attribute else { return true };
         let top_level = pattern.split(['.', '[']).next().unwrap_or_default();

@@ -12,7 +12,6 @@ const GROUP_PREFIX: &str = "group:";
 /// A person, as the claims of a verified token describe them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Identity {
-    #[doc(hidden)]
     pub principal: Principal,
     /// The names of their groups' `[principals]` entries. Other groups are dropped, so that this fits into a cookie.
     pub(super) groups: BTreeSet<String>,
@@ -26,7 +25,6 @@ impl Deployment {
     }
 
     /// Reads the claims of a verified token. Returns `None` unless they name a subject of the `[login]` issuer.
-    #[doc(hidden)]
     pub fn identity(&self, claims: &Map<String, Value>) -> Option<Identity> {
         let login = self.login.as_ref().filter(|login| {
             claims.get("iss").and_then(Value::as_str) == Some(login.issuer.as_str())
@@ -48,7 +46,6 @@ impl Deployment {
     }
 
     /// The identity of the current request's caller, if that is this principal.
-    #[doc(hidden)]
     pub fn identity_of(&self, principal: &Principal) -> Option<&Identity> {
         self.caller.as_ref().filter(|caller| caller.principal == *principal)
     }

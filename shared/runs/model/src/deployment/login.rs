@@ -42,7 +42,6 @@ fn default_session_lifetime() -> Seconds {
 }
 
 impl LoginTable {
-    #[doc(hidden)]
     pub fn check(&self) -> Result<(), String> {
         let urls = [("issuer", Some(&self.issuer)), ("address", self.address.as_ref())];
         for (key, text) in urls {

@@ -167,13 +167,11 @@ pub struct DeployedEstate {
 
 impl DeployedEstate {
     /// The workspace to plan and apply.
-    #[doc(hidden)]
     pub fn workspace_name(&self) -> Result<WorkspaceName, WorkspaceError> {
         self.workspace.as_deref().map_or_else(|| Ok(WorkspaceName::default()), WorkspaceName::new)
     }
 
     /// The waivers for `accept_drift`. Verdicts and journals attribute them to `deployment.toml`.
-    #[doc(hidden)]
     pub fn waivers(&self) -> Vec<Waiver> {
         self.accept_drift
             .iter()
@@ -260,7 +258,6 @@ impl Deployment {
     }
 
     /// Whether an estate reverts drift automatically. A read-only estate never does.
-    #[doc(hidden)]
     pub fn reverts_automatically(&self, estate: &EstateName) -> bool {
         self.estates.get(estate.as_str()).is_some_and(|it| it.auto_revert && !it.read_only)
     }

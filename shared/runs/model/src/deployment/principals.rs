@@ -97,7 +97,6 @@ pub struct PrincipalTable {
 }
 
 impl PrincipalTable {
-    #[doc(hidden)]
     pub fn may(&self, action: Action, estate: &EstateName) -> bool {
         let covered = self.estates.contains(EVERY_ESTATE) || self.estates.contains(estate.as_str());
         covered && self.actions.contains(&action)
@@ -138,7 +137,6 @@ impl Deployment {
     }
 
     /// A principal's logins at the repository hosts, from its own entry and its token.
-    #[doc(hidden)]
     pub fn git_logins(&self, principal: &Principal) -> Vec<&str> {
         let listed = self.principal(principal).into_iter().flat_map(|table| &table.git_logins);
         let claimed = self.identity_of(principal).into_iter().flat_map(|caller| &caller.git_logins);
@@ -146,7 +144,6 @@ impl Deployment {
     }
 
     /// The person who has these git logins.
-    #[doc(hidden)]
     pub fn person<'a>(&'a self, logins: impl IntoIterator<Item = &'a str>) -> Person {
         Person::with_logins(logins, self.principals.values().map(|table| &table.git_logins))
     }

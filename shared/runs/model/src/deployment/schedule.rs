@@ -25,7 +25,6 @@ impl TryFrom<String> for DriftSchedule {
 
 impl Deployment {
     /// Each schedule with its estates, which are scanned together.
-    #[doc(hidden)]
     pub fn drift_schedules(&self) -> impl Iterator<Item = (&Schedule, Vec<&str>)> {
         let mut groups = BTreeMap::<&str, (&Schedule, Vec<&str>)>::new();
         for (name, estate) in &self.estates {

@@ -26,7 +26,6 @@ static SETTINGS: LazyLock<DeployedEstate> = LazyLock::new(|| DeployedEstate {
 impl Deployment {
     /// The settings that the API uses for requests of `plumb doctor -trial`. They contain only the built-in trial estate and this
     /// principal.
-    #[doc(hidden)]
     pub fn of_trial(principal: &Principal) -> Deployment {
         let permissions = PrincipalTable {
             estates: [ESTATE.to_owned()].into(),

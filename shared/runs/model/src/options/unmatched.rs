@@ -8,7 +8,6 @@ use values::remedy::PLUMB;
 
 impl RunOptions {
     /// A warning for each `-target` and `-replace` that matches no instance.
-    #[doc(hidden)]
     pub fn unmatched(&self, plan: &Plan) -> Diagnostics {
         if !plan.complete || self.targets.is_empty() && self.replace.is_empty() {
             return Diagnostics::new();

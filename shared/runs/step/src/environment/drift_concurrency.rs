@@ -9,7 +9,6 @@ const DEFAULT: u16 = 10;
 
 impl FunctionEnvironment {
     /// Never 0, which Step Functions reads as unlimited.
-    #[doc(hidden)]
     pub fn drift_concurrency(&self) -> u16 {
         let given = self.variables.get(VARIABLE).and_then(|text| text.parse().ok());
         given.map_or(DEFAULT, NonZeroU16::get)

@@ -95,22 +95,17 @@ impl Session<'_> {
 /// The variables, the environment and the identity of an estate in one step.
 pub struct EstateInputs {
     /// Values of root variables.
-    #[doc(hidden)]
     pub variables: BTreeMap<String, InputText>,
     environment: BTreeMap<String, InputText>,
     /// The cloud clients that read state files for the estate. They use its role, if it has one.
-    #[doc(hidden)]
     pub store_environment: Arc<dyn StoreEnvironment>,
-    #[doc(hidden)]
     pub workspace: WorkspaceName,
     role: Option<Arc<AssumedRole>>,
     search_path: Option<String>,
-    #[doc(hidden)]
     pub identities: Identities,
     /// Serves the role's credentials to providers on the long runner.
     endpoint: Option<CredentialEndpoint>,
     /// The estates whose outputs the step has read.
-    #[doc(hidden)]
     pub estates_read: EstatesRead,
     /// The function's own environment, which the estate's is added to.
     inherited: Vec<(OsString, OsString)>,
@@ -175,14 +170,12 @@ impl EstateInputs {
     }
 
     /// Puts the tools on the `PATH` of providers and provisioners.
-    #[doc(hidden)]
     pub fn set_search_path(&mut self, function: &FunctionEnvironment, path: &SearchPath) {
         let own = self.environment.get("PATH").map(InputText::expose);
         self.search_path = Some(path.around(own.or(function.inherited_variable("PATH"))));
     }
 
     /// Adds the environment variables that the deployment does not set. They cannot replace its AWS credentials.
-    #[doc(hidden)]
     pub fn add_defaults(&mut self, variables: &BTreeMap<String, String>) {
         let has_identity = self.has_own_identity();
         let is_allowed = |name: &str| !has_identity || !OWN_IDENTITY.contains(&name);
@@ -196,13 +189,11 @@ impl EstateInputs {
     }
 
     /// A variable of the estate's environment.
-    #[doc(hidden)]
     pub fn variable(&self, name: &str) -> Option<String> {
         self.environment.get(name).map(|text| text.expose().to_owned())
     }
 
     /// Reads Terraform's backends with the estate's credentials, and the environment of its providers.
-    #[doc(hidden)]
     pub fn backends(&self, bundle: &OpenBundle) -> BackendReader {
         let variables = self.environment(&self.inherited);
         let texts = variables.iter().filter_map(|(name, text)| name.to_str().zip(text.to_str()));
@@ -250,7 +241,6 @@ impl EstateInputs {
     }
 
     /// The environment of providers and provisioners.
-    #[doc(hidden)]
     pub fn environment(&self, inherited: &[(OsString, OsString)]) -> BTreeMap<OsString, OsString> {
         let mut all: BTreeMap<_, _> = inherited.iter().cloned().collect();
         if self.has_own_identity() {
@@ -262,7 +252,6 @@ impl EstateInputs {
     }
 
     /// The secrets to hide in all output.
-    #[doc(hidden)]
     pub fn secrets(&self) -> Vec<Secret> {
         let texts = self.variables.values().chain(self.environment.values());
         let given = texts.filter_map(|text| match text {

@@ -179,7 +179,6 @@ impl OpenBundle {
     }
 
     /// The archive's `plumb.toml`, as the files are now.
-    #[doc(hidden)]
     pub fn project(&self, estate: &EstateName) -> Result<Project, FunctionEnvironmentError> {
         read_project(&self.root, estate)
     }
@@ -236,19 +235,16 @@ impl FunctionEnvironment {
     }
 
     /// The location of a key in the store of runs, as the state machine reads it.
-    #[doc(hidden)]
     pub fn runs_location(&self, key: &Key) -> Result<String, FunctionEnvironmentError> {
         Ok(self.deployment_stores(&self.project()?).runs_location(key))
     }
 
     /// A variable that child processes inherit.
-    #[doc(hidden)]
     pub fn inherited_variable(&self, name: &str) -> Option<&str> {
         self.inherited.iter().find(|(own, _)| own == name).and_then(|(_, value)| value.to_str())
     }
 
     /// The address of the deployment's API, for links and recommended commands.
-    #[doc(hidden)]
     pub fn api_address(&self) -> Option<&str> {
         self.variables.get(API_VARIABLE).map(String::as_str)
     }
@@ -292,7 +288,6 @@ impl FunctionEnvironment {
 
     /// The stores for a caller that uses no records. They do not need the cluster, so that a
     /// failure to reach it can still be reported.
-    #[doc(hidden)]
     pub async fn stores_for_notes(
         &self,
         estate: &EstateName,

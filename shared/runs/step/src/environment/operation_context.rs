@@ -34,7 +34,6 @@ const BAKED_VARIABLE: &str = "PLUMB_BAKED_PROVIDERS";
 
 impl OpenBundle {
     /// The files of `local` backends. A state file may be outside the repository, and only its outputs can be read.
-    #[doc(hidden)]
     pub fn state_files(&self) -> Arc<dyn FileSystem> {
         Arc::new(Disk::new(self.directory.clone()))
     }
@@ -42,7 +41,6 @@ impl OpenBundle {
 
 impl FunctionEnvironment {
     /// The folder of unpacked providers. All steps of `plumb serve` share one, because nothing is evicted there.
-    #[doc(hidden)]
     pub fn package_root(&self) -> PathBuf {
         self.scratch_of_all_steps().join("providers")
     }
@@ -52,7 +50,6 @@ impl FunctionEnvironment {
     }
 
     /// The context in which a step works on an estate, with the provider packages and the cache access that this use allows.
-    #[doc(hidden)]
     pub async fn context_for(
         &self,
         used_for: ProviderUse,
@@ -147,7 +144,6 @@ impl FunctionEnvironment {
     }
 
     /// Reads the outputs of other estates and states with the estate's credentials, and notes which estates were read.
-    #[doc(hidden)]
     pub fn remote_states(
         &self,
         bundle: &OpenBundle,

@@ -17,7 +17,6 @@ struct PreviewMirror(Arc<dyn ArtifactStore>);
 impl FunctionEnvironment {
     /// The store of provider packages for a run of this mode. The run reads from it, and `fetch` adds missing packages
     /// to it.
-    #[doc(hidden)]
     pub async fn provider_mirror(
         &self,
         mode: Mode,

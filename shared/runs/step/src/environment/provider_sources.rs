@@ -55,7 +55,6 @@ impl ProviderSources {
 
     /// The archive of a locked version, verified against its source's signature or checksums and against the lock.
     /// It is staged in a temporary folder under `scratch`.
-    #[doc(hidden)]
     pub async fn download(
         &self,
         scratch: &Path,

@@ -20,7 +20,6 @@ impl StepFolder {
         StepFolder(scratch.join("step"))
     }
 
-    #[doc(hidden)]
     pub fn path(&self) -> &Path {
         &self.0
     }

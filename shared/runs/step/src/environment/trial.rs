@@ -8,14 +8,12 @@ use run_model::trial::{FILES, Grant};
 use run_store::artifact::ArtifactError;
 
 impl FunctionEnvironment {
-    #[doc(hidden)]
     pub async fn trial_grant(&self) -> Result<Option<Grant>, FunctionEnvironmentError> {
         let settings = self.deployment_stores(&self.project()?).settings().await?;
         Ok(run_store::trial::grant(&*settings).await.map_err(ArtifactError::from)?)
     }
 
     /// Whether estates keep their records in a cluster. A trial does not.
-    #[doc(hidden)]
     pub fn has_records_in_cluster(&self) -> bool {
         self.project().is_ok_and(|project| matches!(project.store, StoreTable::Kubernetes(_)))
     }

@@ -57,7 +57,6 @@ pub struct Found {
 
 impl RunStates {
     /// The resources of these estates that match: those with exactly this name first, and recorded ones before removed ones.
-    #[doc(hidden)]
     pub async fn search(
         &self,
         estates: &[EstateReference],
@@ -76,7 +75,6 @@ impl RunStates {
     }
 
     /// The resources of these estates that record one of the objects.
-    #[doc(hidden)]
     pub async fn owners(
         &self,
         estates: &[EstateReference],

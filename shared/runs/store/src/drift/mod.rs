@@ -47,7 +47,6 @@ impl RunStates {
     }
 
     /// Acknowledges a finding, and returns it. `None` if it is gone or has another value by now.
-    #[doc(hidden)]
     pub async fn acknowledge(
         &self,
         estate: &EstateReference,
@@ -60,7 +59,6 @@ impl RunStates {
     }
 
     /// Records which findings an applied plan reverted, so that they count as new if they are found again.
-    #[doc(hidden)]
     pub async fn note_applied(
         &self,
         estate: &EstateReference,
@@ -71,7 +69,6 @@ impl RunStates {
     }
 
     /// Counts an automatic revert against the limit of each of these findings.
-    #[doc(hidden)]
     pub async fn count_revert(
         &self,
         estate: &EstateReference,
@@ -83,7 +80,6 @@ impl RunStates {
             .map(drop)
     }
 
-    #[doc(hidden)]
     pub async fn findings_record(
         &self,
         estate: &EstateReference,
@@ -99,7 +95,6 @@ impl RunStates {
         Ok((record.unwrap_or_default(), version))
     }
 
-    #[doc(hidden)]
     pub async fn change_findings(
         &self,
         estate: &EstateReference,

@@ -89,7 +89,6 @@ impl DriftSincePlan {
 
 impl RunStates {
     /// Stores which instances a run's plan reads and writes. If that is already stored, nothing changes.
-    #[doc(hidden)]
     pub async fn record_plan_basis(
         &self,
         estate: &EstateReference,
@@ -105,7 +104,6 @@ impl RunStates {
     }
 
     /// The instances that a run's plan reads and writes. `None` if the run has no signed plan, or if an earlier version rendered it.
-    #[doc(hidden)]
     pub async fn plan_basis(
         &self,
         estate: &EstateReference,
@@ -115,7 +113,6 @@ impl RunStates {
     }
 
     /// Compares a run with its estate's findings, if it waits for approval. This takes at most two requests.
-    #[doc(hidden)]
     pub async fn drift_since_plan(
         &self,
         state: &Run,
@@ -129,7 +126,6 @@ impl RunStates {
     }
 
     /// Compares a run's plan with these findings. This takes one request, or none without findings.
-    #[doc(hidden)]
     pub async fn compare_with_plan(
         &self,
         estate: &EstateReference,

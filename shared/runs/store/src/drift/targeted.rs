@@ -16,7 +16,6 @@ use std::collections::BTreeSet;
 impl RunStates {
     /// Records a check of the head of an estate's branch, unless `run` exists. The caller starts its execution. It checks the whole
     /// estate if there are no `targets`, or more than a run can have. `None` if the estate has no repository.
-    #[doc(hidden)]
     pub async fn begin_check(
         &self,
         deployment: &Deployment,
@@ -35,7 +34,6 @@ impl RunStates {
     }
 
     /// Builds the request ([`Origin`]) for a run of the head of an estate's branch. `None` if the estate has no repository.
-    #[doc(hidden)]
     pub fn origin_on_branch(
         &self,
         deployment: &Deployment,

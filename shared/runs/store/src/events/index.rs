@@ -28,14 +28,12 @@ pub struct ResourceIndex {
     updated: i64,
     serial: u64,
     /// The number of all instances, which a check of the whole estate reads.
-    #[doc(hidden)]
     pub instances: usize,
     addresses: Vec<String>,
     /// Positions in `addresses`.
     digests: BTreeMap<Digest, Vec<usize>>,
     /// For each instance that belongs to a parent object, such as a role's inline policy, the digest of its own name. Keyed by
     /// address.
-    #[doc(hidden)]
     pub part_names: BTreeMap<String, Digest>,
 }
 
@@ -100,12 +98,10 @@ impl ResourceIndex {
     }
 
     /// Whether the estate has an index of the records with this serial.
-    #[doc(hidden)]
     pub async fn is_current(states: &RunStates, estate: &EstateReference, serial: u64) -> bool {
         matches!(ResourceIndex::read(states, estate).await, Ok(Some(it)) if it.serial == serial)
     }
 
-    #[doc(hidden)]
     pub async fn read(
         states: &RunStates,
         estate: &EstateReference,
@@ -113,7 +109,6 @@ impl ResourceIndex {
         states.document(&keys::event_index(estate)?).await
     }
 
-    #[doc(hidden)]
     pub fn addresses(&self, digest: &Digest) -> impl Iterator<Item = &str> {
         let positions = self.digests.get(digest).into_iter().flatten();
         positions.filter_map(|at| self.addresses.get(*at)).map(String::as_str)

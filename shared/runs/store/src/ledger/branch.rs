@@ -60,7 +60,6 @@ impl Branch {
 }
 
 impl RunStates {
-    #[doc(hidden)]
     pub async fn branch_progress(
         &self,
         branch: &Branch,
@@ -70,7 +69,6 @@ impl RunStates {
 
     /// Records that runs exist for the commits from `before` to `after`. Returns false, and records nothing, if
     /// `before` is not the last commit that was seen: a webhook was lost or is late.
-    #[doc(hidden)]
     pub async fn advance_branch(
         &self,
         branch: &Branch,

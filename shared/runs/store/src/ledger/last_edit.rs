@@ -15,7 +15,6 @@ fn key_of(estate: &str, commit: &Commit) -> Result<Key, StoreError> {
 
 impl RunStates {
     /// Records that the estate's files are the same in `commit` as in its ancestor `edit`, which has changed them.
-    #[doc(hidden)]
     pub async fn record_last_edit(
         &self,
         estate: &str,
@@ -30,7 +29,6 @@ impl RunStates {
     }
 
     /// The ancestor of `commit` that last changed the estate's files, if one is recorded. Otherwise `commit` itself.
-    #[doc(hidden)]
     pub async fn last_edit(&self, estate: &str, commit: &Commit) -> Result<Commit, RunStateError> {
         if commit.pull_request.is_some() {
             return Ok(commit.clone());

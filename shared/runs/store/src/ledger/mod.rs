@@ -38,7 +38,6 @@ struct Stored {
 
 impl RunStates {
     /// An estate's ledger, if it has one. Costs one read.
-    #[doc(hidden)]
     pub async fn stored_ledger(
         &self,
         estate: &EstateReference,
@@ -47,7 +46,6 @@ impl RunStates {
     }
 
     /// The ledgers of many estates, with a few requests. An estate that has none gets an empty one.
-    #[doc(hidden)]
     pub async fn ledgers(
         &self,
         estates: &[EstateReference],
@@ -62,7 +60,6 @@ impl RunStates {
     }
 
     /// The ledger of a run's estate. If there is none yet, it is derived from the runs of an earlier release.
-    #[doc(hidden)]
     pub async fn ledger(&self, run: &Run) -> Result<Ledger, RunStateError> {
         match self.stored_ledger(&run.estate).await? {
             Some(ledger) => Ok(ledger),
@@ -71,7 +68,6 @@ impl RunStates {
     }
 
     /// Changes the ledger of a run's estate, and returns it with the result of `change`, which may be called several times.
-    #[doc(hidden)]
     pub async fn change_ledger<T>(
         &self,
         run: &Run,
@@ -98,7 +94,6 @@ impl RunStates {
 
     /// Adds a run to its estate's ledger if `fetch` has not done so: an upload, the apply of an earlier plan, or a run that an earlier
     /// release has fetched. For any other run, it only reads the ledger.
-    #[doc(hidden)]
     pub async fn enter_in_ledger(&self, run: &Run) -> Result<Ledger, RunStateError> {
         let enter = |ledger: &mut Ledger| {
             if ledger.open_run(&run.id).is_none() {
@@ -109,7 +104,6 @@ impl RunStates {
     }
 
     /// Records how a run has ended. `status` must come from the state machine, because providers can write the run's state.
-    #[doc(hidden)]
     pub async fn close_in_ledger(&self, run: &Run, status: Status) -> Result<(), RunStateError> {
         let (ending, now) = (ending(run, status), self.clock().seconds());
         // If a push's run failed or was cancelled before `fetch` added it to the ledger, add it now: later plans still include its
@@ -141,7 +135,6 @@ impl RunStates {
     }
 
     /// The states of the runs in a ledger that have not ended, oldest first.
-    #[doc(hidden)]
     pub async fn runs_in_flight<'l>(
         &self,
         estate: &EstateReference,
@@ -161,7 +154,6 @@ impl RunStates {
 
     /// Stops the obsolete runs of a ledger, except those that are already approved, or labels them as rollbacks. Returns the
     /// effects that wake the stopped runs that wait.
-    #[doc(hidden)]
     pub async fn supersede_obsolete(
         &self,
         estate: &EstateReference,

@@ -15,14 +15,12 @@ fn key_of(repository: &str, number: u64) -> Result<Key, StoreError> {
 
 impl RunStates {
     /// Records a commit, if it belongs to a pull request.
-    #[doc(hidden)]
     pub async fn record_pull_request(&self, commit: &Commit) -> Result<(), RunStateError> {
         let Some(number) = commit.pull_request else { return Ok(()) };
         let record = |known: &mut Option<Commit>| *known = Some(commit.clone());
         self.change_document(&key_of(&commit.repository, number)?, record).await.map(drop)
     }
 
-    #[doc(hidden)]
     pub async fn pull_request(
         &self,
         repository: &str,

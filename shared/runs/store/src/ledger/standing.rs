@@ -36,7 +36,6 @@ impl Standing {
 }
 
 impl RunStates {
-    #[doc(hidden)]
     pub async fn standing(&self, estate: &EstateReference) -> Result<Standing, RunStateError> {
         let ledger = match self.stored_ledger(estate).await {
             // One damaged ledger must not take down the lists.
@@ -53,7 +52,6 @@ impl RunStates {
         Ok(Standing { applied_commit, applied_title, applied_run, behind })
     }
 
-    #[doc(hidden)]
     pub async fn standings(
         &self,
         estates: &[EstateReference],

@@ -53,7 +53,6 @@ impl RunStates {
     }
 
     /// The commit at which an estate was last planned for a pull request.
-    #[doc(hidden)]
     pub async fn pull_request_from_runs(
         &self,
         estate: &EstateReference,

@@ -52,13 +52,11 @@ impl RunStates {
     }
 
     /// Adds a run to its estate's summary, if that is possible now.
-    #[doc(hidden)]
     pub async fn summarize(&self, state: &StoredRun) {
         let _ = self.summary_with(&state.estate, std::slice::from_ref(state)).await;
     }
 
     /// An estate's summary, after adding `states` to it. They must be given newest first.
-    #[doc(hidden)]
     pub async fn summary_with(
         &self,
         estate: &EstateReference,

@@ -21,7 +21,6 @@ type Cache = BTreeMap<EstateReference, (Version, Vec<Finding>)>;
 
 impl RunStates {
     /// The most urgent findings of each estate. An estate is missing if the budget ran out before its record was read.
-    #[doc(hidden)]
     pub async fn findings_of_all(
         &self,
         estates: &[EstateReference],

@@ -32,7 +32,6 @@ pub struct Overview {
 
 impl RunStates {
     /// The current summaries of `estates`.
-    #[doc(hidden)]
     pub async fn overview(
         &self,
         estates: &[EstateReference],
@@ -81,7 +80,6 @@ impl RunStates {
     }
 
     /// The summary of one estate, after checking its unfinished runs.
-    #[doc(hidden)]
     pub async fn verified_summary(
         &self,
         estate: &EstateReference,
@@ -95,7 +93,6 @@ impl RunStates {
 
     /// Checks a few unfinished runs against their states, and corrects their summaries. The sample is random, so that repeated
     /// requests reach every run.
-    #[doc(hidden)]
     pub async fn verify_unfinished(
         &self,
         overview: &mut Overview,

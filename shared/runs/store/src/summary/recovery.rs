@@ -20,7 +20,6 @@ type Turns = BTreeMap<EstateReference, u64>;
 impl RunStates {
     /// Chooses at most 100 of `estates` to search for interrupted runs: up to 50 whose summaries suggest such a run, and then those that
     /// were searched least recently.
-    #[doc(hidden)]
     pub async fn estates_to_recover(
         &self,
         mut estates: Vec<EstateReference>,

@@ -20,7 +20,6 @@ impl RunStates {
     }
 
     /// The estate of a run, if it is one of `candidates`. Runs of earlier releases have no entry, and are searched for.
-    #[doc(hidden)]
     pub async fn estate_of(
         &self,
         run: &RunId,

@@ -175,7 +175,6 @@ impl Tally {
 
 impl RunStates {
     /// Records that a commit affects these estates, each with its new run if that is known.
-    #[doc(hidden)]
     pub async fn expect_runs(
         &self,
         id: &TallyId,
@@ -197,13 +196,11 @@ impl RunStates {
         self.change_document(&keys::tally_members(id.as_str())?, add).await.map(drop)
     }
 
-    #[doc(hidden)]
     pub async fn tally_members(&self, id: &TallyId) -> Result<Option<Members>, RunStateError> {
         self.document(&keys::tally_members(id.as_str())?).await
     }
 
     /// Reads the progress of a commit's runs, with two requests.
-    #[doc(hidden)]
     pub async fn tally(&self, id: &TallyId) -> Result<Tally, RunStateError> {
         let prefix = keys::tally_entries(id.as_str());
         let entries = self.store().list(&prefix).await?;
@@ -218,7 +215,6 @@ impl RunStates {
     }
 
     /// Adds an event, with a text for chat messages. Adding it again changes nothing.
-    #[doc(hidden)]
     pub async fn add_event(
         &self,
         id: &TallyId,
@@ -228,13 +224,11 @@ impl RunStates {
         self.add_to_tally(id, &event.name(), text.to_owned().into()).await
     }
 
-    #[doc(hidden)]
     pub async fn event_text(&self, id: &TallyId, event: &Event) -> Result<Bytes, RunStateError> {
         let record = self.store().get(&keys::tally_entry(id.as_str(), &event.name())?).await?;
         Ok(record.map(|record| record.body).unwrap_or_default())
     }
 
-    #[doc(hidden)]
     pub async fn add_note(&self, id: &TallyId, note: Note) -> Result<(), RunStateError> {
         self.add_to_tally(id, &note.name(), Bytes::new()).await
     }

@@ -30,27 +30,21 @@ struct Comment {
 /// A client for a host's API.
 #[derive(Clone)]
 pub(super) struct Api {
-    #[doc(hidden)]
     pub https: Arc<dyn Https>,
     /// The base URL, without a trailing slash.
-    #[doc(hidden)]
     pub root: String,
     /// The name and value of the authentication header.
-    #[doc(hidden)]
     pub token: Option<(HeaderName, Secret)>,
     /// The headers that select the format and version of responses.
-    #[doc(hidden)]
     pub headers: &'static [(&'static str, &'static str)],
 }
 
 impl Api {
-    #[doc(hidden)]
     pub(super) async fn get<A: DeserializeOwned>(&self, path: &str) -> Result<A, HostError> {
         let answer = self.send(Method::GET, path, Bytes::new(), MAX_RESPONSE_BYTES).await?;
         self.understood(path, &answer)
     }
 
-    #[doc(hidden)]
     pub(super) async fn post<A: DeserializeOwned>(
         &self,
         path: &str,
@@ -75,7 +69,6 @@ impl Api {
         self.send(Method::GET, path, Bytes::new(), limit).await
     }
 
-    #[doc(hidden)]
     pub(super) async fn write(
         &self,
         method: Method,
@@ -97,7 +90,6 @@ impl Api {
     }
 
     /// The response to a request, whatever its status.
-    #[doc(hidden)]
     pub(super) async fn exchange(
         &self,
         method: &Method,
@@ -162,7 +154,6 @@ impl Api {
 
     /// The id of the first comment at `path` that starts with `marker`. Comments beyond the first
     /// [`PAGES`] pages are not found.
-    #[doc(hidden)]
     pub(super) async fn comment(&self, path: &str, marker: &str) -> Result<Option<u64>, HostError> {
         for page in 1..=PAGES {
             let path = format!("{path}?per_page={PAGE}&page={page}");
@@ -189,7 +180,6 @@ impl Api {
         self.failed(problem, Permanent)
     }
 
-    #[doc(hidden)]
     pub(super) fn failed(&self, problem: String, kind: HostErrorKind) -> HostError {
         HostError { host: self.root.clone(), problem, kind }
     }

@@ -72,7 +72,6 @@ pub trait RepositoryHost: Repository {
     ///
     /// # Errors
     /// If the host refuses, or cannot list everything.
-    #[doc(hidden)]
     async fn pull_request_authors(&self, _number: u64) -> Result<BTreeSet<String>, HostError> {
         Ok(BTreeSet::new())
     }
@@ -81,7 +80,6 @@ pub trait RepositoryHost: Repository {
     ///
     /// # Errors
     /// If a request fails.
-    #[doc(hidden)]
     async fn access_gaps(&self, _branch: &str) -> Result<Vec<AccessGap>, HostError> {
         Ok(Vec::new())
     }
@@ -132,7 +130,6 @@ impl RepositoryHosts {
     ///
     /// # Errors
     /// If the repository is not configured, or no token can be obtained.
-    #[doc(hidden)]
     pub async fn retrying(
         &self,
         repository: &str,
@@ -143,7 +140,6 @@ impl RepositoryHosts {
     }
 
     /// Like [`RepositoryHosts::of`], with another client.
-    #[doc(hidden)]
     pub async fn through(
         &self,
         https: Arc<dyn Https>,
@@ -170,7 +166,6 @@ impl RepositoryHosts {
     ///
     /// # Errors
     /// If the app's installation cannot be read.
-    #[doc(hidden)]
     pub async fn app_gaps(&self, repository: &str) -> Result<Vec<AccessGap>, RepositoryError> {
         let Some(table) = self.deployment.repositories.get(repository) else {
             return Ok(Vec::new());

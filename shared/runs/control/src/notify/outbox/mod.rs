@@ -133,7 +133,6 @@ impl DeliveryInvocation {
     }
 
     /// Starts the execution that sends the message. Repeating this starts nothing.
-    #[doc(hidden)]
     pub async fn start(&self, executions: &dyn Executions) -> Result<(), ExecutionError> {
         executions.start(&self.delivery.id, &json!(self)).await
     }
@@ -272,7 +271,6 @@ impl Outbox {
     }
 
     /// Sets the base address for links to run pages to `api`, unless the deployment's settings already name an address for the pages.
-    #[doc(hidden)]
     #[must_use]
     pub fn linking_to(self, api: Option<&str>) -> Outbox {
         Outbox { pages: self.pages.or(api.map(str::to_owned)), ..self }
@@ -281,7 +279,6 @@ impl Outbox {
     /// Turns on batching, so that the runs of all estates for one commit share a few notifications. The caller must then call
     /// [`Outbox::note_order`] whenever a run is held, allowed to plan or followed up, and [`Outbox::start_executions`] at the end of
     /// each invocation.
-    #[doc(hidden)]
     #[must_use]
     pub fn batching(self) -> Outbox {
         Outbox { pace: Pace::Batched, ..self }
@@ -289,7 +286,6 @@ impl Outbox {
 
     /// Records that a run has to wait for other estates, may plan, or has started its follow-up runs, and updates its commit's statuses
     /// and comments accordingly. Returns the notifications that failed.
-    #[doc(hidden)]
     pub async fn note_order(
         &self,
         run: &RunReference,
@@ -308,7 +304,6 @@ impl Outbox {
 
     /// Starts a state machine execution for each timer that this invocation has requested, and for each failed message that the current
     /// execution cannot retry because its run is still in progress.
-    #[doc(hidden)]
     pub async fn start_executions(&self, executions: &dyn Executions) -> Option<NotifyError> {
         let (timers, detached) =
             (take(&mut *locked(&self.timers)), take(&mut *locked(&self.detached)));

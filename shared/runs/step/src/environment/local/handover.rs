@@ -23,14 +23,12 @@ impl Handover {
     }
 
     /// Interrupts the engine that is working here now. Later work is not affected.
-    #[doc(hidden)]
     pub fn interrupt(&self) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).stop.cancel();
     }
 
     /// The stop signal for work that is starting. An environment runs only one piece of work at a
     /// time.
-    #[doc(hidden)]
     pub fn begin(&self) -> Stop {
         let mut latest = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         latest.stop = Stop::new();

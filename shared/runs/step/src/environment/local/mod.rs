@@ -51,7 +51,6 @@ impl LocalDeployment {
         SecretFiles::of(self.secrets_folder())
     }
 
-    #[doc(hidden)]
     pub fn secrets_folder(&self) -> PathBuf {
         self.folder.join("secrets")
     }
@@ -84,7 +83,6 @@ impl LocalDeployment {
         MirrorFolder::of(self.folder.join("providers"))
     }
 
-    #[doc(hidden)]
     pub fn root(&self) -> &Path {
         &self.folder
     }
