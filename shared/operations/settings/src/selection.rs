@@ -1,5 +1,6 @@
 //! Selects the estate for a directory.
 
+use crate::workspace::{SEPARATOR, WorkspaceError, WorkspaceName};
 use crate::{EstateTable, Project, ProjectError, StoreTable};
 use engine_model::record_format::key::EstateName;
 use std::path::{Component, Path};
@@ -108,4 +109,25 @@ fn shown(directory: &Path) -> String {
     });
     let text = parts.collect::<Vec<_>>().join("/");
     if text.is_empty() { ".".to_owned() } else { text }
+}
+
+impl WorkspaceName {
+    /// The name of the estate that holds this workspace of the estate `of`.
+    ///
+    /// # Errors
+    /// If the combined name is invalid, or the project defines an estate with that name.
+    pub fn estate(&self, of: &EstateName, project: &Project) -> Result<EstateName, WorkspaceError> {
+        if self.is_default() {
+            return Ok(of.clone());
+        }
+        let name = format!("{of}{SEPARATOR}{self}");
+        match project.estates.contains_key(&name) {
+            false => Ok(EstateName::new(&name)?),
+            true => Err(WorkspaceError::Taken {
+                workspace: self.to_string(),
+                estate: of.to_string(),
+                taken: name,
+            }),
+        }
+    }
 }

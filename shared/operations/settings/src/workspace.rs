@@ -4,15 +4,14 @@
 //! estate `service..dev`, in the same store. The list of workspaces is stored with the records of
 //! the default one.
 
-use crate::Project;
-use engine_model::record_format::key::{EstateName, EstateNameError};
+use engine_model::record_format::key::EstateNameError;
 use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use std::fmt;
 use std::sync::Arc;
 
 /// Separates the estate's name from the workspace's. Workspace names cannot contain it, so two
 /// workspaces never map to the same estate.
-const SEPARATOR: &str = "..";
+pub(crate) const SEPARATOR: &str = "..";
 
 /// The name of a workspace.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -84,25 +83,6 @@ impl WorkspaceName {
     /// Whether this is the `default` workspace.
     pub fn is_default(&self) -> bool {
         &*self.0 == DEFAULT_WORKSPACE
-    }
-
-    /// The name of the estate that holds this workspace of the estate `of`.
-    ///
-    /// # Errors
-    /// If the combined name is invalid, or the project defines an estate with that name.
-    pub fn estate(&self, of: &EstateName, project: &Project) -> Result<EstateName, WorkspaceError> {
-        if self.is_default() {
-            return Ok(of.clone());
-        }
-        let name = format!("{of}{SEPARATOR}{self}");
-        match project.estates.contains_key(&name) {
-            false => Ok(EstateName::new(&name)?),
-            true => Err(WorkspaceError::Taken {
-                workspace: self.to_string(),
-                estate: of.to_string(),
-                taken: name,
-            }),
-        }
     }
 
     /// The path of this workspace's state in a `local` backend. `path` is the default workspace's

@@ -1,6 +1,6 @@
 //! The released part of `deployment.toml`.
 
-use super::deployment_tables::{DeployedEstate, RepositoryTable};
+use super::deployment_tables::{DeployedEstate, RepositoryTable, refuse_variables};
 use engine::durations::DurationSettings;
 use engine::environment::identifiers::Principal;
 use engine::record::key::EstateName;
@@ -10,14 +10,13 @@ use run_model::deployment::{
     PrincipalTable, ProviderSource,
 };
 use run_model::trial::is_trial;
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 use values::address::ProviderAddress;
 
 /// The settings of a `deployment.toml`, without its stages, tools, commands and checks.
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
-#[serde(from = "working::Deployment")]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Deployment {
     /// Repositories, by host and path: `github.com/acme/infrastructure`.
     pub repositories: BTreeMap<String, RepositoryTable>,
@@ -39,6 +38,15 @@ pub struct Deployment {
     pub login: Option<LoginTable>,
     /// The caller of the current request, if a token describes them. They have the permissions of their groups.
     pub caller: Option<Identity>,
+}
+
+impl<'de> Deserialize<'de> for Deployment {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Deployment, D::Error> {
+        let deployment = working::Deployment::deserialize(deserializer)?;
+        let estates = deployment.estates.values();
+        refuse_variables::<D::Error>(estates.flat_map(|estate| [&estate.plan, &estate.apply]))?;
+        Ok(deployment.into())
+    }
 }
 
 impl Deployment {

@@ -6,13 +6,13 @@ use operations::project::{Approvals, MirrorTable, PolicyTable};
 use run_model::deployment::{
     self as working, DriftSchedule, GitHubAppTable, HostKind, Input, ModulesTable,
 };
-use serde::{Deserialize, Deserializer};
+use serde::{Deserialize, Deserializer, de};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Declares a copy of a working table with only the released fields. It is read as the working table is, and converts to one in which
-/// the later settings have their defaults.
+/// the later settings have their defaults. `$steps` gives its tables for planning and applying.
 macro_rules! frozen {
-    ($(#[$attribute:meta])* $name:ident { $($field:ident: $type:ty,)* }) => {
+    ($(#[$attribute:meta])* $name:ident { $($field:ident: $type:ty,)* } $steps:expr) => {
         $(#[$attribute])*
         #[derive(Clone, Debug, PartialEq)]
         pub struct $name {
@@ -34,7 +34,10 @@ macro_rules! frozen {
 
         impl<'de> Deserialize<'de> for $name {
             fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<$name, D::Error> {
-                working::$name::deserialize(deserializer).map($name::from)
+                let table = working::$name::deserialize(deserializer)?;
+                let steps: fn(&working::$name) -> Vec<&working::AccessTable> = $steps;
+                refuse_variables::<D::Error>(steps(&table))?;
+                Ok(table.into())
             }
         }
     };
@@ -49,6 +52,7 @@ frozen! {
         api: Option<String>,
         kind: Option<HostKind>,
     }
+    |_| Vec::new()
 }
 
 frozen! {
@@ -74,6 +78,7 @@ frozen! {
         backend_config: BTreeMap<String, String>,
         durations: DurationSettings,
     }
+    |estate| vec![&estate.plan, &estate.apply]
 }
 
 frozen! {
@@ -82,6 +87,17 @@ frozen! {
     AccessTable {
         role: Option<String>,
         environment: BTreeMap<String, Input>,
+    }
+    |table| vec![table]
+}
+
+/// Fails if a step has variables of its own. [`AccessTable`] cannot hold them, and an apply would get other values without them.
+pub(super) fn refuse_variables<'a, E: de::Error>(
+    steps: impl IntoIterator<Item = &'a working::AccessTable>,
+) -> Result<(), E> {
+    match steps.into_iter().all(|step| step.variables.is_empty()) {
+        true => Ok(()),
+        false => Err(E::unknown_field("variables", &["role", "environment"])),
     }
 }
 

@@ -30,9 +30,15 @@ pub struct Graph<V> {
     dependencies: Vec<BTreeSet<VertexId>>,
 }
 
+impl<V> Default for Graph<V> {
+    fn default() -> Graph<V> {
+        Graph { vertices: Vec::new(), ids: HashMap::default(), dependencies: Vec::new() }
+    }
+}
+
 impl<V: Clone + Eq + Hash> Graph<V> {
     pub fn new() -> Graph<V> {
-        Graph { vertices: Vec::new(), ids: HashMap::default(), dependencies: Vec::new() }
+        Graph::default()
     }
 
     /// Adds a vertex; the same vertex again gives the same id.
@@ -57,6 +63,10 @@ impl<V: Clone + Eq + Hash> Graph<V> {
 
     pub fn len(&self) -> usize {
         self.vertices.len()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.vertices.is_empty()
     }
 
     pub fn ids(&self) -> impl Iterator<Item = VertexId> + use<V> {

@@ -9,7 +9,7 @@ use values::address::ProviderAddress;
 /// One `[[provider_sources]]` entry: which providers may be downloaded, and from where.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(try_from = "SourceTable")]
-pub struct ProviderSource(#[doc(hidden)] pub InstallationMethod);
+pub struct ProviderSource(pub InstallationMethod);
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]

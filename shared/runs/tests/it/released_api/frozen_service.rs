@@ -143,3 +143,15 @@ async fn the_api_answers_with_the_stored_settings() {
     // `Route` has no variant for this one.
     assert!(matches!(api.answer(&get("/trial")).await, Err(ApiError::NoTrialGrant)));
 }
+
+#[test]
+fn tables_that_cannot_hold_the_variables_of_a_step_refuse_them() {
+    let errors = [
+        toml::from_str::<Deployment>(SETTINGS).unwrap_err(),
+        toml::from_str::<runs::deployment::DeployedEstate>("apply.variables.a = 'b'").unwrap_err(),
+        toml::from_str::<AccessTable>("variables.a = 'b'").unwrap_err(),
+    ];
+    for error in errors {
+        assert!(error.message().contains("unknown field `variables`"), "{error}");
+    }
+}
