@@ -147,3 +147,10 @@ fn a_stray_file_is_no_environment_and_an_invalid_project_is_named() {
     scene.write("plumb.toml", b"[estates");
     scene.run(&["-estate=dev", "submit", "main"]).assert_refused("Invalid plumb.toml");
 }
+
+#[test]
+fn an_unlisted_directory_keeps_the_workspace_of_the_estate_named_default() {
+    let project = "[estates.default]\ndirectory = \"app\"\nworkspace = \"blue\"\n";
+    let scene = Scene::new(&[("plumb.toml", project), ("app/main.tf", ""), ("other/main.tf", "")]);
+    assert_eq!(scene.succeed(&["-chdir=other", "workspace", "show"]).stdout.trim(), "blue");
+}

@@ -51,7 +51,11 @@ fn name(estate: &str) -> EstateName {
 #[test]
 fn a_deployment_has_the_released_settings_and_the_approval_rules_of_its_stages() {
     let deployment = Deployment::parse(SETTINGS).unwrap();
-    assert_eq!(toml::from_str::<Deployment>(SETTINGS).unwrap(), deployment);
+    let released = SETTINGS.replace("variables.token", "environment.TOKEN");
+    assert_eq!(
+        toml::from_str::<Deployment>(&released).unwrap(),
+        Deployment::parse(&released).unwrap()
+    );
     assert!(!deployment.approvals(&name("staging")).required);
     assert!(deployment.approvals(&name("production")).required);
 
