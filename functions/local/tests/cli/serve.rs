@@ -11,6 +11,7 @@ mod in_order;
 mod interruptions;
 mod look_ups;
 mod programs;
+mod released;
 mod rollouts;
 mod secrets;
 pub(crate) mod team;

@@ -6,6 +6,7 @@
 
 import json
 import pathlib
+import re
 import sys
 
 from cloud import ROOT, STACK, Release, client
@@ -16,7 +17,7 @@ ESTATE = "network"
 # A call that the estate has never made, so that its apply needs the long runner.
 SECOND = THING % 2 + 'resource "test_thing" "two" {\n  name = "two"\n  slow_ms = 1\n}\n'
 KEPT = ["Bucket", "DataKey", "PlanKey", "Topic", "HttpApi", "Run", "PreviewRole", "PlanRole", "ValidateRole", "ApplyRole"]
-# Both releases accept a bare * in a list of secrets.
+# All releases accept a bare * in a list of secrets.
 PARAMETERS = {"WebhookSecretArns": "*"}
 
 
@@ -32,22 +33,25 @@ def reserved_for_apply(cloud):
     return int(next(it["ParameterValue"] for it in stack["Parameters"] if it["ParameterKey"] == "ApplyConcurrency"))
 
 
-def story(scene, programs):
+def story(scene, programs, release):
     cloud = scene.cloud
-    current = json.loads((ROOT / "functions" / "run.asl.json").read_text())
-    assert cloud.definition["States"].keys() != current["States"].keys(), "the stack is not of an earlier release"
+    assert release.sources != ROOT, "the stack is not of an earlier release"
+    released = json.loads((release.sources / "functions" / "run.asl.json").read_text())
+    assert cloud.definition["States"].keys() == released["States"].keys()
+    template = (release.sources / "template.yaml").read_text()
+    reserved = int(re.search(r"\n  ApplyConcurrency:.*?Default: (\d+)", template, re.DOTALL)[1])
     had_long_runner = "ApplyOnLongRunner" in cloud.definition["States"]
     scene.apply(ESTATE, THING % 1)
     waiting, sha = scene.planned(ESTATE, SECOND)
     resources, outputs, records = cloud.resources, cloud.outputs, cloud.objects("records/")
-    assert records and reserved_for_apply(cloud) == 5
+    assert records and reserved_for_apply(cloud) == reserved
     scene.say("the released stack has applied a push, and another one waits for approval")
 
     cloud.upgrade(programs, scene.folder / "upgrade")
     assert [name for name in KEPT if name in resources and cloud.resources[name] != resources[name]] == []
     assert [name for name, value in outputs.items() if not cloud.outputs[name].startswith(value)] == []
     assert cloud.objects("records/") == records
-    assert reserved_for_apply(cloud) == 5, "the default of the release still holds"
+    assert reserved_for_apply(cloud) == reserved, "the default of the release still holds"
     scene.say("it is updated with its previous parameters, and keeps its bucket, keys, roles, address and reserved concurrency")
 
     shown = scene.look(ESTATE, waiting["run"])
@@ -75,7 +79,7 @@ def run(programs, folder):
     release = Release(pathlib.Path(sys.argv[2]), pathlib.Path(sys.argv[3]))
     scene = ReleasedScene(programs, folder, {ESTATE: ""}, release, PARAMETERS)
     try:
-        story(scene, programs)
+        story(scene, programs, release)
     except Exception:
         print("\n".join(scene.cloud.logs()), flush=True)
         raise
