@@ -1,3 +1,5 @@
+//! The drift that a user accepts for one apply.
+
 use crate::environment::identifiers::Principal;
 use std::fmt;
 use values::Path;

@@ -1,5 +1,4 @@
-//! Variables, locals, outputs and module calls: vertices that planning,
-//! applying and validating have in common.
+//! Variables, locals, outputs and module calls: vertices that planning, applying and validating have in common.
 
 use super::working::Named;
 use super::{

@@ -1,4 +1,4 @@
-//! Objects of resource instances: their stored form, and how they are decoded, read and changed.
+//! Objects of resource instances: their stored and their decoded form.
 
 pub mod concealment;
 

@@ -1,3 +1,5 @@
+//! The authenticity stage, which is the only way to get an [`AuthenticatedPlan`].
+
 use crate::environment::identifiers::RunId;
 use crate::record_format::body::{Phase, TransactionBody};
 use crate::saved_plan::{

@@ -1,4 +1,4 @@
-//! The validation stages of a saved plan, and their verdicts.
+//! The validation stages of a saved plan.
 
 mod change_difference;
 mod comparison;

@@ -1,3 +1,5 @@
+//! The records stage: verdicts on records that other runs have changed or claimed since the plan was made.
+
 use crate::estate::{EstateReading, RecordFacts};
 use crate::transaction::foreign_claims::{deleted, foreign_claims, self_referring};
 use crate::transaction::{Others, TransactionStatus};
