@@ -14,9 +14,9 @@ pub use compat::*;
 /// waits for a run.
 pub mod api {
     pub use crate::released::api::Api;
-    pub use crate::released::route::Route;
+    pub use crate::released::route::{ROUTES, Route};
     pub use run_api::{
-        ApiError, ApiRequest, ApiResponse, Authentication, LARGEST_UPLOAD, LoginError, ROUTES,
+        ApiError, ApiRequest, ApiResponse, Authentication, LARGEST_UPLOAD, LoginError,
     };
 }
 

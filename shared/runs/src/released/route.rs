@@ -2,6 +2,39 @@
 
 use run_api::{self as working, ApiError};
 
+/// The released methods and paths. The length is part of the type, so this copy cannot grow.
+pub const ROUTES: [(&str, &str); 29] = [
+    ("POST", "/webhooks/github"),
+    ("POST", "/webhooks/gitlab"),
+    ("POST", "/runs"),
+    ("GET", "/runs"),
+    ("GET", "/runs/{run}"),
+    ("POST", "/runs/{run}/approve"),
+    ("POST", "/runs/{run}/reject"),
+    ("POST", "/runs/{run}/cancel"),
+    ("POST", "/runs/{run}/stop"),
+    ("POST", "/runs/{run}/retry"),
+    ("POST", "/plans/{plan}/apply"),
+    ("GET", "/rollouts/{commit}"),
+    ("POST", "/rollouts/{commit}/approve"),
+    ("GET", "/estates"),
+    ("GET", "/estates/{estate}/drift"),
+    ("POST", "/estates/{estate}/drift"),
+    ("POST", "/estates/{estate}/findings/{finding}/acknowledge"),
+    ("GET", "/estates/{estate}/outputs"),
+    ("GET", "/estates/{estate}/resources"),
+    ("GET", "/estates/{estate}/resource"),
+    ("GET", "/search"),
+    ("GET", "/estates/{estate}/dependencies"),
+    ("GET", "/estates/{estate}/journal"),
+    ("GET", "/drift"),
+    ("POST", "/events"),
+    ("GET", "/trial"),
+    ("POST", "/trial"),
+    ("GET", "/"),
+    ("GET", "/estates/{estate}"),
+];
+
 /// A route, with the parameters from its path.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[allow(missing_docs, reason = "the fields are named as in the path")]

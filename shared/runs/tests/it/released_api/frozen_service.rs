@@ -159,3 +159,10 @@ fn tables_that_cannot_hold_the_variables_of_a_step_refuse_them() {
         assert!(error.message().contains("unknown field `variables`"), "{error}");
     }
 }
+
+#[test]
+fn every_released_route_is_still_served() {
+    for route in runs::api::ROUTES {
+        assert!(run_api::ROUTES.contains(&route), "{route:?}");
+    }
+}
