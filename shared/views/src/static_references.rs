@@ -1,4 +1,4 @@
-//! The steps that are common to every way of following references without evaluating them.
+//! Helpers for following references without evaluating them.
 
 use language::syntax::ast::{Body, IndexKey, TraversalStep};
 use values::address::InstanceKey;

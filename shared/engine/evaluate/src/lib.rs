@@ -1,4 +1,4 @@
-//! What every walk of a configuration needs: its graph, the scopes of its expressions, and the pool of providers.
+//! Builds the dependency graph of a configuration, evaluates its expressions, and runs its providers.
 //!
 //! This crate is internal: its interface may change in any release. `engine` re-exports the stable items.
 

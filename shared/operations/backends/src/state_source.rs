@@ -34,7 +34,7 @@ use std::sync::Arc;
 pub enum StateSource {
     /// The estate's records, which may be empty.
     Records {
-        /// What is suspicious about Terraform's state, or why it was not checked.
+        /// A warning about Terraform's state, or the reason why it was not checked.
         warning: Option<Diagnostic>,
     },
     /// Terraform's state, because the estate has no records.

@@ -1,4 +1,4 @@
-//! Reads the progress logs of a run's steps. Callers must get the `Run` from `RunStates::verified`, which removes references to
+//! Reads the progress logs of a run's steps. Callers must get the `Run` from `RunStates::with_rendering`, which removes references to
 //! logs that a provider may have forged.
 
 use crate::notify::annotations::{postscript, preface};

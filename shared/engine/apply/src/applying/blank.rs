@@ -1,4 +1,4 @@
-//! Recognises values that say nothing about an object.
+//! Recognises null, zero and empty values.
 
 use values::{Kind, Value};
 

@@ -1,4 +1,4 @@
-//! Asks providers about one object: to decode its record, to read it, and to plan its change.
+//! The provider calls for one object: decoding its record, reading it, and planning its change.
 
 pub mod codec;
 pub mod plan_request;

@@ -1,4 +1,4 @@
-//! What validation knows of the remote objects.
+//! The current remote objects, with which validation compares a plan.
 
 use crate::validation::Replanning;
 use crate::validation::effects::Effects;

@@ -1,4 +1,4 @@
-//! What a plan is made for.
+//! The purpose of a plan, which decides how the plan step ends.
 
 use run_model::kind::RunKind;
 use run_step::step::Step;
