@@ -3,6 +3,7 @@
 //! Planning records them as digests. Validation computes them again and compares, and review once compares those of two
 //! plans, so both have the same definition of "the same changes".
 
+pub mod credentials;
 pub mod effects;
 pub mod files;
 pub mod provider_arguments;
