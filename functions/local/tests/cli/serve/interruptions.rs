@@ -104,6 +104,27 @@ fn an_apply_ends_what_it_has_in_flight_and_the_next_process_does_the_rest() {
 }
 
 #[test]
+fn sigterm_cancels_what_is_still_in_flight_after_a_few_seconds() {
+    let folder = tempfile::tempdir().unwrap();
+    let configuration = slow(folder.path()).replace("= 11", "= 1");
+    // The command ends by itself, and successfully, long after it should have been cancelled.
+    let laptop = Laptop::new(&configuration.replace("; while", "; sleep 30; exit; while"));
+    let serving = laptop.serve();
+    let token = laptop.token("grace");
+    let run = serving.pushed(&sha("a"));
+    serving.approve(&run, &token, &serving.reaches(&run, &token, "waiting_for_approval"));
+    let deadline = Instant::now() + PATIENCE;
+    while !folder.path().join("begun").exists() {
+        assert!(Instant::now() < deadline, "the provisioner never began");
+        std::thread::sleep(Duration::from_millis(20));
+    }
+    assert_eq!(serving.stop(), Some(0));
+    let records = std::fs::read_dir(laptop.scene.path().join(".plumb/records/network/r/i"));
+    let mut records = records.unwrap().map(|it| std::fs::read_to_string(it.unwrap().path()));
+    assert!(records.any(|it| it.unwrap().contains("\"status\":\"tainted\"")));
+}
+
+#[test]
 fn an_apply_is_followed_stopped_and_retried() {
     let folder = tempfile::tempdir().unwrap();
     let laptop = Laptop::new(&slow(folder.path()));

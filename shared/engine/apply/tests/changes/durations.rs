@@ -223,6 +223,31 @@ async fn an_update_of_tags_alone_is_fast_unless_the_table_or_a_setting_says_othe
 }
 
 #[tokio::test]
+async fn an_update_of_a_server_is_slow_only_if_it_stops_the_server() {
+    let server = |changed| update("aws_instance", &[changed, text("tags")], &[]);
+    for name in ["vpc_security_group_ids", "iam_instance_profile", "root_block_device"] {
+        assert_eq!(server(text(name)).needs().await, "3m", "{name}");
+        let generous = update("aws_instance", &[text(name)], &[timeout("update", "1h")]);
+        assert_eq!(generous.needs().await, "3m", "{name}");
+    }
+    for name in [
+        "instance_type",
+        "user_data",
+        "user_data_base64",
+        "cpu_options",
+        "capacity_reservation_specification",
+        "argument_of_a_later_version",
+    ] {
+        assert_eq!(server(text(name)).needs().await, "15m", "{name}");
+    }
+    // Neither quick tags nor a swap that was part of a restart says how long a volume or a swap takes.
+    let history = r#""aws_instance": {"update": {"*tags": 1, "vpc_security_group_ids": 600}}"#;
+    for name in ["root_block_device", "vpc_security_group_ids"] {
+        assert_eq!(server(text(name)).after_history(history).needs().await, "3m", "{name}");
+    }
+}
+
+#[tokio::test]
 async fn an_unknown_attribute_belongs_to_an_update_of_tags_only_if_the_provider_computes_it() {
     let call =
         |block| Change { block, ..update("other_thing", &[text("tags"), unknown("x")], &[]) };

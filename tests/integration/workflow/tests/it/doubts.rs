@@ -121,13 +121,13 @@ fn the_provider_configuration_that_was_called_is_asked_what_it_made() {
 }
 
 #[test]
-fn a_doubt_is_told_by_destroy_and_keeps_its_workspace() {
+fn a_doubt_stops_a_destroy_and_keeps_its_workspace() {
     let planned = Estate::new(SECRET);
     planned.succeed(&["workspace", "new", "w"]);
     planned.succeed(&["plan", "-out=plan.bin"]);
     let estate = die_after_a_create(&planned, &[]);
     estate.run(&["apply", "plan.bin"]).assert_failed(&["may exist"]);
-    assert!(estate.succeed(&["destroy", "-auto-approve"]).said().contains("A create is in doubt"));
+    estate.run(&["destroy", "-auto-approve"]).assert_failed(&["A create is in doubt", "in_doubt"]);
     estate.succeed(&["workspace", "select", "default"]);
     estate.run(&["workspace", "delete", "w"]).assert_failed(&["test_thing.a (may exist)"]);
 }

@@ -1,0 +1,136 @@
+//! No object is left behind silently: not by a failed create, by SIGTERM or by a destroy.
+
+use crate::deaths::die_after_a_create;
+use crate::estate::{Estate, Ran, eventually};
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::json;
+
+const APPLY: &[&str] = &["apply", "-auto-approve"];
+const DESTROY: &[&str] = &["destroy", "-auto-approve"];
+const LISTING: [(&str, &str); 1] = [("TEST_PROVIDER_LISTS_EVERYTHING", "1")];
+const IDENTITY: [(&str, &str); 1] = [("TEST_PROVIDER_NAME_IDENTITY", "1")];
+const UNCHECKED: &str = "could not check whether this create left an object";
+
+fn thing(label: &str, arguments: &str) -> String {
+    format!("resource \"test_thing\" \"{label}\" {{\n  name = \"new\"\n  {arguments}\n}}\n")
+}
+
+/// An estate with an object that nothing records, and that equals the planned one.
+fn with_lookalike(fail_on: &str) -> (Estate, String) {
+    let estate = Estate::new(&thing("a", ""));
+    estate.succeed(APPLY);
+    estate.succeed(&["state", "rm", "test_thing.a"]);
+    estate.drift("new", "fail_on", json!(fail_on));
+    estate.configure(&thing("a", &format!("fail_on = \"{fail_on}\"")));
+    let id = estate.thing("new")["id"].as_str().unwrap().to_owned();
+    (estate, id)
+}
+
+#[test]
+fn a_failed_create_without_a_key_is_in_doubt_if_a_new_object_fits() {
+    let (estate, older) = with_lookalike("response");
+    let ran = estate.run_with(APPLY, &LISTING);
+    let ids = estate.world().ids("test_thing").unwrap();
+    let made = ids.iter().find(|id| **id != older).unwrap();
+    ran.assert_failed(&["response was lost", &format!("plumb adopt 'test_thing.a' '{made}'")]);
+    assert!(!ran.flat().contains(&older), "{}", ran.said());
+    estate.run_with(APPLY, &LISTING).assert_failed(&["may have created an unrecorded object"]);
+    assert_eq!(estate.things().len(), 2);
+}
+
+#[test]
+fn a_refused_create_needs_no_person_even_if_an_older_object_fits() {
+    let (estate, _) = with_lookalike("create");
+    let ran = estate.run_with(APPLY, &LISTING);
+    ran.assert_failed(&["refuses to create"]);
+    assert!(!ran.flat().contains(UNCHECKED), "{}", ran.said());
+    assert!(estate.in_doubt().is_empty() && estate.in_flight().is_empty());
+}
+
+#[test]
+fn a_refused_create_does_not_suspect_the_object_of_another_create_in_flight() {
+    let gate = "resource \"terraform_data\" \"gate\" {\n  provisioner \"local-exec\" {\n    \
+        command = \"while [ ! -e go ]; do sleep 0.05; done\"\n  }\n}\n";
+    let refused = thing("b", "fail_on = \"create\"\n  depends_on = [terraform_data.gate]");
+    let estate = Estate::new(&format!("{gate}{}{refused}", thing("a", "")));
+    let held = estate.world().hold("new").unwrap();
+    let child = estate.command(APPLY).envs(LISTING).spawn().unwrap();
+    eventually("the first object exists", || !estate.names().is_empty());
+    estate.write("go", "");
+    let ended = |call: &str| {
+        estate.calls().iter().filter(|it| it.call == call && it.phase != "started").count()
+    };
+    eventually("the refusal is checked", || ended("create") == 1 && ended("list") != 1);
+    drop(held);
+    Ran::of(child).assert_failed(&["refuses to create"]);
+    assert!(estate.in_doubt().is_empty() && estate.recorded().contains("test_thing.a"));
+}
+
+#[test]
+fn creates_that_succeed_share_one_listing() {
+    let estate = Estate::new(&thing("a", "count = 12"));
+    assert!(estate.run_with(APPLY, &LISTING).status.success());
+    assert_eq!(estate.started("list"), 1);
+}
+
+#[test]
+fn the_error_of_a_create_says_if_nothing_can_be_listed() {
+    let estate = Estate::new(&thing("a", "fail_on = \"response\""));
+    estate.run(APPLY).assert_failed(&["response was lost", UNCHECKED]);
+    assert!(estate.in_doubt().is_empty());
+}
+
+#[test]
+fn one_sigterm_cancels_a_create_and_records_its_object() {
+    let estate = Estate::new(&thing("a", "slow_ms = 30000"));
+    let child = estate.start(APPLY);
+    eventually("the object exists", || !estate.names().is_empty());
+    kill_process(Pid::from_child(&child), Signal::TERM).unwrap();
+    Ran::of(child).assert_failed(&["was stopped before the object was ready"]);
+    assert_eq!(estate.tainted(), ["test_thing.a"]);
+    assert!(estate.in_doubt().is_empty() && estate.in_flight().is_empty());
+}
+
+fn killed(environment: &[(&str, &str)]) -> Estate {
+    let estate = Estate::new(&thing("a", ""));
+    assert!(estate.run_with(&["plan", "-out=plan.bin"], environment).status.success());
+    die_after_a_create(&estate, environment)
+}
+
+#[test]
+fn a_destroy_deletes_the_object_of_a_killed_apply() {
+    let killed = killed(&IDENTITY);
+    for (option, is_left) in [
+        ("-refresh=true", false),
+        ("-target=test_thing.a", false),
+        ("-target=test_thing.other", true),
+    ] {
+        let estate = killed.copy();
+        let ran = estate.run_with(&[DESTROY, &[option]].concat(), &IDENTITY);
+        assert!(ran.status.success(), "{}", ran.said());
+        assert_eq!(!estate.names().is_empty(), is_left, "{option}");
+    }
+}
+
+#[test]
+fn a_destroy_fails_while_an_object_may_exist() {
+    let estate = killed(&[]);
+    for _ in ["interrupted", "in doubt"] {
+        let ran = estate.run(&[DESTROY, &["-verdict-exitcode"]].concat());
+        assert_eq!(ran.status.code(), Some(7), "{}", ran.said());
+    }
+    estate.succeed(&["adopt", "test_thing.a", estate.thing("new")["id"].as_str().unwrap()]);
+    estate.succeed(DESTROY);
+    assert!(estate.names().is_empty());
+}
+
+#[test]
+fn a_saved_destroy_plan_is_stale_once_another_object_is_recorded() {
+    let estate = Estate::new(&thing("a", ""));
+    estate.succeed(APPLY);
+    estate.succeed(&["plan", "-destroy", "-out=destroy.bin"]);
+    estate.configure(&(thing("a", "") + &thing("b", "")));
+    estate.succeed(APPLY);
+    estate.run(&["apply", "destroy.bin"]).assert_failed(&["(stale)", "test_thing.b"]);
+    assert_eq!(estate.things().len(), 2);
+}
