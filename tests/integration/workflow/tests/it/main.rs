@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
+mod accepting_drift;
 mod action_arguments;
 mod actions;
 mod adoption;

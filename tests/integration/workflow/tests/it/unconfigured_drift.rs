@@ -72,23 +72,11 @@ fn ignored_configured_computed_and_first_values_are_quiet() {
 }
 
 #[test]
-fn a_record_of_any_estate_explains_only_its_own_value() {
+fn a_record_that_only_has_the_same_strings_explains_nothing() {
     let estate = applied(SERVER);
     let id = estate.thing("server")["id"].clone();
-    estate.configure(&format!("{SERVER}{}", attachment(&id, "zone-own")));
+    estate.configure(&format!("{SERVER}{}", attachment(&id, "zone-z")));
     estate.succeed(&["apply", "-auto-approve"]);
-    estate.drift("server", "zone", json!("zone-own"));
-    assert_eq!(findings(&estate, &[]), [] as [Value; 0]);
-
-    let estate = Estate::new(SERVER);
-    let project = "[store.dir]\npath = \".plumb\"\n[estates.app]\ndirectory = \".\"\n\
-        [estates.other]\ndirectory = \"other\"\n";
-    estate.write("plumb.toml", project);
-    estate.succeed(&["apply", "-auto-approve"]);
-    estate.write("other/main.tf", &attachment(&estate.thing("server")["id"], "zone-other"));
-    estate.succeed(&["-chdir=other", "apply", "-auto-approve"]);
-    estate.drift("server", "zone", json!("zone-other"));
-    assert_eq!(findings(&estate, &["-estate=app"]), [] as [Value; 0]);
     estate.drift("server", "zone", json!("zone-z"));
-    assert_eq!(findings(&estate, &["-estate=app"]).len(), 1);
+    assert_eq!(findings(&estate, &[]).len(), 1);
 }
