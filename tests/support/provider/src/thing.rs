@@ -26,7 +26,7 @@ pub(crate) const TYPE: &str = "test_thing";
 ///   fails after it has written the object, and returns it. With `response`, a create makes the object, fails, and does
 ///   not return it.
 pub(crate) fn schema() -> Schema {
-    let attributes = attributes([
+    let mut attributes = attributes([
         ("id", plain(Type::String).computed()),
         ("name", plain(Type::String).required()),
         ("size", plain(Type::Number).optional()),
@@ -43,6 +43,9 @@ pub(crate) fn schema() -> Schema {
         ("fail_on", plain(Type::String).optional()),
         ("partial", plain(Type::Bool).optional()),
     ]);
+    if std::env::var_os("TEST_PROVIDER_ENGINE_VERSION").is_some() {
+        attributes.insert("engine_version".into(), plain(Type::String).optional());
+    }
     Schema { version: 1, block: Block { attributes, ..Block::default() } }
 }
 

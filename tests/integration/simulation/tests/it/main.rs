@@ -4,6 +4,7 @@
 
 mod breakages;
 mod seeds;
+mod two_commits;
 
 use simulation::breakage::Breakage;
 use simulation::{Report, Simulation};

@@ -1,0 +1,221 @@
+//! An estate in memory with the built-in provider, on which plans are made and applied through the handlers.
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use engine_apply::context::Variables;
+use engine_model::environment::Environment;
+use engine_model::environment::clock::Clock;
+use engine_model::environment::identifiers::{Principal, RunId};
+use engine_model::environment::random::Random;
+use engine_model::environment::stop::Stop;
+use engine_model::record_format::key::EstateName;
+use engine_model::saved_plan::{DEFAULT_EXPIRY, HmacKey, SavedPlan};
+use engine_model::state::State;
+use engine_model::state::existing_state::NewEstate;
+use engine_model::verdict::Verdict;
+use engine_plan::planner::PlanOptions;
+use engine_transaction::estate::{Estate, TransactionConfig};
+use handlers::OperationContext;
+use handlers::apply::{ApplyRequest, PlanToApply};
+use handlers::plan::PlanRequest;
+use handlers::refresh::{RefreshSettings, SuspectedDrift};
+use handlers::source::{self, Modules};
+use language::files::Memory;
+use providers::builtin::BuiltinProvider;
+use providers::{Provider, ProviderError, Providers};
+use records::{BulkRead, Entry, Key, MemoryStore, Record, RecordStore, StoreError, Version};
+use simulation::dice::Dice;
+use std::collections::BTreeMap;
+use std::pin::Pin;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+use values::address::ProviderAddress;
+
+struct Seeded(Mutex<Dice>);
+
+impl Random for Seeded {
+    fn fill(&self, bytes: &mut [u8]) {
+        let mut dice = self.0.lock().unwrap();
+        bytes.fill_with(|| dice.roll().to_le_bytes()[0]);
+    }
+}
+
+/// Time stands still, so that nothing can tell the two plans apart by it.
+struct StoppedClock;
+
+impl Clock for StoppedClock {
+    fn now(&self) -> jiff::Timestamp {
+        jiff::Timestamp::from_second(1_000_000).unwrap()
+    }
+
+    fn elapsed(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    /// The short pauses of a transaction that waits for another one end at once. Heartbeats never come.
+    fn sleep(&self, duration: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+        match duration < Duration::from_secs(1) {
+            true => Box::pin(tokio::task::yield_now()),
+            false => Box::pin(std::future::pending()),
+        }
+    }
+}
+
+struct Builtin(Arc<BuiltinProvider>);
+
+#[async_trait]
+impl Providers for Builtin {
+    async fn start(&self, _: &ProviderAddress) -> Result<Arc<dyn Provider>, ProviderError> {
+        Ok(self.0.clone())
+    }
+}
+
+/// Delays each request for a random number of turns, so that those of concurrent applies interleave.
+struct Interleaving {
+    records: MemoryStore,
+    random: Arc<Seeded>,
+    /// The successful writes, in order.
+    writes: Mutex<Vec<(Key, Bytes, Version)>>,
+}
+
+impl Interleaving {
+    async fn turn(&self) -> &MemoryStore {
+        let turns = self.random.0.lock().unwrap().below(12);
+        for _ in 0..turns {
+            tokio::task::yield_now().await;
+        }
+        &self.records
+    }
+}
+
+#[async_trait]
+impl RecordStore for Interleaving {
+    async fn get(&self, key: &Key) -> Result<Option<Record>, StoreError> {
+        self.turn().await.get(key).await
+    }
+
+    async fn put_if_version(
+        &self,
+        key: &Key,
+        body: Bytes,
+        expected: &Version,
+    ) -> Result<Version, StoreError> {
+        let version = self.turn().await.put_if_version(key, body.clone(), expected).await?;
+        self.writes.lock().unwrap().push((key.clone(), body, expected.clone()));
+        Ok(version)
+    }
+
+    async fn put_if_absent(&self, key: &Key, body: Bytes) -> Result<Version, StoreError> {
+        self.put_if_version(key, body, &Version::absent()).await
+    }
+
+    async fn delete(&self, key: &Key, expected: &Version) -> Result<(), StoreError> {
+        self.turn().await.delete(key, expected).await
+    }
+
+    async fn list(&self, prefix: &str) -> Result<Vec<Entry>, StoreError> {
+        self.turn().await.list(prefix).await
+    }
+
+    async fn get_all(&self, prefix: &str) -> Result<Vec<(Key, Record)>, StoreError> {
+        self.turn().await.get_all(prefix).await
+    }
+
+    fn location(&self) -> String {
+        self.records.location()
+    }
+
+    fn bulk_read(&self) -> BulkRead {
+        self.records.bulk_read()
+    }
+
+    fn max_body_size(&self) -> Option<u64> {
+        None
+    }
+}
+
+pub(super) struct MemoryEstate(Arc<Interleaving>);
+
+impl MemoryEstate {
+    pub(super) fn new(dice: Dice) -> MemoryEstate {
+        let random = Arc::new(Seeded(Mutex::new(dice)));
+        let (records, writes) = (MemoryStore::new(), Mutex::default());
+        MemoryEstate(Arc::new(Interleaving { records, random, writes }))
+    }
+
+    /// Repeats all writes, so that the copy has the versions that plans have seen.
+    pub(super) async fn copy(&self, dice: Dice) -> MemoryEstate {
+        let copy = MemoryEstate::new(dice);
+        let writes = self.0.writes.lock().unwrap().clone();
+        for (key, body, expected) in writes {
+            copy.0.records.put_if_version(&key, body, &expected).await.unwrap();
+        }
+        copy
+    }
+
+    fn context(&self, files: Memory) -> OperationContext {
+        let (clock, random) = (Arc::new(StoppedClock), self.0.random.clone());
+        let name = EstateName::new("default").unwrap();
+        let estate = Estate::open(self.0.clone(), "", name, clock.clone(), random.clone()).unwrap();
+        let environment = Environment {
+            files: Arc::new(files),
+            working_directory: "/".into(),
+            home_directory: None,
+            clock,
+            random: random.clone(),
+            providers: Arc::new(Builtin(Arc::new(BuiltinProvider::new(random, None)))),
+            hooks: Vec::new(),
+            parallelism: 10,
+            workspace: "default".into(),
+        };
+        OperationContext {
+            estate,
+            contract: None,
+            environment,
+            stop: Stop::new(),
+            terms: TransactionConfig::default(),
+            locked: BTreeMap::new(),
+        }
+    }
+
+    pub(super) async fn state(&self) -> Arc<State> {
+        self.context(Memory::default()).estate.read().await.unwrap().state
+    }
+
+    pub(super) async fn plan(&self, configuration: &str) -> SavedPlan {
+        let context = self.context([("main.tf", configuration)].into_iter().collect());
+        let request = PlanRequest {
+            source: source::from_directory(&*context.environment.files, Modules::All).0,
+            variables: Variables::new(),
+            options: PlanOptions::default(),
+            new_estate: NewEstate::NotDeclared,
+            expiry: DEFAULT_EXPIRY,
+            refresh: RefreshSettings::WITHOUT_INDEX,
+            suspected_drift: SuspectedDrift::default(),
+        };
+        let outcome = handlers::plan::plan(&context, request).await.unwrap();
+        assert!(outcome.saved.plan.complete, "{configuration}\n{:?}", outcome.diagnostics);
+        outcome.saved
+    }
+
+    /// Saves and applies a plan. Returns the verdicts that refuse it.
+    pub(super) async fn apply(&self, plan: &SavedPlan) -> Vec<Verdict> {
+        let key = HmacKey::new([7; 32]);
+        let bytes = plan.encode(&key).await.unwrap().bytes;
+        let request = ApplyRequest {
+            plan: PlanToApply::Saved { bytes: &bytes, verifier: &key },
+            run: RunId::from_stored(format!("run-{}", plan.id)),
+            principal: Principal::from_stored("ada"),
+            approved_by: None,
+            deadline: None,
+            ephemeral: Variables::new(),
+            waivers: &[],
+            spill: None,
+            timing: None,
+        };
+        let context = self.context(Memory::default());
+        let outcome = Box::pin(handlers::apply::apply(&context, request)).await.unwrap();
+        assert!(!outcome.diagnostics.has_errors(), "{:?}", outcome.diagnostics);
+        outcome.verdicts.into_iter().filter(Verdict::is_reject).collect()
+    }
+}

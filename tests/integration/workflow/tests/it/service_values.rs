@@ -1,0 +1,32 @@
+//! Values that a service sets refuse no replacement and no deletion, unless the configuration sets them.
+
+use crate::estate::Estate;
+use serde_json::json;
+
+#[test]
+fn only_an_unset_value_that_a_service_sets_may_change_before_its_object_is_deleted() {
+    let (replace, destroy) = ("-replace=test_thing.db", "-destroy");
+    for (arguments, option, attribute, passes) in [
+        ("", replace, "engine_version", true),
+        ("", destroy, "engine_version", true),
+        ("", replace, "zone", false),
+        ("engine_version = 1", replace, "engine_version", false),
+        ("engine_version = 1", destroy, "engine_version", false),
+    ] {
+        let estate = Estate::new(&format!(
+            "resource \"test_thing\" \"db\" {{\nname = \"db\"\n{arguments}\n}}"
+        ));
+        let run = |arguments: &[&str]| {
+            estate.run_with(arguments, &[("TEST_PROVIDER_ENGINE_VERSION", "1")])
+        };
+        run(&["apply", "-auto-approve"]);
+        estate.drift("db", "engine_version", json!("1"));
+        run(&["plan", option, "-out=plan"]);
+        estate.drift("db", attribute, json!("2"));
+        let ran = run(&["apply", "plan"]);
+        match passes {
+            true => assert!(ran.status.success(), "{}", ran.said()),
+            false => ran.assert_failed(&["(drifted)", &format!("test_thing.db.{attribute}")]),
+        }
+    }
+}
