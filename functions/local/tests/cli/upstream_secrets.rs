@@ -152,3 +152,19 @@ fn selecting_an_object_hides_only_its_secret_members() {
     let text = hidden(&scene(uses, true), &["plan"], 0);
     assert!(text.contains("\"visible\""), "{text}");
 }
+
+#[test]
+fn a_recorded_mark_outlasts_applies_that_do_not_know_the_secret() {
+    let uses = |password: &str, size: u32| {
+        format!("resource \"terraform_data\" \"it\" {{ input = {{ password = {password}, size = {size} }} }}")
+    };
+    let scene = scene(&uses("local.up.password", 1), true);
+    scene.succeed(&["apply", "-auto-approve"]);
+    scene.write("up.tf", b"");
+    for size in [1, 2] {
+        scene.write("main.tf", uses("\"canary-old\"", size).as_bytes());
+        scene.succeed(&["apply", "-auto-approve"]);
+    }
+    scene.write("main.tf", b"");
+    hidden(&scene, &["plan"], 0);
+}

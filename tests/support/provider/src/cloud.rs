@@ -8,6 +8,7 @@ use crate::world::World;
 use providers::protocol::tfplugin6 as wire;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
+use std::process::Command;
 use std::sync::Arc;
 use tonic::Status;
 use values::schema::{Attribute, Block, Schema};
@@ -18,7 +19,7 @@ use values::{Type, Value};
 pub const RECEIVED: &str = "received.log";
 
 const ARCHIVE: &str = "archive_file";
-const DATA_SOURCES: [&str; 4] = ["http", "aws_lambda_invocation", ARCHIVE, "test_ticket"];
+const DATA_SOURCES: [&str; 5] = ["http", "aws_lambda_invocation", ARCHIVE, "test_ticket", "external"];
 
 fn is_enabled() -> bool {
     std::env::var_os("TEST_PROVIDER_CLOUD").is_some()
@@ -35,9 +36,11 @@ pub(crate) fn data_sources() -> impl Iterator<Item = &'static str> {
     DATA_SOURCES.into_iter().filter(|_| is_enabled())
 }
 
-/// An `archive_file` is a copy of `source_file` at `output_path`. The other data sources only log their reads.
+/// An `archive_file` is a copy of `source_file` at `output_path`. If `command` is set, a shell runs it, and `result` is
+/// its output. The other data sources only log their reads.
 pub(crate) fn data_schema() -> Schema {
     let attributes = attributes([
+        ("command", plain(Type::String).optional()),
         ("method", plain(Type::String).optional()),
         ("source_file", plain(Type::String).optional()),
         ("output_path", plain(Type::String).optional()),
@@ -55,7 +58,12 @@ pub(crate) fn read(
         let path = |name| text(&config, name).unwrap_or_default();
         std::fs::copy(&*path("source_file"), &*path("output_path")).map_err(internal)?;
     }
-    let state = encode(&with(&config, [("result", Value::string("done"))]), &ty)?;
+    let run = |command: &str| Command::new("/bin/sh").args(["-c", command]).output();
+    let result = match text(&config, "command") {
+        Some(command) => String::from_utf8_lossy(&run(&command).map_err(internal)?.stdout).into(),
+        None => "done".to_owned(),
+    };
+    let state = encode(&with(&config, [("result", Value::string(result))]), &ty)?;
     Ok(wire::read_data_source::Response { state, ..Default::default() })
 }
 

@@ -63,7 +63,7 @@ def create_everything():
     )
     planned = save_plan()
     assert "data.aws_caller_identity.current.arn" in findings("pass")
-    assert "differs on every read" in flat(plumb("apply", "saved.plan"))
+    plumb("apply", "saved.plan")
     parameter = boto3.client("ssm").get_parameter(Name="/cluster/administrator")
     assert parameter["Parameter"]["Value"] == role["Role"]["Arn"]
     print("ok: a new session name does not refuse a plan that uses the session's role")
@@ -75,8 +75,13 @@ def create_everything():
 def change_the_functions_code():
     save_plan("-target=aws_lambda_function.hello")
     pathlib.Path("hello.py").write_text("def handle(event, context):\n    return 2\n")
+    package = pathlib.Path("hello.zip")
+    planned = package.read_bytes()
+    assert findings("reject") == set() and package.read_bytes() == planned
+    print("ok: validation does not package edited code")
+    package.unlink()
     assert_refused("aws_lambda_function.hello.source_code_hash")
-    print("ok: other code in the package refuses the plan")
+    print("ok: a missing package that is built again with other code refuses the plan")
 
 
 def tag_the_database():
@@ -94,8 +99,10 @@ def tag_the_database():
 
 
 def destroy_the_database_and_stamp_default_tags():
+    pathlib.Path("plumb.toml").write_text('[language]\nread_again = ["external"]\n')
     planned = save_plan("-var=database=false", "-var=stamp_all_tags=true")
-    assert "configures a provider and differs on every read" in flat(plumb("apply", "saved.plan"))
+    applied = flat(plumb("apply", "saved.plan"))
+    assert 'tags.built of provider["registry.terraform.io/hashicorp/aws"] differs on every read' in applied, applied
     assert boto3.client("rds").describe_db_instances()["DBInstances"] == []
     print("ok: a destroy of a database applies")
     tags = boto3.client("lambda").get_function(FunctionName="hello")["Tags"]

@@ -1,8 +1,10 @@
 //! A saved plan is refused exactly if planning its changes again gives other changes.
 
+mod credentials;
 mod digest;
 mod effects;
 mod inputs;
+mod programs;
 mod property;
 mod property_flows;
 mod property_inputs;
