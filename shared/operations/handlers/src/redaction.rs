@@ -2,7 +2,9 @@
 //! message, which has to be searched.
 
 mod escapes;
+mod names;
 mod stream;
+mod words;
 
 pub use stream::Unfinished;
 
@@ -13,24 +15,30 @@ use engine_model::plan::{ImportKey, Plan};
 use engine_model::upstream_secrets::UpstreamSecrets;
 use language::diagnostics::Diagnostics;
 use language::module::Module;
+use names::{Names, is_public};
 use project_settings::secrets::Secret;
 use serde_json::Value as Json;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use values::Value;
-use values::address::ResourceInstance;
+use values::address::{Resource, ResourceInstance};
+use values::{Marks, Value};
 use views::run_report::StepReport;
+use words::secret_words;
 
 const HIDDEN: &str = "(sensitive value)";
-/// Shorter secrets are not redacted, because they would match inside unrelated words.
-const SHORTEST: usize = 6;
 /// The summary of the errors that quote a program's output, in the pieces in which it arrived.
 const PROVISIONER_ERROR: &str = "local-exec provisioner error";
 
 /// Collects the secrets that a step has seen, and removes them from text.
 #[derive(Clone, Debug, Default)]
 pub struct Redactor {
+    /// Secrets that were given as such: by the deployment, in sensitive variables, or by other estates.
     words: BTreeSet<String>,
+    /// Given secrets that are a single string or number, however short.
+    whole: BTreeSet<String>,
+    /// The sensitive parts of objects and outputs. Those that are in `names` are no secrets.
+    marked: BTreeSet<String>,
+    names: Names,
     observed: Arc<Observed>,
 }
 
@@ -61,6 +69,7 @@ struct ObservedWords {
     results: BTreeSet<String>,
     /// Secrets from arguments and function results, which the configuration computed from other secrets.
     arguments: BTreeSet<String>,
+    names: Names,
 }
 
 impl Observed {
@@ -68,15 +77,9 @@ impl Observed {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The secrets that occur in a text. If a secret argument contains a secret that a provider returned, only the inner secret counts,
-    /// because the text around it is often what an error is about.
-    fn found_in(&self, text: &str) -> Vec<String> {
-        let words = self.words();
-        let occurs = |word: &&String| text.contains(word.as_str());
-        let results: Vec<&String> = words.results.iter().filter(occurs).collect();
-        let is_opaque = |word: &&String| !results.iter().any(|it| word.contains(it.as_str()));
-        let arguments = words.arguments.iter().filter(occurs).filter(is_opaque);
-        arguments.chain(results.iter().copied()).cloned().collect()
+    fn learn_object(&self, object: &HookObject<'_>, value: &Value) -> HookAction {
+        self.words().names.add(&object.address.resource, value);
+        self.object_known(value)
     }
 }
 
@@ -93,8 +96,8 @@ impl Hook for Observed {
         HookAction::Continue
     }
 
-    fn pre_refresh(&self, _: &HookObject<'_>, before: &Value) -> HookAction {
-        self.object_known(before)
+    fn pre_refresh(&self, object: &HookObject<'_>, before: &Value) -> HookAction {
+        self.learn_object(object, before)
     }
 
     fn post_read(&self, _: &ResourceInstance, result: Result<&Value, &str>) -> HookAction {
@@ -107,43 +110,13 @@ impl Hook for Observed {
 
     fn post_apply(
         &self,
-        _: &HookObject<'_>,
+        object: &HookObject<'_>,
         _: Action,
         after: &Value,
         _: Option<&str>,
     ) -> HookAction {
-        self.object_known(after)
+        self.learn_object(object, after)
     }
-}
-
-/// The texts of a value's marked parts, or of all of it if `sensitive` is set.
-fn secret_words(value: Value, sensitive: bool) -> Vec<String> {
-    let (mut words, mut open) = (Vec::new(), vec![(value, sensitive)]);
-    while let Some((value, above)) = open.pop() {
-        if !above && value.deep_marks().is_empty() {
-            continue;
-        }
-        let sensitive = above || !value.marks().is_empty();
-        let number = value.as_number().map(ToString::to_string);
-        if let Some(text) = value.as_str().or(number.as_deref()) {
-            // Match each line too, because diagnostics may split a multi-line value such as a key
-            // or certificate.
-            let lines = text.lines().map(str::trim).chain([text]);
-            for word in lines.filter(|word| word.chars().count() >= SHORTEST) {
-                // Error messages may quote a value as JSON, so match its escaped forms too. Go also escapes `&`, `<` and `>`, and Python
-                // escapes all non-ASCII characters.
-                let by_go = values::json::encode(&Value::string(word)).unwrap_or_default();
-                let json = Json::from(word).to_string();
-                for quoted in [in_ascii(&json), json, by_go] {
-                    let escaped = quoted.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
-                    words.extend(escaped.map(str::to_owned));
-                }
-                words.push(word.to_owned());
-            }
-        }
-        value.for_each_child(|_, child| open.push((child.clone(), sensitive)));
-    }
-    words
 }
 
 impl Redactor {
@@ -155,7 +128,7 @@ impl Redactor {
     /// A copy that does not share the secrets which this redactor learns through [`Redactor::observer`].
     #[must_use]
     pub fn fork(&self) -> Redactor {
-        Redactor { words: self.words.clone(), observed: Arc::default() }
+        Redactor { observed: Arc::default(), ..self.clone() }
     }
 
     /// Learns the values of variables that are sensitive or ephemeral, their defaults included.
@@ -180,7 +153,7 @@ impl Redactor {
 
     /// Learns a secret that the deployment has read.
     pub fn of_secret(&mut self, secret: &Secret) {
-        self.learn(Value::string(secret.expose()), true);
+        self.add_marked(&Value::string(secret.expose()).sensitive());
         // If the secret is a JSON credentials file, a provider may repeat a single field.
         if let Ok(fields) = values::json::decode(secret.expose().as_bytes()) {
             self.learn(fields, true);
@@ -206,11 +179,11 @@ impl Redactor {
             }
         }
         for invocation in &plan.changes.actions.all {
-            self.learn(invocation.config.clone(), false);
+            self.marked.extend(secret_words(invocation.config.clone(), false));
         }
         for output in plan.changes.outputs.values() {
             for value in [&output.before, &output.after] {
-                self.learn(value.clone(), output.sensitive);
+                self.marked.extend(secret_words(value.clone(), output.sensitive));
             }
         }
     }
@@ -220,20 +193,46 @@ impl Redactor {
         let schema = plan.schemas.get(provider, resource.mode, &resource.ty);
         for value in [&change.before, &change.after] {
             let marked = schema.map(|schema| schema.block.mark_sensitive(value));
-            self.learn(marked.unwrap_or_else(|| value.clone()), false);
+            self.of_object(resource, marked.as_ref().unwrap_or(value));
         }
     }
 
-    /// Learns the marked parts of a value.
+    /// Learns the marked parts of an object, and its names.
+    pub fn of_object(&mut self, resource: &Resource, object: &Value) {
+        self.marked.extend(secret_words(object.clone(), false));
+        self.names.add(resource, object);
+    }
+
+    /// Learns the marked parts of a value that was given to the step, such as another estate's output.
     pub fn add_marked(&mut self, value: &Value) {
+        self.whole.extend(text_of(value).filter(|it| value.marks().is_secret() && !it.is_empty()));
         self.learn(value.clone(), false);
+    }
+
+    /// Gives the display-only mark to the parts of each value that hold a secret which was given to the step. It is for values that
+    /// a program has passed on without their marks.
+    pub fn mark_copies<'v>(&self, values: impl IntoIterator<Item = &'v mut Value>) {
+        let detector = self.detector();
+        let is_secret = |text: &str| self.whole.contains(text) || detector.finds_in(text);
+        for value in values {
+            let (mut open, mut paths) = (vec![(values::Path::root(), value.clone())], Vec::new());
+            while let Some((path, part)) = open.pop() {
+                let mut keys = part.as_map().into_iter().flat_map(|map| map.keys());
+                match text_of(&part).is_some_and(|text| is_secret(&text)) || keys.any(|key| self.whole.contains(&**key)) {
+                    true => paths.push(path),
+                    false => part.for_each_child(|step, it| open.push((path.child(step), it.clone()))),
+                }
+            }
+            *value = value.mark_paths(paths.iter().map(|path| (path, Marks::CONCEALED)));
+        }
     }
 
     /// A detector of the secrets that are known now.
     pub fn detector(&self) -> SecretDetector {
         let observed = self.observed.words();
-        let all: BTreeSet<&String> =
-            self.words.iter().chain(&observed.results).chain(&observed.arguments).collect();
+        let marked = self.marked.iter().chain(&observed.results).chain(&observed.arguments);
+        let marked = marked.filter(|word| !is_public(word, [&self.names, &observed.names]));
+        let all: BTreeSet<&String> = self.words.iter().chain(marked).collect();
         let mut words: Vec<String> = all.into_iter().cloned().collect();
         words.dedup_by(|longer, kept| longer.starts_with(kept.as_str()));
         SecretDetector { words }
@@ -245,8 +244,17 @@ impl Redactor {
 
     /// Replaces every known secret in a text.
     pub fn conceal(&self, text: &str) -> String {
-        let mut found = self.observed.found_in(text);
-        found.extend(self.words.iter().filter(|word| text.contains(word.as_str())).cloned());
+        let observed = self.observed.words();
+        let occurs = |word: &&String| text.contains(word.as_str());
+        let is_secret =
+            |word: &&String| occurs(word) && !is_public(word, [&self.names, &observed.names]);
+        let results: Vec<&String> = observed.results.iter().filter(is_secret).collect();
+        // If a secret argument contains a secret that a provider returned, only the inner secret counts, because the text around it is
+        // often what an error is about.
+        let is_opaque = |word: &&String| !results.iter().any(|it| word.contains(it.as_str()));
+        let mut found = Vec::from_iter(observed.arguments.iter().filter(is_secret).filter(is_opaque));
+        found.extend(self.marked.iter().filter(is_secret).chain(self.words.iter().filter(occurs)));
+        found.extend(results);
         // Replace longer secrets first, because they may contain shorter ones.
         found.sort_by_key(|word| std::cmp::Reverse(word.len()));
         found.iter().fold(text.to_owned(), |text, word| text.replace(word.as_str(), HIDDEN))
@@ -293,12 +301,8 @@ impl Redactor {
     }
 }
 
-fn in_ascii(json: &str) -> String {
-    let escape = |unit: u16| match u8::try_from(unit) {
-        Ok(byte) if byte.is_ascii() => char::from(byte).to_string(),
-        _ => format!("\\u{unit:04x}"),
-    };
-    if json.is_ascii() { json.to_owned() } else { json.encode_utf16().map(escape).collect() }
+fn text_of(value: &Value) -> Option<String> {
+    value.as_str().map(str::to_owned).or_else(|| value.as_number().map(ToString::to_string))
 }
 
 #[cfg(test)]

@@ -17,6 +17,7 @@ use run_model::deployment::{DeployedEstate, Input};
 use run_model::options::RunOptions;
 use std::collections::BTreeMap;
 use std::path::Path;
+use values::Marks;
 
 /// The inputs for loading and installing a bundle's modules. Variables have the same precedence as in [`values`], but no secret
 /// is read: module sources appear in logs, and the fetch step has no access to an estate's secrets.
@@ -94,8 +95,15 @@ pub fn values(
     if diagnostics.has_errors() {
         return (Resolved::default(), diagnostics);
     }
-    let (resolved, found) = given.resolve(module, sources);
+    let (mut resolved, found) = given.resolve(module, sources);
     diagnostics.extend(found);
+    // Unlike `sensitive`, this mark also reaches the attributes in which a provider repeats the secret, and their records.
+    for (name, given) in &mut resolved.values {
+        let is_stored = module.variables.get(name).is_some_and(|variable| !variable.ephemeral);
+        if is_stored && matches!(deployed.variables.get(&**name), Some(InputText::Secret(_))) {
+            given.value = given.value.clone().with_marks(Marks::CONCEALED);
+        }
+    }
     (resolved, diagnostics)
 }
 

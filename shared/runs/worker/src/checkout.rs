@@ -172,6 +172,12 @@ impl Checkout {
                 ));
             }
         }
+        // Terragrunt or a `prepare` command may have put a dependency's sensitive output or a secret into any variable.
+        if self.bundle.settings.is_prepared() {
+            let is_stored = |name: &str| module.variables.get(name).is_some_and(|it| !it.ephemeral);
+            let stored = resolved.values.iter_mut().filter(|(name, _)| is_stored(name));
+            step.redactor.mark_copies(stored.map(|(_, given)| &mut given.value));
+        }
         step.redactor.of_variables(module, &resolved.values);
         (resolved, diagnostics)
     }

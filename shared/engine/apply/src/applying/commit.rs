@@ -4,7 +4,7 @@ use super::instance_records::stored;
 use super::{ApplyWalk, outputs};
 use crate::applying::resource::schema;
 use engine_model::applied::Ending;
-use engine_model::object::concealment::{mark_like, without_concealed};
+use engine_model::object::concealment::mark_like;
 use engine_model::plan::PlanMode;
 use engine_model::plan::changes::Action;
 use engine_model::state::InstanceState;
@@ -81,9 +81,8 @@ async fn write_refreshed(walk: &ApplyWalk) {
                 // If the change was not made, the object keeps its old dependencies.
                 if change.action == Action::NoOp {
                     object.dependencies = change.dependencies.clone();
-                    // Hiding values that come from another state's secrets causes no update, so record here which values are hidden.
-                    let plain = without_concealed(&object.value);
-                    object.value = mark_like(&plain, &change.after, values::Marks::CONCEALED);
+                    // The display-only mark causes no update, so new marks are recorded here.
+                    object.value = mark_like(&object.value, &change.after, values::Marks::CONCEALED);
                 }
                 object.create_before_destroy = change.create_before_destroy;
             }

@@ -66,14 +66,13 @@ pub fn mark_like(value: &Value, source: &Value, marks: Marks) -> Value {
     value.mark_paths(concealed_paths(source).iter().map(|path| (path, marks)))
 }
 
-/// The value without the display-only `CONCEALED` mark, which Terraform does not have.
-pub fn without_concealed(value: &Value) -> Value {
-    if !has_concealed(value) {
-        return value.clone();
-    }
-    let marked = value.marked_paths();
-    let kept = marked.iter().map(|(path, marks)| (path, marks.without(Marks::CONCEALED)));
-    value.unmark_deep().mark_paths(kept)
+/// Conceals the parts of `after` that are concealed in `before` and have not changed. A plan may not know that they are secrets, as
+/// when a variable came from a deployment before and comes from the command line now.
+pub fn keep_marks(before: &Value, after: &Value) -> Value {
+    let plain = |path: &Path, of: &Value| path.get(of).map(|part| part.unmark_deep());
+    let mut paths = concealed_paths(before);
+    paths.retain(|path| plain(path, before) == plain(path, after));
+    after.mark_paths(paths.iter().map(|path| (path, Marks::CONCEALED)))
 }
 
 /// Marks the concealed parts as sensitive. For display only: never evaluate with the result.

@@ -1,7 +1,9 @@
 //! Redacts a text that arrives in pieces. A program's line is passed on in parts if the program pauses or the line is very long.
 
 use super::escapes::without_escapes;
-use super::{HIDDEN, Redactor, SHORTEST};
+use super::names::is_public;
+use super::words::SHORTEST;
+use super::{HIDDEN, Redactor};
 use std::collections::BTreeSet;
 use std::ops::Bound::{Included, Unbounded};
 
@@ -26,7 +28,7 @@ impl Redactor {
     /// at least six characters.
     pub fn conceal_piece(&self, begun: &mut String, piece: &str) -> String {
         let observed = self.observed.words();
-        let mut sets = vec![&self.words, &observed.results, &observed.arguments];
+        let mut sets = vec![&self.words, &self.marked, &observed.results, &observed.arguments];
         sets.retain(|words| !words.is_empty());
         if sets.is_empty() {
             return piece.to_owned();
@@ -34,14 +36,17 @@ impl Redactor {
         if let Some(spaces) = sets.iter().find_map(|words| trimmed_spaces(words, begun, piece)) {
             begun.push_str(spaces);
         }
+        let is_secret = |word: &str| {
+            self.words.contains(word) || !is_public(word, [&self.names, &observed.names])
+        };
         let start = begun.len();
         let text = std::mem::take(begun) + piece;
         let (mut shown, mut hidden_until, mut is_hiding) = (String::new(), 0, false);
         for (at, character) in text.char_indices() {
             let rest = &text[at..];
             for words in &sets {
-                hidden_until = hidden_until.max(at + longest_at_start(words, rest));
-                if begun.is_empty() && is_start_of_one(words, rest) {
+                hidden_until = hidden_until.max(at + longest_at_start(words, rest, &is_secret));
+                if begun.is_empty() && is_start_of_one(words, rest, &is_secret) {
                     rest.clone_into(begun);
                     if rest.chars().count() >= SHORTEST {
                         hidden_until = text.len();
@@ -74,20 +79,20 @@ fn trimmed_spaces<'w>(words: &'w BTreeSet<String>, begun: &str, piece: &str) -> 
 }
 
 /// The length of the longest secret in `words` that `text` starts with, or 0. Searches the sorted set instead of trying every secret.
-fn longest_at_start(words: &BTreeSet<String>, mut text: &str) -> usize {
+fn longest_at_start(words: &BTreeSet<String>, mut text: &str, is_secret: &dyn Fn(&str) -> bool) -> usize {
     while text.len() >= SHORTEST
         && let Some(word) = words.range::<str, _>((Unbounded, Included(text))).next_back()
     {
         let common = word.bytes().zip(text.bytes()).take_while(|(a, b)| a == b).count();
-        if common == word.len() {
+        if common == word.len() && is_secret(word) {
             return common;
         }
-        text = &text[..text.floor_char_boundary(common)];
+        text = &text[..text.floor_char_boundary(common.min(word.len() - 1))];
     }
     0
 }
 
-fn is_start_of_one(words: &BTreeSet<String>, text: &str) -> bool {
-    let next = words.range::<str, _>((Included(text), Unbounded)).find(|word| *word != text);
-    next.is_some_and(|word| word.starts_with(text))
+fn is_start_of_one(words: &BTreeSet<String>, text: &str, is_secret: &dyn Fn(&str) -> bool) -> bool {
+    let from_text = words.range::<str, _>((Included(text), Unbounded));
+    from_text.take_while(|word| word.starts_with(text)).any(|word| word != text && is_secret(word))
 }

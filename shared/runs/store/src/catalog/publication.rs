@@ -89,7 +89,7 @@ impl Publication<'_> {
     fn resources(&self, mut earlier: BTreeMap<&str, &Resource>) -> (Vec<Resource>, Vec<Names>) {
         let values = self.marked_values();
         let mut redactor = self.redactor.clone();
-        values.values().for_each(|value| redactor.add_marked(value));
+        values.iter().for_each(|(address, value)| redactor.of_object(&address.resource, value));
         let secrets = redactor.detector();
         let mut events = history::by_address(self.history);
         let outside = OutsideChanges::of(self.run, self.plan);
@@ -179,8 +179,8 @@ impl Publication<'_> {
         resource.names.arn = shown_text(&attributes, "arn").map(str::to_owned);
         resource.names.masked =
             NAMES.iter().any(|name| attributes.get(*name).is_some_and(|it| it == MASK));
-        // A name that is masked only because it repeats a secret still identifies the object, as when an SSM parameter
-        // holds an ARN. Its digest is never shown on a page.
+        // A name that is masked only because it contains a secret still identifies the object, as when an SSM parameter
+        // holds the account's ID. Its digest is never shown on a page.
         let is_sensitive = |name: &&str| {
             let attribute = value.as_map().and_then(|all| all.get(*name));
             value.marks().is_secret() || attribute.is_some_and(|it| it.marks().is_secret())

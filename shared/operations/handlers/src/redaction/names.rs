@@ -1,0 +1,45 @@
+//! The names of remote objects. A name that is copied into a sensitive argument, such as the `value` of an SSM parameter, is
+//! still no secret.
+
+use super::words::secret_words;
+use std::collections::BTreeSet;
+use values::Value;
+use values::address::{Resource, ResourceMode};
+
+const ATTRIBUTES: [&str; 5] = ["id", "arn", "name", "bucket", "identifier"];
+const ENDINGS: [&str; 3] = ["_name", "_arn", "_identifier"];
+/// The providers whose `id` is a value that they have generated.
+const GENERATORS: [&str; 5] = ["null", "random", "terraform", "time", "tls"];
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Names {
+    all: BTreeSet<String>,
+    /// Names that were made from a secret. Providers repeat those without their mark, in `id` and in other objects.
+    secret: BTreeSet<String>,
+}
+
+impl Names {
+    /// Learns the names of an object, whose secret parts are marked.
+    pub(super) fn add(&mut self, resource: &Resource, object: &Value) {
+        let provider = resource.ty.split('_').next().unwrap_or_default();
+        if resource.mode != ResourceMode::Managed || GENERATORS.contains(&provider) {
+            return;
+        }
+        let is_name = |it: &str| ATTRIBUTES.contains(&it) || ENDINGS.iter().any(|end| it.ends_with(end));
+        let marked = BTreeSet::from_iter(secret_words(object.clone(), false));
+        for (_, name) in object.as_map().into_iter().flatten().filter(|(it, _)| is_name(it)) {
+            for word in secret_words(name.clone(), true) {
+                match marked.contains(&word) {
+                    true => self.secret.insert(word),
+                    false => self.all.insert(word),
+                };
+            }
+        }
+    }
+}
+
+/// Whether a word is the name of an object, going by all that these know.
+pub(super) fn is_public(word: &str, known: [&Names; 2]) -> bool {
+    known.iter().any(|names| names.all.contains(word))
+        && !known.iter().any(|names| names.secret.contains(word))
+}
