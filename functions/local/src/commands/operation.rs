@@ -325,7 +325,8 @@ async fn load_and_plan(
     let outcome = handlers::plan::plan(&context, request).await;
     session.reporter.work_ended();
     let mut outcome = outcome?;
-    outcome.saved.read_once(&located.project.language.read_once);
+    let language = &located.project.language;
+    outcome.saved.set_reads(&language.read_once, &language.read_again);
     diagnostics.extend(outcome.diagnostics.clone());
     if !outcome.plan().complete && !diagnostics.has_errors() {
         outcome.diagnostics.push(interrupted("Nothing was changed."));

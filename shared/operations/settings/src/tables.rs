@@ -114,6 +114,8 @@ pub struct LanguageTable {
     pub dialect: Option<language::Dialect>,
     /// Types of data source whose read has effects, in addition to the built-in ones. A saved plan reads them once.
     pub read_once: Vec<String>,
+    /// Types of data source that validation reads again although that has effects, such as `external`.
+    pub read_again: Vec<String>,
 }
 
 /// The settings of saved plans.

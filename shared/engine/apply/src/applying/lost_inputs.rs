@@ -24,6 +24,8 @@ pub(super) struct LostInputs {
     blocked: HashMap<Vertex, usize>,
     /// The changes that calls of this invocation wait for.
     awaited: HashSet<ResourceInstance>,
+    /// The vertices that need a [planned file](super::planned_files) which is not available.
+    pub(super) without_file: HashSet<Vertex>,
 }
 
 /// An ephemeral value that an earlier invocation has sent to some of its users.
@@ -70,9 +72,9 @@ impl LostInputs {
     }
 
     /// Whether a vertex must not make calls, because it could get a different ephemeral value from
-    /// the other users.
+    /// the other users, or lacks a planned file.
     pub(super) fn refuses(&self, vertex: &Vertex) -> bool {
-        let Some(index) = self.blocked.get(vertex) else { return false };
+        let Some(index) = self.blocked.get(vertex) else { return self.without_file.contains(vertex) };
         self.values[*index].refused().insert(name(vertex));
         true
     }
@@ -115,7 +117,7 @@ fn name(vertex: &Vertex) -> String {
 }
 
 impl Target {
-    /// Whether this change is refused because an ephemeral value that it uses was lost.
+    /// Whether this change is refused because an ephemeral value or a planned file that it uses was lost.
     pub(super) fn has_lost_value(&self) -> bool {
         self.walk.lost.refuses(&Vertex::Change(self.address.clone()))
     }

@@ -20,6 +20,7 @@ mod outputs;
 mod pausing;
 mod placement;
 mod planned_calls;
+mod planned_files;
 mod provisioning;
 mod rebase;
 mod relocation;
@@ -65,6 +66,7 @@ use engine_model::object::{DeposedKey, Object};
 use engine_model::plan::changes::{Action, ResourceInstanceChange, Summary};
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::record_format::body::Claim;
+use engine_model::saved_plan::SavedPlan;
 use engine_model::waiver::Waiver;
 use engine_plan::planner::fresh_inputs::{FreshInputs, ProviderInputs};
 use engine_transaction::recorder::{RecordError, Recorder, Step};
@@ -148,6 +150,8 @@ pub(crate) struct Invocation {
     /// How many consecutive invocations before this one made no progress.
     pub(crate) attempts_without_progress: u32,
     pub(crate) validated: Arc<ValidatedUpdates>,
+    /// The plan, if it has files that this invocation has not checked yet.
+    pub(crate) with_files: Option<Arc<SavedPlan>>,
 }
 
 /// The state of one apply walk.
@@ -312,7 +316,7 @@ pub(crate) async fn apply(
     plan: Arc<Plan>,
     recorder: Arc<dyn Recorder>,
     options: ApplyOptions,
-    Invocation { schedule, impure, attempts_without_progress, validated }: Invocation,
+    Invocation { schedule, impure, attempts_without_progress, validated, with_files }: Invocation,
     pass: Pass,
     inputs: ProviderInputs,
 ) -> (Option<Applied>, Diagnostics) {
@@ -354,13 +358,18 @@ pub(crate) async fn apply(
     });
     let members = Members::new(options.resumed, parts);
     let records = InstanceRecords::new(plan.clone(), members.resumed());
-    let (mut pausing, mut lost, mut next_to_deletes) = Default::default();
+    let (mut pausing, mut lost, mut next_to_deletes) = (None, LostInputs::default(), NextToDeletes::default());
     if schedule.has_deadline() || members.resumed().is_some() {
         let planned = PlannedCalls::new(&context.configuration, &plan);
         let remaining =
             remaining::remaining(&graph, &planned, &members, &records, &*recorder).await;
         if members.resumed().is_some() {
             lost = LostInputs::new(&context.configuration, &graph, &remaining);
+            if let Some(saved) = with_files.as_ref().filter(|_| pass != Pass::Recovery) {
+                let restored =
+                    planned_files::restore(&context, saved, &options.waivers, &graph, &remaining);
+                lost.without_file = Box::pin(restored).await;
+            }
             next_to_deletes = NextToDeletes::of(&plan);
         }
         if schedule.has_deadline() {

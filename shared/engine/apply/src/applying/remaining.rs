@@ -21,6 +21,13 @@ pub(super) struct Remaining<'a> {
     pub(super) has_begun: bool,
 }
 
+impl Remaining<'_> {
+    /// Whether a call or a read is left.
+    pub(super) fn has_work(&self) -> bool {
+        !self.calls.is_empty() || self.change.is_some()
+    }
+}
+
 /// The remaining work, by vertex. Vertices that depend on a failure have none.
 pub(super) async fn remaining<'a>(
     graph: &Graph<Vertex>,

@@ -25,7 +25,7 @@ impl ApplyWalk {
 
     /// Like [`ApplyWalk::admit`], for the read of a data source.
     pub(super) fn admit_read(&self, vertex: &Vertex) -> bool {
-        self.has_time_for(vertex, None)
+        !self.lost.without_file.contains(vertex) && self.has_time_for(vertex, None)
     }
 
     fn has_time_for(&self, vertex: &Vertex, call: Option<&PlannedCall>) -> bool {

@@ -23,6 +23,7 @@ use engine_model::environment::in_flight::InFlightCalls;
 use engine_model::environment::stop::{Deadline, Stop, StopCause, StopLevel};
 use engine_model::plan::query::{Listing, QueryOptions};
 use engine_model::plan::{Plan, PlanMode, RefreshedInstance};
+use engine_model::saved_plan::SavedPlan;
 use engine_model::state::State;
 use engine_plan::planner::fresh_inputs::ProviderInputs;
 use engine_plan::planner::{self, CleanTracker, GeneratedResource, PlanOptions, Rehearsed};
@@ -56,6 +57,7 @@ pub struct Context {
     provider_inputs: ProviderInputs,
     inputs: InputTracking,
     validated: Arc<ValidatedUpdates>,
+    with_files: Option<Arc<SavedPlan>>,
     busy: Mutex<()>,
 }
 
@@ -69,6 +71,7 @@ impl Context {
             provider_inputs: ProviderInputs::default(),
             inputs: InputTracking::default(),
             validated: Arc::default(),
+            with_files: None,
             busy: Mutex::new(()),
         }
     }
@@ -356,7 +359,8 @@ impl Context {
             }
         }
         // Settling may send the update that finishes a create, so it needs a context for changes.
-        let unobserved = self.unobserved().for_changes().within_apply();
+        let unobserved = Context { inputs: self.inputs.clone(), ..self.unobserved() };
+        let unobserved = unobserved.for_changes().within_apply();
         let pool = self.pool();
         let work = async {
             let context = unobserved.planned(configuration, plan, Operation::Plan, &pool);

@@ -194,14 +194,14 @@ impl EvalContext {
 
 impl EvalContext {
     /// The files for the function call at `site`, if its reads are recorded or checked.
-    pub(crate) fn tracked_files(&self, site: Span) -> Option<Box<dyn FileSystem + '_>> {
+    pub(crate) fn tracked_files(&self, site: Span, is_repeated: bool) -> Option<Box<dyn FileSystem + '_>> {
         let files = &*self.environment.files;
         // A directory and a bundle may number their files differently, so the site has the file's name.
         let site = || format!("{}:{}", self.configuration.sources.name(site.file), site.start);
         match self.operation {
             Operation::Plan => {
                 let digests = &self.inputs.recording.as_ref()?.files;
-                Some(Box::new(RecordedFiles { files, digests, site: site() }))
+                Some(Box::new(RecordedFiles { files, digests, site: site(), is_repeated }))
             }
             Operation::Apply => {
                 let (planned, exempt) =

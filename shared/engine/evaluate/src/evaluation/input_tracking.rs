@@ -47,7 +47,7 @@ impl InputTracking {
 
     /// Whether a data source has effects, and this operation may therefore only use its planned result.
     pub fn forbids_reading(&self, address: &ResourceInstance, arguments: &Value) -> bool {
-        self.planned.as_ref().is_some_and(|planned| planned.has_effects(address, arguments))
+        self.planned.as_ref().is_some_and(|planned| planned.is_read_once(address, arguments))
     }
 
     /// Notes that an expression has asked for a directory.

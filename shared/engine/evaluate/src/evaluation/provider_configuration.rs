@@ -10,14 +10,46 @@ use language::module::Repetition;
 use language::syntax::ast::Expression;
 use language::version::COMPATIBLE_TERRAFORM_VERSION;
 use providers::ConfigureRequest;
+use values::Value;
 use values::address::{InstanceKey, ProviderConfigAddress};
+
+/// Changes the evaluated arguments of a provider instance before it gets them.
+pub type Adjust<'a> = &'a (dyn Fn(&ProviderConfigAddress, Value) -> Value + Sync);
 
 /// Decodes a provider's configuration, and configures it unless validating.
 pub async fn provider(context: &EvalContext, address: &ProviderConfigAddress) -> Walked {
+    adjusted_provider(context, address, &|_, arguments| arguments).await
+}
+
+/// Like [`provider`], with arguments that `adjust` has changed.
+pub async fn adjusted_provider(
+    context: &EvalContext,
+    address: &ProviderConfigAddress,
+    adjust: Adjust<'_>,
+) -> Walked {
     match context.configuration.provider_config(address).and_then(|block| block.for_each.as_ref()) {
-        Some(for_each) => Box::pin(configure(context, address, for_each)).await,
-        None => configure_provider(context, address, &RepetitionData::default()).await,
+        Some(for_each) => Box::pin(configure(context, address, for_each, adjust)).await,
+        None => configure_provider(context, address, &RepetitionData::default(), adjust).await,
     }
+}
+
+/// The evaluated arguments of a started provider instance. `None` if `context` does not have the instance, or after an error.
+pub fn instance_arguments(context: &EvalContext, address: &ProviderConfigAddress) -> Option<Value> {
+    let (block, module) = (context.configuration.provider_config(address)?, module_of_provider(address));
+    let mut data = RepetitionData::default();
+    if let Some(for_each) = &block.for_each {
+        let repetition = Repetition::ForEach(for_each.clone());
+        let expansion =
+            context.evaluate(&module, &data, None, |e| evaluate_expansion(e, &repetition, false))??;
+        let is_own = |key: &InstanceKey| {
+            matches!(key, InstanceKey::String(key) if address.without_key().with_key(key.clone()) == *address)
+        };
+        data = expansion.data(&expansion.keys().into_iter().find(is_own)?);
+    }
+    let schema = context.pool.schema(&address.provider)?;
+    context.evaluate_at(Site::Provider(address), &module, &data, |e| {
+        e.body(&block.config, &schema.provider.block)
+    })
 }
 
 /// Like [`provider`], for a block without `for_each` or for one instance of a block with it.
@@ -25,6 +57,7 @@ pub(super) async fn configure_provider(
     context: &EvalContext,
     address: &ProviderConfigAddress,
     data: &RepetitionData,
+    adjust: Adjust<'_>,
 ) -> Walked {
     let started = match context.operation {
         Operation::Validate => {
@@ -58,7 +91,7 @@ pub(super) async fn configure_provider(
         }
         None => Some(schema.provider.block.empty_value()),
     };
-    let Some(config) = config else { return Walked::Failed };
+    let Some(config) = config.map(|config| adjust(address, config)) else { return Walked::Failed };
     if let Some(fingerprints) = &context.provider_fingerprints
         && let Some(package) = context.environment.providers.fingerprint(&address.provider).await
     {
@@ -116,6 +149,7 @@ pub(super) async fn configure(
     context: &EvalContext,
     block: &ProviderConfigAddress,
     for_each: &Expression,
+    adjust: Adjust<'_>,
 ) -> Walked {
     let validating = context.operation == Operation::Validate;
     let repetition = Repetition::ForEach(for_each.clone());
@@ -126,7 +160,7 @@ pub(super) async fn configure(
     let Some(expansion) = expansion.flatten() else { return Walked::Failed };
     if validating {
         let any = super::Expansion::unknown(&repetition).data(&InstanceKey::None);
-        return configure_provider(context, block, &any).await;
+        return configure_provider(context, block, &any, adjust).await;
     }
     if let Err(errors) = context.pool.start(block).await {
         context.report(errors);
@@ -135,7 +169,7 @@ pub(super) async fn configure(
     let instances = expansion.keys().into_iter().filter_map(|key| {
         let data = expansion.data(&key);
         let InstanceKey::String(key) = key else { return None };
-        Some(async move { configure_provider(context, &block.with_key(key), &data).await })
+        Some(async move { configure_provider(context, &block.with_key(key), &data, adjust).await })
     });
     let configured = join_all(instances.collect::<Vec<_>>()).await;
     if configured.contains(&Walked::Failed) { Walked::Failed } else { Walked::Done }

@@ -39,6 +39,8 @@ pub struct ModuleScope<'a> {
     /// Set if impure functions must return the same values in every invocation.
     site: Option<SiteValues<'a>>,
     is_provider_block: bool,
+    /// Whether every invocation of an apply evaluates the expression.
+    is_repeated: bool,
 }
 
 impl<'a> ModuleScope<'a> {
@@ -59,6 +61,7 @@ impl<'a> ModuleScope<'a> {
             check: None,
             site: None,
             is_provider_block: false,
+            is_repeated: false,
         }
     }
 
@@ -66,8 +69,9 @@ impl<'a> ModuleScope<'a> {
     pub(super) fn at(self, site: Site<'a>) -> ModuleScope<'a> {
         let EvalContext { impure, environment, .. } = self.context;
         let is_provider_block = matches!(site, Site::Provider(_));
+        let is_repeated = !matches!(site, Site::Arguments(_));
         let site = impure.as_deref().map(|values| SiteValues::new(values, environment, site));
-        ModuleScope { site, is_provider_block, ..self }
+        ModuleScope { site, is_provider_block, is_repeated, ..self }
     }
 
     /// The scope for expressions inside a `check` block.
@@ -479,7 +483,7 @@ impl Scope for ModuleScope<'_> {
         if is_exempt && self.context.operation == Operation::Apply {
             return None;
         }
-        self.context.tracked_files(site)
+        self.context.tracked_files(site, self.is_repeated)
     }
 
     fn context_of_call(&self, function: &str) -> FunctionContext<'_> {

@@ -1,6 +1,7 @@
 //! Computes the digests of a plan's inputs from the walk that made it.
 
 pub(crate) mod changes;
+pub(crate) mod programs;
 pub(crate) mod provider_arguments;
 mod tracer;
 
@@ -8,7 +9,8 @@ use changes::{of_changes, of_outputs};
 use engine_evaluate::evaluation::EvalContext;
 use engine_model::locking::{read, write};
 use engine_model::plan::Plan;
-use engine_model::saved_plan::inputs::{PlanInputs, effects};
+use engine_model::saved_plan::inputs::PlanInputs;
+use engine_model::saved_plan::inputs::written::{WrittenFiles, writes_during_apply};
 use provider_arguments::with_credential_sources;
 use std::collections::BTreeSet;
 
@@ -21,7 +23,15 @@ pub(crate) fn record(context: &EvalContext, plan: &Plan) {
         inputs = digests(context, plan);
     }
     inputs.files = read(&recording.files).clone();
-    inputs.written = effects::written_by(plan, &*context.environment.files, &inputs.files);
+    let written = WrittenFiles {
+        configuration: &context.configuration,
+        plan,
+        files: &*context.environment.files,
+        working_directory: &context.environment.working_directory,
+        digests: &inputs.files,
+    };
+    (inputs.written, inputs.named) = (written.archives(), written.of_programs());
+    inputs.programs = programs::read_once(context, plan);
     *write(&recording.result) = Some(inputs);
 }
 
@@ -34,9 +44,10 @@ fn digests(context: &EvalContext, plan: &Plan) -> PlanInputs {
     PlanInputs {
         directories,
         changes: changes.parts,
-        has_unknown_files: changes.reads_unknown_file || effects::writes_during_apply(plan),
+        has_unknown_files: changes.reads_unknown_file || writes_during_apply(plan),
         outputs: of_outputs(context, plan),
         providers: with_credential_sources(context, &used),
+        has_credential_lists: true,
         ..PlanInputs::default()
     }
 }

@@ -4,6 +4,7 @@ use super::tracer::{Place, Tracer};
 use engine_evaluate::evaluation::provider_instances::module_of_provider;
 use engine_evaluate::evaluation::{EvalContext, Expansion, RepetitionData, evaluate_expansion};
 use engine_model::saved_plan::input_digest::InputDigest;
+use engine_model::saved_plan::inputs::credentials::Credentials;
 use engine_model::saved_plan::inputs::provider_arguments::{ProviderArguments, Providers};
 use language::decode::interpreted;
 use language::evaluate::residual::{Residual, Secrets};
@@ -15,9 +16,17 @@ use std::sync::Arc;
 use values::address::{InstanceKey, ProviderConfigAddress};
 use values::schema::{Attribute, AttributeType, Block, NestedBlock};
 
+/// The listed credentials of a provider. Without a list, its sensitive arguments count as credentials.
+pub(crate) fn listed(context: &EvalContext, block: &ProviderConfigAddress) -> Option<Credentials> {
+    let has_lists = context.inputs.planned.as_ref().is_none_or(|it| it.has_credential_lists);
+    Credentials::of(&block.provider).filter(|_| has_lists)
+}
+
 /// The arguments of all instances of a provider block, whose references `context` has evaluated.
 pub(crate) fn of_provider(context: &EvalContext, block: &ProviderConfigAddress) -> Providers {
-    let all = instances(&Tracer::new(context, Secrets::Ignored), block).unwrap_or_default();
+    let secrets = listed(context, block).map_or(Secrets::Ignored, |_| Secrets::Included);
+    let tracer = Tracer::new(context, secrets);
+    let all = instances(&tracer, block).unwrap_or_default();
     all.into_iter().map(|(address, arguments)| (address.to_string(), arguments)).collect()
 }
 
@@ -26,11 +35,14 @@ pub(super) fn with_credential_sources(
     context: &EvalContext,
     used: &BTreeSet<&ProviderConfigAddress>,
 ) -> Providers {
-    let tracer = Tracer::new(context, Secrets::Ignored);
+    let [including, ignoring] = [Secrets::Included, Secrets::Ignored].map(|it| Tracer::new(context, it));
     let blocks: BTreeSet<_> = used.iter().map(|address| address.without_key()).collect();
-    let all = blocks.iter().flat_map(|block| instances(&tracer, block).unwrap_or_default());
+    let all = blocks.iter().flat_map(|block| {
+        let tracer = if listed(context, block).is_some() { &including } else { &ignoring };
+        instances(tracer, block).unwrap_or_default()
+    });
     let with_source = all.filter(|(address, _)| used.contains(address)).map(|(address, it)| {
-        let credential_source = credential_source(tracer.source(), &address, &it);
+        let credential_source = credential_source(ignoring.source(), &address, &it);
         (address.to_string(), ProviderArguments { credential_source, ..it })
     });
     with_source.collect()
@@ -66,6 +78,7 @@ fn instances(
         })??,
     };
     let body = interpreted(&block.config, schema);
+    let shape = listed(context, address).map_or(Shape::of(schema), Shape::Listed);
     let instance = |key: InstanceKey| {
         let data = &expansion.data(&key);
         let place = Place::new(module, data, block.for_each.as_ref());
@@ -76,7 +89,7 @@ fn instances(
                 tracer,
                 format!(".{name}"),
                 &argument,
-                Shape::of(schema).member(&name),
+                shape.member(&name),
             );
         }
         match key {
@@ -95,7 +108,12 @@ fn add(
     argument: &Residual,
     schema: Shape<'_>,
 ) {
-    if matches!(schema, Shape::Sensitive) || tracer.digester.hides(&argument.value) {
+    let is_credential = match schema {
+        Shape::Listed(credentials) => credentials.covers(&path),
+        Shape::Sensitive => true,
+        Shape::Members(..) | Shape::Plain => tracer.digester.hides(&argument.value),
+    };
+    if is_credential {
         to.credentials.insert(path);
         return;
     }
@@ -106,18 +124,23 @@ fn add(
     for (name, member) in members {
         let path = match argument.value.as_slice() {
             Some(_) => format!("{path}[{name}]"),
-            None if is_identifier(&name) => format!("{path}.{name}"),
-            None => format!("{path}[{name:?}]"),
+            None => member_path(&path, &name),
         };
         with_stack(|| add(to, tracer, path, &member, schema.member(&name)));
     }
 }
 
-/// The part of a provider's schema that describes a value.
+/// The path of an attribute or of a map's element.
+pub(crate) fn member_path(path: &str, name: &str) -> String {
+    if is_identifier(name) { format!("{path}.{name}") } else { format!("{path}[{name:?}]") }
+}
+
+/// What is known about the credentials in a value: the provider's list, or else the part of its schema that describes the value.
 #[derive(Clone, Copy)]
 enum Shape<'a> {
     /// An object with these attributes and nested blocks, or a collection of such objects.
     Members(&'a BTreeMap<Arc<str>, Attribute>, Option<&'a BTreeMap<Arc<str>, NestedBlock>>),
+    Listed(Credentials),
     Sensitive,
     Plain,
 }

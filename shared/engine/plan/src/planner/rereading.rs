@@ -3,6 +3,7 @@
 use super::early_reads::{EarlyReads, Refresh, Start};
 use super::refresh::{read_object, refresh};
 use super::{Forgotten, Outcome, PlanOptions, PlanWalk, Rehearsed, data, graph};
+use crate::input_digests::programs;
 use crate::planner::moves::Moves;
 use engine_evaluate::ephemeral;
 use engine_evaluate::evaluation::named_values::named_value;
@@ -15,6 +16,7 @@ use engine_model::hashing::HashMap;
 use engine_model::object::{DeposedKey, Object, ObjectStatus, StoredObject};
 use engine_model::plan::deferral::Deferral;
 use engine_model::plan::{Plan, PlanMode, RefreshedInstance, Seen};
+use engine_model::saved_plan::inputs::PlanInputs;
 use futures::stream::{self, StreamExt};
 use language::diagnostics::Diagnostics;
 use providers::{Provider, TypedSchema};
@@ -57,7 +59,7 @@ pub fn by_providers(
 /// Refreshes the recorded objects of these instances, as planning did.
 ///
 /// Providers are configured with the planned values of managed resources. Data sources that provider blocks use are
-/// read again, because they may return short-lived tokens, and ephemeral resources are opened.
+/// read again, because they may return short-lived tokens, unless that has effects. Ephemeral resources are opened.
 pub async fn read_world(
     context: EvalContext,
     plan: &Plan,
@@ -117,11 +119,16 @@ pub async fn with_providers(
     // Provider blocks see planned values. For a resource that changes, that is its value after the change.
     let is_needed =
         |address: &ResourceInstance| graph.id(&Vertex::Resource(address.config())).is_some();
+    let inputs = walk_state.context.inputs.planned.clone().unwrap_or_else(|| {
+        let programs = programs::read_once(&walk_state.context, plan);
+        Arc::new(PlanInputs { programs, ..PlanInputs::default() })
+    });
     let (mut values, mut configuring) = (BTreeMap::new(), HashMap::<_, Vec<_>>::default());
     for (address, instance) in plan.refreshed.iter().filter(|(address, _)| is_needed(address)) {
         let Some(object) = &instance.current else { continue };
         values.insert(address, &object.value);
-        if address.resource.mode == ResourceMode::Data {
+        let is_once = instance.configuration.as_ref().is_some_and(|it| inputs.is_read_once(address, it));
+        if address.resource.mode == ResourceMode::Data && !is_once {
             configuring
                 .entry(address.config())
                 .or_default()

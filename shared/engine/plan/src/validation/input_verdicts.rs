@@ -2,29 +2,45 @@
 
 use super::change_difference::overlap;
 use super::unexplained::{on_input, refusal};
-use crate::planner::fresh_inputs::ChangedProvider;
+use crate::planner::fresh_inputs::{Cause, ChangedProvider};
 use engine_model::plan::reads::LookedAt;
 use engine_model::saved_plan::SavedPlan;
 use engine_model::saved_plan::input_digest::Parts;
-use engine_model::saved_plan::inputs::{PlanInputs, WrittenFile, WrittenState};
+use engine_model::saved_plan::inputs::PlanInputs;
 use engine_model::verdict::{Outcome, PLAN_AGAIN, Stage, Verdict};
 use engine_model::waiver::Waiver;
 use language::files::FileSystem;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use values::Path;
 use values::address::ResourceInstance;
 use values::remedy::Remedy;
 
 /// Values are not shown, since a credential that is not marked as sensitive may be among them.
-pub(super) fn provider(saved: &SavedPlan, changed: &ChangedProvider) -> Vec<Verdict> {
-    const CREDENTIAL: &str = "If it is a credential, wrap it in sensitive() in the provider block";
-    let ChangedProvider { argument, causes } = changed;
-    if causes.is_empty() {
-        let message = format!(
-            "{argument} has changed since the plan was made, because of a file or a path that it uses. {CREDENTIAL}"
-        );
-        return vec![refusal(message).remedy(format!("restore it, or {PLAN_AGAIN}"))];
-    }
+pub(super) fn provider(
+    saved: &SavedPlan,
+    changed: &ChangedProvider,
+    waivers: &[Waiver],
+) -> Vec<Verdict> {
+    let ChangedProvider { argument, cause, has_list } = changed;
+    let advice = match has_list {
+        true => "",
+        false => ". If it is a credential, wrap it in sensitive() in the provider block",
+    };
+    let causes = match cause {
+        Cause::DataSources(causes) => causes,
+        Cause::File => {
+            let message = format!(
+                "{argument} has changed since the plan was made, because of a file or a path that it uses{advice}"
+            );
+            return vec![refusal(message).remedy(format!("restore it, or {PLAN_AGAIN}"))];
+        }
+        Cause::Volatile => {
+            let message = format!(
+                "{argument} differs on every read, so no plan could match it; the planned value is applied"
+            );
+            return vec![Verdict::new(Stage::Resources, Outcome::Warn, message)];
+        }
+    };
     let is_used = |(address, path): &&(ResourceInstance, Path)| match saved
         .read_set
         .get(address)
@@ -37,12 +53,16 @@ pub(super) fn provider(saved: &SavedPlan, changed: &ChangedProvider) -> Vec<Verd
     let verdict = |(address, path): &(ResourceInstance, Path)| {
         let input = Waiver::at(address, path);
         let message = format!(
-            "this value configures a provider and has changed since the plan was made, so {argument} would differ. {CREDENTIAL}"
+            "this value configures a provider and has changed since the plan was made, so {argument} would differ{advice}"
         );
         let remedy = Remedy::PlanAgainOrAccept(&input.to_string()).to_string();
         on_input(refusal(message), &input).remedy(remedy)
     };
-    causes.iter().filter(|cause| !is_narrowed || is_used(cause)).map(verdict).collect()
+    let is_accepted = |(address, path): &(ResourceInstance, Path)| {
+        waivers.iter().any(|waiver| waiver.accepts(address, Some(path)))
+    };
+    let used = causes.iter().filter(|cause| !is_narrowed || is_used(cause));
+    used.filter(|cause| !is_accepted(cause)).map(verdict).collect()
 }
 
 pub(super) fn outputs(planned: &Parts, now: &Parts) -> Vec<Verdict> {
@@ -56,35 +76,45 @@ pub(super) fn outputs(planned: &Parts, now: &Parts) -> Vec<Verdict> {
     changed.map(|(name, _)| verdict(name)).collect()
 }
 
-/// `rebuilt` lists the data sources whose files validation has tried to write again.
+/// At most one verdict for each data source. `rebuilt` lists those whose files validation has tried to write again.
 pub(super) fn written_files(
     inputs: &PlanInputs,
     files: &dyn FileSystem,
     rebuilt: &BTreeSet<ResourceInstance>,
 ) -> Vec<Verdict> {
-    let verdict = |(address, file): (ResourceInstance, &WrittenFile)| {
-        let path = file.shown_path();
-        let verdict = match (file.state(files), rebuilt.contains(&address)) {
-            (WrittenState::Same, _) => return None,
-            (WrittenState::Missing, false) => {
+    let mut verdicts = BTreeMap::<ResourceInstance, Verdict>::new();
+    for (address, file) in inputs.written_files().filter(|(_, file)| file.reaches_change) {
+        if verdicts.get(&address).is_some_and(Verdict::is_reject) {
+            continue;
+        }
+        let ty = &*address.resource.ty;
+        let is_read_again = inputs.read_again.contains(ty) && !inputs.read_once.contains(ty);
+        let is_rebuilt = rebuilt.contains(&address);
+        let Some(problem) = file.problem(files, is_rebuilt) else { continue };
+        // The verdict has no address, because `-accept-drift` cannot restore a file.
+        let message = format!("the file of {address}: {problem}");
+        let verdict = match file.is_missing(files) {
+            true if !is_rebuilt => {
                 let message = format!(
-                    "{path} is missing; the apply builds it again, and uses it only if it has the planned content"
+                    "{message}; the apply builds it again, and uses it only if it has the planned content"
                 );
                 Verdict::new(Stage::Resources, Outcome::NotChecked, message)
             }
-            (WrittenState::Missing, true) => {
-                refusal(format!("{path} is missing, and could not be built again"))
-                    .remedy(format!("copy it from where the plan was made, or {PLAN_AGAIN}"))
+            true => refusal(message)
+                .remedy(format!("copy it from where the plan was made, or {PLAN_AGAIN}")),
+            false if is_read_again => {
+                refusal(format!("{message}. {}", read_once_advice(ty))).remedy(PLAN_AGAIN)
             }
-            (WrittenState::Different, is_rebuilt) => {
-                let how = if is_rebuilt { "was missing, and was built again with" } else { "has" };
-                refusal(format!("{path} {how} other content than it had when the plan was made")).remedy(
-                    format!("restore its sources and delete it so that it is built again, or {PLAN_AGAIN}"),
-                )
-            }
+            false => refusal(message).remedy(format!(
+                "copy it from where the plan was made; or restore its sources and delete it, so that it is built again; or {PLAN_AGAIN}"
+            )),
         };
-        // The verdict has no address, because `-accept-drift` cannot restore a file.
-        Some(Verdict { message: format!("the file of {address}: {}", verdict.message), ..verdict })
-    };
-    inputs.written_files().filter(|(_, file)| file.reaches_change).filter_map(verdict).collect()
+        verdicts.insert(address, verdict);
+    }
+    verdicts.into_values().collect()
+}
+
+/// Names the setting that ends the refusals of a type of data source.
+pub(super) fn read_once_advice(ty: &str) -> String {
+    format!("To have plans read {ty} only once, add it to language.read_once in plumb.toml")
 }

@@ -5,6 +5,7 @@ mod comparison;
 mod effects;
 mod input_verdicts;
 mod lineage;
+mod rebuilding;
 mod remote_objects;
 mod replanning;
 mod resources;
@@ -14,6 +15,7 @@ mod unexplained;
 mod upstream;
 
 pub use lineage::check_lineage;
+pub use rebuilding::Rebuilding;
 pub use remote_objects::RemoteObjects;
 pub use replanning::Replanning;
 pub use resources::check_resources;

@@ -12,13 +12,14 @@
 use super::change_difference::{ChangeDifference, ChangeDifferences, compare, overlap};
 use super::comparison::Subject;
 use super::effects::Effects;
+use super::rebuilding::Rebuilding;
 use super::{input_verdicts, unexplained};
 use crate::planner::fresh_inputs::{FreshInputs, VOLATILITY_PAUSE};
 use crate::planner::replanning::{Basis, Goal, Pass, Readings, Replanned};
 use engine_evaluate::evaluation::EvalContext;
 use engine_model::object::Object;
 use engine_model::plan::RefreshedInstance;
-use engine_model::saved_plan::inputs::PlanInputs;
+use engine_model::saved_plan::inputs::{PlanInputs, WrittenFile};
 use engine_model::saved_plan::{CanonicalChanges, ChangeKey, SavedPlan, with_inputs};
 use engine_model::upstream_secrets::is_upstream;
 use engine_model::verdict::Verdict;
@@ -89,21 +90,19 @@ impl Replanning {
         let EvalContext { inputs: tracking, environment, .. } = new_context();
         let (files, none) = (&*environment.files, PlanInputs::default());
         let recorded = tracking.planned.as_deref().unwrap_or(&none);
-        let inputs = FreshInputs::new(configuration, &saved.plan, waivers.to_vec());
-        let changed_files = recorded.files.changed(files);
-        let missing = |reaches_change: bool| {
-            let written = recorded.written_files().filter(|(_, file)| {
-                file.reaches_change == reaches_change
-                    && file.is_needed(files, tracking.is_within_apply)
-            });
-            written.map(|(address, _)| address).collect::<BTreeSet<_>>()
+        let inputs = Arc::new(FreshInputs::new(configuration, &saved.plan, waivers.to_vec()));
+        let rebuilding = Rebuilding { saved: &saved, inputs: &inputs, waivers, new_context };
+        // Outside an apply, a file is built only if validation has to read it.
+        let is_needed = |_: &ResourceInstance, file: &WrittenFile| {
+            file.reaches_change && (tracking.is_within_apply || file.is_read_by_function)
         };
-        let rebuilt = missing(true);
+        let rebuilt = rebuilding.missing(&is_needed).await;
+        let changed_files = recorded.files.changed(files);
         let mut validation = Validation {
-            inputs: Arc::new(inputs),
+            inputs: inputs.clone(),
             planned: with_inputs(saved.canonical_changes(), &recorded.changes),
-            members: saved.read_again().union(&rebuilt).cloned().collect(),
-            saved,
+            members: saved.read_again(),
+            saved: saved.clone(),
             new_context,
             waivers,
             volatile: Vec::new(),
@@ -112,12 +111,13 @@ impl Replanning {
         let (mut replanning, mut errors) = Box::pin(validation.run(configuration)).await;
         let findings = &mut replanning.findings;
         for changed in validation.inputs.take_changed_providers() {
-            findings.extend(input_verdicts::provider(&validation.saved, &changed));
+            findings.extend(input_verdicts::provider(&saved, &changed, waivers));
         }
-        findings.extend(input_verdicts::written_files(recorded, files, &rebuilt));
+        findings.extend(input_verdicts::written_files(recorded, files, &rebuilt.sources));
+        errors.extend(rebuilt.errors);
         if !changed_files.is_empty() && !recorded.outputs.is_empty() && errors.is_empty() {
-            let pass =
-                Box::pin(validation.walk(Goal::Outputs, Basis::Planned, missing(false))).await;
+            let missing = rebuilding.sources_of_missing(&|_, file| !file.reaches_change);
+            let pass = Box::pin(validation.walk(Goal::Outputs, Basis::Planned, missing)).await;
             findings.extend(input_verdicts::outputs(&recorded.outputs, &pass.outputs));
             errors.extend(pass.errors);
         }

@@ -1,4 +1,5 @@
 use super::comparison::Subject;
+use super::input_verdicts::read_once_advice;
 use super::upstream::check_upstream;
 use crate::validation::remote_objects::RemoteObjects;
 use engine_model::plan::Seen;
@@ -8,7 +9,7 @@ use engine_model::upstream_secrets::is_upstream;
 use engine_model::verdict::{Outcome, PLAN_AGAIN, Stage, Verdict};
 use engine_model::waiver::Waiver;
 use std::collections::BTreeSet;
-use values::address::ResourceInstance;
+use values::address::{ResourceInstance, ResourceMode};
 use values::remedy::Remedy;
 
 /// Whether the plan's changes are still right for the real infrastructure.
@@ -59,6 +60,7 @@ pub fn check_resources(
             verdicts.extend(replanning.fallback.iter().cloned());
         }
     }
+    advise_reading_once(plan, &mut verdicts);
     let differs = !verdicts.is_empty();
     if unseen > 0 {
         let message = format!(
@@ -78,4 +80,20 @@ pub fn check_resources(
         verdicts.push(Verdict::new(Stage::Resources, Outcome::Pass, message));
     }
     verdicts
+}
+
+/// Adds the setting that ends them to the refusals that reading a data source again has caused, once for each type.
+fn advise_reading_once(plan: &SavedPlan, verdicts: &mut [Verdict]) {
+    let mut advised = BTreeSet::new();
+    for verdict in verdicts.iter_mut().filter(|verdict| verdict.is_reject()) {
+        let address = verdict.address.as_ref().and_then(|it| it.parse::<ResourceInstance>().ok());
+        if let Some(address) = address
+            && address.resource.mode == ResourceMode::Data
+            && !is_upstream(&address)
+            && !plan.write_set.contains_key(&address)
+            && advised.insert(address.resource.ty.clone())
+        {
+            verdict.message += &format!(". {}", read_once_advice(&address.resource.ty));
+        }
+    }
 }

@@ -199,7 +199,7 @@ pub async fn apply(
     let schedule = Arc::new(CallSchedule::new(estimator.clone(), scheduled, started));
     let settler = || {
         ProviderSettler::new(
-            context.context(),
+            context.context().keeping_inputs_of(&saved, &[]),
             source.configuration.clone(),
             plan.clone(),
             deadline,

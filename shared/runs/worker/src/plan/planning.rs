@@ -76,7 +76,8 @@ pub(super) async fn plan(
         return step.failed(SUPERSEDED, StepOutput::default().line(text)).await.map(Break);
     }
 
-    outcome.saved.read_once(&variables::language_settings(&checkout.bundle).read_once);
+    let language = variables::language_settings(&checkout.bundle);
+    outcome.saved.set_reads(&language.read_once, &language.read_again);
     outcome.saved.lineage.take_if(|_| *is_scratch);
     outcome.saved.options.archive_digest =
         step.run.bundle.as_ref().map(|bundle| bundle.digest.clone());

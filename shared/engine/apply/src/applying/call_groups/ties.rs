@@ -9,13 +9,12 @@ use engine_evaluate::graph::{Graph, VertexId};
 use engine_model::durations::Bond;
 use engine_model::plan::Plan;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::saved_plan::inputs::effects::may_write_files;
 use language::module::{Configuration, ProvisionerWhen};
 use values::address::ResourceMode;
 
 /// Providers whose resources are files on the machine that applies them.
 const FILE_PROVIDERS: [&str; 2] = ["archive", "local"];
-/// Data sources that may write files when they are read.
-const WRITING_DATA_SOURCES: [&str; 3] = ["archive_file", "external", "local_command"];
 
 pub(super) struct Ties {
     /// Vertex `n` is vertex `n` of the apply graph. Any further vertices exist only to connect those.
@@ -119,7 +118,7 @@ fn writes_files(configuration: &Configuration, change: &ResourceInstanceChange) 
         block.is_some_and(|it| it.provisioners.iter().any(|p| p.when == ProvisionerWhen::Create))
     };
     match change.action {
-        Action::Read => WRITING_DATA_SOURCES.contains(&&*change.address.resource.ty),
+        Action::Read => configuration.resource(&change.address.config()).is_some_and(may_write_files),
         Action::Update => is_file(change),
         action => action.creates() && (is_file(change) || runs_command()),
     }

@@ -19,6 +19,9 @@ pub struct FileDigests {
     kinds: Parts,
     /// The function calls that read a content, each with its path.
     calls: BTreeSet<String>,
+    /// The paths whose content is read by an expression that every invocation of an apply evaluates.
+    #[serde(default)]
+    repeated: BTreeSet<String>,
 }
 
 impl FileDigests {
@@ -39,6 +42,15 @@ impl FileDigests {
     /// Whether a function read the content of this file.
     pub(super) fn has_content(&self, path: &str) -> bool {
         self.contents.contains_key(&key(Path::new(path)))
+    }
+
+    /// The files whose content a function has read.
+    pub(super) fn content_paths(&self) -> impl Iterator<Item = &String> {
+        self.contents.keys()
+    }
+
+    pub(super) fn is_read_by_every_invocation(&self, path: &str) -> bool {
+        self.repeated.contains(&key(Path::new(path)))
     }
 }
 
@@ -81,6 +93,8 @@ pub struct RecordedFiles<'a> {
     pub files: &'a dyn FileSystem,
     pub digests: &'a RwLock<FileDigests>,
     pub site: String,
+    /// Whether every invocation of an apply makes this call.
+    pub is_repeated: bool,
 }
 
 impl RecordedFiles<'_> {
@@ -104,7 +118,9 @@ impl FileSystem for RecordedFiles<'_> {
     fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
         let content =
             self.keep(|all| &mut all.contents, path, self.files.read(path), of_content)?;
-        write(self.digests).calls.insert(call_key(&self.site, &key(path)));
+        let mut digests = write(self.digests);
+        digests.calls.insert(call_key(&self.site, &key(path)));
+        digests.repeated.extend(self.is_repeated.then(|| key(path)));
         Ok(content)
     }
 

@@ -6,10 +6,12 @@
 pub mod credentials;
 pub mod effects;
 pub mod files;
+mod named_files;
 pub mod provider_arguments;
+pub mod written;
 
-pub use effects::{WrittenFile, WrittenState};
 pub use provider_arguments::{ArgumentDifferences, Providers, differences};
+pub use written::{WrittenFile, WrittenState};
 
 use crate::saved_plan::input_digest::Parts;
 use crate::saved_plan::{Bundle, ChangeKey, SavedPlan, SavedPlanError};
@@ -32,10 +34,23 @@ pub struct PlanInputs {
     /// The provider configurations that changes and invocations use.
     pub providers: Providers,
     pub files: FileDigests,
-    /// By data source instance: the files that were written while planning and that are used.
+    /// Whether `providers` follows the lists of [`credentials`]. A plan of an earlier release is validated by the rule that it
+    /// was recorded with.
+    #[serde(default)]
+    pub has_credential_lists: bool,
+    /// By data source instance: the archives that were written while planning and that are used.
     pub written: BTreeMap<String, WrittenFile>,
-    /// Types of data source that the user has declared to have effects.
+    /// By data source instance: the files that a program's result names and that are used.
+    #[serde(default)]
+    pub named: BTreeMap<String, Vec<WrittenFile>>,
+    /// The data source blocks that run a program, and that more than provider blocks and ephemeral resources use.
+    #[serde(default)]
+    pub programs: BTreeSet<String>,
+    /// Types of data source that the user wants read only while planning.
     pub read_once: BTreeSet<String>,
+    /// Types of data source that the user wants read again, although that has effects.
+    #[serde(default)]
+    pub read_again: BTreeSet<String>,
     pub directories: UsedDirectories,
     /// Whether the changes depend on files that only the apply can find, so that no digest covers them.
     pub has_unknown_files: bool,
@@ -75,12 +90,13 @@ impl SavedPlan {
         PlanInputs::of(&self.bundle).ok().flatten()
     }
 
-    /// Declares that data sources of these types have effects, so that neither validation nor the apply reads them again.
-    pub fn read_once(&mut self, types: &[String]) {
-        if !types.is_empty()
+    /// Sets the types of data source that are read only while planning, and those that are read again despite their effects.
+    pub fn set_reads(&mut self, once: &[String], again: &[String]) {
+        if !(once.is_empty() && again.is_empty())
             && let Some(mut inputs) = self.inputs()
         {
-            inputs.read_once.extend(types.iter().cloned());
+            inputs.read_once.extend(once.iter().cloned());
+            inputs.read_again.extend(again.iter().cloned());
             inputs.store(&mut self.bundle);
         }
     }
@@ -122,7 +138,9 @@ impl SavedPlan {
 impl PlanInputs {
     /// The files that data sources wrote while planning.
     pub fn written_files(&self) -> impl Iterator<Item = (ResourceInstance, &WrittenFile)> {
-        self.written.iter().filter_map(|(address, file)| Some((address.parse().ok()?, file)))
+        let named = self.named.iter().flat_map(|(at, all)| all.iter().map(move |file| (at, file)));
+        let all = self.written.iter().chain(named);
+        all.filter_map(|(address, file)| Some((address.parse().ok()?, file)))
     }
 }
 

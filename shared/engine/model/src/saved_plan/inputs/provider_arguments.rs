@@ -14,7 +14,7 @@ pub type ArgumentDifferences = BTreeMap<(String, String), Option<InputDigest>>;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ProviderArguments {
     pub values: Parts,
-    /// The paths that are sensitive, by their value or by the schema.
+    /// The paths that are credentials: the listed ones, or the sensitive ones if the provider has no list.
     pub credentials: BTreeSet<String>,
     /// A digest of the expressions that produce the credentials. It can differ only between two plans, so validation does not compute
     /// it.
@@ -22,7 +22,8 @@ pub struct ProviderArguments {
 }
 
 impl ProviderArguments {
-    fn is_credential(&self, path: &str) -> bool {
+    /// Whether the argument at a path is a credential, or part of one.
+    pub fn is_credential(&self, path: &str) -> bool {
         let below = self.credentials.iter().filter_map(|outer| path.strip_prefix(outer.as_str()));
         below.into_iter().any(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
     }

@@ -2,36 +2,47 @@
 //! as a role or an endpoint, decides where the changes are made. If one changes, the provider gets
 //! the planned value, and validation refuses the plan.
 
-use super::{FreshInputs, Scoped};
-use crate::input_digests::provider_arguments::of_provider;
-use crate::planner::fresh_inputs::VOLATILITY_PAUSE;
+use super::{ChangedInputs, DataSources, FreshInputs, Scoped, VOLATILITY_PAUSE};
+use crate::input_digests::provider_arguments::{listed, member_path, of_provider};
+use engine_evaluate::evaluation::provider_configuration::{
+    adjusted_provider, instance_arguments, provider,
+};
 use engine_evaluate::evaluation::{EvalContext, Operation, evaluating};
+use engine_evaluate::graph::Walked;
 use engine_evaluate::graph::vertex::Vertex;
 use engine_model::locking::{read, write};
 use engine_model::saved_plan::inputs::{ArgumentDifferences, Providers, differences};
 use engine_model::upstream_secrets::is_upstream;
-use engine_model::waiver::Waiver;
 use language::diagnostics::Diagnostic;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use values::Path;
 use values::address::{ProviderConfigAddress, ResourceInstance};
+use values::{Path, PathStep, Value};
 
-/// A provider block whose arguments differ from the plan, and are neither credentials nor volatile.
+/// A provider block with an argument that differs from the plan and is no credential.
 pub(crate) struct ChangedProvider {
-    /// The first argument that differs, with its provider instance.
+    /// The first such argument, with its provider instance.
     pub(crate) argument: String,
-    /// The values of data sources that have changed. It is empty unless their planned values restore all arguments.
-    pub(crate) causes: Vec<(ResourceInstance, Path)>,
+    pub(crate) cause: Cause,
+    /// Whether the provider has a list of credentials.
+    pub(crate) has_list: bool,
+}
+
+/// Why an argument differs.
+pub(crate) enum Cause {
+    /// These values of data sources have changed.
+    DataSources(Vec<(ResourceInstance, Path)>),
+    /// It differs even with the planned values of data sources.
+    File,
+    /// It differs on every read.
+    Volatile,
 }
 
 /// The results of comparing provider blocks so far.
 #[derive(Default)]
 pub(super) struct ArgumentChecks {
-    /// The arguments that differ and need no further check: volatile ones, and those in `changed`.
-    explained: BTreeSet<(String, String)>,
-    /// Values of data sources that stay as planned, because they are the causes in `changed`.
-    pub(super) kept: Vec<Waiver>,
+    /// The arguments that were found to differ, by provider instance and path, and whether each counts as a credential after all.
+    examined: BTreeMap<(String, String), bool>,
     changed: Vec<ChangedProvider>,
 }
 
@@ -41,52 +52,108 @@ impl FreshInputs {
         std::mem::take(&mut write(&self.progress).arguments.changed)
     }
 
-    /// The context in which to evaluate a provider block; `None` after an error.
-    pub(super) async fn provider_scope(
+    /// Configures a provider block with fresh credentials, and with the planned values of its other arguments. `None` if its
+    /// references cannot be evaluated.
+    pub(super) async fn configure_block(
         self: &Arc<Self>,
         caller: &Arc<EvalContext>,
         address: &ProviderConfigAddress,
-    ) -> Option<Arc<EvalContext>> {
+    ) -> Option<Walked> {
         let vertex = Vertex::Provider(address.clone());
-        let first = self.scope(caller, &vertex).await?;
-        let Some(planned) = self.planned_arguments(caller, address, &first).await else {
-            return Some(first.context);
-        };
-        let mut differing = differences(&planned, &arguments(&first.context, address).await);
-        differing.retain(|at, _| !read(&self.progress).arguments.explained.contains(at));
-        if differing.is_empty() {
-            return Some(first.context);
-        }
-        // A value that differs on every read can match no plan, so it counts as a credential.
-        caller.environment.clock.sleep(VOLATILITY_PAUSE).await;
-        let second = self.scope(caller, &vertex).await?;
-        let again = differences(&planned, &arguments(&second.context, address).await);
-        write(&self.progress).arguments.explained.extend(differing.keys().cloned());
-        differing.retain(|at, digest| again.get(at) == Some(&*digest));
-        let Some((provider, path)) = differing.keys().next() else { return Some(second.context) };
-        let argument = format!("{} of {provider}", path.trim_start_matches('.'));
-        let causes = first.changed.iter().filter(|(place, value)| {
-            is_upstream(&place.0) || second.changed.get(*place) == Some(*value)
-        });
-        let mut causes: Vec<_> = causes.map(|(place, _)| place.clone()).collect();
-        let kept = causes.iter().map(|(address, path)| Waiver::at(address, path));
-        write(&self.progress).arguments.kept.extend(kept);
-        let mut restored = self.scope(caller, &vertex).await?.context;
-        if overlap(&differing, &differences(&planned, &arguments(&restored, address).await)) {
-            causes.clear();
-            if caller.operation == Operation::Apply {
-                restored = caller.clone();
+        let fresh = self.scope(caller, &vertex, DataSources::ReadAgain).await?;
+        let report = |scope: &Arc<EvalContext>, walked| {
+            if !Arc::ptr_eq(scope, caller) {
+                caller.report(scope.take_diagnostics());
             }
+            Some(walked)
+        };
+        let Some(planned) = self.planned_arguments(caller, address, &fresh).await else {
+            return report(&fresh.context, provider(&fresh.context, address).await);
+        };
+        let now = arguments(&fresh.context, address).await;
+        let differing = differences(&planned, &now);
+        self.examine(caller, address, &fresh, &planned, differing.clone()).await?;
+        let examined = read(&self.progress).arguments.examined.clone();
+        let counts_as_credential = |at: &(String, String)| examined.get(at) == Some(&true);
+        if differing.keys().all(counts_as_credential) {
+            return report(&fresh.context, provider(&fresh.context, address).await);
         }
-        if caller.operation == Operation::Apply {
+        let list = listed(caller, address);
+        let adjust = |instance: &ProviderConfigAddress, kept: Value| {
+            let Some(fresh) = instance_arguments(&fresh.context, instance) else { return kept };
+            let name = instance.to_string();
+            let is_credential = |path: &str| match list {
+                Some(list) => list.covers(path),
+                None => {
+                    let mut both = [&planned, &now].into_iter().filter_map(|all| all.get(&name));
+                    both.any(|arguments| arguments.is_credential(path))
+                        || counts_as_credential(&(name.clone(), path.to_owned()))
+                }
+            };
+            with_credentials(&kept, &fresh, "", &is_credential)
+        };
+        let scope = self.scope(caller, &vertex, DataSources::Planned).await?.context;
+        report(&scope, adjusted_provider(&scope, address, &adjust).await)
+    }
+
+    /// Finds out why arguments differ, unless that is known. `None` after an error.
+    async fn examine(
+        self: &Arc<Self>,
+        caller: &Arc<EvalContext>,
+        address: &ProviderConfigAddress,
+        first: &Scoped,
+        planned: &Providers,
+        mut differing: ArgumentDifferences,
+    ) -> Option<()> {
+        differing.retain(|at, _| !read(&self.progress).arguments.examined.contains_key(at));
+        if differing.is_empty() {
+            return Some(());
+        }
+        let (vertex, has_list) = (Vertex::Provider(address.clone()), listed(caller, address).is_some());
+        caller.environment.clock.sleep(VOLATILITY_PAUSE).await;
+        let second = self.scope(caller, &vertex, DataSources::ReadAgain).await?;
+        let again = differences(planned, &arguments(&second.context, address).await);
+        let (lasting, volatile): (ArgumentDifferences, ArgumentDifferences) =
+            differing.into_iter().partition(|(at, digest)| again.get(at) == Some(digest));
+        // Without a list, a value that differs on every read is taken for a token.
+        let examined = volatile.keys().map(|at| (at.clone(), !has_list));
+        let examined = Vec::from_iter(examined.chain(lasting.keys().map(|at| (at.clone(), false))));
+        write(&self.progress).arguments.examined.extend(examined);
+        let ((instance, path), cause) = match (lasting.keys().next(), volatile.keys().next()) {
+            (Some(at), _) => {
+                let kept = self.scope(caller, &vertex, DataSources::Planned).await?.context;
+                let left = differences(planned, &arguments(&kept, address).await);
+                match lasting.keys().any(|at| left.contains_key(at)) {
+                    true => (at, Cause::File),
+                    false => (at, Cause::DataSources(causes(&first.changed, &second.changed))),
+                }
+            }
+            (None, Some(at)) if has_list => (at, Cause::Volatile),
+            (None, _) => return Some(()),
+        };
+        let argument = format!("{} of {instance}", path.trim_start_matches('.'));
+        if caller.operation == Operation::Apply && self.is_unexpected(&cause) {
             let detail = format!(
                 "The value behind {argument} has changed since the plan was validated. The provider is configured with the planned value."
             );
             caller
                 .report([Diagnostic::warning("Using the planned provider configuration", detail)]);
         }
-        write(&self.progress).arguments.changed.push(ChangedProvider { argument, causes });
-        Some(restored)
+        write(&self.progress).arguments.changed.push(ChangedProvider { argument, cause, has_list });
+        Some(())
+    }
+
+    /// Whether validation would have refused a difference with this cause.
+    fn is_unexpected(&self, cause: &Cause) -> bool {
+        let progress = read(&self.progress);
+        let is_accepted = |(address, path): &(ResourceInstance, Path)| {
+            progress.waivers.iter().any(|waiver| waiver.accepts(address, Some(path)))
+        };
+        match cause {
+            Cause::DataSources(causes) => !causes.iter().any(is_accepted),
+            Cause::File => true,
+            Cause::Volatile => false,
+        }
     }
 
     /// The arguments to compare with, or `None` if the plan has recorded none for this block. During an apply, the recorded
@@ -125,6 +192,33 @@ async fn arguments(context: &Arc<EvalContext>, address: &ProviderConfigAddress) 
     evaluating(move || of_provider(&context, &address)).await
 }
 
-fn overlap(a: &ArgumentDifferences, b: &ArgumentDifferences) -> bool {
-    a.keys().any(|at| b.contains_key(at))
+/// The values that differ from the plan in the same way in two reads. If there are none, a value that differs on every read holds
+/// the change.
+fn causes(first: &ChangedInputs, second: &ChangedInputs) -> Vec<(ResourceInstance, Path)> {
+    let lasting = first.iter().filter(|(at, now)| is_upstream(&at.0) || second.get(*at) == Some(*now));
+    let lasting: BTreeSet<_> = lasting.map(|(at, _)| at).collect();
+    first.keys().filter(|at| lasting.is_empty() || lasting.contains(at)).cloned().collect()
+}
+
+/// The `planned` arguments at `path`, with the credentials of `fresh`.
+fn with_credentials(
+    planned: &Value,
+    fresh: &Value,
+    path: &str,
+    is_credential: &dyn Fn(&str) -> bool,
+) -> Value {
+    if is_credential(path) {
+        return fresh.clone();
+    }
+    planned.map_children(&mut |step, part| {
+        let path = match &step {
+            PathStep::Attribute(name) | PathStep::Key(name) => member_path(path, name),
+            PathStep::Index(index) => format!("{path}[{index}]"),
+            PathStep::Element(_) => return part.clone(),
+        };
+        match Path(vec![step]).get(fresh) {
+            Some(fresh) => with_credentials(part, &fresh, &path, is_credential),
+            None => part.clone(),
+        }
+    })
 }

@@ -7,7 +7,7 @@
 mod arguments;
 mod scope;
 
-pub(crate) use arguments::ChangedProvider;
+pub(crate) use arguments::{Cause, ChangedProvider};
 
 use crate::planner::PlannedValues;
 use arguments::ArgumentChecks;
@@ -38,9 +38,7 @@ pub enum ProviderInputs {
     Fresh,
 }
 
-/// The paths at which data sources returned different values than during planning, with the new
-/// values. Sensitive values are left out: they are assumed to be credentials, which are always used
-/// fresh.
+/// The paths at which data sources returned different values than during planning, with the new values.
 pub(crate) type ChangedInputs = BTreeMap<(ResourceInstance, Path), Option<Value>>;
 
 /// Configures providers and opens ephemeral resources for the walks of one provider pool.
@@ -62,8 +60,16 @@ struct Progress {
     evaluated_by_caller: HashSet<Vertex>,
     /// Every provider that was started, and whether configuring it succeeded.
     started: HashMap<ProviderConfigAddress, bool>,
+    /// The changed values that are not sensitive.
     changed: ChangedInputs,
     arguments: ArgumentChecks,
+}
+
+/// Which values of data sources a scope has.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum DataSources {
+    Planned,
+    ReadAgain,
 }
 
 /// A context in which the references of a vertex are evaluated, and how the data sources that it read differ from the plan.
@@ -133,15 +139,10 @@ impl FreshInputs {
         if self.is_configured(address) && caller.pool.running(address).is_some() {
             return Walked::Done;
         }
-        let Some(scope) = Box::pin(self.provider_scope(caller, address)).await else {
+        let Some(walked) = Box::pin(self.configure_block(caller, address)).await else {
             return Walked::Failed;
         };
-        let walked =
-            engine_evaluate::evaluation::provider_configuration::provider(&scope, address).await;
         write(&self.progress).started.insert(address.clone(), walked == Walked::Done);
-        if !Arc::ptr_eq(&scope, caller) {
-            caller.report(scope.take_diagnostics());
-        }
         walked
     }
 
@@ -152,7 +153,8 @@ impl FreshInputs {
         resource: &ConfigResource,
     ) -> Walked {
         let vertex = Vertex::Resource(resource.clone());
-        let Some(Scoped { context: scope, .. }) = self.scope(caller, &vertex).await else {
+        let scoped = self.scope(caller, &vertex, DataSources::ReadAgain).await;
+        let Some(Scoped { context: scope, .. }) = scoped else {
             return Walked::Failed;
         };
         let walked = ephemeral::open(&scope, resource).await;
@@ -189,22 +191,17 @@ impl FreshInputs {
         }
     }
 
-    /// How the data sources that were read since the last call differ from the plan, apart from the causes of a
-    /// [`ChangedProvider`].
+    /// How the data sources that were read since the last call differ from the plan, apart from sensitive values.
     pub(crate) fn take_changed(&self) -> ChangedInputs {
-        let mut progress = write(&self.progress);
-        let mut changed = std::mem::take(&mut progress.changed);
-        let kept = &progress.arguments.kept;
-        changed.retain(|(at, path), _| !kept.iter().any(|kept| kept.accepts(at, Some(path))));
-        changed
+        std::mem::take(&mut write(&self.progress).changed)
     }
 
     /// The context in which to evaluate a vertex; `None` after an error.
-    async fn scope(self: &Arc<Self>, caller: &Arc<EvalContext>, vertex: &Vertex) -> Option<Scoped> {
+    async fn scope(self: &Arc<Self>, caller: &Arc<EvalContext>, vertex: &Vertex, data_sources: DataSources) -> Option<Scoped> {
         let graph = self.scope_graph(vertex);
         let planned = || Some(Scoped { context: caller.clone(), changed: ChangedInputs::new() });
         let has_fallback = read(&self.progress).evaluated_by_caller.contains(vertex);
-        if has_fallback && !self.reads_data(&graph) {
+        if has_fallback && (data_sources == DataSources::Planned || !self.reads_data(&graph)) {
             return planned();
         }
         let context = Arc::new(sibling(caller));
@@ -212,11 +209,11 @@ impl FreshInputs {
             inputs: self.clone(),
             caller: caller.clone(),
             context: context.clone(),
+            data_sources,
             changed: RwLock::default(),
         });
         walk(graph, &scope, caller.width(), Scope::visit, Vertex::role).await;
         let changed = std::mem::take(&mut *write(&scope.changed));
-        write(&self.progress).changed.extend(changed.clone());
         let errors: Vec<_> =
             context.take_diagnostics().into_iter().filter(Diagnostic::is_error).collect();
         match errors.first() {

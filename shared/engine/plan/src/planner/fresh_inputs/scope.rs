@@ -1,6 +1,6 @@
 //! Evaluates the references of one provider block or ephemeral resource, reading the data sources behind them again.
 
-use super::{ChangedInputs, FreshInputs};
+use super::{ChangedInputs, DataSources, FreshInputs};
 use crate::planner::read_data_source;
 use engine_evaluate::evaluation::declared::Declared;
 use engine_evaluate::evaluation::named_values::named_value;
@@ -8,7 +8,7 @@ use engine_evaluate::evaluation::{EvalContext, Operation, RepetitionData, evalua
 use engine_evaluate::graph::vertex::{ConfigurationEdges, Vertex};
 use engine_evaluate::graph::{Graph, Walked};
 use engine_model::hashing::HashSet;
-use engine_model::locking::{read, write};
+use engine_model::locking::write;
 use engine_model::plan::deferral::Deferral;
 use engine_model::value_paths::{changed_paths, restore_path};
 use language::module::{Configuration, ResourceBlock};
@@ -75,6 +75,7 @@ pub(super) struct Scope {
     pub(super) inputs: Arc<FreshInputs>,
     pub(super) caller: Arc<EvalContext>,
     pub(super) context: Arc<EvalContext>,
+    pub(super) data_sources: DataSources,
     pub(super) changed: RwLock<ChangedInputs>,
 }
 
@@ -86,7 +87,8 @@ impl Scope {
         let configuration = &self.context.configuration;
         let Some(block) = configuration.resource(resource) else { return Walked::Done };
         let is_configured = |provider| self.inputs.is_configured(&provider);
-        if self.inputs.readable.contains(resource)
+        if self.data_sources == DataSources::ReadAgain
+            && self.inputs.readable.contains(resource)
             && configuration.provider_for(resource).is_some_and(is_configured)
         {
             return self.read_again(resource).await.map_or(Walked::Failed, |()| Walked::Done);
@@ -168,22 +170,22 @@ impl Scope {
         }
     }
 
-    /// Records how a fresh value differs from the planned one, and restores the parts that a waiver names.
+    /// Records how a fresh value differs from the planned one, and restores the parts that a waiver names. A sensitive part may
+    /// be a credential, so it is not restored.
     fn with_waivers(&self, declared: &Declared, address: &ResourceInstance, fresh: Value) -> Value {
         let Some(planned) = self.inputs.planned.get(address) else { return fresh };
-        let progress = read(&self.inputs.progress);
         let mut value = fresh.clone();
         for path in changed_paths(Some(&declared.schema.block), planned, &fresh) {
-            let parts = [planned, &fresh].into_iter().filter_map(|value| path.get(value));
-            if parts.into_iter().any(|part| part.deep_marks().is_sensitive()) {
+            let (place, now) = ((address.clone(), path.clone()), path.get(&fresh));
+            write(&self.changed).insert(place.clone(), now.clone());
+            if path.get(planned).iter().chain(&now).any(|part| part.deep_marks().is_sensitive()) {
                 continue;
             }
-            let mut kept = progress.waivers.iter().chain(&progress.arguments.kept);
-            if kept.any(|waiver| waiver.accepts(address, Some(&path))) {
+            let mut progress = write(&self.inputs.progress);
+            if progress.waivers.iter().any(|waiver| waiver.accepts(address, Some(&path))) {
                 value = restore_path(&value, planned, &path);
             }
-            let now = path.get(&fresh);
-            write(&self.changed).insert((address.clone(), path), now);
+            progress.changed.insert(place, now);
         }
         value
     }

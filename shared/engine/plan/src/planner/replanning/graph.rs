@@ -31,7 +31,7 @@ pub(super) fn restrict(
     goal: Goal,
 ) -> Graph<Vertex> {
     let mut wanted: Vec<VertexId> = Vec::new();
-    for (resource, work) in work.iter().filter(|_| goal == Goal::Changes) {
+    for (resource, work) in work.iter().filter(|_| goal != Goal::Outputs) {
         wanted.push(graph.add(Vertex::Resource(resource.clone())));
         if work.evaluates_arguments() {
             wanted.extend(graph.id(&Vertex::Triggers(resource.clone())));
@@ -45,6 +45,7 @@ pub(super) fn restrict(
             .iter()
             .map(|one| Vertex::Action(one.address.config()))
             .collect(),
+        Goal::Files => Vec::new(),
         Goal::Outputs => {
             let output = |name: &Arc<str>| Vertex::Output(ModulePath::root(), name.clone());
             plan.changes.outputs.keys().map(output).collect()

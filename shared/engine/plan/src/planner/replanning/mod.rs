@@ -54,13 +54,15 @@ pub(crate) enum Basis {
     },
 }
 
-/// Selects whether the changes or the outputs of a saved plan are evaluated again.
+/// Selects what is evaluated again. Except for `Changes`, nothing is planned, and the data sources in [`Pass::members`] are read
+/// only so that they write their files.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Goal {
     Changes,
-    /// The root outputs. Nothing is planned, and an instance in [`Pass::members`] is visited only if an output needs
-    /// it.
+    /// The root outputs, with the members that they need.
     Outputs,
+    /// All members.
+    Files,
 }
 
 /// The settings for one pass, that is, one round of planning a saved plan's changes again.
@@ -272,7 +274,7 @@ impl Walk {
         Replanned {
             changes,
             outputs: match self.pass.goal {
-                Goal::Changes => Parts::new(),
+                Goal::Changes | Goal::Files => Parts::new(),
                 Goal::Outputs => of_outputs(context, &saved.plan),
             },
             skipped: skipped.cloned().collect(),

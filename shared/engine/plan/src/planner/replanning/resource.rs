@@ -1,12 +1,12 @@
 //! Plans one resource of a saved plan again: expands it, reads the selected instances, and plans their changes.
 
 use super::unset::with_saved_unset_values;
-use super::{Basis, Walk, Work};
+use super::{Basis, Goal, Walk, Work};
 use crate::planner::refresh::{Refreshed, answered};
 use crate::planner::resource::{all_succeed, is_wanted};
 use crate::planner::{data, import, managed, rereading};
 use engine_evaluate::evaluation::declared::Declared;
-use engine_evaluate::evaluation::{EvalContext, Expansion, Reader, RepetitionData, evaluating};
+use engine_evaluate::evaluation::{Expansion, Reader, RepetitionData, evaluating};
 use engine_evaluate::graph::Walked;
 use engine_evaluate::graph::vertex::Vertex;
 use engine_model::locking::write;
@@ -260,7 +260,13 @@ impl Walk {
         else {
             return false;
         };
-        let read_once = self.read_once(declared, address, &config).await;
+        if self.pass.goal != Goal::Changes {
+            if config.is_wholly_known() {
+                self.read_data_source(declared, address, config).await;
+            }
+            return true;
+        }
+        let read_once = self.read_once(address);
         let Basis::Fresh { reuse, adjust } = &self.pass.basis else { return true };
         let is_readable =
             config.is_wholly_known() && !walk.context.inputs.forbids_reading(address, &config);
@@ -284,23 +290,11 @@ impl Walk {
         data::check_postconditions(walk, declared, address, repetition, object.value).await
     }
 
-    /// The planned result of a data source whose read has effects. It is read again only to restore a missing file.
-    async fn read_once(
-        &self,
-        declared: &Declared,
-        address: &ResourceInstance,
-        config: &Value,
-    ) -> Option<RefreshedInstance> {
-        let EvalContext { inputs, environment, .. } = &*self.plan.context;
+    /// The planned result of a data source that is read once.
+    fn read_once(&self, address: &ResourceInstance) -> Option<RefreshedInstance> {
         let planned = self.pass.saved.plan.refreshed.get(address)?;
-        if !inputs.forbids_reading(address, planned.configuration.as_ref()?) {
-            return None;
-        }
-        let (recorded, files) = (inputs.planned.as_ref()?, &*environment.files);
-        if recorded.needs_rebuilding(address, config, files, inputs.is_within_apply) {
-            self.read_data_source(declared, address, config.clone()).await;
-        }
-        Some(planned.clone())
+        let inputs = &self.plan.context.inputs;
+        inputs.forbids_reading(address, planned.configuration.as_ref()?).then(|| planned.clone())
     }
 
     async fn read_data_source(

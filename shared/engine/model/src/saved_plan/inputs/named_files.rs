@@ -1,0 +1,127 @@
+//! Finds the files that the result of a program names.
+
+use super::files::FileDigests;
+use crate::plan::Plan;
+use language::files::{FileKind, FileSystem};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Component, Path, PathBuf};
+use values::Value;
+
+/// The arguments that set the directory in which a program runs.
+const DIRECTORY_ARGUMENTS: [&str; 2] = ["working_dir", "working_directory"];
+const LONGEST_PATH: usize = 4096;
+
+/// A file or directory that a result names.
+pub(super) struct Named {
+    pub(super) path: String,
+    /// The string of the result that names it.
+    pub(super) place: values::Path,
+    pub(super) is_secret: bool,
+    /// Whether a function has read it or a planned value names it, even if not through this result.
+    pub(super) is_used: bool,
+}
+
+pub(super) struct NamedFiles<'a> {
+    files: &'a dyn FileSystem,
+    working_directory: &'a Path,
+    /// The paths that functions have read, and the strings of planned values. Each has its spelling there.
+    used: BTreeMap<PathBuf, String>,
+}
+
+impl<'a> NamedFiles<'a> {
+    pub(super) fn new(
+        plan: &Plan,
+        files: &'a dyn FileSystem,
+        working_directory: &'a Path,
+        digests: &FileDigests,
+    ) -> NamedFiles<'a> {
+        let planned = plan.effective_changes().flat_map(|change| strings(&change.after));
+        let planned = planned.filter(|(_, value)| !value.marks().is_secret());
+        let planned = planned.filter_map(|(_, value)| value.as_str().map(str::to_owned));
+        let used = planned.chain(digests.content_paths().cloned()).filter(|it| could_be_path(it));
+        let used = used.map(|text| (normal(Path::new(&text)), text)).collect();
+        NamedFiles { files, working_directory, used }
+    }
+
+    /// The files that the computed attributes of a data source name, relative to the root module or to the program's directory.
+    pub(super) fn in_result(&self, arguments: &Value, result: &Value) -> Vec<Named> {
+        let directory = DIRECTORY_ARGUMENTS.iter().find_map(|name| arguments.attribute(name));
+        let directory = directory.as_ref().and_then(Value::as_str);
+        let mut found = Vec::new();
+        for (place, value) in strings(result) {
+            let is_argument = place.get(arguments).is_some_and(|given| !given.is_null());
+            let Some(text) = value.as_str().filter(|_| !is_argument) else { continue };
+            let (names, mut paths) = (names_in(text), BTreeSet::new());
+            for base in [""].into_iter().chain(directory).map(Path::new) {
+                for name in &names {
+                    self.add(&normal(&base.join(name)), &mut paths);
+                }
+                // A word of a message, such as "wrote app.zip", counts only if the plan uses that file.
+                let words = text.split_whitespace().map(|word| normal(&base.join(word)));
+                let used = words.filter_map(|word| self.used.get(&word));
+                paths.extend(used.filter(|path| self.is_file(path)).cloned());
+            }
+            let is_secret = value.marks().is_secret();
+            found.extend(paths.into_iter().map(|path| {
+                let is_used = self.used.contains_key(&normal(Path::new(&path)));
+                Named { path, place: place.clone(), is_secret, is_used }
+            }));
+        }
+        found
+    }
+
+    /// Adds a file, or a directory with the files in it that the plan uses.
+    fn add(&self, path: &Path, to: &mut BTreeSet<String>) {
+        match self.files.kind(path) {
+            Ok(FileKind::File) => {}
+            Ok(FileKind::Directory) if self.could_be_built(path) => {
+                let used = self.used.range(path.to_owned()..);
+                let inside = used.take_while(|(it, _)| it.starts_with(path)).map(|(_, text)| text);
+                to.extend(inside.filter(|path| self.is_file(path)).cloned());
+            }
+            _ => return,
+        }
+        to.insert(self.used.get(path).cloned().unwrap_or_else(|| path.display().to_string()));
+    }
+
+    fn is_file(&self, path: &str) -> bool {
+        self.files.kind(Path::new(path)).is_ok_and(|kind| kind == FileKind::File)
+    }
+
+    /// Whether a directory could be a program's output, which `.` and `/var` are not.
+    fn could_be_built(&self, directory: &Path) -> bool {
+        let relative = directory.strip_prefix(self.working_directory).unwrap_or(directory);
+        relative.is_relative() && relative.file_name().is_some()
+    }
+}
+
+/// The lines of a text, and its strings if it is JSON.
+fn names_in(text: &str) -> BTreeSet<String> {
+    let json = values::json::decode(text.as_bytes()).ok();
+    let decoded = Vec::from_iter(json.iter().flat_map(strings));
+    let decoded = decoded.iter().filter_map(|(_, value)| value.as_str());
+    let names = text.lines().map(str::trim).chain(decoded);
+    names.filter(|name| could_be_path(name)).map(str::to_owned).collect()
+}
+
+fn could_be_path(text: &str) -> bool {
+    (1..=LONGEST_PATH).contains(&text.len()) && !text.contains(['\0', '\n'])
+}
+
+fn normal(path: &Path) -> PathBuf {
+    path.components().filter(|it| *it != Component::CurDir).collect()
+}
+
+/// The strings in a value, each with its path and the marks of all that contains it.
+fn strings(value: &Value) -> Vec<(values::Path, Value)> {
+    let (mut open, mut found) = (vec![(values::Path::root(), value.clone())], Vec::new());
+    while let Some((path, value)) = open.pop() {
+        value.for_each_child(|step, child| {
+            open.push((path.child(step), child.clone().with_marks(value.marks())));
+        });
+        if value.as_str().is_some() {
+            found.push((path, value));
+        }
+    }
+    found
+}

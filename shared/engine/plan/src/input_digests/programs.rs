@@ -1,0 +1,51 @@
+//! Finds the data sources whose programs must not run again after planning.
+
+use engine_evaluate::evaluation::EvalContext;
+use engine_evaluate::graph::Graph;
+use engine_evaluate::graph::vertex::{ConfigurationEdges, Vertex};
+use engine_model::plan::Plan;
+use engine_model::saved_plan::inputs::effects::runs_program;
+use std::collections::BTreeSet;
+use values::address::{ConfigResource, ResourceMode};
+
+/// The addresses of the blocks that run a program, except those that only provider blocks and ephemeral resources use. Such a
+/// program usually returns a token, which may have expired by the time of the apply.
+pub(crate) fn read_once(context: &EvalContext, plan: &Plan) -> BTreeSet<String> {
+    let configuration = &*context.configuration;
+    let blocks = || {
+        let of = configuration.modules().map(|node| (&node.path, &node.module.resources));
+        of.flat_map(|(path, all)| all.values().map(move |it| (it.address.in_module(path), it)))
+    };
+    let programs = blocks().filter(|(_, block)| runs_program(block)).map(|(address, _)| address);
+    let programs: Vec<ConfigResource> = programs.collect();
+    if programs.is_empty() {
+        return BTreeSet::new();
+    }
+    let mut graph = Graph::new();
+    let mut edges = ConfigurationEdges { configuration, graph: &mut graph };
+    edges.add_named_values();
+    for (address, _) in blocks().filter(|(at, _)| at.resource.mode != ResourceMode::Ephemeral) {
+        let id = edges.graph.add(Vertex::Resource(address.clone()));
+        edges.add_resource_edges(id, &address);
+    }
+    // Waiting for a module is no use of the programs in it.
+    for id in graph.ids() {
+        if matches!(graph.vertex(id), Vertex::WholeModule(_)) {
+            Vec::from_iter(graph.dependencies(id)).into_iter().for_each(|on| graph.disconnect(id, on));
+        }
+    }
+    let users = graph.ids().filter(|id| match graph.vertex(*id) {
+        Vertex::Resource(address) => address.resource.mode == ResourceMode::Managed,
+        Vertex::Output(module, _) => module.is_root(),
+        vertex => matches!(vertex, Vertex::Check(..)),
+    });
+    let is_used = graph.reachable(users);
+    // The read set adds what actions and imports use, and what is read through a whole module.
+    let read = plan.reads.instances.iter().filter(|(_, looked_at)| looked_at.is_compared());
+    let read: BTreeSet<_> = read.map(|(address, _)| address.config()).collect();
+    let is_once = |address: &ConfigResource| {
+        read.contains(address)
+            || graph.id(&Vertex::Resource(address.clone())).is_some_and(|id| is_used[id.index()])
+    };
+    programs.into_iter().filter(is_once).map(|address| address.to_string()).collect()
+}
