@@ -156,7 +156,9 @@ fn selecting_an_object_hides_only_its_secret_members() {
 #[test]
 fn a_recorded_mark_outlasts_applies_that_do_not_know_the_secret() {
     let uses = |password: &str, size: u32| {
-        format!("resource \"terraform_data\" \"it\" {{ input = {{ password = {password}, size = {size} }} }}")
+        format!(
+            "resource \"terraform_data\" \"it\" {{ input = {{ password = {password}, size = {size} }} }}"
+        )
     };
     let scene = scene(&uses("local.up.password", 1), true);
     scene.succeed(&["apply", "-auto-approve"]);

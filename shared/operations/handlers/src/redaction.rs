@@ -218,9 +218,13 @@ impl Redactor {
             let (mut open, mut paths) = (vec![(values::Path::root(), value.clone())], Vec::new());
             while let Some((path, part)) = open.pop() {
                 let mut keys = part.as_map().into_iter().flat_map(|map| map.keys());
-                match text_of(&part).is_some_and(|text| is_secret(&text)) || keys.any(|key| self.whole.contains(&**key)) {
+                match text_of(&part).is_some_and(|text| is_secret(&text))
+                    || keys.any(|key| self.whole.contains(&**key))
+                {
                     true => paths.push(path),
-                    false => part.for_each_child(|step, it| open.push((path.child(step), it.clone()))),
+                    false => {
+                        part.for_each_child(|step, it| open.push((path.child(step), it.clone())))
+                    }
                 }
             }
             *value = value.mark_paths(paths.iter().map(|path| (path, Marks::CONCEALED)));
@@ -252,7 +256,8 @@ impl Redactor {
         // If a secret argument contains a secret that a provider returned, only the inner secret counts, because the text around it is
         // often what an error is about.
         let is_opaque = |word: &&String| !results.iter().any(|it| word.contains(it.as_str()));
-        let mut found = Vec::from_iter(observed.arguments.iter().filter(is_secret).filter(is_opaque));
+        let mut found =
+            Vec::from_iter(observed.arguments.iter().filter(is_secret).filter(is_opaque));
         found.extend(self.marked.iter().filter(is_secret).chain(self.words.iter().filter(occurs)));
         found.extend(results);
         // Replace longer secrets first, because they may contain shorter ones.

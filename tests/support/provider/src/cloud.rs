@@ -19,7 +19,8 @@ use values::{Type, Value};
 pub const RECEIVED: &str = "received.log";
 
 const ARCHIVE: &str = "archive_file";
-const DATA_SOURCES: [&str; 5] = ["http", "aws_lambda_invocation", ARCHIVE, "test_ticket", "external"];
+const DATA_SOURCES: [&str; 5] =
+    ["http", "aws_lambda_invocation", ARCHIVE, "test_ticket", "external"];
 
 fn is_enabled() -> bool {
     std::env::var_os("TEST_PROVIDER_CLOUD").is_some()

@@ -36,7 +36,10 @@ environment.KEY = { secret = "key" }
     let team = Team::new(&[("app", "prepare = \"fill\"", deployed)]);
     team.laptop.secret("key", "canary-key");
     let variable = "variable \"url\" {}\n";
-    team.push(&[("app", &format!("{variable}resource \"terraform_data\" \"it\" {{ input = upper(var.url) }}"))]);
+    team.push(&[(
+        "app",
+        &format!("{variable}resource \"terraform_data\" \"it\" {{ input = upper(var.url) }}"),
+    )]);
     team.apply("app");
     team.laptop.secret("key", "rotated-key");
     team.push(&[("app", variable)]);

@@ -82,7 +82,8 @@ async fn write_refreshed(walk: &ApplyWalk) {
                 if change.action == Action::NoOp {
                     object.dependencies = change.dependencies.clone();
                     // The display-only mark causes no update, so new marks are recorded here.
-                    object.value = mark_like(&object.value, &change.after, values::Marks::CONCEALED);
+                    object.value =
+                        mark_like(&object.value, &change.after, values::Marks::CONCEALED);
                 }
                 object.create_before_destroy = change.create_before_destroy;
             }

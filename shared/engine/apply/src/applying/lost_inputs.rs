@@ -74,7 +74,9 @@ impl LostInputs {
     /// Whether a vertex must not make calls, because it could get a different ephemeral value from
     /// the other users, or lacks a planned file.
     pub(super) fn refuses(&self, vertex: &Vertex) -> bool {
-        let Some(index) = self.blocked.get(vertex) else { return self.without_file.contains(vertex) };
+        let Some(index) = self.blocked.get(vertex) else {
+            return self.without_file.contains(vertex);
+        };
         self.values[*index].refused().insert(name(vertex));
         true
     }

@@ -358,7 +358,8 @@ pub(crate) async fn apply(
     });
     let members = Members::new(options.resumed, parts);
     let records = InstanceRecords::new(plan.clone(), members.resumed());
-    let (mut pausing, mut lost, mut next_to_deletes) = (None, LostInputs::default(), NextToDeletes::default());
+    let (mut pausing, mut lost, mut next_to_deletes) =
+        (None, LostInputs::default(), NextToDeletes::default());
     if schedule.has_deadline() || members.resumed().is_some() {
         let planned = PlannedCalls::new(&context.configuration, &plan);
         let remaining =

@@ -80,11 +80,14 @@ fn users_of(
     dependents: &[Vec<VertexId>],
     source: Option<VertexId>,
 ) -> Vec<VertexId> {
-    let (mut pending, mut seen, mut users) = (Vec::from_iter(source), HashSet::default(), Vec::new());
+    let (mut pending, mut seen, mut users) =
+        (Vec::from_iter(source), HashSet::default(), Vec::new());
     while let Some(id) = pending.pop() {
         for dependent in dependents[id.index()].iter().copied().filter(|id| seen.insert(*id)) {
             match graph.vertex(dependent) {
-                Vertex::Change(_) | Vertex::InvokedAfter(_) | Vertex::Invoked(_) => users.push(dependent),
+                Vertex::Change(_) | Vertex::InvokedAfter(_) | Vertex::Invoked(_) => {
+                    users.push(dependent)
+                }
                 Vertex::Resource(_) | Vertex::Provider(_) | Vertex::Destroy(..) => {}
                 _ => pending.push(dependent),
             }

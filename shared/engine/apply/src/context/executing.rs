@@ -19,7 +19,11 @@ impl Context {
     pub fn with_validation(self, saved: &SavedPlan, replanning: Option<&Replanning>) -> Context {
         let has_files = self.inputs.planned.iter().any(|it| it.written_files().next().is_some());
         let with_files = (has_files && replanning.is_none()).then(|| Arc::new(saved.clone()));
-        Context { validated: Arc::new(ValidatedUpdates::new(saved, replanning)), with_files, ..self }
+        Context {
+            validated: Arc::new(ValidatedUpdates::new(saved, replanning)),
+            with_files,
+            ..self
+        }
     }
 
     /// Like [`Context::apply`], but a provider call starts only if `schedule` has time for it. If a provider dies during a create
@@ -35,8 +39,13 @@ impl Context {
         let impure = Some(Arc::new(executing.impure_values().await));
         let attempts_without_progress = executing.attempts_without_progress().await;
         let (validated, with_files) = (self.validated.clone(), self.with_files.clone());
-        let invocation =
-            Invocation { schedule: schedule.clone(), impure, attempts_without_progress, validated, with_files };
+        let invocation = Invocation {
+            schedule: schedule.clone(),
+            impure,
+            attempts_without_progress,
+            validated,
+            with_files,
+        };
         let run = |options, pass| {
             let (recorder, invocation) = (executing.recorder(), invocation.clone());
             self.apply_pass(configuration, plan.clone(), recorder, options, invocation, pass)

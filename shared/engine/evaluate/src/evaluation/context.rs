@@ -194,7 +194,11 @@ impl EvalContext {
 
 impl EvalContext {
     /// The files for the function call at `site`, if its reads are recorded or checked.
-    pub(crate) fn tracked_files(&self, site: Span, is_repeated: bool) -> Option<Box<dyn FileSystem + '_>> {
+    pub(crate) fn tracked_files(
+        &self,
+        site: Span,
+        is_repeated: bool,
+    ) -> Option<Box<dyn FileSystem + '_>> {
         let files = &*self.environment.files;
         // A directory and a bundle may number their files differently, so the site has the file's name.
         let site = || format!("{}:{}", self.configuration.sources.name(site.file), site.start);

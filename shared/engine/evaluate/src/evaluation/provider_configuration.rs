@@ -35,15 +35,14 @@ pub async fn adjusted_provider(
 
 /// The evaluated arguments of a started provider instance. `None` if `context` does not have the instance, or after an error.
 pub fn instance_arguments(context: &EvalContext, address: &ProviderConfigAddress) -> Option<Value> {
-    let (block, module) = (context.configuration.provider_config(address)?, module_of_provider(address));
+    let (block, module) =
+        (context.configuration.provider_config(address)?, module_of_provider(address));
     let mut data = RepetitionData::default();
     if let Some(for_each) = &block.for_each {
         let repetition = Repetition::ForEach(for_each.clone());
-        let expansion =
-            context.evaluate(&module, &data, None, |e| evaluate_expansion(e, &repetition, false))??;
-        let is_own = |key: &InstanceKey| {
-            matches!(key, InstanceKey::String(key) if address.without_key().with_key(key.clone()) == *address)
-        };
+        let expansion = context
+            .evaluate(&module, &data, None, |e| evaluate_expansion(e, &repetition, false))??;
+        let is_own = |key: &InstanceKey| matches!(key, InstanceKey::String(key) if address.without_key().with_key(key.clone()) == *address);
         data = expansion.data(&expansion.keys().into_iter().find(is_own)?);
     }
     let schema = context.pool.schema(&address.provider)?;

@@ -31,7 +31,9 @@ pub(crate) fn read_once(context: &EvalContext, plan: &Plan) -> BTreeSet<String> 
     // Waiting for a module is no use of the programs in it.
     for id in graph.ids() {
         if matches!(graph.vertex(id), Vertex::WholeModule(_)) {
-            Vec::from_iter(graph.dependencies(id)).into_iter().for_each(|on| graph.disconnect(id, on));
+            Vec::from_iter(graph.dependencies(id))
+                .into_iter()
+                .for_each(|on| graph.disconnect(id, on));
         }
     }
     let users = graph.ids().filter(|id| match graph.vertex(*id) {

@@ -35,7 +35,8 @@ pub(super) fn with_credential_sources(
     context: &EvalContext,
     used: &BTreeSet<&ProviderConfigAddress>,
 ) -> Providers {
-    let [including, ignoring] = [Secrets::Included, Secrets::Ignored].map(|it| Tracer::new(context, it));
+    let [including, ignoring] =
+        [Secrets::Included, Secrets::Ignored].map(|it| Tracer::new(context, it));
     let blocks: BTreeSet<_> = used.iter().map(|address| address.without_key()).collect();
     let all = blocks.iter().flat_map(|block| {
         let tracer = if listed(context, block).is_some() { &including } else { &ignoring };
@@ -84,13 +85,7 @@ fn instances(
         let place = Place::new(module, data, block.for_each.as_ref());
         let mut arguments = ProviderArguments::default();
         for (name, argument) in tracer.reduce(place, |it| it.body(&body, &|_| true))?.members()? {
-            add(
-                &mut arguments,
-                tracer,
-                format!(".{name}"),
-                &argument,
-                shape.member(&name),
-            );
+            add(&mut arguments, tracer, format!(".{name}"), &argument, shape.member(&name));
         }
         match key {
             InstanceKey::String(key) => Some((address.with_key(key), arguments)),

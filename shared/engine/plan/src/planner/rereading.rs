@@ -127,7 +127,8 @@ pub async fn with_providers(
     for (address, instance) in plan.refreshed.iter().filter(|(address, _)| is_needed(address)) {
         let Some(object) = &instance.current else { continue };
         values.insert(address, &object.value);
-        let is_once = instance.configuration.as_ref().is_some_and(|it| inputs.is_read_once(address, it));
+        let is_once =
+            instance.configuration.as_ref().is_some_and(|it| inputs.is_read_once(address, it));
         if address.resource.mode == ResourceMode::Data && !is_once {
             configuring
                 .entry(address.config())

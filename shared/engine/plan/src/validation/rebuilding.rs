@@ -56,8 +56,9 @@ impl Rebuilding<'_> {
 
     /// Builds the missing files that no change needs, if an output reads them. Evaluating that output reports a failure.
     pub async fn missing_for_outputs(&self) {
-        let sources =
-            self.sources_of_missing(&|_, file| !file.reaches_change && file.is_read_by_every_invocation);
+        let sources = self.sources_of_missing(&|_, file| {
+            !file.reaches_change && file.is_read_by_every_invocation
+        });
         if !sources.is_empty() {
             self.read(Goal::Outputs, sources).await;
         }
@@ -79,7 +80,9 @@ impl Rebuilding<'_> {
         let context = (self.new_context)();
         let files = &*context.environment.files;
         sources(&context, &|address, file| {
-            among.contains(address) && select(address, file) && file.state(files) != WrittenState::Same
+            among.contains(address)
+                && select(address, file)
+                && file.state(files) != WrittenState::Same
         })
     }
 

@@ -25,7 +25,8 @@ impl Names {
         if resource.mode != ResourceMode::Managed || GENERATORS.contains(&provider) {
             return;
         }
-        let is_name = |it: &str| ATTRIBUTES.contains(&it) || ENDINGS.iter().any(|end| it.ends_with(end));
+        let is_name =
+            |it: &str| ATTRIBUTES.contains(&it) || ENDINGS.iter().any(|end| it.ends_with(end));
         let marked = BTreeSet::from_iter(secret_words(object.clone(), false));
         for (_, name) in object.as_map().into_iter().flatten().filter(|(it, _)| is_name(it)) {
             for word in secret_words(name.clone(), true) {

@@ -79,7 +79,11 @@ fn trimmed_spaces<'w>(words: &'w BTreeSet<String>, begun: &str, piece: &str) -> 
 }
 
 /// The length of the longest secret in `words` that `text` starts with, or 0. Searches the sorted set instead of trying every secret.
-fn longest_at_start(words: &BTreeSet<String>, mut text: &str, is_secret: &dyn Fn(&str) -> bool) -> usize {
+fn longest_at_start(
+    words: &BTreeSet<String>,
+    mut text: &str,
+    is_secret: &dyn Fn(&str) -> bool,
+) -> usize {
     while text.len() >= SHORTEST
         && let Some(word) = words.range::<str, _>((Unbounded, Included(text))).next_back()
     {

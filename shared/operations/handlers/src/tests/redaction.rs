@@ -21,7 +21,8 @@ fn an_argument_is_hidden_whole_unless_it_contains_a_result() {
 fn publishing(ty: &str, attributes: &[(&str, Value)], published: &str) -> Redactor {
     let mut redactor = Redactor::default();
     let parameter = Value::object([("value", Value::string(published).sensitive())]);
-    for (ty, object) in [("aws_ssm_parameter", parameter), (ty, Value::object(attributes.to_vec()))] {
+    for (ty, object) in [("aws_ssm_parameter", parameter), (ty, Value::object(attributes.to_vec()))]
+    {
         let address: ResourceInstance = format!("{ty}.it").parse().unwrap();
         redactor.of_object(&address.resource, &object);
     }

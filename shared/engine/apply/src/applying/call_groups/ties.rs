@@ -118,7 +118,9 @@ fn writes_files(configuration: &Configuration, change: &ResourceInstanceChange) 
         block.is_some_and(|it| it.provisioners.iter().any(|p| p.when == ProvisionerWhen::Create))
     };
     match change.action {
-        Action::Read => configuration.resource(&change.address.config()).is_some_and(may_write_files),
+        Action::Read => {
+            configuration.resource(&change.address.config()).is_some_and(may_write_files)
+        }
         Action::Update => is_file(change),
         action => action.creates() && (is_file(change) || runs_command()),
     }

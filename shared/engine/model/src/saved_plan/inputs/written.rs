@@ -64,7 +64,9 @@ impl WrittenFile {
         Some(match (self.state(files), is_rebuilt) {
             (WrittenState::Same, _) => return None,
             (WrittenState::Missing, false) => format!("{path} is missing"),
-            (WrittenState::Missing, true) => format!("{path} is missing, and could not be built again"),
+            (WrittenState::Missing, true) => {
+                format!("{path} is missing, and could not be built again")
+            }
             (WrittenState::Different, false) => format!("{path} has {OTHER}"),
             (WrittenState::Different, true) => format!("{path} was built again with {OTHER}"),
         })
@@ -127,11 +129,12 @@ impl WrittenFiles<'_> {
             for found in named.in_result(planned.configuration.as_ref()?, result) {
                 let is_read = read.is_some_and(|read| read.covers(&found.place));
                 let (is_secret, is_used) = paths.entry(found.path).or_default();
-                *is_secret |= found.is_secret
-                    || read.is_some_and(|read| read.is_sensitive(&found.place));
+                *is_secret |=
+                    found.is_secret || read.is_some_and(|read| read.is_sensitive(&found.place));
                 *is_used |= is_needed && (is_read || found.is_used) || awaited.contains(&block);
             }
-            let files = paths.iter().filter_map(|(path, (secret, used))| self.file(path, *secret, *used));
+            let files =
+                paths.iter().filter_map(|(path, (secret, used))| self.file(path, *secret, *used));
             Some((address.to_string(), Vec::from_iter(files))).filter(|(_, all)| !all.is_empty())
         });
         written.collect()

@@ -109,7 +109,8 @@ impl FreshInputs {
         if differing.is_empty() {
             return Some(());
         }
-        let (vertex, has_list) = (Vertex::Provider(address.clone()), listed(caller, address).is_some());
+        let (vertex, has_list) =
+            (Vertex::Provider(address.clone()), listed(caller, address).is_some());
         caller.environment.clock.sleep(VOLATILITY_PAUSE).await;
         let second = self.scope(caller, &vertex, DataSources::ReadAgain).await?;
         let again = differences(planned, &arguments(&second.context, address).await);
@@ -195,7 +196,8 @@ async fn arguments(context: &Arc<EvalContext>, address: &ProviderConfigAddress) 
 /// The values that differ from the plan in the same way in two reads. If there are none, a value that differs on every read holds
 /// the change.
 fn causes(first: &ChangedInputs, second: &ChangedInputs) -> Vec<(ResourceInstance, Path)> {
-    let lasting = first.iter().filter(|(at, now)| is_upstream(&at.0) || second.get(*at) == Some(*now));
+    let lasting =
+        first.iter().filter(|(at, now)| is_upstream(&at.0) || second.get(*at) == Some(*now));
     let lasting: BTreeSet<_> = lasting.map(|(at, _)| at).collect();
     first.keys().filter(|at| lasting.is_empty() || lasting.contains(at)).cloned().collect()
 }

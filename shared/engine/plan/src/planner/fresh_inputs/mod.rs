@@ -197,7 +197,12 @@ impl FreshInputs {
     }
 
     /// The context in which to evaluate a vertex; `None` after an error.
-    async fn scope(self: &Arc<Self>, caller: &Arc<EvalContext>, vertex: &Vertex, data_sources: DataSources) -> Option<Scoped> {
+    async fn scope(
+        self: &Arc<Self>,
+        caller: &Arc<EvalContext>,
+        vertex: &Vertex,
+        data_sources: DataSources,
+    ) -> Option<Scoped> {
         let graph = self.scope_graph(vertex);
         let planned = || Some(Scoped { context: caller.clone(), changed: ChangedInputs::new() });
         let has_fallback = read(&self.progress).evaluated_by_caller.contains(vertex);

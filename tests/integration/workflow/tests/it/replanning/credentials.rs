@@ -21,7 +21,10 @@ fn with_listed_provider(configuration: &str) -> Estate {
         std::os::unix::fs::symlink(programs::provider(), folder.join(name)).unwrap();
     }
     let overrides = format!("\"plumbline/test\" = {folder:?}\n\"hashicorp/aws\" = {folder:?}");
-    estate.write("cli.tfrc", &format!("provider_installation {{\ndev_overrides {{\n{overrides}\n}}\n}}\n"));
+    estate.write(
+        "cli.tfrc",
+        &format!("provider_installation {{\ndev_overrides {{\n{overrides}\n}}\n}}\n"),
+    );
     estate
 }
 
@@ -84,7 +87,8 @@ fn a_sensitive_role_from_a_file_is_compared() {
 fn a_role_that_differs_on_every_read_stays_as_planned_next_to_a_fresh_token() {
     let estate = planned("role = local.plain.role\n  token = local.plain.token", "{now}");
     let plan = run(&estate, &["show", "-json", "plan.bin"]).json();
-    let role = &plan["prior_state"]["values"]["root_module"]["resources"][0]["values"]["tags"]["role"];
+    let role =
+        &plan["prior_state"]["values"]["root_module"]["resources"][0]["values"]["tags"]["role"];
     estate.drift("settings", "tags", json!({"role": "{now}", "token": "new"}));
     let applied = run(&estate, APPLY);
     assert!(applied.status.success(), "{}", applied.said());

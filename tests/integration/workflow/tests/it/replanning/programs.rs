@@ -27,7 +27,8 @@ fn thing(name: &str, arguments: &str) -> String {
 }
 
 fn planned_with(settings: &str, script: &str, users: &str) -> Estate {
-    let build = "data \"external\" \"build\" {\n  provider = test\n  command = \". ./build.sh\"\n}\n";
+    let build =
+        "data \"external\" \"build\" {\n  provider = test\n  command = \". ./build.sh\"\n}\n";
     let estate = Estate::new(&format!("{build}{users}"));
     estate.write("build.sh", &format!("echo >> runs\n{script}\n"));
     estate.write("source", "reviewed");
@@ -101,7 +102,10 @@ fn a_named_file_is_checked_and_built_again_however_the_result_names_it() {
         ("printf dist/app.zip", BY_PATH),
         ("printf ./dist/app.zip", BY_HASH),
         ("echo dist/app.zip", awaited),
-        ("echo '{\"path\": \"dist/app.zip\"}'", "name = jsondecode(data.external.build.result).path"),
+        (
+            "echo '{\"path\": \"dist/app.zip\"}'",
+            "name = jsondecode(data.external.build.result).path",
+        ),
         ("printf dist", "name = \"${data.external.build.result}/app.zip\""),
         ("echo wrote dist/app.zip", literal),
     ] {
@@ -178,7 +182,8 @@ fn a_resumed_apply_makes_no_change_with_another_file() {
 }
 
 #[test]
-fn a_resumed_apply_builds_the_file_of_a_finished_change_only_if_it_evaluates_a_call_that_reads_it() {
+fn a_resumed_apply_builds_the_file_of_a_finished_change_only_if_it_evaluates_a_call_that_reads_it()
+{
     let gate = thing("gate", "name = \"gate\"\n  kind = test_thing.function.id");
     let hash = "filesha256(data.external.build.result)";
     for (arguments, more, expected) in [
