@@ -17,6 +17,7 @@ pub mod object;
 pub mod plan;
 pub mod record_format;
 pub mod saved_plan;
+pub mod service_values;
 pub mod stack;
 pub mod state;
 pub mod state_file;

@@ -1,4 +1,4 @@
-//! Facts about hashicorp/aws: which resources fill which attributes, and which values its services change.
+//! Facts about hashicorp/aws: which resources fill which attributes.
 
 use super::attributes::{member, strings};
 use super::parts::{Child, Form, Manages, Part};
@@ -116,41 +116,11 @@ pub(super) const PARTS: &[Part] = &[
     whole!("aws_kms_key"."policy", Form::Setting(is_default_key_policy), "aws_kms_key_policy"."key_id"),
 ];
 
-/// Attributes that a service, an autoscaler or a deployment changes in normal operation, or that
-/// repeat another attribute. An empty type matches all resource types.
-#[rustfmt::skip]
-const FILLED_BY_SERVICE: &[(&str, &[&str])] = &[
-    ("", &["id", "arn", "tags_all", "engine_version", "availability_zone", "availability_zones", "ca_cert_identifier", "ca_certificate_identifier"]),
-    ("aws_autoscaling_group", &["desired_capacity"]),
-    ("aws_db_instance", &["allocated_storage", "iops", "storage_throughput", "option_group_name"]),
-    ("aws_default_network_acl", &["subnet_ids"]),
-    ("aws_dynamodb_table", &["read_capacity", "write_capacity", "warm_throughput"]),
-    ("aws_ebs_volume", &["iops"]),
-    ("aws_ecs_service", &["platform_version"]),
-    ("aws_eip", &["network_interface"]),
-    ("aws_eks_addon", &["addon_version"]),
-    ("aws_eks_cluster", &["version"]),
-    ("aws_eks_node_group", &["version", "release_version"]),
-    ("aws_elasticache_replication_group", &["num_cache_clusters", "num_node_groups", "replicas_per_node_group"]),
-    ("aws_elb", &["instances"]),
-    ("aws_instance", &["associate_public_ip_address", "host_id", "ipv6_address_count", "ipv6_addresses", "secondary_private_ips", "security_groups"]),
-    ("aws_lambda_function", &["code_sha256", "source_code_hash"]),
-    ("aws_lb", &["subnet_mapping"]),
-    ("aws_network_interface", &["attachment", "private_ip_list", "private_ips", "private_ips_count"]),
-    ("aws_rds_cluster", &["allocated_storage", "cluster_members"]),
-    ("aws_ssm_parameter", &["insecure_value", "value"]),
-];
-
 /// Prefixes of the descriptions that Kubernetes gives to the rules for its load balancers.
 const CONTROLLER_RULES: [&str; 2] = ["elbv2.k8s.aws/", "kubernetes.io/rule/"];
 
 pub(super) fn parts_of(ty: &str) -> impl Iterator<Item = &'static Part> {
     PARTS.iter().filter(move |part| part.parents.contains(&ty))
-}
-
-pub(super) fn is_filled_by_service(ty: &str, attribute: &str) -> bool {
-    let applies = |listed: &str| listed.is_empty() || listed == ty;
-    FILLED_BY_SERVICE.iter().any(|(ty, names)| applies(ty) && names.contains(&attribute))
 }
 
 /// Whether Kubernetes created the rule. A rule that is open to all addresses is always reported,

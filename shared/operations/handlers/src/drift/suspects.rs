@@ -1,7 +1,8 @@
 //! Finds the changes of unset attributes that the estate's own records do not explain.
 
 use super::attributes::strings;
-use super::aws::{is_filled_by_service, parts_of};
+use super::aws::parts_of;
+use engine_model::service_values::is_set_by_service;
 use super::entries::{content, with_attribute, with_elements};
 use super::explanations::{Explanations, Question, type_key, value_key};
 use super::own::OwnExplanations;
@@ -122,7 +123,7 @@ impl<'a> Instance<'a> {
     fn new_value(&self, attribute: &Arc<str>) -> Option<Suspect> {
         let ty = &*self.change.address.resource.ty;
         let (Some(old), Some(new)) = self.values(attribute) else { return None };
-        if old == new || is_filled_by_service(ty, attribute) || self.is_first_value(attribute, &old)
+        if old == new || is_set_by_service(ty, attribute) || self.is_first_value(attribute, &old)
         {
             return None;
         }

@@ -1,7 +1,7 @@
 //! Plans one resource of a saved plan again: expands it, reads the selected instances, and plans their changes.
 
-use super::unset::with_saved_unset_values;
 use super::{Basis, Goal, Walk, Work};
+use super::unset::{with_saved_service_values, with_saved_unset_values};
 use crate::planner::refresh::{Refreshed, answered};
 use crate::planner::resource::{all_succeed, is_wanted};
 use crate::planner::{data, import, managed, rereading};
@@ -190,7 +190,9 @@ impl Walk {
                     None => current,
                     Some(key) => instance.and_then(|instance| instance.deposed.get(key)),
                 };
-                let before = object.map_or(&change.before, |object| &object.value).clone();
+                let block = self.plan.context.configuration.resource(&address.config());
+                let before = object.map_or(&change.before, |object| &object.value);
+                let before = with_saved_service_values(block, change, before);
                 write(&self.found)
                     .changes
                     .push(ResourceInstanceChange { before, ..change.clone() });

@@ -1,22 +1,33 @@
-//! Leaves values that the configuration does not set out of the comparison of an update.
+//! Leaves values that the configuration does not set out of the comparison of a change.
 
-use engine_evaluate::change_rules::{Untouched, changed_unset_paths};
+use engine_evaluate::change_rules::{Untouched, changed_unset_paths, is_empty};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::service_values::{is_always_set_by_service, is_set_by_service};
 use engine_model::value_paths::restore_path;
-use values::Value;
+use language::module::ResourceBlock;
 use values::schema::Block;
+use values::{Path, Value};
 
 /// The `fresh` change with the `saved` one's values at the unset paths that both leave untouched. The apply takes these
 /// values from the fresh read. Other changes still see the fresh values, so they differ if they use one.
+///
+/// A replacement discards unset values, so only those that a service sets are left out.
 pub(super) fn with_saved_unset_values(
     schema: &Block,
     config: &Value,
     saved: &ResourceInstanceChange,
     fresh: ResourceInstanceChange,
 ) -> ResourceInstanceChange {
-    let is_in_place = matches!(saved.action, Action::Update | Action::NoOp);
-    if !is_in_place || fresh.action != saved.action {
+    if fresh.action != saved.action {
         return fresh;
+    }
+    if !matches!(saved.action, Action::Update | Action::NoOp) {
+        let ty = &saved.address.resource.ty;
+        let is_unset = |name: &str| config.attribute(name).is_some_and(is_empty);
+        let before = with_saved_attributes(saved, &fresh.before, |name| {
+            is_set_by_service(ty, name) && is_unset(name)
+        });
+        return ResourceInstanceChange { before, ..fresh };
     }
     let (mut before, mut after) = (fresh.before.clone(), fresh.after.clone());
     for path in changed_unset_paths(schema, config, &saved.before, &fresh.before) {
@@ -29,4 +40,27 @@ pub(super) fn with_saved_unset_values(
         }
     }
     ResourceInstanceChange { before, after, ..fresh }
+}
+
+/// The `fresh` object of a deletion, with the saved values of the attributes that its service sets. A deletion evaluates no arguments, so an
+/// attribute counts as set if the resource's `block` still exists and names it.
+pub(super) fn with_saved_service_values(
+    block: Option<&ResourceBlock>,
+    saved: &ResourceInstanceChange,
+    fresh: &Value,
+) -> Value {
+    let is_set = |name: &str| block.is_some_and(|block| block.config.attribute(name).is_some());
+    let ty = &saved.address.resource.ty;
+    with_saved_attributes(saved, fresh, |name| is_always_set_by_service(ty, name) && !is_set(name))
+}
+
+fn with_saved_attributes(
+    saved: &ResourceInstanceChange,
+    fresh: &Value,
+    is_kept: impl Fn(&str) -> bool,
+) -> Value {
+    let names = saved.before.as_map().into_iter().flatten().map(|(name, _)| name);
+    names.filter(|name| is_kept(name) && !fresh.is_null()).fold(fresh.clone(), |value, name| {
+        restore_path(&value, &saved.before, &Path::attribute(name.clone()))
+    })
 }
