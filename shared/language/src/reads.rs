@@ -41,6 +41,18 @@ pub enum ReadStep {
     Index(u64),
 }
 
+impl ReadStep {
+    /// Makes the next step of a path stand for every element, because its position does not say which one was read.
+    pub(crate) const ANY: ReadStep = ReadStep::Index(u64::MAX);
+
+    /// If a path starts at every element of a collection, the steps within those elements.
+    #[doc(hidden)]
+    pub fn within_any_element(path: &[ReadStep]) -> Option<&[ReadStep]> {
+        let markers = path.iter().take_while(|step| **step == ReadStep::ANY).count();
+        (markers > 0).then(|| path.get(markers + 1..).unwrap_or_default())
+    }
+}
+
 /// The reads of an evaluation, in order.
 ///
 /// For a conditional, only the reads of the branch taken are kept, or those of both if the condition is unknown. The
@@ -189,6 +201,10 @@ impl ReadLog {
         Some(read)
     }
 
+    pub(crate) fn is_of_resource(&self, open: OpenRead) -> bool {
+        self.reads.get(open.0).is_some_and(|read| matches!(read.subject, Subject::Resource(_)))
+    }
+
     pub(crate) fn mark(&self) -> ReadMark {
         ReadMark(self.reads.len())
     }
@@ -274,6 +290,7 @@ impl fmt::Display for Read {
         }
         write!(f, "{}", self.subject)?;
         self.path.iter().try_for_each(|step| match step {
+            any if *any == ReadStep::ANY => f.write_str("[*]"),
             ReadStep::Index(index) => write!(f, "[{index}]"),
             ReadStep::Name(name) if is_identifier(name) => write!(f, ".{name}"),
             ReadStep::Name(name) => write!(f, "[{name:?}]"),

@@ -5,7 +5,8 @@ use values::json::type_to_json;
 use values::{Marks, Type, Value};
 
 use super::provider_call::provider_function;
-use super::{Evaluator, Locals};
+use super::{Evaluator, Locals, Tracked};
+use crate::reads::{OpenRead, ReadStep};
 use crate::Dialect;
 use crate::diagnostics::{Diagnostic, FunctionCallNote, FunctionParameter, FunctionSignature};
 use crate::dialect::HOW_TO_SELECT_OPENTOFU;
@@ -49,6 +50,36 @@ impl Evaluator<'_> {
         call: &FunctionCall,
         expression: &Expression,
         locals: Locals<'_>,
+    ) -> Tracked {
+        let mut first = None;
+        let value = self.call_result(call, expression, locals, &mut first);
+        Tracked { value, open: first.and_then(|read| self.narrow_argument(&call.name, read)) }
+    }
+
+    /// Narrows the read of a first argument to what its function uses. Returns the read if the result is made of the argument's elements.
+    fn narrow_argument(&mut self, function: &str, read: OpenRead) -> Option<OpenRead> {
+        match function {
+            "length" | "keys" => {
+                self.reads.narrow_to_keys(read);
+                return None;
+            }
+            "values" => self.reads.narrow(read, ReadStep::ANY),
+            "element" | "one" => {
+                self.reads.narrow(read, ReadStep::ANY);
+                self.reads.narrow(read, ReadStep::Index(0));
+            }
+            _ => return None,
+        }
+        Some(read)
+    }
+
+    /// Sets `first` to the read that produced the first argument, if there is one.
+    fn call_result(
+        &mut self,
+        call: &FunctionCall,
+        expression: &Expression,
+        locals: Locals<'_>,
+        first: &mut Option<OpenRead>,
     ) -> Value {
         if self.scope.is_none() {
             self.diagnostics.push(
@@ -103,12 +134,18 @@ impl Evaluator<'_> {
                 if self.has_failed_since(start) {
                     return Value::dynamic();
                 }
-                self.template_string(arguments.first(), &vars, locals)
+                self.template_string(arguments.first(), &vars.value, locals)
             }
             _ => {
                 let start = self.diagnostics.len();
                 let values: Vec<Value> = (0..arguments.len())
-                    .map(|at| self.argument(&arguments, at, call, function, expression, locals))
+                    .map(|at| {
+                        let it = self.argument(&arguments, at, call, function, expression, locals);
+                        if at == 0 {
+                            *first = it.open;
+                        }
+                        it.value
+                    })
                     .collect();
                 let writes = function.returns == ParameterType::String
                     || function.name.starts_with("format");
@@ -215,14 +252,16 @@ impl Evaluator<'_> {
         function: &'static Function,
         expression: &Expression,
         locals: Locals<'_>,
-    ) -> Value {
-        let Some(argument) = arguments.get(at) else { return Value::dynamic() };
-        let value = self.argument_value(argument, locals);
-        let Some(parameter) = function.parameter(at) else { return value };
-        if parameter.ty == ParameterType::Any {
-            return value;
-        }
-        convert(&value, &parameter.ty.ty()).unwrap_or_else(|error| {
+    ) -> Tracked {
+        let Some(argument) = arguments.get(at) else { return Value::dynamic().into() };
+        let Tracked { value, open } = match argument {
+            Argument::Expression(expression) => self.evaluate_tracked(expression, locals),
+            Argument::Element(value, _) => value.clone().into(),
+        };
+        let Some(parameter) = function.parameter(at).filter(|it| it.ty != ParameterType::Any) else {
+            return Tracked { value, open };
+        };
+        let converted = convert(&value, &parameter.ty.ty()).unwrap_or_else(|error| {
             self.fail(
                 Diagnostic::error(
                     "Invalid function argument",
@@ -235,7 +274,8 @@ impl Evaluator<'_> {
                 locals,
             );
             Value::dynamic()
-        })
+        });
+        converted.into()
     }
 
     pub(super) fn argument_value(&mut self, argument: &Argument<'_>, locals: Locals<'_>) -> Value {

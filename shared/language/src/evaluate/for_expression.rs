@@ -9,7 +9,7 @@ use values::{Kind, Marks, Type, Value};
 
 use super::{Binding, Evaluator, Frame, Locals, Origin, Tracked};
 use crate::diagnostics::Diagnostic;
-use crate::reads::OpenRead;
+use crate::reads::{OpenRead, ReadStep};
 use crate::source::Span;
 use crate::syntax::ast::{Expression, ForObject, ForTuple};
 
@@ -266,17 +266,24 @@ impl Evaluator<'_> {
         }
     }
 
-    /// Pairs each element with its origin, so that only the parts that the loop uses are logged as read. Sets and large
-    /// collections are logged as one read of the whole, which keeps logs small.
+    /// Pairs each element with its origin, so that only the parts that the loop uses are logged as read. To keep logs small, all
+    /// instances of a large resource share one origin. Sets and other large collections are logged as one read of the whole.
     pub(super) fn with_origins(
         &mut self,
         elements: Vec<(Value, Value)>,
         collection: &Value,
         open: Option<OpenRead>,
     ) -> Vec<(Value, Value, Option<Origin>)> {
-        let named = !matches!(collection.ty(), Type::Set(_)) && elements.len() <= ELEMENTS_READ;
-        let read = open.filter(|_| named).and_then(|open| self.reads.narrow_to_keys(open));
-        let origin = |key: &Value| read.and_then(|read| Origin::element(read, key));
+        let is_large = elements.len() > ELEMENTS_READ;
+        let open = open.filter(|open| {
+            !matches!(collection.ty(), Type::Set(_)) && (!is_large || self.reads.is_of_resource(*open))
+        });
+        if let Some(open) = open.filter(|_| is_large) {
+            self.reads.narrow(open, ReadStep::ANY);
+        }
+        let read = open.and_then(|open| self.reads.narrow_to_keys(open));
+        let shared = Value::number(0_usize);
+        let origin = |key: &Value| Origin::element(read?, if is_large { &shared } else { key });
         elements
             .into_iter()
             .map(|(key, element)| {

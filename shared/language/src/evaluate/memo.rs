@@ -169,8 +169,8 @@ pub(super) fn elements_in(value: &Value) -> usize {
 }
 
 /// The memory address of an expression's node, which is its cache key. `None` unless the expression's cost grows with
-/// its operands. Caching these kinds is safe for the read log, because a following attribute or index never narrows
-/// their reads.
+/// its operands. Caching these kinds is safe for the read log, because a following attribute or index does not narrow
+/// the reads of a cached result.
 fn node_address(expression: &Expression) -> Option<usize> {
     Some(match &expression.kind {
         ExpressionKind::Splat(node) => Arc::as_ptr(node).addr(),

@@ -302,7 +302,13 @@ impl<'a> Evaluator<'a> {
             }
             ExpressionKind::Binary(binary) => self.binary(binary, expression, locals),
             ExpressionKind::Unary(unary) => self.unary(unary, expression, locals),
-            ExpressionKind::FunctionCall(call) => self.call(call, expression, locals),
+            ExpressionKind::FunctionCall(call) => {
+                let result = self.call(call, expression, locals);
+                match self.may_hold(std::slice::from_ref(&result.value), expression.span) {
+                    true => return result,
+                    false => return Value::dynamic().into(),
+                }
+            }
             ExpressionKind::Tuple(items) => {
                 let items: Vec<Value> =
                     items.iter().map(|item| self.evaluate(item, locals)).collect();

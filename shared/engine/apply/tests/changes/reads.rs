@@ -141,15 +141,15 @@ async fn of_elements_what_is_used() {
         &["terraform_data.many[\"a\"] [.output.id]", "terraform_data.many[\"b\"] [.output.id]"];
     assert_reads("", ids, each).await;
     let local = "locals {\n  all = { many = terraform_data.many }\n}\n";
-    assert_reads(
-        local,
-        "input = values(local.all.many)[*].output.id",
-        &["terraform_data.many[\"a\"]", "terraform_data.many[\"b\"]"],
-    )
-    .await;
+    assert_reads(local, "input = values(local.all.many)[*].output.id", each).await;
+    assert_reads(local, "input = element(values(local.all.many), 3).output.id", each).await;
+    assert_reads("locals { all = values(terraform_data.many) }\n", "input = local.all[1].output.id", each).await;
+    let whole = &["terraform_data.many[\"a\"]", "terraform_data.many[\"b\"]"];
+    assert_reads("", "input = values(terraform_data.many)", whole).await;
     let keys = "for_each = terraform_data.many\ninput = each.key";
     let there = &["terraform_data.many[\"a\"] []", "terraform_data.many[\"b\"] []"];
     assert_reads("", keys, there).await;
+    assert_reads("", "input = length(terraform_data.many)", there).await;
     let values = "for_each = terraform_data.many\ninput = each.value.output.size";
     let sizes =
         &["terraform_data.many[\"a\"] [.output.size]", "terraform_data.many[\"b\"] [.output.size]"];
@@ -323,6 +323,7 @@ fn text(locals: usize) -> BoxedStrategy<String> {
             .prop_map(|a| format!("join(\"\", [for k, v in terraform_data.m : v.output.{a}])")),
         attribute().prop_map(|a| format!("join(\"\", terraform_data.n[*].output.{a})")),
         Just("join(\"\", keys(terraform_data.m))".to_owned()),
+        Just("element(values(terraform_data.m), 1).id".to_owned()),
         (0..locals.max(1)).prop_map(move |i| match locals {
             0 => "\"constant\"".to_owned(),
             _ => format!("local.t{i}.text"),

@@ -21,7 +21,7 @@ fn paths_go_as_far_as_keys_are_known() {
     assert_reads("(aws_instance.web)[0].id", &["aws_instance.web[0].id"]);
     assert_reads("var.list[local.number]", &["var.list", "local.number"]);
     assert_reads("aws_instance.web[local.number].id", &["aws_instance.web", "local.number"]);
-    assert_reads("length(aws_instance.web)", &["aws_instance.web"]);
+    assert_reads("length(aws_instance.web)", &["keys of aws_instance.web"]);
 }
 
 #[test]

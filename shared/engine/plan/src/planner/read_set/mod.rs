@@ -236,6 +236,9 @@ impl<'a> Search<'a> {
         };
         // The set of attributes is static, but their names may come from expressions.
         self.part(&reader, &log.common, &[], Extent::Value);
+        if let Some(rest) = ReadStep::within_any_element(&path) {
+            return attributes.values().for_each(|part| self.part(&reader, part, rest, extent));
+        }
         match path.split_first() {
             None if extent == Extent::Keys => {}
             None => {
@@ -313,7 +316,7 @@ impl<'a> Search<'a> {
         }
         for key in instances {
             let module = parent.child(name.clone(), key);
-            match rest.split_first() {
+            match rest.split_first().filter(|_| ReadStep::within_any_element(rest).is_none()) {
                 Some((step, rest)) => {
                     let named = Named::Output(name_of(step));
                     self.visit(Reader::Named(module, named), rest.to_vec(), extent);
@@ -346,7 +349,7 @@ impl<'a> Search<'a> {
         let several = !matches!(*expansion, Expansion::Single);
         let (instances, rest) = instances(&expansion, &path);
         let data = resource.resource.mode == ResourceMode::Data;
-        let keyed = instances.len() == 1 && rest.len() < path.len();
+        let keyed = instances.len() == 1 && rest.len() < path.len() && ReadStep::within_any_element(&path).is_none();
         if several && !keyed && !data {
             self.key_sets.insert(resource.clone());
         }
@@ -406,7 +409,7 @@ impl<'a> Search<'a> {
         let working = &self.walk.context.working;
         let instances = self.found.into_iter().map(|(address, found)| {
             let value = working.instance(&address);
-            let looked_at = found.looked_at(value.as_ref());
+            let looked_at = found.looked_at(address.resource.mode, value.as_ref());
             (address, looked_at)
         });
         Reads {
@@ -418,20 +421,22 @@ impl<'a> Search<'a> {
 }
 
 impl Found {
-    fn looked_at(self, value: Option<&Value>) -> LookedAt {
+    /// A data source that configures a provider is read again. The attributes of a managed resource keep their planned values there, so
+    /// they are listed even if other attributes affect changes.
+    fn looked_at(self, mode: ResourceMode, value: Option<&Value>) -> LookedAt {
         let path = |steps: &Steps| path_in(value, steps);
-        if self.planned.iter().any(Vec::is_empty) {
-            return LookedAt::Whole;
+        let configuring = self.configuring.iter().map(path);
+        let is_managed = mode == ResourceMode::Managed;
+        if self.planned.is_empty() && (!self.existence || is_managed && !self.configuring.is_empty()) {
+            return LookedAt::Configuring(outermost(configuring));
         }
-        if self.planned.is_empty() && !self.existence {
-            return LookedAt::Configuring(outermost(self.configuring.iter().map(path)));
-        }
+        let affecting: BTreeSet<Path> = self.planned.iter().map(path).collect();
         let read = |path: Path| {
-            let planned = value.and_then(|value| path.get(value));
+            let planned = value.filter(|_| affecting.contains(&path)).and_then(|it| path.get(it));
             let planned = planned.filter(|planned| !planned.deep_marks().is_ephemeral());
             ReadPath { path, planned }
         };
-        let paths = outermost(self.planned.iter().map(path));
+        let paths = outermost(affecting.iter().cloned().chain(configuring.filter(|_| is_managed)));
         match paths.first() {
             Some(first) if first.is_root() => LookedAt::Whole,
             _ => LookedAt::Paths(paths.into_iter().map(read).collect()),
@@ -456,8 +461,9 @@ fn outermost(paths: impl Iterator<Item = Path>) -> Vec<Path> {
 fn path_in(value: Option<&Value>, steps: &[ReadStep]) -> Path {
     let mut path = Path::root();
     let mut at = value.cloned();
-    for step in steps {
-        let Some(value) = at else { break };
+    for (index, step) in steps.iter().enumerate() {
+        let is_any = ReadStep::within_any_element(&steps[index..]).is_some();
+        let Some(value) = at.filter(|_| !is_any) else { break };
         let next = match value.unmark().kind() {
             Kind::Object(_) => PathStep::Attribute(name_of(step)),
             Kind::Map(..) => PathStep::Key(name_of(step)),
@@ -503,7 +509,7 @@ fn instances<'p>(
     };
     match named {
         Some(key) if expansion.contains(&key) => (vec![key], &path[1..]),
-        _ => (expansion.keys(), &[]),
+        _ => (expansion.keys(), ReadStep::within_any_element(path).unwrap_or_default()),
     }
 }
 
