@@ -49,6 +49,11 @@ impl Action {
         self == Self::Delete
     }
 
+    /// Whether the record holds the same object afterwards.
+    pub(crate) fn keeps_object(self) -> bool {
+        matches!(self, Self::Update | Self::UpdateRecord)
+    }
+
     /// Whether the action requires the record to hold an object.
     pub(crate) fn needs_object(self) -> bool {
         !matches!(self, Self::Create | Self::MoveFrom(_))
@@ -72,6 +77,8 @@ pub struct Plan {
     pub members: Vec<Member>,
     /// The indices of the records that the plan reads but does not change.
     pub reads: Vec<u8>,
+    /// The records of which it reads only attributes that no update changes, such as the id.
+    pub identity_reads: Vec<u8>,
     /// The maximum number of invocations that apply it, concurrently or one after another.
     pub invocations: u8,
     /// Whether it may be planned at any time, from the records at that moment. Otherwise it is planned from the initial
@@ -106,11 +113,20 @@ pub struct Case {
     pub tokens: bool,
     /// Whether objects have unique names, by which an interrupted create is looked up.
     pub names: bool,
+    /// Two records that are addresses of one object, before and after a rename. A plan that creates either finds the other by the
+    /// aliases in its claim.
+    pub renamed: Option<[u8; 2]>,
     /// Which faults may happen, and how often.
     pub faults: Faults,
 }
 
 impl Case {
+    /// The other address of a renamed record's object.
+    pub(crate) fn namesake(&self, record: u8) -> Option<u8> {
+        let both = self.renamed.filter(|both| both.contains(&record))?;
+        both.into_iter().find(|other| *other != record)
+    }
+
     pub(crate) fn initial(&self) -> State {
         let mut records = [Record::default(); RECORDS];
         let mut world = [NEVER; OBJECTS];

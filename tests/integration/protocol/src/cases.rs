@@ -10,6 +10,7 @@ fn plan(members: &[(u8, Action, u8)], reads: &[u8]) -> Plan {
             .map(|&(record, action, dependencies)| Member { record, action, dependencies })
             .collect(),
         reads: reads.to_vec(),
+        identity_reads: Vec::new(),
         invocations: 1,
         late: false,
     }
@@ -18,6 +19,10 @@ fn plan(members: &[(u8, Action, u8)], reads: &[u8]) -> Plan {
 impl Plan {
     fn invoked(self, invocations: u8) -> Self {
         Self { invocations, ..self }
+    }
+
+    fn reading_identity(self, record: u8) -> Self {
+        Self { identity_reads: vec![record], ..self }
     }
 
     fn late(self) -> Self {
@@ -50,6 +55,7 @@ pub fn cases() -> Vec<Case> {
         existing,
         tokens: false,
         names: false,
+        renamed: None,
         faults,
     };
     vec![
@@ -230,6 +236,36 @@ pub fn cases() -> Vec<Case> {
                 plan(&[(1, Update, 0)], &[]),
             ],
         ),
+        case(
+            "unread-attribute",
+            "two transactions, each of which reads the id of the object that the other updates",
+            0b011,
+            Faults { crashes: 1, lost_answers: 1, ..NONE },
+            vec![
+                plan(&[(0, Update, 0)], &[]).reading_identity(1),
+                plan(&[(1, Update, 0)], &[]).reading_identity(0),
+            ],
+        ),
+        case(
+            "identity-skew",
+            "two transactions, each of which reads the id of the object that the other replaces",
+            0b011,
+            Faults { crashes: 1, ..NONE },
+            vec![
+                plan(&[(0, Replace, 0)], &[]).reading_identity(1),
+                plan(&[(1, Replace, 0)], &[]).reading_identity(0),
+            ],
+        ),
+        Case {
+            renamed: Some([0, 1]),
+            ..case(
+                "renamed-create",
+                "two transactions create one object, under its old and its new address",
+                0b000,
+                Faults { crashes: 1, thaws: 1, ..NONE },
+                vec![plan(&[(0, Create, 0)], &[]), plan(&[(1, Create, 0)], &[])],
+            )
+        },
     ]
 }
 

@@ -200,6 +200,9 @@ impl Model {
             if twin {
                 return Err(Invariant::SameState);
             }
+            if self.case.namesake(key).is_some_and(|other| holder_of_name(state, other).is_some()) {
+                return Err(Invariant::TwoRecords);
+            }
             state.world[identity as usize] = value_of(plan);
             return self.observe_change(state, plan, key).map(|()| true);
         }

@@ -26,7 +26,10 @@ pub(crate) fn serializable(model: &Model, state: &State) -> Result<(), Invariant
     let effective = |plan: usize| state.changed[plan].iter().any(|&change| change != 0);
     for reader in (0..PLANS).filter(|&plan| effective(plan)) {
         for writer in (0..PLANS).filter(|&plan| plan != reader && effective(plan)) {
-            for &read in &model.plans[reader].reads {
+            let replaced = model.plans[reader].identity_reads.iter().filter(|&&read| {
+                model.plans[writer].member(read).is_some_and(|it| !it.action.keeps_object())
+            });
+            for &read in model.plans[reader].reads.iter().chain(replaced) {
                 match state.changed[writer][read as usize] {
                     0 => {}
                     change if change > state.planned[reader].changes[read as usize] => {

@@ -1,7 +1,7 @@
 //! The steps of one invocation. Each step is one request to the store or the provider, plus everything that follows
 //! from its response without another request.
 
-use crate::model::{Model, Step, refers_to};
+use crate::model::{Model, Step, has_planned_object, refers_to};
 use crate::rules::{Invariant, Mutation};
 use crate::state::{
     Body, Claim, ClaimState, Ending, Phase, Position, Purpose, Record, State, Status, Write,
@@ -232,7 +232,7 @@ impl Model {
 
     fn request(&self, state: &mut State, index: usize) -> Result<(), Invariant> {
         match self.step_of(state, index) {
-            Step::Claim(_) | Step::Read(_) | Step::Dependents(_) => {
+            Step::Claim(_) | Step::Read(_) | Step::Identity(_) | Step::Dependents(_) => {
                 let record = state.records[self.record_of(state, index) as usize];
                 self.meet(state, index, record)
             }
@@ -242,7 +242,7 @@ impl Model {
                     .members
                     .iter()
                     .map(|member| member.record)
-                    .chain(plan.reads.iter().copied());
+                    .chain(plan.reads.iter().chain(&plan.identity_reads).copied());
                 let found = touched.into_iter().any(|record| state.strays[record as usize] != 0);
                 if found {
                     self.give_up(state, index, Phase::Rejected);
@@ -298,6 +298,10 @@ impl Model {
                     Step::Dependents(_) => self.plans[claim.plan as usize]
                         .member(key)
                         .is_some_and(|member| member.dependencies & deleted != 0),
+                    Step::Identity(_) if self.without(Mutation::PassEveryClaim) => false,
+                    Step::Identity(_) => self.plans[claim.plan as usize]
+                        .member(key)
+                        .is_some_and(|member| !member.action.keeps_object()),
                     _ => true,
                 };
                 if matters && !ended {
@@ -313,11 +317,16 @@ impl Model {
             }
             return self.advance(state, index);
         }
-        if record.revision != planned.revision[key as usize] || record.doubt {
+        let is_as_planned = match step {
+            Step::Identity(_) if self.without(Mutation::IgnoreIdentity) => record.object.is_some(),
+            Step::Identity(_) => has_planned_object(&planned, key, &record),
+            _ => record.revision == planned.revision[key as usize],
+        };
+        if !is_as_planned || record.doubt {
             self.give_up(state, index, Phase::Rejected);
             return Ok(());
         }
-        if matches!(step, Step::Read(_)) {
+        if matches!(step, Step::Read(_) | Step::Identity(_)) {
             return self.advance(state, index);
         }
         let claim = Claim {

@@ -14,6 +14,8 @@ pub(crate) enum Step {
     Claim(u8),
     /// Verifies a record of the read set.
     Read(u8),
+    /// Verifies that a record holds the same object, and that no transaction is about to replace or remove it.
+    Identity(u8),
     /// Verifies that a record does not depend on anything that the plan deletes.
     Dependents(u8),
     /// Lists the stray results, which could not be written to their own records.
@@ -41,7 +43,7 @@ impl Model {
     pub fn new(case: Case, mutation: Option<Mutation>) -> Self {
         let mut plans = case.plans.clone();
         plans.resize(PLANS, Plan::default());
-        let mut scripts: Vec<Vec<Step>> = plans.iter().map(|plan| script(plan, mutation)).collect();
+        let mut scripts: Vec<Vec<Step>> = plans.iter().map(|plan| script(&case, plan, mutation)).collect();
         for record in 0..RECORDS as u8 {
             plans.push(Plan {
                 members: vec![Member { record, action: Action::UpdateRecord, dependencies: 0 }],
@@ -78,7 +80,7 @@ impl Model {
             Step::Claim(member) | Step::World(member) | Step::Execute(member) => {
                 self.member(state, invocation, member).record
             }
-            Step::Read(record) | Step::Dependents(record) => record,
+            Step::Read(record) | Step::Identity(record) | Step::Dependents(record) => record,
             Step::Strays | Step::Decide | Step::Finish => 0,
         }
     }
@@ -164,7 +166,7 @@ impl Model {
 
     /// After a transaction's last claim is written, notes whether its read set is still as planned.
     fn observe_claim(&self, state: &mut State, plan: u8) {
-        let Plan { members, reads, .. } = &self.plans[plan as usize];
+        let Plan { members, reads, identity_reads, .. } = &self.plans[plan as usize];
         let complete = members.iter().all(|member| {
             state.records[member.record as usize].claim.is_some_and(|claim| claim.plan == plan)
         });
@@ -176,6 +178,9 @@ impl Model {
         let held = reads
             .iter()
             .all(|&read| state.records[read as usize].revision == planned.revision[read as usize])
+            && identity_reads
+                .iter()
+                .all(|&read| has_planned_object(planned, read, &state.records[read as usize]))
             && (0..RECORDS as u8)
                 .filter(|&record| self.plans[plan as usize].member(record).is_none())
                 .all(|record| !refers_to(&state.records[record as usize], deleted));
@@ -213,10 +218,21 @@ pub(crate) fn refers_to(record: &Record, mask: u8) -> bool {
     record.object.is_some_and(|object| object.dependencies & mask != 0)
 }
 
-fn script(plan: &Plan, mutation: Option<Mutation>) -> Vec<Step> {
+/// Whether a record holds the object that a plan saw in it. The first half of a revision says that.
+pub(crate) fn has_planned_object(planned: &Planned, key: u8, record: &Record) -> bool {
+    let [then, now] = [planned.object[key as usize], record.object];
+    then.map(|object| object.identity) == now.map(|object| object.identity)
+}
+
+fn script(case: &Case, plan: &Plan, mutation: Option<Mutation>) -> Vec<Step> {
     let members = 0..plan.members.len() as u8;
     let claims = members.clone().map(Step::Claim);
     let mut verification: Vec<Step> = plan.reads.iter().copied().map(Step::Read).collect();
+    verification.extend(plan.identity_reads.iter().copied().map(Step::Identity));
+    if mutation != Some(Mutation::IgnoreAliases) {
+        let namesakes = plan.members.iter().filter_map(|member| case.namesake(member.record));
+        verification.extend(namesakes.map(Step::Read));
+    }
     if plan.deleted() != 0 && mutation != Some(Mutation::NoDependentsCheck) {
         let others = (0..RECORDS as u8).filter(|&record| plan.member(record).is_none());
         verification.extend(others.map(Step::Dependents));

@@ -43,10 +43,16 @@ pub enum Mutation {
     SkipNameCheck,
     /// A create that failed without an id is assumed to have made nothing, although its object could be looked up.
     TrustFailedCreate,
+    /// A record whose read attributes are the same passes, even if it holds another object.
+    IgnoreIdentity,
+    /// Every claim on a record of which only the identity was read counts as harmless, not only that of an update.
+    PassEveryClaim,
+    /// A create is verified only under its own address.
+    IgnoreAliases,
 }
 
 impl Mutation {
-    pub const ALL: [Self; 19] = [
+    pub const ALL: [Self; 22] = [
         Self::DropVerify,
         Self::VerifyBeforeClaim,
         Self::ForgetWriteId,
@@ -66,6 +72,9 @@ impl Mutation {
         Self::AdoptByName,
         Self::SkipNameCheck,
         Self::TrustFailedCreate,
+        Self::IgnoreIdentity,
+        Self::PassEveryClaim,
+        Self::IgnoreAliases,
     ];
 }
 
@@ -85,7 +94,7 @@ pub enum Invariant {
     Repeated,
     /// Every change that took effect is in its record, in a stray result, or marked as in doubt.
     ResultLost,
-    /// No two records hold the same object, except the two ends of an unfinished move.
+    /// No two records hold the same object, except the two ends of an unfinished move, and none is created under two of its addresses.
     TwoRecords,
     /// No transaction updates or deletes somebody else's object, unless it is indistinguishable from a planned one.
     NotOurs,

@@ -70,13 +70,15 @@ fn every_large_case_keeps_every_invariant() {
 
 #[test]
 fn without_faults_disjoint_transactions_both_succeed() {
-    let outcome = explore(Case { faults: Faults::default(), ..named("disjoint") });
-    assert_eq!(outcome.winners.into_iter().collect::<Vec<_>>(), [0b11]);
+    for name in ["disjoint", "unread-attribute"] {
+        let outcome = explore(Case { faults: Faults::default(), ..named(name) });
+        assert_eq!(outcome.winners.into_iter().collect::<Vec<_>>(), [0b11], "{name}");
+    }
 }
 
 #[test]
 fn of_two_that_conflict_either_may_win_and_never_both() {
-    for name in ["same-record", "write-skew", "same-create"] {
+    for name in ["same-record", "write-skew", "same-create", "identity-skew", "renamed-create"] {
         let outcome = explore(Case { faults: Faults::default(), ..named(name) });
         assert!(
             outcome.winners.contains(&0b01) && outcome.winners.contains(&0b10),

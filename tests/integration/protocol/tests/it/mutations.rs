@@ -3,7 +3,7 @@
 use protocol::{Invariant, Model, Mutation, cases};
 
 /// For each disabled rule, the case that best shows why it is needed, and the invariant that fails first.
-const MISSED: [(Mutation, &str, Invariant); 20] = [
+const MISSED: [(Mutation, &str, Invariant); 23] = [
     (Mutation::DropVerify, "write-skew", Invariant::Serializable),
     (Mutation::VerifyBeforeClaim, "write-skew", Invariant::Serializable),
     (Mutation::ForgetWriteId, "twins", Invariant::Repeated),
@@ -24,6 +24,9 @@ const MISSED: [(Mutation, &str, Invariant); 20] = [
     (Mutation::AdoptByName, "same-name-takeover", Invariant::NotOurs),
     (Mutation::SkipNameCheck, "same-name", Invariant::NotOurs),
     (Mutation::TrustFailedCreate, "same-name", Invariant::ResultLost),
+    (Mutation::IgnoreIdentity, "identity-skew", Invariant::ReadMoved),
+    (Mutation::PassEveryClaim, "identity-skew", Invariant::Serializable),
+    (Mutation::IgnoreAliases, "renamed-create", Invariant::TwoRecords),
 ];
 
 #[test]
