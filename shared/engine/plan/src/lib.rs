@@ -4,6 +4,7 @@
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 
+pub mod assumptions;
 mod input_digests;
 pub mod planner;
 pub mod sets;

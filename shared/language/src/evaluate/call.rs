@@ -6,12 +6,12 @@ use values::{Marks, Type, Value};
 
 use super::provider_call::provider_function;
 use super::{Evaluator, Locals, Tracked};
-use crate::reads::{OpenRead, ReadStep};
 use crate::Dialect;
 use crate::diagnostics::{Diagnostic, FunctionCallNote, FunctionParameter, FunctionSignature};
 use crate::dialect::HOW_TO_SELECT_OPENTOFU;
 use crate::files::left_out::WatchedFiles;
 use crate::functions::{self, CallError, Function, FunctionContext, Parameter, ParameterType};
+use crate::reads::{OpenRead, ReadStep};
 use crate::scope::Scope;
 use crate::source::Span;
 use crate::syntax::ast::{Expression, FunctionCall};
@@ -258,7 +258,8 @@ impl Evaluator<'_> {
             Argument::Expression(expression) => self.evaluate_tracked(expression, locals),
             Argument::Element(value, _) => value.clone().into(),
         };
-        let Some(parameter) = function.parameter(at).filter(|it| it.ty != ParameterType::Any) else {
+        let Some(parameter) = function.parameter(at).filter(|it| it.ty != ParameterType::Any)
+        else {
             return Tracked { value, open };
         };
         let converted = convert(&value, &parameter.ty.ty()).unwrap_or_else(|error| {

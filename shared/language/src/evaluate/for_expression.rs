@@ -276,7 +276,8 @@ impl Evaluator<'_> {
     ) -> Vec<(Value, Value, Option<Origin>)> {
         let is_large = elements.len() > ELEMENTS_READ;
         let open = open.filter(|open| {
-            !matches!(collection.ty(), Type::Set(_)) && (!is_large || self.reads.is_of_resource(*open))
+            !matches!(collection.ty(), Type::Set(_))
+                && (!is_large || self.reads.is_of_resource(*open))
         });
         if let Some(open) = open.filter(|_| is_large) {
             self.reads.narrow(open, ReadStep::ANY);

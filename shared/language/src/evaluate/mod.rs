@@ -304,10 +304,8 @@ impl<'a> Evaluator<'a> {
             ExpressionKind::Unary(unary) => self.unary(unary, expression, locals),
             ExpressionKind::FunctionCall(call) => {
                 let result = self.call(call, expression, locals);
-                match self.may_hold(std::slice::from_ref(&result.value), expression.span) {
-                    true => return result,
-                    false => return Value::dynamic().into(),
-                }
+                let fits = self.may_hold(std::slice::from_ref(&result.value), expression.span);
+                return if fits { result } else { Value::dynamic().into() };
             }
             ExpressionKind::Tuple(items) => {
                 let items: Vec<Value> =

@@ -169,7 +169,10 @@ async fn make_plan(
         snapshot: verdicts.iter().cloned().chain(skipped).collect(),
         plan,
     };
-    if let Some(inputs) = engine.take_inputs() {
+    if let Some(mut inputs) = engine.take_inputs() {
+        if let Some(assumptions) = &mut inputs.assumptions {
+            engine_plan::assumptions::complete(assumptions, configuration, &saved, &reading);
+        }
         inputs.store(&mut saved.bundle);
     }
     Ok(PlanOutcome { saved, diagnostics, verdicts })

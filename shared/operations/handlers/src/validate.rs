@@ -12,6 +12,7 @@ use engine_model::state::State;
 use engine_model::verdict::Verdict;
 use engine_model::waiver::Waiver;
 use engine_plan::validation::{Facts, RemoteObjects, Replanning, validate_saved_plan};
+use engine_transaction::transaction::conflicts::check_records;
 use engine_transaction::transaction::{Others, Transaction, TransactionError};
 use language::diagnostics::Diagnostics;
 use std::borrow::Cow;
@@ -64,7 +65,13 @@ pub async fn validate(
             let (mut replanning, mut errors) =
                 replan(&context.unobserved(), saved, &ephemeral, waivers).await;
             let recorded = records.as_ref().ok().map(|(reading, _)| &*reading.state);
-            conceal_overtaken(&mut replanning, &mut errors, saved, recorded);
+            let is_refused = records.as_ref().ok().is_none_or(|(reading, others)| {
+                check_records(saved, reading, others).iter().any(Verdict::is_reject)
+            });
+            if conceal_overtaken(&mut replanning, saved, recorded) && is_refused {
+                // The plan is refused anyway because its records have changed, and an error may quote a secret from one of them.
+                errors = Diagnostics::new();
+            }
             Some((replanning, errors))
         }
         false => None,
@@ -95,13 +102,12 @@ pub async fn validate(
 }
 
 /// Masks the objects whose records may have changed since planning: another run may have put a
-/// secret in an attribute that this plan does not mark as sensitive.
+/// secret in an attribute that this plan does not mark as sensitive. Returns whether there are any.
 fn conceal_overtaken(
     replanning: &mut Replanning,
-    errors: &mut Diagnostics,
     saved: &SavedPlan,
     recorded: Option<&State>,
-) {
+) -> bool {
     let is_overtaken = |address: &ResourceInstance| {
         let address = saved.plan.moves.get(address).unwrap_or(address);
         let revision = |state: &State| Some(state.instances.get(address)?.revision.clone());
@@ -109,10 +115,7 @@ fn conceal_overtaken(
             && recorded.map(revision) != Some(revision(&saved.plan.previous))
     };
     replanning.conceal(is_overtaken);
-    if saved.read_again().iter().any(is_overtaken) {
-        // The plan is refused anyway because its records have changed, and an error may quote a secret from one of them.
-        *errors = Diagnostics::new();
-    }
+    saved.read_again().iter().any(is_overtaken)
 }
 
 /// A plan with the values of its ephemeral variables, which providers may be configured with.

@@ -43,7 +43,8 @@ impl Model {
     pub fn new(case: Case, mutation: Option<Mutation>) -> Self {
         let mut plans = case.plans.clone();
         plans.resize(PLANS, Plan::default());
-        let mut scripts: Vec<Vec<Step>> = plans.iter().map(|plan| script(&case, plan, mutation)).collect();
+        let mut scripts: Vec<Vec<Step>> =
+            plans.iter().map(|plan| script(&case, plan, mutation)).collect();
         for record in 0..RECORDS as u8 {
             plans.push(Plan {
                 members: vec![Member { record, action: Action::UpdateRecord, dependencies: 0 }],

@@ -5,11 +5,14 @@ use crate::operator::recorded;
 use crate::scenario::Scene;
 use crate::storage::Written;
 use engine_model::environment::identifiers::PlanId;
+use engine_model::plan::reads::LookedAt;
 use engine_model::record_format::body::{ClaimState, InstanceBody, Phase, TransactionBody, decode};
 use engine_model::record_format::key::{EstateKeys, EstateName};
+use engine_model::saved_plan::SavedPlan;
 use engine_transaction::estate::EstateReading;
 use records::{Key, Version};
 use std::collections::{BTreeMap, BTreeSet};
+use values::address::ResourceInstance;
 
 /// Describes every violated invariant.
 pub(crate) fn broken(scene: &Scene, reading: Option<&EstateReading>) -> Vec<String> {
@@ -107,6 +110,28 @@ struct Epoch {
     begun: usize,
     /// Whether the record held no object. All such epochs of a record count as the same state.
     absent: bool,
+    /// The attributes of its current object, from its first write.
+    attributes: serde_json::Value,
+}
+
+impl Epoch {
+    /// Whether it has the object that a plan only read, with the same values wherever the plan read it.
+    fn is_as_read(&self, saved: &SavedPlan, address: &ResourceInstance) -> bool {
+        let Some(LookedAt::Paths(reads)) = saved.read_set.get(address).map(|it| &it.looked_at)
+        else {
+            return false;
+        };
+        let read = saved.plan.refreshed.get(address).and_then(|it| it.current.as_ref());
+        let Some(read) = read.filter(|_| !self.absent).map(|it| it.value.unmark_deep()) else {
+            return false;
+        };
+        let json = values::json::to_json(&read, &read.ty()).unwrap_or_default();
+        let read: serde_json::Value = serde_json::from_str(&json).unwrap_or_default();
+        let paths = reads.iter().map(|read| read.path.to_string().replace('.', "/"));
+        paths.chain(["/id".to_owned()]).all(|path| {
+            read.pointer(&path).is_some_and(|read| Some(read) == self.attributes.pointer(&path))
+        })
+    }
 }
 
 /// The successive states of one record.
@@ -142,11 +167,18 @@ fn unserializable(scene: &Scene) -> Vec<String> {
                 member.version.clone()
             };
             let Some(epoch) = record_history.epoch_of(&version, decided) else { continue };
+            // Later states that are the same in all that the plan read explain its reads too.
+            let is_as_read = |epoch: &Epoch| epoch.is_as_read(&made.saved, address);
+            let later = record_history.epochs.iter().enumerate().skip(epoch + 1);
+            let at_decision = later.take_while(|(_, it)| it.begun <= decided).last();
+            let last_read =
+                at_decision.filter(|(_, it)| is_as_read(it)).map_or(epoch, |(at, _)| at);
             let wrote = record_history.epochs.get(epoch).and_then(|epoch| epoch.writer.as_ref());
             if let Some(writer) = wrote.filter(|writer| *writer != plan) {
                 before.entry(writer.clone()).or_default().insert(plan.clone());
             }
-            let next = record_history.epochs.get(epoch + 1).and_then(|epoch| epoch.writer.as_ref());
+            let next = record_history.epochs.iter().skip(last_read + 1).find(|it| !is_as_read(it));
+            let next = next.and_then(|epoch| epoch.writer.as_ref());
             if let Some(writer) = next.filter(|writer| *writer != plan) {
                 before.entry(plan.clone()).or_default().insert(writer.clone());
             }
@@ -232,7 +264,10 @@ fn histories(scene: &Scene) -> BTreeMap<Key, RecordHistory> {
                 .or_else(|| finished.map(|doubt| doubt.transaction.clone()))
                 .or_else(|| body.written_by.transaction.clone());
             let absent = body.revision.is_empty();
-            record_history.epochs.push(Epoch { writer, begun: place, absent });
+            let attributes = body.object.as_ref().map(|object| object.values.get());
+            let attributes = attributes.and_then(|json| serde_json::from_str(json).ok());
+            let attributes = attributes.unwrap_or_default();
+            record_history.epochs.push(Epoch { writer, begun: place, absent, attributes });
         }
         let epoch = record_history.epochs.len() - 1;
         record_history.by_version.insert(written.version.as_str().to_owned(), epoch);
@@ -248,6 +283,7 @@ fn histories(scene: &Scene) -> BTreeMap<Key, RecordHistory> {
                 writer: body.written_by.transaction,
                 begun: place,
                 absent: true,
+                attributes: serde_json::Value::Null,
             });
         }
     }
@@ -256,7 +292,8 @@ fn histories(scene: &Scene) -> BTreeMap<Key, RecordHistory> {
 
 impl RecordHistory {
     fn begun() -> Self {
-        let nothing = Epoch { writer: None, begun: 0, absent: true };
+        let nothing =
+            Epoch { writer: None, begun: 0, absent: true, attributes: serde_json::Value::Null };
         Self { epochs: vec![nothing], by_version: BTreeMap::new() }
     }
 

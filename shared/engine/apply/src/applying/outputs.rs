@@ -3,6 +3,8 @@
 //! Concurrent runs may have changed instances since this plan was made. The outputs are therefore
 //! evaluated from the latest records, and again if another run was active in the meantime. So the
 //! last run to write an output has seen the changes of all of them.
+//!
+//! A run can evaluate only its own definition of an output. If another run has redefined it since, that run's value stays.
 
 use super::ApplyWalk;
 use super::graph::add_resources;
@@ -10,7 +12,7 @@ use super::resource::{planned_expansion, value_of};
 use engine_evaluate::change_rules::without_unknowns;
 use engine_evaluate::evaluation::named_values::named_value;
 use engine_evaluate::evaluation::{EvalContext, Expansion, Named, Operation, Working, evaluating};
-use engine_evaluate::graph::vertex::{ConfigurationEdges, Vertex, direct_resources};
+use engine_evaluate::graph::vertex::{ConfigurationEdges, Vertex};
 use engine_evaluate::graph::{Graph, Walked, walk};
 use engine_evaluate::objects::codec::mark_by_schema;
 use engine_evaluate::provider::schemas::resource_schema;
@@ -18,11 +20,13 @@ use engine_model::applied::Ending;
 use engine_model::hashing::HashMap;
 use engine_model::object::concealment::mark_stored;
 use engine_model::plan::PlanMode;
-use engine_model::plan::changes::is_change;
+use engine_model::plan::changes::{Action, is_change};
+use engine_model::saved_plan::inputs::OutputDefinition;
 use engine_model::state::{InstanceState, OutputState, State};
 use engine_transaction::recorder::{OutputsWritten, RecordError};
 use language::diagnostics::Diagnostic;
 use providers::TypedSchema;
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::Value;
@@ -56,21 +60,20 @@ async fn derive_and_write(
     for _ in 0..ROUNDS {
         let now = walk.recorder.records_now().await?;
         let moved = moved(walk, &now.state);
-        let outputs = match moved.is_empty() || walk.plan.mode == PlanMode::Destroy {
-            true => own.clone(),
-            false => {
-                let working = evaluate(walk, moved).await;
-                let mut derived = collect(walk, &working, ending).unwrap_or_else(|| own.clone());
-                reconcile_with_other_runs(walk, own, &now.state, &mut derived);
-                derived
-            }
+        let derived = match moved.is_empty() || walk.plan.mode == PlanMode::Destroy {
+            true => None,
+            false => Some(evaluate(walk, moved).await),
         };
-        let left = unaffected_outputs(&walk.plan.previous.outputs, own, &outputs);
-        match walk.recorder.write_outputs(&left, &outputs).await? {
+        let Merged { outputs, unwritten, outdated } =
+            merge(walk, own, derived.as_ref(), &now.state, ending);
+        match walk.recorder.write_outputs(&unwritten, &outputs).await? {
             OutputsWritten::OthersWereFirst => {}
             // Another run may have written an instance during this write.
             OutputsWritten::Written if !now.alone => {}
-            OutputsWritten::Written | OutputsWritten::Unchanged => return Ok(outputs),
+            OutputsWritten::Written | OutputsWritten::Unchanged => {
+                walk.context.report(outdated.iter().map(|name| left_alone(name)));
+                return Ok(outputs);
+            }
         }
     }
     Err(RecordError {
@@ -81,40 +84,90 @@ async fn derive_and_write(
     })
 }
 
-/// Allows for other runs that applied a newer configuration. Outputs that this run does not affect
-/// are not derived again from its older one, and outputs that others made sensitive stay sensitive.
-fn reconcile_with_other_runs(walk: &ApplyWalk, own: &Outputs, now: &State, derived: &mut Outputs) {
-    let changes = walk.plan.changes.resources.iter().filter(|change| is_change(change));
-    let changed: BTreeSet<ConfigResource> = changes.map(|change| change.address.config()).collect();
-    let (configuration, mut graph) = (&*walk.context.configuration, Graph::new());
-    ConfigurationEdges { configuration, graph: &mut graph }.add_named_values();
-    let is_sensitive = |output: &OutputState| output.value.marks().is_sensitive();
-    for (name, value) in own {
-        let previous = walk.plan.previous.outputs.get(name);
-        let vertex = graph.id(&Vertex::Output(configuration.root.path.clone(), name.clone()));
-        let inputs = vertex.map(|id| direct_resources(&graph, id)).unwrap_or_default();
-        if previous.is_some_and(|previous| previous.value == *value)
-            && !inputs.iter().any(|input| changed.contains(input))
-        {
-            derived.insert(name.clone(), value.clone());
-        } else if now.outputs.get(name).is_some_and(is_sensitive)
-            && !previous.is_some_and(is_sensitive)
-        {
-            derived.entry(name.clone()).and_modify(|value| *value = value.clone().sensitive());
-        }
-    }
+/// The outputs that the records should have after this run.
+#[derive(Default)]
+struct Merged {
+    outputs: Outputs,
+    /// The records that stay as they are, and those that are removed because `outputs` lacks them.
+    unwritten: BTreeMap<Arc<str>, OutputState>,
+    /// The outputs that the plan showed as changing, and that keep another run's value.
+    outdated: Vec<Arc<str>>,
 }
 
-/// The previous values of the outputs that other runs' changes did not affect, or that are gone. If
-/// this run did not change one either, its record is kept, because another run may have changed its
-/// expression since.
-fn unaffected_outputs(
-    previous: &BTreeMap<Arc<str>, OutputState>,
+/// Chooses between this run's value and the recorded one for each output. `derived` has the values that include other runs' changes, if
+/// there are any.
+fn merge(
+    walk: &ApplyWalk,
     own: &Outputs,
-    outputs: &Outputs,
-) -> BTreeMap<Arc<str>, OutputState> {
-    let unmoved = |name: &Arc<str>| outputs.get(name) == own.get(name);
-    previous.iter().filter(|(name, _)| unmoved(name)).map(|(n, o)| (n.clone(), o.clone())).collect()
+    derived: Option<&Working>,
+    now: &State,
+    ending: Ending,
+) -> Merged {
+    let previous = &walk.plan.previous.outputs;
+    let definitions = walk.recorder.output_definitions();
+    let assumptions = walk.context.inputs.planned.as_ref().and_then(|it| it.assumptions.as_ref());
+    let latest = derived.and_then(|working| collect(walk, working, ending));
+    let affected = OnceCell::new();
+    let is_affected =
+        |name: &Arc<str>| affected.get_or_init(|| affected_outputs(walk)).contains(name);
+    let mut merged = Merged::default();
+    let names = own.keys().chain(previous.keys()).chain(latest.iter().flat_map(Outputs::keys));
+    for name in BTreeSet::from_iter(names) {
+        let record = now.outputs.get(name);
+        let is_untouched = record.map(|it| &it.value) == previous.get(name).map(|it| &it.value);
+        let change = walk.plan.changes.outputs.get(name);
+        let is_shown = change.is_some_and(|it| it.action != Action::NoOp);
+        // A value that only the apply computes, such as `timestamp()`, is not older than the record.
+        let is_fresh = || change.is_some_and(|it| !it.after.is_wholly_known()) || is_affected(name);
+        let is_evaluated = [&walk.context.working].into_iter().chain(derived).all(|working| {
+            working.named(&ModuleInstance::root(), Named::Output(name.clone())).is_some()
+        });
+        let value = match &latest {
+            Some(latest) if is_evaluated && (is_shown || is_affected(name)) => latest.get(name),
+            _ => own.get(name),
+        };
+        let definition = assumptions.and_then(|it| it.outputs.get(&**name));
+        let is_ours = |it: &OutputDefinition| it.planned.as_ref() == definitions.get(&**name);
+        let writes = match definition {
+            None => is_untouched,
+            // This is the change that the plan showed, whoever has the definition.
+            Some(it) if is_untouched => is_ours(it) || is_shown && it.planned.is_some(),
+            Some(it) => is_ours(it) && (it.is_changed() || is_evaluated && is_fresh()),
+        };
+        let kept = record.map(|record| &record.value);
+        if !writes && is_shown && kept.is_some() && kept != value {
+            merged.outdated.push(name.clone());
+        }
+        let result = if writes { value } else { kept };
+        merged.outputs.extend(result.map(|value| (name.clone(), value.clone())));
+        let unwritten = record.filter(|_| !writes || value.is_none());
+        merged.unwritten.extend(unwritten.map(|record| (name.clone(), record.clone())));
+    }
+    merged
+}
+
+/// The root outputs that refer to a resource that the plan changes.
+fn affected_outputs(walk: &ApplyWalk) -> BTreeSet<Arc<str>> {
+    let (configuration, mut graph) = (&*walk.context.configuration, Graph::new());
+    ConfigurationEdges { configuration, graph: &mut graph }.add_named_values();
+    let changes = walk.plan.changes.resources.iter().filter(|change| is_change(change));
+    let changed = changes.filter_map(|change| graph.id(&Vertex::Resource(change.address.config())));
+    let affected = graph.depending(changed.collect());
+    let outputs =
+        graph.ids().filter(|id| affected[id.index()]).filter_map(|id| match graph.vertex(id) {
+            Vertex::Output(module, name) if module.is_root() => Some(name.clone()),
+            _ => None,
+        });
+    outputs.collect()
+}
+
+fn left_alone(name: &str) -> Diagnostic {
+    Diagnostic::warning(
+        format!("The output {name} was left as another run recorded it"),
+        format!(
+            "That run changed the output's expression, variables or data after this plan was made, so its value may lack this apply's changes. To update it, run `{PLUMB} apply` with the newest configuration."
+        ),
+    )
 }
 
 /// The output values of a walk. If an output was not evaluated because its dependencies failed, it
@@ -176,14 +229,22 @@ fn moved(walk: &ApplyWalk, now: &State) -> Moved {
     let mut moved = Moved::default();
     for (address, instance) in found.chain(vanished.map(|address| (address, None))) {
         let resource = address.config();
-        let counts = address.resource.mode == ResourceMode::Managed
-            && walk.context.configuration.resource(&resource).is_some()
-            && !walk.records.is_touched(address);
+        let counts = walk.context.configuration.resource(&resource).is_some()
+            && !walk.records.is_touched(address)
+            && (address.resource.mode == ResourceMode::Managed
+                || instance.is_some() && was_read_as_recorded(walk, address));
         if counts && let Some(value) = value(walk, address, instance) {
             moved.entry(resource).or_default().push((address.clone(), value));
         }
     }
     moved
+}
+
+/// Whether the plan's read of a data source gave the recorded result, so that a result which was recorded since is newer.
+fn was_read_as_recorded(walk: &ApplyWalk, address: &ResourceInstance) -> bool {
+    let recorded = walk.plan.previous.instances.get(address).map(|instance| &**instance);
+    let both = value(walk, address, recorded).flatten().zip(value_of(walk, address));
+    both.is_some_and(|(recorded, read)| recorded.unmark_deep() == read.unmark_deep())
 }
 
 /// The value of a record. `Some(None)` if it has no current object. `None` if the available schema

@@ -143,7 +143,12 @@ async fn of_elements_what_is_used() {
     let local = "locals {\n  all = { many = terraform_data.many }\n}\n";
     assert_reads(local, "input = values(local.all.many)[*].output.id", each).await;
     assert_reads(local, "input = element(values(local.all.many), 3).output.id", each).await;
-    assert_reads("locals { all = values(terraform_data.many) }\n", "input = local.all[1].output.id", each).await;
+    assert_reads(
+        "locals { all = values(terraform_data.many) }\n",
+        "input = local.all[1].output.id",
+        each,
+    )
+    .await;
     let whole = &["terraform_data.many[\"a\"]", "terraform_data.many[\"b\"]"];
     assert_reads("", "input = values(terraform_data.many)", whole).await;
     let keys = "for_each = terraform_data.many\ninput = each.key";

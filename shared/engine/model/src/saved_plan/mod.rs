@@ -94,6 +94,15 @@ impl SavedPlan {
         changes.filter(|c| c.action == Action::Forget).map(|c| &c.address).collect()
     }
 
+    /// The managed instances that have a planned change and had no record. A state edit has none.
+    pub fn new_instances(&self) -> impl Iterator<Item = &ResourceInstance> {
+        let changed = self.plan.effective_changes().map(|change| &change.address);
+        changed.filter(|address| {
+            address.resource.mode == ResourceMode::Managed
+                && self.write_set.get(*address).is_some_and(|member| member.revision.0.is_empty())
+        })
+    }
+
     /// The instances that are refreshed again before anything is changed: the write set, and those
     /// whose values affect a change. Forgotten instances are left out, because their state does not
     /// matter.

@@ -31,8 +31,29 @@ pub struct Lineage(pub Arc<str>);
 
 /// The random id in a record's body that changes only when a run changes the instance. Empty if the record is absent or holds no
 /// object.
+///
+/// Its first half identifies the object. Only a write that knows the record to describe the same object keeps that half. Every other
+/// change, such as a replacement under the same name or an update without a response, renews both.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
 pub struct Revision(pub Arc<str>);
+
+impl Revision {
+    /// The number of digits in each half.
+    const HALF: usize = 16;
+
+    /// Whether nothing but successful updates in place lie between the two.
+    pub fn is_of_same_object(&self, other: &Revision) -> bool {
+        self.0.get(..Self::HALF).is_some_and(|object| other.0.starts_with(object))
+    }
+
+    /// The next revision of the same object, from a new random one.
+    pub fn updated(&self, random: String) -> String {
+        match self.0.get(..Self::HALF).zip(random.get(..Self::HALF)) {
+            Some((object, change)) => format!("{object}{change}"),
+            None => random,
+        }
+    }
+}
 
 /// The stored objects of one instance.
 #[derive(Clone, Debug, Default, PartialEq)]

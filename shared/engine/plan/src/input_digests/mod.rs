@@ -1,6 +1,7 @@
 //! Computes the digests of a plan's inputs from the walk that made it.
 
 pub(crate) mod changes;
+mod definitions;
 pub(crate) mod programs;
 pub(crate) mod provider_arguments;
 mod tracer;
@@ -9,8 +10,8 @@ use changes::{of_changes, of_outputs};
 use engine_evaluate::evaluation::EvalContext;
 use engine_model::locking::{read, write};
 use engine_model::plan::Plan;
-use engine_model::saved_plan::inputs::PlanInputs;
 use engine_model::saved_plan::inputs::written::{WrittenFiles, writes_during_apply};
+use engine_model::saved_plan::inputs::{Assumptions, PlanInputs};
 use provider_arguments::with_credential_sources;
 use std::collections::BTreeSet;
 
@@ -32,6 +33,8 @@ pub(crate) fn record(context: &EvalContext, plan: &Plan) {
     };
     (inputs.written, inputs.named) = (written.archives(), written.of_programs());
     inputs.programs = programs::read_once(context, plan);
+    let outputs = definitions::of_outputs(context, plan);
+    inputs.assumptions = Some(Assumptions { outputs, ..Assumptions::default() });
     *write(&recording.result) = Some(inputs);
 }
 

@@ -18,6 +18,12 @@ impl Edits {
     pub async fn carry_out(&self, executing: &Executing) -> Vec<RecordError> {
         let recorder = executing.recorder();
         let state = &executing.reading().state;
+        if self.restoration.has_outputs()
+            && let Err(error) = executing.forget_output_definitions().await
+        {
+            let detail = format!("{error}. Run the same command again.");
+            return vec![RecordError { summary: "Nothing was restored".into(), detail }];
+        }
         if !self.restoration.is_empty() {
             return self.restoration.carry_out(&*recorder, state).await;
         }

@@ -177,6 +177,10 @@ fn with_move_partners(differing: &Addresses, selection: &Selection, moves: &Move
 }
 
 impl Restoration {
+    pub(super) fn has_outputs(&self) -> bool {
+        self.outputs.is_some()
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.instances.is_empty() && self.outputs.is_none() && self.checks.is_none()
     }

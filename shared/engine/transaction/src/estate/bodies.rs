@@ -3,6 +3,7 @@
 use super::{Estate, EstateError};
 use bytes::Bytes;
 use engine_model::environment::identifiers::{WriteId, hexadecimal};
+use engine_model::record_format::body::notes::LAST_REVISION;
 use engine_model::record_format::body::{
     BodyError, FORMAT, InstanceBody, ObjectBody, OutputBody, RecordKind, UnknownFields, WrittenBy,
     encode,
@@ -45,6 +46,9 @@ impl Estate {
         body.object = state.current.as_ref().map(object).transpose()?;
         body.deposed = deposed.collect::<Result<_, BodyError>>()?;
         let live = body.object.is_some() || !body.deposed.is_empty();
+        if live || body.kind == RecordKind::Live {
+            LAST_REVISION.write(&mut body.unknown, (!live).then_some(&body.revision));
+        }
         (body.kind, body.revision) = match (live, body.kind) {
             (true, _) => (RecordKind::Live, hexadecimal(&*self.random)),
             (false, RecordKind::Live) => (RecordKind::Tombstone, String::new()),

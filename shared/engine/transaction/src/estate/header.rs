@@ -2,11 +2,13 @@ use super::{Estate, EstateError, Swapped, swap};
 use engine_model::durations::RecordedDurations;
 use engine_model::environment::identifiers::{PlanId, WriteId, hexadecimal};
 use engine_model::plan::dependents::SelfReferringModules;
+use engine_model::record_format::body::notes::{OUTPUT_DEFINITIONS, RecordedDefinition};
 use engine_model::record_format::body::{EstateBody, FORMAT, Seal, UnknownFields, decode, encode};
 use engine_model::state::Lineage;
 use engine_model::state::backend_location::BackendLocation;
 use records::contract::{self, ContractError, Note, StoreContract, Waivers};
 use records::{Key, Record, StoreError, Version};
+use std::collections::BTreeMap;
 
 /// How many write conflicts are tolerated before giving up.
 const ATTEMPTS: u32 = 32;
@@ -64,6 +66,15 @@ impl EstateHeader {
         if let Ok(json) = serde_json::to_value(durations) {
             self.unknown.insert(DURATIONS.into(), json);
         }
+    }
+
+    /// The definitions of the root outputs, by name.
+    pub fn output_definitions(&self) -> BTreeMap<String, RecordedDefinition> {
+        OUTPUT_DEFINITIONS.read(&self.unknown).unwrap_or_default()
+    }
+
+    pub(crate) fn set_output_definitions(&mut self, all: &BTreeMap<String, RecordedDefinition>) {
+        OUTPUT_DEFINITIONS.write(&mut self.unknown, Some(all).filter(|all| !all.is_empty()));
     }
 
     fn from_body(body: EstateBody, version: Version) -> EstateHeader {

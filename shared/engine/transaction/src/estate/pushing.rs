@@ -171,6 +171,8 @@ impl Estate {
             return Err(TakeOverError::Different { key: left.key, place }.into());
         }
         let mut header = EstateHeader { lineage, serial, ..header };
+        // A state file does not say how its outputs were computed.
+        header.set_output_definitions(&BTreeMap::new());
         let end = Checkpoint {
             header: Some(&header),
             accepted: Losses::All,

@@ -2,6 +2,7 @@ use super::checks::read_checks;
 use super::outputs::read_output;
 use super::{Estate, EstateError, EstateHeader};
 use engine_model::object::DeposedKey;
+use engine_model::record_format::body::notes::LAST_REVISION;
 use engine_model::record_format::body::{
     BodyError, Candidate, Claim, ClaimState, ClaimedAction, Doubt, DoubtDetails, InstanceBody,
     MovedFrom, RecordKind, SharedAddresses, UnknownFields, WrittenBy, decode,
@@ -66,6 +67,11 @@ impl RecordFacts {
     /// The objects that its create in doubt may have made.
     pub fn candidates(&self) -> Vec<Candidate> {
         DoubtDetails::candidates(self.doubt.as_ref(), &self.unknown)
+    }
+
+    /// The revision at which its last object was deleted, forgotten or moved away. `None` if it has an object, or never had one.
+    pub fn last_revision(&self) -> Option<String> {
+        LAST_REVISION.read(&self.unknown).filter(|_| self.revision.0.is_empty())
     }
 
     /// Whether this is the source of a move whose target is written, so that it only remains to be cleared.
@@ -237,6 +243,7 @@ fn void_moved_sources(records: &mut BTreeMap<ResourceInstance, RecordFacts>, sta
             && *facts.revision.0 == *revision
         {
             facts.revision = Revision::default();
+            LAST_REVISION.write(&mut facts.unknown, Some(&revision));
             state.instances.remove(&source);
         }
     }

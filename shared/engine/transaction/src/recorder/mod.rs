@@ -248,6 +248,11 @@ pub trait Recorder: Send + Sync {
     /// later, so the last run to write an output has seen all records.
     async fn records_now(&self) -> Result<RecordsNow, RecordError>;
 
+    /// The digests of the estate's output definitions by name, as [`Recorder::records_now`] last read them.
+    fn output_definitions(&self) -> BTreeMap<String, String> {
+        BTreeMap::new()
+    }
+
     /// Sets the root outputs, and removes those that only `planned` has. An output that equals its value in `planned`
     /// is not written, because another run may have changed it since. Each write expects the version that was read
     /// before the instances that the output is derived from.

@@ -1,5 +1,7 @@
 //! Marks every record of the write set with the transaction's claim, before anything is changed.
 
+use super::claim_notes::ClaimNotes;
+use super::members::members;
 use super::others::{Others, TransactionStatus};
 use super::{Member, Settler, Transaction, TransactionError};
 use crate::estate::{EstateReading, Swapped, swap_instance};
@@ -9,6 +11,7 @@ use engine_model::record_format::body::{
     Claim, ClaimState, ClaimedAction, DoubtDetails, InstanceBody, RecordKind, TransactionBody,
     decode, encode,
 };
+use engine_model::saved_plan::SavedPlan;
 use engine_model::verdict::{RejectCode, Verdict};
 use futures::stream::{self, StreamExt};
 use records::{Key, Record, Version};
@@ -31,6 +34,20 @@ enum Outcome {
 }
 
 impl Transaction {
+    /// Like [`Transaction::claim`], for a plan's write set. Its claims also say which attributes each update changes, and under which
+    /// other names each new object is known.
+    ///
+    /// # Errors
+    /// As [`Transaction::claim`].
+    pub async fn claim_plan(
+        &mut self,
+        plan: &SavedPlan,
+        settler: Option<&dyn Settler>,
+    ) -> Result<Vec<Verdict>, TransactionError> {
+        self.notes = ClaimNotes::of(plan);
+        self.claim(members(plan), settler).await
+    }
+
     /// Claims the write set, with one write for each instance. Returns a verdict for each instance that cannot be claimed, so an empty
     /// result means success.
     ///
@@ -160,6 +177,7 @@ impl Transaction {
             // Write the claim even if an earlier attempt left one: other transactions may have counted the old claim as ended, and the
             // earlier attempt may still remove it.
             body.claim = Some(claim(member, ours));
+            self.notes.write(address, &mut body);
             body.write_id = WriteId::new(&*estate.random);
             let bytes = encode(&key, &body)?;
             // A delete or forget stores no result, so the record needs no room to grow.

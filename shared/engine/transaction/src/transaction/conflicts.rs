@@ -2,12 +2,16 @@
 
 use crate::estate::{EstateReading, RecordFacts};
 use crate::transaction::foreign_claims::{deleted, foreign_claims, self_referring};
+use crate::transaction::namesakes::{Namesake, namesakes};
+use crate::transaction::output_definitions::Redefinitions;
+use crate::transaction::reads::{Difference, difference};
 use crate::transaction::{Others, TransactionStatus};
 use engine_model::plan::changes::Action;
 use engine_model::plan::dependents::Leaving;
 use engine_model::record_format::body::{
     Candidate, Claim, ClaimState, Doubt, TransactionBody, WrittenBy,
 };
+use engine_model::saved_plan::inputs::Assumptions;
 use engine_model::saved_plan::{SavedPlan, SetMember};
 use engine_model::state::InstanceState;
 use engine_model::verdict::{Outcome, PLAN_AGAIN, RejectCode, Stage, Verdict};
@@ -26,6 +30,8 @@ pub fn check_records(plan: &SavedPlan, reading: &EstateReading, others: &Others)
             TransactionStatus::Dead(other) => Some(abandoned(address, claim, &other)),
         })
         .collect();
+    let assumptions = plan.assumptions();
+    let mut updated = 0;
     for (address, member) in plan.recorded_members() {
         let Some(facts) = reading.records.get(address) else {
             verdicts.extend(moved_since(address, member, None));
@@ -33,8 +39,21 @@ pub fn check_records(plan: &SavedPlan, reading: &EstateReading, others: &Others)
         };
         // An equal version means an unchanged record. A different one may not, because claiming and
         // refreshing keep the revision.
-        if facts.version != member.version {
-            verdicts.extend(moved_since(address, member, Some(facts)));
+        if facts.version != member.version
+            && let Some(stale) = moved_since(address, member, Some(facts))
+        {
+            let now = reading.state.instances.get(address).map(|now| &**now);
+            let difference = match assumptions.is_none() || plan.write_set.contains_key(address) {
+                true => Some(Difference::Object),
+                false => difference(plan, address, &member.looked_at, now),
+            };
+            match difference {
+                None => updated += 1,
+                Some(Difference::Object) => verdicts.push(stale),
+                Some(Difference::Attribute(path)) => {
+                    verdicts.push(Verdict { path: Some(path.to_string()), ..stale });
+                }
+            }
         }
         if let Some(doubt) = &facts.doubt {
             verdicts.push(doubtful(address, doubt, &facts.candidates()));
@@ -58,9 +77,16 @@ pub fn check_records(plan: &SavedPlan, reading: &EstateReading, others: &Others)
     verdicts.extend(newly_protected(plan, reading));
     verdicts.extend(lost_dependencies(plan, reading));
     verdicts.extend(new_instances(plan, reading));
+    verdicts.extend(recorded_meanwhile(plan, assumptions.as_ref(), reading));
+    let outputs = Redefinitions::new(plan, assumptions.as_ref(), &reading.state);
+    verdicts.extend(outputs.conflicts(reading.header.as_ref()));
     if verdicts.is_empty() {
+        let except = match updated {
+            0 => String::new(),
+            count => format!(", except for attributes that it did not read (in {count})"),
+        };
         let message = format!(
-            "the records that the plan writes ({}) and reads ({}) are unchanged",
+            "the records that the plan writes ({}) and reads ({}) are unchanged{except}",
             plan.write_set.len(),
             plan.read_set.len()
         );
@@ -305,6 +331,31 @@ fn lost_dependencies(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> 
             written_since(reading, address, "no longer exists, but a planned change depends on it")
         })
         .collect()
+}
+
+/// Rejects the plan's new instances whose objects another run has recorded since: under another address, or only to remove them again.
+fn recorded_meanwhile(
+    plan: &SavedPlan,
+    assumptions: Option<&Assumptions>,
+    reading: &EstateReading,
+) -> Vec<Verdict> {
+    let is_known = |last: &String| assumptions.is_some_and(|it| it.removed.contains(last));
+    let verdict = |Namesake { of, address, facts }: Namesake<'_, '_>| {
+        let is_member = plan.write_set.contains_key(address) || plan.read_set.contains_key(address);
+        if facts.last_revision().is_some_and(|last| !is_known(&last)) {
+            let and = format!("its object was removed or moved, but the plan would add it as {of}");
+            Some(written_since(reading, address, &and))
+        } else if is_member {
+            // Its revision and its doubt have been checked.
+            None
+        } else if reading.state.instances.contains_key(address) {
+            let and = format!("has the object that the plan would add as {of}");
+            Some(written_since(reading, address, &and))
+        } else {
+            Some(doubtful(address, facts.doubt.as_ref()?, &facts.candidates()))
+        }
+    };
+    namesakes(plan, assumptions, reading).into_iter().filter_map(verdict).collect()
 }
 
 /// Rejects new instances of resources whose set of instance keys the plan read.

@@ -5,6 +5,7 @@
 //! [`Transaction::execute`] records the decision to apply, and [`Executing::commit`] ends the transaction. If it is dropped
 //! at any point, the records show its progress, and [`Transaction::begin`] for the same plan resumes from there.
 
+mod claim_notes;
 mod claiming;
 pub mod conflicts;
 mod error;
@@ -15,8 +16,11 @@ mod impure_inputs;
 mod invocations;
 mod lease;
 mod members;
+mod namesakes;
 mod others;
+mod output_definitions;
 mod progress;
+mod reads;
 mod reservation;
 mod result;
 mod settling;
@@ -38,6 +42,7 @@ pub use settling::{InFlight, Reservation, Settled, Settlement, Settler};
 
 use crate::estate::history::Head;
 use crate::estate::{Estate, EstateHeader, EstateReading, TransactionConfig};
+use claim_notes::ClaimNotes;
 use engine_model::durations::RecordedDurations;
 use engine_model::environment::identifiers::{PlanId, Principal, RunId, WriteId};
 use engine_model::environment::in_flight::InFlightCalls;
@@ -92,6 +97,7 @@ pub struct Transaction {
     lease: Arc<Lease>,
     header: EstateHeader,
     members: Arc<BTreeMap<ResourceInstance, Member>>,
+    notes: ClaimNotes,
     waited: Duration,
     started: i64,
     waived: Vec<String>,
@@ -148,6 +154,7 @@ impl Transaction {
             lease,
             header,
             members: Arc::default(),
+            notes: ClaimNotes::default(),
             waited: Duration::ZERO,
             started: estate.clock.seconds(),
             waived: Vec::new(),

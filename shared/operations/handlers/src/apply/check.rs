@@ -12,7 +12,7 @@ use engine_plan::validation::{
     RemoteObjects, Replanning, check_lineage, check_resources, check_serial, check_upstream,
 };
 use engine_transaction::estate::EstateReading;
-use engine_transaction::transaction::{Transaction, members};
+use engine_transaction::transaction::Transaction;
 use language::diagnostics::Diagnostics;
 
 /// The checks of a plan that run once its transaction has begun.
@@ -39,7 +39,7 @@ impl Check<'_> {
     pub(super) async fn run(self, transaction: &mut Transaction) -> Result<Checked, RunError> {
         let (context, saved, waivers) = (self.context, self.saved, self.waivers);
         let mut diagnostics = Diagnostics::new();
-        let verdicts = transaction.claim(members(saved), Some(&self.settler)).await?;
+        let verdicts = transaction.claim_plan(saved, Some(&self.settler)).await?;
         if !verdicts.is_empty() {
             return Ok(Checked { reading: None, replanning: None, verdicts, diagnostics });
         }
@@ -61,6 +61,9 @@ impl Check<'_> {
         verdicts.extend(check_resources(saved, read, waivers));
         verdicts.extend(check_upstream(saved, read, waivers));
         let (replanning, errors) = world.unzip();
+        if !verdicts.iter().any(Verdict::is_reject) {
+            verdicts.extend(transaction.define_outputs(saved, &reading).await?);
+        }
         if verdicts.iter().any(Verdict::is_reject) {
             diagnostics.extend(errors.unwrap_or_default());
         } else if let Some(replanning) = &replanning {

@@ -2,7 +2,6 @@
 
 use super::attributes::strings;
 use super::aws::parts_of;
-use engine_model::service_values::is_set_by_service;
 use super::entries::{content, with_attribute, with_elements};
 use super::explanations::{Explanations, Question, type_key, value_key};
 use super::own::OwnExplanations;
@@ -12,6 +11,7 @@ use crate::context::OperationContext;
 use backends::RunError;
 use engine_model::plan::Plan;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::service_values::is_set_by_service;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::schema::{Block, Nesting};
@@ -123,8 +123,7 @@ impl<'a> Instance<'a> {
     fn new_value(&self, attribute: &Arc<str>) -> Option<Suspect> {
         let ty = &*self.change.address.resource.ty;
         let (Some(old), Some(new)) = self.values(attribute) else { return None };
-        if old == new || is_set_by_service(ty, attribute) || self.is_first_value(attribute, &old)
-        {
+        if old == new || is_set_by_service(ty, attribute) || self.is_first_value(attribute, &old) {
             return None;
         }
         // By convention, `TYPE_ATTRIBUTE` manages that attribute of `TYPE`.

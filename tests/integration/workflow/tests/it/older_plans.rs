@@ -121,6 +121,16 @@ fn an_unused_part_of_a_local_value_does_not_redefine_an_output() {
 }
 
 #[test]
+fn an_output_that_only_the_apply_computes_is_written_by_both_plans() {
+    let random = output("uuid()");
+    let estate = planned(&random, &random, &random);
+    estate.succeed(&["apply", "new"]);
+    let first = recorded_output(&estate);
+    estate.succeed(&["apply", "old"]);
+    assert_ne!(recorded_output(&estate), first);
+}
+
+#[test]
 fn an_older_read_of_a_data_source_does_not_replace_a_newer_one() {
     let base = thing("x", "x", "lifecycle { ignore_changes = [size] }");
     let reading = base.clone()

@@ -42,6 +42,28 @@ fn an_update_of_other_attributes_refuses_nothing_and_stays() {
 }
 
 #[test]
+fn a_long_list_of_ids_does_not_read_other_attributes() {
+    let many = |input: u32| {
+        format!(
+            "resource \"terraform_data\" \"many\" {{\ncount = 70\ninput = count.index == 3 ? {input} : 0\n}}\n"
+        )
+    };
+    let estate = Estate::new(&many(1));
+    estate.succeed(APPLY);
+    for attribute in ["id", "input"] {
+        let list = format!(
+            "resource \"terraform_data\" \"{attribute}\" {{ input = terraform_data.many[*].{attribute} }}"
+        );
+        estate.configure(&(many(1) + &list));
+        estate.succeed(&["plan", &format!("-out={attribute}")]);
+    }
+    estate.configure(&many(2));
+    estate.succeed(APPLY);
+    estate.succeed(&["apply", "id"]);
+    estate.run(&["apply", "input"]).assert_failed(&["(stale)", "terraform_data.many[3].input"]);
+}
+
+#[test]
 fn a_change_of_what_was_read_is_stale() {
     let provisioner = "kind = test_thing.network.id\nprovisioner \"local-exec\" { command = \"echo ${test_thing.network.size}\" }";
     let hidden = BEFORE.replace("size = 1", "size = sensitive(1)");

@@ -10,6 +10,7 @@ mod decision;
 mod estate;
 mod instance;
 mod journal;
+pub mod notes;
 mod object;
 mod output;
 mod path;

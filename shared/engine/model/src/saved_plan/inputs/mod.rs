@@ -3,6 +3,7 @@
 //! Planning records them as digests. Validation computes them again and compares, and review once compares those of two
 //! plans, so both have the same definition of "the same changes".
 
+mod assumptions;
 pub mod credentials;
 pub mod effects;
 pub mod files;
@@ -10,6 +11,7 @@ mod named_files;
 pub mod provider_arguments;
 pub mod written;
 
+pub use assumptions::{Assumptions, OutputDefinition, object_name};
 pub use provider_arguments::{ArgumentDifferences, Providers, differences};
 pub use written::{WrittenFile, WrittenState};
 
@@ -54,6 +56,9 @@ pub struct PlanInputs {
     pub directories: UsedDirectories,
     /// Whether the changes depend on files that only the apply can find, so that no digest covers them.
     pub has_unknown_files: bool,
+    /// `None` in a plan of an earlier release.
+    #[serde(default)]
+    pub assumptions: Option<Assumptions>,
 }
 
 impl PlanInputs {
@@ -88,6 +93,15 @@ impl SavedPlan {
     /// The recorded inputs, or `None` if the plan was made without them. Parsing a plan file has checked that they can be read.
     pub fn inputs(&self) -> Option<PlanInputs> {
         PlanInputs::of(&self.bundle).ok().flatten()
+    }
+
+    /// Reads only [`PlanInputs::assumptions`]. A plan without them may also lack some of the paths that it read.
+    pub fn assumptions(&self) -> Option<Assumptions> {
+        #[derive(Deserialize)]
+        struct Part {
+            assumptions: Option<Assumptions>,
+        }
+        serde_json::from_slice::<Part>(self.bundle.files.get(BUNDLED_PATH)?).ok()?.assumptions
     }
 
     /// Sets the types of data source that are read only while planning, and those that are read again despite their effects.

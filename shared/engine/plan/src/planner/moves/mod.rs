@@ -13,6 +13,7 @@ use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
 use language::source::Span;
 use statement::Statement;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use values::address::ResourceInstance;
 
@@ -22,6 +23,25 @@ pub struct Moves {
     pub instances: Arc<MovedInstances>,
     statements: Vec<Statement>,
     blocked: Vec<String>,
+}
+
+/// For each address, those that the configuration's `moved` blocks would move to it, whether or not they are recorded.
+pub(crate) fn former_addresses(
+    configuration: &Configuration,
+    addresses: &[&ResourceInstance],
+) -> Vec<BTreeSet<ResourceInstance>> {
+    let statements = statement::stated(configuration);
+    let order = statement::in_order(&statements).unwrap_or_default();
+    let former = |address: &&ResourceInstance| {
+        // An earlier commit may have had any of the blocks without the others, so each is both undone and skipped.
+        let mut all = BTreeSet::from([(*address).clone()]);
+        for statement in order.iter().rev() {
+            all.extend(Vec::from_iter(all.iter().filter_map(|at| statement.origin_of(at))));
+        }
+        all.remove(*address);
+        all
+    };
+    addresses.iter().map(former).collect()
 }
 
 impl Moves {

@@ -127,6 +127,29 @@ impl Statement {
         }
     }
 
+    /// The address from which this would move an object to `address`, if any.
+    pub(super) fn origin_of(&self, address: &ResourceInstance) -> Option<ResourceInstance> {
+        if self.to.resource().is_some_and(|to| *to != address.resource) || !self.leads_to(address) {
+            return None;
+        }
+        let steps = &address.module.0;
+        let (moved, below) = steps.split_at_checked(self.to.steps(&self.module).len())?;
+        let declaring = ModuleInstance(steps.get(..self.module.0.len())?.into());
+        let inside = |module: ModuleInstance| {
+            let module = ModuleInstance(module.0.iter().chain(below).cloned().collect());
+            address.resource.absolute(&module).instance(address.key.clone())
+        };
+        match self.from.within(&declaring) {
+            Endpoint::Call(caller, name) => {
+                Some(inside(caller.child(name, moved.last()?.key.clone())))
+            }
+            Endpoint::Module(module) => Some(inside(module)),
+            Endpoint::Resource(_) | Endpoint::Instance(_) if !below.is_empty() => None,
+            Endpoint::Resource(resource) => Some(resource.instance(address.key.clone())),
+            Endpoint::Instance(instance) => Some(instance),
+        }
+    }
+
     /// Whether the other move must be made first, because this one starts at its destination or one
     /// is nested in the other.
     pub(super) fn depends_on(&self, other: &Statement) -> bool {

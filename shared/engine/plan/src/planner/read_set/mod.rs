@@ -349,7 +349,9 @@ impl<'a> Search<'a> {
         let several = !matches!(*expansion, Expansion::Single);
         let (instances, rest) = instances(&expansion, &path);
         let data = resource.resource.mode == ResourceMode::Data;
-        let keyed = instances.len() == 1 && rest.len() < path.len() && ReadStep::within_any_element(&path).is_none();
+        let keyed = instances.len() == 1
+            && rest.len() < path.len()
+            && ReadStep::within_any_element(&path).is_none();
         if several && !keyed && !data {
             self.key_sets.insert(resource.clone());
         }
@@ -427,7 +429,9 @@ impl Found {
         let path = |steps: &Steps| path_in(value, steps);
         let configuring = self.configuring.iter().map(path);
         let is_managed = mode == ResourceMode::Managed;
-        if self.planned.is_empty() && (!self.existence || is_managed && !self.configuring.is_empty()) {
+        if self.planned.is_empty()
+            && (!self.existence || is_managed && !self.configuring.is_empty())
+        {
             return LookedAt::Configuring(outermost(configuring));
         }
         let affecting: BTreeSet<Path> = self.planned.iter().map(path).collect();

@@ -1,7 +1,7 @@
 //! Plans one resource of a saved plan again: expands it, reads the selected instances, and plans their changes.
 
-use super::{Basis, Goal, Walk, Work};
 use super::unset::{with_saved_service_values, with_saved_unset_values};
+use super::{Basis, Goal, Walk, Work};
 use crate::planner::refresh::{Refreshed, answered};
 use crate::planner::resource::{all_succeed, is_wanted};
 use crate::planner::{data, import, managed, rereading};

@@ -6,7 +6,7 @@ mod journal;
 mod messages;
 
 use crate::estate::{
-    Estate, EstateError, EstateReading, RecordFacts, Swapped, swap, swap_instance,
+    Estate, EstateError, EstateHeader, EstateReading, RecordFacts, Swapped, swap, swap_instance,
 };
 use crate::recorder::{
     Call, CallRefused, NothingMore, OutputsWritten, RecordError, Recorder, RecordsNow, Step,
@@ -18,10 +18,12 @@ use claims::Turns;
 use engine_model::checks::CheckResults;
 use engine_model::environment::identifiers::{PlanId, RunId, WriteId, hexadecimal};
 use engine_model::hashing::HashMap;
+use engine_model::record_format::body::notes::LAST_REVISION;
 use engine_model::record_format::body::transaction::InvocationStanding;
 use engine_model::record_format::body::{
-    Candidate, Claim, Doubt, DoubtDetails, FORMAT, InstanceBody, JournalEntry, JournalOutcome,
-    MovedFrom, ObjectBody, RecordKind, UnknownFields, WrittenBy, decode, encode,
+    Candidate, Claim, ClaimState, ClaimedAction, Doubt, DoubtDetails, FORMAT, InstanceBody,
+    JournalEntry, JournalOutcome, MovedFrom, ObjectBody, RecordKind, UnknownFields, WrittenBy,
+    decode, encode,
 };
 use engine_model::state::{InstanceState, OutputState, Revision, State};
 use journal::Journal;
@@ -59,6 +61,10 @@ pub struct EstateRecorder {
     found: Arc<State>,
     slots: Mutex<HashMap<ResourceInstance, Arc<Slot>>>,
     outputs: Mutex<BTreeMap<Arc<str>, OutputState>>,
+    /// The estate's header as [`Recorder::records_now`] last read it.
+    header: Mutex<Option<EstateHeader>>,
+    /// The transactions that were under way when `found` was read.
+    under_way: Vec<PlanId>,
     journal: Mutex<Journal>,
 }
 
@@ -125,6 +131,8 @@ impl EstateRecorder {
             found: reading.state.clone(),
             slots: Mutex::new(reading.records.iter().map(slot).collect()),
             outputs: Mutex::new(reading.state.outputs.clone()),
+            header: Mutex::default(),
+            under_way: reading.header.iter().flat_map(|it| &it.under_way).cloned().collect(),
             journal: Mutex::default(),
             estate,
             written_by,
@@ -195,10 +203,17 @@ impl EstateRecorder {
             // A record that is new (a data source's) has no revision to keep.
             Kind::Refresh if !slot.revision.0.is_empty() => slot.revision.0.to_string(),
             Kind::Result(_) if unchanged => slot.revision.0.to_string(),
+            Kind::Result(mark) if keeps_object(slot, state, mark) => {
+                slot.revision.updated(hexadecimal(&*self.estate.random))
+            }
             Kind::Refresh | Kind::Result(_) | Kind::Moved(..) => hexadecimal(&*self.estate.random),
         };
         let carried = slot.carried.as_deref();
         let mut unknown = carried.map_or_else(UnknownFields::new, |c| c.unknown.clone());
+        if live || !slot.revision.0.is_empty() {
+            let last = (!live).then(|| slot.revision.0.to_string());
+            LAST_REVISION.write(&mut unknown, last.as_ref());
+        }
         let doubt = match kind {
             Kind::Result(Mark { doubt: Some((doubt, candidates)), .. }) => {
                 DoubtDetails::new(doubt, candidates.clone()).write(&mut unknown);
@@ -262,6 +277,10 @@ impl EstateRecorder {
             Some(planned) if yields && !vacant && self.own_claim(&slot).is_none() => planned,
             _ => &slot.version,
         };
+        // A new version would keep the other transaction from recording its result.
+        if yields && state.version.is_some() && self.is_held_by_other(&slot) {
+            return Ok(());
+        }
         if slot.stray.is_some() {
             return match yields {
                 true => Ok(()),
@@ -303,6 +322,13 @@ impl EstateRecorder {
                 Err(self.spilled(address, &key, &encoded, &error))
             }
         }
+    }
+
+    /// Whether another transaction that was under way has yet to write the record.
+    fn is_held_by_other(&self, slot: &Slot) -> bool {
+        let claim = slot.carried.as_ref().and_then(|facts| facts.claim.as_ref());
+        let open = claim.filter(|it| it.transaction != self.plan && it.state != ClaimState::Done);
+        open.is_some_and(|claim| self.under_way.contains(&claim.transaction))
     }
 
     /// Whether a data source's record is missing, or holds neither an object nor a live claim. Plans treat it as absent, whatever its
@@ -410,6 +436,19 @@ impl EstateRecorder {
             detail: format!("{error}. {whereabouts}"),
         }
     }
+}
+
+/// Whether a result describes the current object that the record had before: it is untouched, or updated without a failure.
+fn keeps_object(slot: &Slot, state: &InstanceState, mark: &Mark) -> bool {
+    let is_update = |claim: &Claim| {
+        claim.action == ClaimedAction::Update
+            && claim.state != ClaimState::Unfinished
+            && !claim.failed
+    };
+    let both = slot.state.current.as_ref().zip(state.current.as_ref());
+    both.is_some_and(|(before, after)| {
+        before == after || mark.claim.as_ref().is_some_and(is_update)
+    })
 }
 
 /// Whether the write would change the record.
@@ -523,16 +562,19 @@ impl Recorder for EstateRecorder {
         let read = async {
             let header = estate.read_header().await?;
             // Any other transaction would have raised the serial when it began, or would still be on the list.
-            let alone = header.is_some_and(|now| {
+            let alone = header.as_ref().is_some_and(|now| {
                 now.serial == self.serial && now.under_way == [self.plan.clone()]
             });
             if alone {
+                *lock(&self.header) = header;
                 return Ok::<_, EstateError>(RecordsNow { state: self.found.clone(), alone });
             }
             let known = lock(&self.outputs).clone();
             let outputs = estate.read_outputs(&known).await?;
             *lock(&self.outputs) = outputs;
-            Ok(RecordsNow { state: estate.read().await?.state, alone })
+            let reading = estate.read().await?;
+            *lock(&self.header) = reading.header;
+            Ok(RecordsNow { state: reading.state, alone })
         };
         read.await.map_err(|error| RecordError {
             summary: "The outputs could not be evaluated".into(),
@@ -541,6 +583,11 @@ impl Recorder for EstateRecorder {
                  recorded; run `{PLUMB} apply` again."
             ),
         })
+    }
+
+    fn output_definitions(&self) -> BTreeMap<String, String> {
+        let all = lock(&self.header).as_ref().map(EstateHeader::output_definitions);
+        all.into_iter().flatten().map(|(name, definition)| (name, definition.digest)).collect()
     }
 
     async fn write_outputs(

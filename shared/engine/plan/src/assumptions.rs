@@ -1,0 +1,47 @@
+//! Completes a plan's [`Assumptions`] from the records that it was made from.
+
+use crate::planner::moves::former_addresses;
+use engine_model::plan::Plan;
+use engine_model::saved_plan::SavedPlan;
+use engine_model::saved_plan::inputs::{Assumptions, object_name};
+use engine_transaction::estate::{EstateHeader, EstateReading, RecordFacts};
+use language::module::Configuration;
+use std::collections::BTreeSet;
+use values::address::ResourceInstance;
+
+/// Adds to the output definitions that the walk has found.
+pub fn complete(
+    assumptions: &mut Assumptions,
+    configuration: &Configuration,
+    saved: &SavedPlan,
+    reading: &EstateReading,
+) {
+    let plan = &saved.plan;
+    let recorded = reading.header.as_ref().map(EstateHeader::output_definitions);
+    for (name, definition) in recorded.unwrap_or_default() {
+        // A null output has a definition but no record, so its removal is not among the changes.
+        let is_removed =
+            !plan.is_partial() && !configuration.root.module.outputs.contains_key(&*name);
+        if is_removed || assumptions.outputs.contains_key(&name) {
+            assumptions.outputs.entry(name).or_default().recorded = Some(definition.digest);
+        }
+    }
+    let new = Vec::from_iter(saved.new_instances());
+    if new.is_empty() {
+        return;
+    }
+    for (address, former) in new.iter().zip(former_addresses(configuration, &new)) {
+        let names = former.iter().map(object_name).chain(imported_object(plan, address));
+        let names = Vec::from_iter(BTreeSet::from_iter(names));
+        if !names.is_empty() {
+            assumptions.aliases.insert(address.to_string(), names);
+        }
+    }
+    assumptions.removed = reading.records.values().filter_map(RecordFacts::last_revision).collect();
+}
+
+fn imported_object(plan: &Plan, address: &ResourceInstance) -> Option<String> {
+    let found = plan.refreshed.get(address).filter(|_| plan.imports.contains_key(address))?;
+    let id = found.current.as_ref()?.value.attribute("id")?;
+    Some(format!("{} {} {}", found.provider, address.resource.ty, id.as_str()?))
+}

@@ -1,0 +1,269 @@
+//! Digests of the root outputs' definitions.
+//!
+//! A definition is an output's expression, followed through variables, local values, modules and files, with all resources and data
+//! sources left unknown. Two plans with the same definition therefore compute the same value from the same records.
+
+use engine_evaluate::evaluation::{EvalContext, Expansion, ModuleScope, Named, RepetitionData};
+use engine_model::hashing::HashMap;
+use engine_model::plan::Plan;
+use engine_model::plan::changes::Action;
+use engine_model::saved_plan::inputs::OutputDefinition;
+use language::diagnostics::Diagnostics;
+use language::evaluate::Memo;
+use language::evaluate::residual::{
+    Digest, Digester, Pending, Reducer, Residual, ResidualCache, ResidualScope, Secrets, step_name,
+};
+use language::functions::FunctionContext;
+use language::module::Repetition;
+use language::reference::{Reference, Subject};
+use language::scope::Scope;
+use language::source::Sources;
+use language::syntax::ast::{Expression, with_stack};
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::sync::Arc;
+use values::address::{InstanceKey, ModuleInstance};
+use values::{Type, Value};
+
+/// The planned definitions of the outputs that a plan has evaluated or removes.
+pub(super) fn of_outputs(context: &EvalContext, plan: &Plan) -> BTreeMap<String, OutputDefinition> {
+    let (environment, used) = (&context.environment, context.inputs.directories());
+    let working = used.working.then_some(&*environment.working_directory);
+    let home = environment.home_directory.as_deref().filter(|_| used.home);
+    let definitions = Definitions {
+        context,
+        digester: Digester::new(Secrets::Included, working, home),
+        memo: Memo::default(),
+        caches: RefCell::default(),
+        known: RefCell::default(),
+    };
+    let declared = &context.configuration.root.module.outputs;
+    let outputs = plan.changes.outputs.iter().map(|(name, change)| {
+        let output = declared.get(name).filter(|_| change.action != Action::Delete);
+        let planned = output.map(|output| {
+            let part = Part::Named(Named::Output(name.clone()));
+            let value = definitions.of(&ModuleInstance::root(), part);
+            let header = if output.sensitive { "sensitive" } else { "" };
+            let digest = Digest::of(header, [definitions.digester.digest(&value)]);
+            digest.0[..16].iter().fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
+        });
+        (name.to_string(), OutputDefinition { recorded: None, planned })
+    });
+    outputs.collect()
+}
+
+/// Something in a module instance that is reduced once, however often it is used.
+#[derive(Clone, PartialEq, Eq, Hash)]
+enum Part {
+    Named(Named),
+    /// The instances of a module call, with one output or with all.
+    Call(Arc<str>, Option<Arc<str>>),
+    /// The `for_each` of a module call.
+    ForEach(Arc<str>),
+}
+
+struct Definitions<'a> {
+    context: &'a EvalContext,
+    digester: Digester,
+    memo: Memo,
+    caches: RefCell<HashMap<ModuleInstance, Rc<ResidualCache>>>,
+    known: RefCell<HashMap<(ModuleInstance, Part), Residual>>,
+}
+
+fn unknown(name: &str, operands: impl IntoIterator<Item = Digest>) -> Residual {
+    Residual { value: Value::dynamic(), pending: Pending::of(name, operands) }
+}
+
+fn object(members: Vec<(Arc<str>, Residual)>) -> Residual {
+    let value = Value::object(members.iter().map(|(name, it)| (name.clone(), it.value.clone())));
+    let pending = Pending::of_members(members.into_iter().map(|(name, it)| (name, it.pending)));
+    Residual { value, pending }
+}
+
+impl Definitions<'_> {
+    fn of(&self, module: &ModuleInstance, part: Part) -> Residual {
+        let key = (module.clone(), part);
+        if let Some(residual) = self.known.borrow().get(&key) {
+            return residual.clone();
+        }
+        // The placeholder ends the cycle of a module whose instances refer to each other.
+        self.known.borrow_mut().insert(key.clone(), unknown("unresolved", []));
+        let residual = with_stack(|| match &key.1 {
+            Part::Named(name) => self.named(module, name),
+            Part::Call(name, output) => self.call(module, name, output.as_ref()),
+            Part::ForEach(name) => self.for_each(module, name),
+        });
+        let residual = residual.unwrap_or_else(|| unknown("unresolved", []));
+        self.known.borrow_mut().insert(key, residual.clone());
+        residual
+    }
+
+    /// `callee` is the module instance that gets the expression as an argument.
+    fn reduce(
+        &self,
+        module: &ModuleInstance,
+        callee: Option<&ModuleInstance>,
+        expression: &Expression,
+    ) -> Option<Residual> {
+        let data = callee.map(|callee| self.context.working.call_data(callee)).unwrap_or_default();
+        let inner =
+            ModuleScope::new(self.context, self.context.node(&module.path())?, module, &data, None);
+        let call = callee.and_then(|callee| callee.0.last()).map(|step| &step.name);
+        let scope = DefinitionScope { definitions: self, module, call, data: &data, inner };
+        let cache = self.caches.borrow_mut().entry(module.clone()).or_default().clone();
+        Some(Reducer::new(&scope, &self.digester, &cache).expression(expression))
+    }
+
+    fn named(&self, module: &ModuleInstance, named: &Named) -> Option<Residual> {
+        let node = self.context.node(&module.path())?;
+        let evaluated = || {
+            let value = self.context.working.named(module, named.clone())?;
+            let is_stable = value.is_wholly_known() && !value.deep_marks().is_ephemeral();
+            is_stable.then(|| Residual::known(value))
+        };
+        let (residual, is_converted) = match named {
+            Named::Local(name) => {
+                (self.reduce(module, None, &node.module.locals.get(name)?.expression)?, false)
+            }
+            Named::Output(name) => {
+                let output = node.module.outputs.get(name)?;
+                (self.reduce(module, None, &output.expression)?, output.constraint.is_some())
+            }
+            Named::Variable(name) => {
+                let Some(argument) = self.argument(module, name) else { return evaluated() };
+                let variable = node.module.variables.get(name)?;
+                (argument, variable.constraint.ty != Type::Dynamic || !variable.nullable)
+            }
+        };
+        match is_converted {
+            false => Some(residual),
+            true if residual.value.is_wholly_known() => evaluated(),
+            true => Some(unknown("converted", [self.digester.digest(&residual)])),
+        }
+    }
+
+    fn argument(&self, module: &ModuleInstance, name: &str) -> Option<Residual> {
+        let parent = module.parent()?;
+        let node = self.context.node(&parent.path())?;
+        let call = node.module.module_calls.get(&module.0.last()?.name)?;
+        self.reduce(&parent, Some(module), &call.config.attribute(name)?.expression)
+    }
+
+    fn for_each(&self, module: &ModuleInstance, call: &str) -> Option<Residual> {
+        let node = self.context.node(&module.path())?;
+        self.reduce(module, None, node.module.module_calls.get(call)?.repetition.for_each()?)
+    }
+
+    /// The keys of a module call belong to the definition, because an apply knows only its own instances of a module.
+    fn call(
+        &self,
+        parent: &ModuleInstance,
+        name: &Arc<str>,
+        output: Option<&Arc<str>>,
+    ) -> Option<Residual> {
+        let node = self.context.node(&parent.path())?;
+        let names = node.children.get(name)?.module.outputs.keys();
+        let names = Vec::from_iter(names.filter(|name| output.is_none_or(|only| only == *name)));
+        let instance = |key: InstanceKey| {
+            let module = parent.child(name.clone(), key);
+            let value =
+                |name: &Arc<str>| self.of(&module, Part::Named(Named::Output(name.clone())));
+            object(names.iter().map(|name| (Arc::clone(name), value(name))).collect())
+        };
+        Some(match &*self.context.working.call(parent, name)? {
+            Expansion::Single => instance(InstanceKey::None),
+            Expansion::Disabled => Residual::known(Value::dynamic_null()),
+            Expansion::ForEach(all) => {
+                let member =
+                    |key: &Arc<str>| (key.clone(), instance(InstanceKey::String(key.clone())));
+                object(all.keys().map(member).collect())
+            }
+            Expansion::Count(count) => {
+                let all =
+                    Vec::from_iter((0..*count).map(|index| instance(InstanceKey::Int(index))));
+                let value = Value::tuple(Vec::from_iter(all.iter().map(|it| it.value.clone())));
+                let all = all.into_iter().enumerate();
+                let pending = all.map(|(index, it)| (index.to_string().into(), it.pending));
+                Residual { value, pending: Pending::of_members(pending) }
+            }
+            Expansion::Unknown(_) => return None,
+        })
+    }
+}
+
+struct DefinitionScope<'s, 'a> {
+    definitions: &'s Definitions<'a>,
+    module: &'s ModuleInstance,
+    /// The module call whose argument is reduced, if any.
+    call: Option<&'s Arc<str>>,
+    data: &'s RepetitionData,
+    inner: ModuleScope<'s>,
+}
+
+impl DefinitionScope<'_, '_> {
+    fn residual(&self, reference: &Reference) -> Residual {
+        let of = |part: Part| self.definitions.of(self.module, part);
+        let evaluated = || {
+            let value = self.inner.value(reference).ok();
+            value.filter(|value| !value.deep_marks().is_ephemeral()).map(Residual::known)
+        };
+        let residual = match &reference.subject {
+            Subject::Variable(name) => Some(of(Part::Named(Named::Variable(name.clone())))),
+            Subject::Local(name) => Some(of(Part::Named(Named::Local(name.clone())))),
+            Subject::ModuleCall(name) => {
+                Some(of(Part::Call(name.clone(), self.selected_output(name, reference))))
+            }
+            Subject::Resource(resource) => {
+                Some(unknown(&resource.absolute(self.module).to_string(), []))
+            }
+            Subject::EachValue => self.call.and_then(|call| {
+                let all = of(Part::ForEach(call.clone()));
+                match all.value.is_wholly_known() {
+                    true => evaluated(),
+                    false => Some(all.member(self.data.each_key.as_ref()?.as_str()?)),
+                }
+            }),
+            _ => evaluated(),
+        };
+        residual.unwrap_or_else(|| unknown(&reference.subject.to_string(), []))
+    }
+
+    /// The output that a reference to a module names. The others may depend on the expression that contains the reference.
+    fn selected_output(&self, call: &str, reference: &Reference) -> Option<Arc<str>> {
+        let node = self.definitions.context.node(&self.module.path())?;
+        let repetition = &node.module.module_calls.get(call)?.repetition;
+        let is_keyed = matches!(repetition, Repetition::Count(_) | Repetition::ForEach(_));
+        step_name(reference.remaining().get(usize::from(is_keyed))?)
+    }
+}
+
+impl Scope for DefinitionScope<'_, '_> {
+    fn value(&self, reference: &Reference) -> Result<Value, Diagnostics> {
+        Ok(self.residual(reference).value)
+    }
+
+    fn memo(&self) -> Option<&Memo> {
+        Some(&self.definitions.memo)
+    }
+
+    fn function_context(&self) -> FunctionContext<'_> {
+        FunctionContext { pure_only: true, plan_timestamp: None, ..self.inner.function_context() }
+    }
+
+    fn sources(&self) -> &Sources {
+        self.inner.sources()
+    }
+
+    fn dialect(&self) -> language::Dialect {
+        self.inner.dialect()
+    }
+}
+
+impl ResidualScope for DefinitionScope<'_, '_> {
+    fn pending(&self, reference: &Reference) -> Pending {
+        self.residual(reference).pending
+    }
+
+    fn reads_unknown_file(&self) {}
+}
