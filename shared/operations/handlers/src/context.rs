@@ -1,11 +1,13 @@
 use backends::stores::ContractTerms;
 use engine_apply::context::Context;
 use engine_model::environment::Environment;
+use engine_model::environment::hooks::Hook;
 use engine_model::environment::stop::Stop;
 use engine_model::saved_plan::LockedProvider;
 use engine_transaction::estate::{Estate, TransactionConfig};
 use providers::install::Locks;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use values::address::ProviderAddress;
 
 /// Everything that an operation such as plan or apply uses: an estate, the engine's environment, and the installed providers.
@@ -38,6 +40,13 @@ impl OperationContext {
     /// The engine with all observers.
     pub(crate) fn context(&self) -> Context {
         Context::new(self.environment.clone(), self.stop.clone())
+    }
+
+    /// The engine with one more observer.
+    pub(crate) fn observed_by(&self, hook: Arc<dyn Hook>) -> Context {
+        let mut environment = self.environment.clone();
+        environment.hooks.push(hook);
+        Context::new(environment, self.stop.clone())
     }
 
     /// The engine without observers, for reads that should not appear in progress output.

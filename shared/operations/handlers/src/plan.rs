@@ -2,6 +2,7 @@
 
 use crate::context::OperationContext;
 use crate::contract::{first_contact, reminders};
+use crate::drift::{ConfiguredCollector, complete_plan};
 use crate::refresh::{RefreshSettings, SuspectedDrift};
 use crate::source::{RootFolder, Source};
 use backends::RunError;
@@ -116,12 +117,12 @@ async fn make_plan(
         archive_digest: None,
         written_files_digest: None,
     };
-    let engine = context.context().recording_inputs();
+    let configured = Arc::new(ConfiguredCollector::default());
+    let engine = context.observed_by(configured.clone()).recording_inputs();
     let (mut plan, mut diagnostics, skipped) = refresh
         .plan((context, &engine), configuration, variables, &reading, options, &suspected_drift)
         .await;
     diagnostics.extend(noticed);
-    crate::drift::unaccepted::show(&mut plan, &recorded_options, &reading);
     let verdicts = check_snapshot(&context.estate, &reading).await;
     let module = &configuration.root.module;
     let ephemeral_variables = module
@@ -169,6 +170,7 @@ async fn make_plan(
         snapshot: verdicts.iter().cloned().chain(skipped).collect(),
         plan,
     };
+    complete_plan(&mut saved, reading.header.as_ref(), &configured);
     if let Some(mut inputs) = engine.take_inputs() {
         if let Some(assumptions) = &mut inputs.assumptions {
             engine_plan::assumptions::complete(assumptions, configuration, &saved, &reading);

@@ -3,7 +3,6 @@
 use crate::unconfigured_drift;
 use engine_model::saved_plan::SavedPlan;
 use handlers::OperationContext;
-use handlers::drift::UnsetAttributes;
 use run_model::deployment::Deployment;
 use run_model::reference::Answer;
 use run_model::run::lifecycle::{Event, PlanResult};
@@ -23,11 +22,10 @@ pub(crate) async fn conclude(
     deployment: &Deployment,
     context: &OperationContext,
     saved: &SavedPlan,
-    unset: &UnsetAttributes,
     output: StepOutput,
 ) -> Result<Answer, StepError> {
     let (unconfigured, warnings) =
-        unconfigured_drift::find(step, deployment, context, saved, unset).await?;
+        unconfigured_drift::find(step, deployment, context, saved).await?;
     let output = warnings.iter().fold(output, |output, warning| output.line(warning));
     let mut plan = Masks::of(&saved.plan, &step.redactor).applied_to(&saved.plan);
     handlers::drift::mark_copies_of_secrets(&mut plan);

@@ -7,7 +7,7 @@ use engine_model::saved_plan::SavedPlan;
 use engine_model::state::State;
 use engine_transaction::estate::{Estate, EstateError};
 use handlers::OperationContext;
-use handlers::drift::{Explanations, Suspect, UnsetAttributes, suspects};
+use handlers::drift::{Explanations, Suspect, suspects};
 use project_settings::workspace::WorkspaceName;
 use run_model::deployment::Deployment;
 use run_model::reference::EstateReference;
@@ -24,14 +24,14 @@ pub(crate) async fn find(
     deployment: &Deployment,
     context: &OperationContext,
     saved: &SavedPlan,
-    unset: &UnsetAttributes,
 ) -> Result<(Vec<Finding>, Vec<String>), StepError> {
-    let mut open = suspects(context, &saved.plan, unset).await?;
+    let mut open = suspects(context, saved).await?;
     if open.is_empty() {
         return Ok(Default::default());
     }
     let mut warnings = Vec::new();
-    let questions: Vec<_> = open.iter().map(|suspect| &suspect.question).collect();
+    let questions = open.iter().map(|suspect| &suspect.question);
+    let questions: Vec<_> = questions.filter(|it| it.concerns_other_estates()).collect();
     let related = events::estates_related_to(&step.states, &questions).await?;
     for estate in related.iter().filter(|estate| **estate != step.run.estate) {
         let Ok(state) = records(step, deployment, estate).await else {
@@ -45,7 +45,7 @@ pub(crate) async fn find(
         explanations.add_state(&state);
         open.iter_mut().for_each(|it| explanations.answer_for_other_estate(&mut it.question));
         open.retain(|suspect| suspect.question.is_open());
-        if open.is_empty() {
+        if !open.iter().any(|suspect| suspect.question.concerns_other_estates()) {
             break;
         }
     }

@@ -11,12 +11,11 @@ use engine_model::environment::identifiers::RunId;
 use engine_model::plan::clean::RefreshScope;
 use engine_model::state::existing_state::NewEstate;
 use engine_plan::planner::PlanOptions;
-use handlers::drift::{Question, Suspect, UnsetAttributes, suspects};
+use handlers::drift::{Question, Suspect, suspects};
 use handlers::plan::{PlanOutcome, PlanRequest};
 use handlers::refresh::{IndexAccess, RefreshSettings, SuspectedDrift};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use views::PlanView;
 use views::drift_report::{DriftLook, DriftOutcome, EstateDrift};
 use views::findings::{Finding, add_unconfigured, classify, unconfigured};
@@ -118,10 +117,8 @@ async fn plan(session: &Session) -> Result<(PlanOutcome, Vec<Suspect>), Failure>
     let (variables, found) = values.map_err(without_variable_flags)?;
     diagnostics.extend(found);
     let sources = source.configuration.sources.clone();
-    let mut estate =
+    let estate =
         session.prepare(Purpose::Preview, NewEstate::NotDeclared, Parallelism::Default).await?;
-    let unset = Arc::new(UnsetAttributes::default());
-    estate.context.environment.hooks.push(unset.clone());
     let request = PlanRequest {
         source,
         variables,
@@ -141,6 +138,6 @@ async fn plan(session: &Session) -> Result<(PlanOutcome, Vec<Suspect>), Failure>
         return Err(Failure::Diagnostics(diagnostics, sources));
     }
     session.reporter.diagnostics(&diagnostics, &sources);
-    let suspects = suspects(&estate.context, outcome.plan(), &unset).await?;
+    let suspects = suspects(&estate.context, &outcome.saved).await?;
     Ok((outcome, suspects))
 }

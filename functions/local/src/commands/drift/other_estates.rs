@@ -13,7 +13,8 @@ pub(super) async fn explain(session: &Session, project: &[Target], checks: &mut 
     for estate in project {
         let others = checks.iter_mut().filter(|check| check.target != estate.name);
         let suspects = others.flat_map(|check| &mut check.suspects);
-        let mut questions: Vec<_> = suspects.map(|(_, it)| it).filter(|it| it.is_open()).collect();
+        let mut questions: Vec<_> =
+            suspects.map(|(_, it)| it).filter(|it| it.concerns_other_estates()).collect();
         if questions.is_empty() {
             continue;
         }

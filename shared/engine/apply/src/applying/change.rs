@@ -208,11 +208,21 @@ impl Target {
             }
             Place::Done | Place::Failed | Place::ToProvision | Place::Provisioning(_) => None,
         };
+        let is_update = work.is_some() && change.action == Action::Update;
+        if is_update && !Box::pin(self.note_outside_changes(None)).await {
+            return false;
+        }
         match work {
             None => false,
             Some(Work::Call { plan, config, token }) => {
                 permit.mark_used();
-                self.call(change, &config, plan, token, &call).await
+                let Some(parents) = &self.walk.parents else {
+                    return self.call(change, &config, plan, token, &call).await;
+                };
+                let child = Box::pin(parents.before_call(&self.walk, change, Some(&config))).await;
+                let done = self.call(change, &config, plan, token, &call).await;
+                parents.after_call(child);
+                done
             }
             Some(Work::Accept(object)) => self.accept(change, *object).await,
             Some(Work::Nothing(plan)) => self.keep(change, plan).await,

@@ -1,4 +1,4 @@
-//! The end of an apply: writes the outputs and the refreshed values of unchanged instances.
+//! The end of an apply: writes the refreshed values of unchanged instances, the side effects on parents, and the outputs.
 
 use super::instance_records::stored;
 use super::{ApplyWalk, outputs};
@@ -21,7 +21,11 @@ pub(crate) async fn commit(
 ) -> Option<BTreeMap<Arc<str>, Value>> {
     write_refreshed(walk).await;
     follow_moves(walk).await;
-    outputs::write(walk, ending).await
+    let parents = match &walk.parents {
+        Some(parents) => Box::pin(parents.commit(walk)).await,
+        None => Vec::new(),
+    };
+    outputs::write(walk, ending, &parents).await
 }
 
 /// Updates the recorded dependencies of instances that a partial plan left out. Otherwise they

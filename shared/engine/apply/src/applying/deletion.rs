@@ -126,7 +126,13 @@ async fn delete(
         return false;
     }
     permit.mark_used();
-    deletion.call(&*provider, schema, recorded, *object, &call).await
+    let Some(parents) = &walk.parents else {
+        return deletion.call(&*provider, schema, recorded, *object, &call).await;
+    };
+    let child = Box::pin(parents.before_call(walk, change, None)).await;
+    let deleted = deletion.call(&*provider, schema, recorded, *object, &call).await;
+    parents.after_call(child);
+    deleted
 }
 
 struct Deletion<'a> {

@@ -11,12 +11,14 @@ mod commit;
 mod deletion;
 mod deletion_order;
 mod drift;
+pub mod drift_log;
 mod graph;
 mod instance_records;
 mod lookup;
 mod lost_inputs;
 mod members;
 mod outputs;
+mod parents;
 mod pausing;
 mod placement;
 mod planned_calls;
@@ -41,6 +43,7 @@ pub(crate) use adoption::complete_adopted;
 use engine_evaluate::removed::RemovedProvisioners;
 use engine_model::applied::{Applied, Ending};
 pub(crate) use graph::rehearse;
+pub(crate) use parents::Parents;
 pub use placement::{TimeBudget, long_calls};
 pub(crate) use settling::Settling;
 pub(crate) use takeover::{Takeover, asked, settle, settle_without_provider};
@@ -152,6 +155,8 @@ pub(crate) struct Invocation {
     pub(crate) validated: Arc<ValidatedUpdates>,
     /// The plan, if it has files that this invocation has not checked yet.
     pub(crate) with_files: Option<Arc<SavedPlan>>,
+    /// Unlike the other fields, this is new for each walk. `None` if the records are not an estate's.
+    pub(crate) parents: Option<Arc<Parents>>,
 }
 
 /// The state of one apply walk.
@@ -181,6 +186,7 @@ pub(crate) struct ApplyWalk {
     /// Reads again the data sources that provider blocks use. `None` if providers are configured with planned values.
     fresh_inputs: Option<Arc<FreshInputs>>,
     validated: Arc<ValidatedUpdates>,
+    parents: Option<Arc<Parents>>,
     schedule: Arc<CallSchedule>,
     /// Decides where the apply pauses. `None` without a deadline.
     pausing: Option<Pausing>,
@@ -245,7 +251,11 @@ impl ApplyWalk {
     ) -> Result<(), RecordError> {
         let object = object.map(|object| stored(&change.provider, schema, object)).transpose()?;
         let put = |state: &mut _| put(state, deposed, object);
-        self.records.write(&*self.recorder, &change.address, step, put).await
+        self.records.write(&*self.recorder, &change.address, step, put).await?;
+        if let Some(parents) = &self.parents {
+            parents.recorded(change);
+        }
+        Ok(())
     }
     /// Stores what impure functions have used since the last call. Returns `false` after an error.
     async fn store_impure_inputs(&self) -> bool {
@@ -316,7 +326,7 @@ pub(crate) async fn apply(
     plan: Arc<Plan>,
     recorder: Arc<dyn Recorder>,
     options: ApplyOptions,
-    Invocation { schedule, impure, attempts_without_progress, validated, with_files }: Invocation,
+    Invocation { schedule, impure, attempts_without_progress, validated, with_files, parents }: Invocation,
     pass: Pass,
     inputs: ProviderInputs,
 ) -> (Option<Applied>, Diagnostics) {
@@ -416,6 +426,7 @@ pub(crate) async fn apply(
         waivers: options.waivers,
         fresh_inputs,
         validated,
+        parents,
         schedule,
         pausing,
         lost,
@@ -445,7 +456,12 @@ pub(crate) async fn apply(
         return (None, walk_state.context.take_diagnostics());
     }
     let outputs = match ending {
-        Ending::Continue => None,
+        Ending::Continue => {
+            if let Some(parents) = &walk_state.parents {
+                Box::pin(parents.pause(&walk_state)).await;
+            }
+            None
+        }
         Ending::Done | Ending::Interrupted => commit::commit(&walk_state, ending).await,
     };
     let mut diagnostics = walk_state.context.take_diagnostics();
@@ -509,10 +525,19 @@ async fn visit_vertex(walk: Arc<ApplyWalk>, vertex: Vertex) -> Walked {
             Walked::Done
         }
         Vertex::Retire(address) => {
+            if let Some(parents) = &walk.parents {
+                Box::pin(parents.read_again(&walk)).await;
+                parents.provider_stops(&address);
+            }
             walk.context.pool.retire(&address).await;
             Walked::Done
         }
-        Vertex::Close(resource) => ephemeral::close(&walk.context, &resource).await,
+        Vertex::Close(resource) => {
+            if let Some(parents) = &walk.parents {
+                Box::pin(parents.read_again(&walk)).await;
+            }
+            ephemeral::close(&walk.context, &resource).await
+        }
         _ if !walk.may_begin() => Walked::Failed,
         Vertex::Change(address) | Vertex::Destroy(address, _) if walk.is_unmoved(&address) => {
             Walked::Failed
@@ -528,6 +553,9 @@ async fn visit_vertex(walk: Arc<ApplyWalk>, vertex: Vertex) -> Walked {
                     .await
                 }
             };
+            if let Some(parents) = walk.parents.as_ref().filter(|_| walked == Walked::Done) {
+                parents.provider_started(&address);
+            }
             // Keep the apply resumable: a provider failure here must not abandon work that an
             // earlier invocation started.
             if matches!(walked, Walked::Failed) && walk.members.resumed().is_some() {

@@ -40,9 +40,20 @@ type Outputs = BTreeMap<Arc<str>, Value>;
 /// The maximum number of attempts to write the outputs while other runs are active.
 const ROUNDS: u32 = 16;
 
-/// Writes the outputs, and returns them if they could be evaluated.
-pub(super) async fn write(walk: &Arc<ApplyWalk>, ending: Ending) -> Option<Outputs> {
-    let own = collect(walk, &walk.context.working, ending)?;
+/// Writes the outputs, and returns them if they could be evaluated. `parents` has the objects that the apply's calls have changed as a
+/// side effect.
+pub(super) async fn write(
+    walk: &Arc<ApplyWalk>,
+    ending: Ending,
+    parents: &[(ResourceInstance, Value)],
+) -> Option<Outputs> {
+    let mut own = collect(walk, &walk.context.working, ending)?;
+    if !parents.is_empty() && ending == Ending::Done && !walk.context.diagnostics.has_errors() {
+        for (address, value) in parents {
+            walk.context.working.set_instance(address, value.clone());
+        }
+        own = collect(walk, &evaluate(walk, Moved::default()).await, ending).unwrap_or(own);
+    }
     match derive_and_write(walk, &own, ending).await {
         Ok(outputs) => Some(outputs),
         Err(e) => {

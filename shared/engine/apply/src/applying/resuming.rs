@@ -83,7 +83,11 @@ impl Target {
         match settling.settle_change(recorded.as_ref()).await {
             Outcome::There(mut object) => {
                 object.value = mark_by_configuration(&self.schema, config, &object.value);
-                self.fail_unanswered(change, *object).await;
+                if self.note_outside_changes(Some(&object)).await {
+                    self.fail_unanswered(change, *object).await;
+                } else {
+                    walk.leave();
+                }
             }
             Outcome::NotThere => self.is_gone().await,
             Outcome::NotNow(errors) => {

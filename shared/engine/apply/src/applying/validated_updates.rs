@@ -3,8 +3,10 @@
 use crate::applying::target::Target;
 use engine_evaluate::change_rules::{Untouched, changes_at};
 use engine_evaluate::objects::read::read_unobserved;
+use engine_model::durations::has_remote_effects;
 use engine_model::hashing::HashMap;
 use engine_model::object::Object;
+use engine_model::plan::Seen;
 use engine_model::plan::changes::{Action, ResourceInstanceChange, Summary};
 use engine_model::plan::reads::LookedAt;
 use engine_model::saved_plan::SavedPlan;
@@ -59,6 +61,39 @@ impl Target {
         let reading = reading.or_else(|| update.reading.clone())?;
         self.walk.context.environment.hook(|hook| hook.object_known(&reading.value));
         Some(self.reading.get_or_init(|| reading))
+    }
+
+    /// Logs the outside changes that recording the object after an update would copy. `found` is a read that was just made. Returns
+    /// `false` after an error.
+    pub(super) async fn note_outside_changes(&self, found: Option<&Object>) -> bool {
+        let Some(parents) = &self.walk.parents else { return true };
+        let reading = async {
+            match found.or(self.reading.get()) {
+                Some(object) => Some(object.value.clone()),
+                None => self.value_before_update().await,
+            }
+        };
+        let noted = parents.before_update(&self.walk, &self.address, reading).await;
+        noted.map_err(|error| self.fail(&error.summary, error.detail)).is_ok()
+    }
+
+    /// The object of an update that no validation has read. The plan's read is current until the apply has changed something.
+    async fn value_before_update(&self) -> Option<Value> {
+        let planned = self.walk.plan.refreshed.get(&self.address)?;
+        let seen = planned.current.as_ref()?;
+        let is_current =
+            planned.seen == Seen::InTheWorld && self.walk.summary() == Summary::default();
+        let can_drift = has_remote_effects(&planned.provider.provider)
+            && may_have_unset_values(&self.schema.block);
+        if is_current || !can_drift {
+            return Some(seen.value.clone());
+        }
+        let context = &self.walk.context;
+        let read = read_unobserved(context, &*self.provider, &self.schema, &self.address, seen);
+        let now = self.walk.answer(read).await.and_then(|read| read.ok()?.0);
+        let value = now.map_or_else(|| seen.value.clone(), |object| object.value);
+        context.environment.hook(|hook| hook.object_known(&value));
+        Some(value)
     }
 
     /// The result of a change as other changes see it. They were reviewed with the planned values, so they keep these

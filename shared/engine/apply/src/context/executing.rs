@@ -1,7 +1,8 @@
 //! Runs one invocation of a decided transaction.
 
 use super::Context;
-use crate::applying::{ApplyOptions, Invocation, Pass, ValidatedUpdates};
+use crate::applying::drift_log::DriftLog;
+use crate::applying::{ApplyOptions, Invocation, Parents, Pass, ValidatedUpdates};
 use engine_model::applied::Applied;
 use engine_model::durations::CallSchedule;
 use engine_model::plan::Plan;
@@ -26,6 +27,12 @@ impl Context {
         }
     }
 
+    /// Makes [`Context::execute`] read the parents of changed resources, and makes it and takeovers report outside changes to `log`.
+    #[must_use]
+    pub fn with_drift_log(self, log: Arc<dyn DriftLog>) -> Context {
+        Context { drift_log: Some(log), ..self }
+    }
+
     /// Like [`Context::apply`], but a provider call starts only if `schedule` has time for it. If a provider dies during a create
     /// whose object can be looked up, the provider is started again to find it.
     pub async fn execute(
@@ -45,9 +52,12 @@ impl Context {
             attempts_without_progress,
             validated,
             with_files,
+            parents: None,
         };
         let run = |options, pass| {
-            let (recorder, invocation) = (executing.recorder(), invocation.clone());
+            let recorder = executing.recorder();
+            let parents = self.drift_log.clone().map(|log| Parents::new(log, recorder.clone()));
+            let invocation = Invocation { parents: parents.map(Arc::new), ..invocation.clone() };
             self.apply_pass(configuration, plan.clone(), recorder, options, invocation, pass)
         };
         let (applied, mut diagnostics) = run(options.clone(), Pass::Main).await;

@@ -7,6 +7,7 @@ pub mod observing;
 mod replanning;
 pub mod settler;
 
+use crate::applying::drift_log::DriftLog;
 use crate::applying::{self, ApplyOptions, Invocation, Pass, Takeover, ValidatedUpdates};
 use crate::operation_graph::OperationGraph;
 use engine_evaluate::evaluation::input_tracking::InputTracking;
@@ -58,6 +59,7 @@ pub struct Context {
     inputs: InputTracking,
     validated: Arc<ValidatedUpdates>,
     with_files: Option<Arc<SavedPlan>>,
+    drift_log: Option<Arc<dyn DriftLog>>,
     busy: Mutex<()>,
 }
 
@@ -72,6 +74,7 @@ impl Context {
             inputs: InputTracking::default(),
             validated: Arc::default(),
             with_files: None,
+            drift_log: None,
             busy: Mutex::new(()),
         }
     }

@@ -1,5 +1,6 @@
 //! Settles the calls of dead transactions with the providers of the run that takes over.
 
+use crate::applying::drift_log::found_by_takeover;
 use crate::applying::takeover::Takeover;
 use crate::context::Context;
 use async_trait::async_trait;
@@ -67,6 +68,13 @@ impl ProviderSettler {
             None => self.estimator.estimate_any_create(ty),
         };
         let takeover = Takeover { in_flight, estimate, deadline: self.deadline, reservation };
-        self.context.settle(&self.configuration, &self.plan, &takeover).await
+        let settlement = self.context.settle(&self.configuration, &self.plan, &takeover).await;
+        if let (Some(log), Settled::Known(found)) = (&self.context.drift_log, &settlement.settled)
+            && let Some(change) = found_by_takeover(&self.plan, in_flight, found)
+            && let Err(error) = log.changed_outside(&[change]).await
+        {
+            return Settled::NotNow(error.detail).into();
+        }
+        settlement
     }
 }

@@ -23,6 +23,10 @@ impl ReportedDiagnostics {
         *all = diagnostics.into_iter().chain(std::mem::take(&mut *all)).collect();
     }
 
+    pub fn has_errors(&self) -> bool {
+        self.lock().has_errors()
+    }
+
     pub fn take(&self) -> Diagnostics {
         without_repeated_crashes(std::mem::take(&mut *self.lock()))
     }

@@ -23,7 +23,7 @@ mod snapshot;
 mod sweep;
 mod taking_over;
 mod transaction_config;
-mod unaccepted_drift;
+pub mod unaccepted_drift;
 mod workspaces;
 
 pub use adoption::{Adopted, AdoptionError};

@@ -3,7 +3,7 @@
 mod check;
 
 use crate::context::OperationContext;
-use crate::drift::unaccepted;
+use crate::drift::EstateDriftLog;
 use crate::plan::in_doubt;
 use crate::validate::with_ephemeral;
 use crate::{contract, source};
@@ -197,9 +197,10 @@ pub async fn apply(
     let estimator =
         Estimator::new(timing.map(|t| t.settings).unwrap_or_default(), header.durations());
     let schedule = Arc::new(CallSchedule::new(estimator.clone(), scheduled, started));
+    let drift = Arc::new(EstateDriftLog::new(estate, header, &saved, plan.clone()));
     let settler = || {
         ProviderSettler::new(
-            context.context().keeping_inputs_of(&saved, &[]),
+            context.context().keeping_inputs_of(&saved, &[]).with_drift_log(drift.clone()),
             source.configuration.clone(),
             plan.clone(),
             deadline,
@@ -241,13 +242,13 @@ pub async fn apply(
                 let diagnostics = checked.diagnostics;
                 return Ok(ApplyOutcome { diagnostics, ..rejected(saved, verdicts) });
             };
-            unaccepted::update(context, &source.configuration, &saved, &reading).await?;
+            drift.begin(&reading).await?;
             transaction.execute(reading, spill).await?
         }
     };
     options.waivers.extend(executing.volatile_inputs().await);
     let inputs = if reread { ProviderInputs::Fresh } else { ProviderInputs::Planned };
-    let engine = context.context().with_provider_inputs(inputs);
+    let engine = context.context().with_provider_inputs(inputs).with_drift_log(drift.clone());
     let mut engine = engine.keeping_inputs_of(&saved, &executing.changed_files().await);
     if reread {
         engine = engine.with_validation(&saved, replanning.take().as_ref());
@@ -256,7 +257,6 @@ pub async fn apply(
         engine.execute(&source.configuration, plan.clone(), &executing, options, &schedule).await;
     executing.record_durations(schedule.observed());
     diagnostics.extend(found);
-    diagnostics.extend(unaccepted::after_updates(context, &source.configuration, &plan).await);
     let mut is_left = applied.ending == Ending::Continue;
     if !is_left && let Err(unanswered) = engine.outlast(&executing, deadline).await {
         is_left = true;
@@ -292,6 +292,8 @@ pub async fn apply(
         Err(error) => (None, Some(error.into())),
     };
     diagnostics.extend(cut_off.found().iter().map(in_doubt));
+    // They share the plan, which would have to be copied.
+    drop((engine, drift));
     saved.plan = Arc::unwrap_or_clone(plan);
     let applied = Some(applied);
     Ok(ApplyOutcome {

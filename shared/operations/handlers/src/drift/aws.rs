@@ -8,6 +8,9 @@ const GROUPS: &[&str] = &["aws_security_group", "aws_default_security_group"];
 const ROUTE_TABLES: &[&str] = &["aws_route_table", "aws_default_route_table"];
 const NETWORK_ACLS: &[&str] = &["aws_network_acl"];
 const ROLES: &[&str] = &["aws_iam_role"];
+const PEERINGS: &[&str] = &["aws_vpc_peering_connection", "aws_vpc_peering_connection_accepter"];
+const PEERING_OPTIONS: &[Child] =
+    &[Child::new("aws_vpc_peering_connection_options", "vpc_peering_connection_id", Manages::All)];
 const NO_DEFAULT: Form = Form::Setting(|_, _| false);
 
 /// Describes an attribute that one separate resource manages as a whole, as `aws_s3_bucket_policy` manages a bucket's `policy`.
@@ -64,6 +67,21 @@ macro_rules! acl_rules {
     };
 }
 
+/// Describes a collection to which each resource of these types adds one element. Each type comes with its reference to the parent
+/// and the attributes that identify its element.
+macro_rules! elements {
+    ($parent:literal . $attribute:literal $key:tt, $($child:literal . $reference:literal $names:tt),+) => {
+        Part {
+            parents: &[$parent],
+            attribute: $attribute,
+            form: Form::Elements(&$key),
+            children: &[$(Child::new($child, $reference, Manages::Element(&$names))),+],
+        }
+    };
+}
+
+/// The attributes for which all resource types that fill them are known. An entry that no record describes was made outside, even if
+/// it appears during an apply.
 #[rustfmt::skip]
 pub(super) const PARTS: &[Part] = &[
     group_rules!("ingress", "aws_vpc_security_group_ingress_rule"),
@@ -116,11 +134,67 @@ pub(super) const PARTS: &[Part] = &[
     whole!("aws_kms_key"."policy", Form::Setting(is_default_key_policy), "aws_kms_key_policy"."key_id"),
 ];
 
+/// Other attributes that separate resources may fill. An apply records its effects on them, so this list matters only if another
+/// estate or Terraform has applied the resource, or if the apply could not read the parent.
+#[rustfmt::skip]
+const ATTACHMENTS: &[Part] = &[
+    elements!("aws_autoscaling_group"."load_balancers" [], "aws_autoscaling_attachment"."autoscaling_group_name" ["elb"]),
+    elements!("aws_autoscaling_group"."target_group_arns" [], "aws_autoscaling_attachment"."autoscaling_group_name" ["lb_target_group_arn"]),
+    elements!("aws_autoscaling_group"."traffic_source" ["identifier"], "aws_autoscaling_attachment"."autoscaling_group_name" ["lb_target_group_arn", "elb"]),
+    whole!("aws_autoscaling_group"."load_balancers", NO_DEFAULT, "aws_autoscaling_traffic_source_attachment"."autoscaling_group_name"),
+    whole!("aws_autoscaling_group"."target_group_arns", NO_DEFAULT, "aws_autoscaling_traffic_source_attachment"."autoscaling_group_name"),
+    whole!("aws_autoscaling_group"."traffic_source", NO_DEFAULT, "aws_autoscaling_traffic_source_attachment"."autoscaling_group_name"),
+    elements!("aws_ec2_managed_prefix_list"."entry" ["cidr"], "aws_ec2_managed_prefix_list_entry"."prefix_list_id" ["cidr"]),
+    elements!("aws_instance"."ebs_block_device" ["volume_id"], "aws_volume_attachment"."instance_id" ["volume_id"]),
+    elements!("aws_instance"."vpc_security_group_ids" [], "aws_network_interface_sg_attachment"."network_interface_id" ["security_group_id"]),
+    elements!("aws_network_acl"."subnet_ids" [], "aws_network_acl_association"."network_acl_id" ["subnet_id"]),
+    elements!("aws_network_interface"."security_groups" [], "aws_network_interface_sg_attachment"."network_interface_id" ["security_group_id"]),
+    elements!("aws_rds_cluster"."iam_roles" [], "aws_rds_cluster_role_association"."db_cluster_identifier" ["role_arn"]),
+    elements!("aws_route_table"."propagating_vgws" [], "aws_vpn_gateway_route_propagation"."route_table_id" ["vpn_gateway_id"]),
+    elements!("aws_vpc_endpoint"."route_table_ids" [], "aws_vpc_endpoint_route_table_association"."vpc_endpoint_id" ["route_table_id"]),
+    elements!("aws_vpc_endpoint"."security_group_ids" [], "aws_vpc_endpoint_security_group_association"."vpc_endpoint_id" ["security_group_id"]),
+    elements!("aws_vpc_endpoint"."subnet_configuration" ["subnet_id"], "aws_vpc_endpoint_subnet_association"."vpc_endpoint_id" ["subnet_id"]),
+    elements!("aws_vpc_endpoint"."subnet_ids" [], "aws_vpc_endpoint_subnet_association"."vpc_endpoint_id" ["subnet_id"]),
+    elements!("aws_vpc_endpoint_service"."allowed_principals" [], "aws_vpc_endpoint_service_allowed_principal"."vpc_endpoint_service_id" ["principal_arn"]),
+    whole!("aws_api_gateway_rest_api"."policy", NO_DEFAULT, "aws_api_gateway_rest_api_policy"."rest_api_id"),
+    whole!("aws_eip"."instance", NO_DEFAULT, "aws_eip_association"."allocation_id"),
+    whole!("aws_internet_gateway"."vpc_id", NO_DEFAULT, "aws_internet_gateway_attachment"."internet_gateway_id"),
+    whole!("aws_opensearch_domain"."access_policies", NO_DEFAULT, "aws_opensearch_domain_policy"."domain_name"),
+    whole!("aws_redshift_cluster"."iam_roles", NO_DEFAULT, "aws_redshift_cluster_iam_roles"."cluster_identifier"),
+    whole!("aws_sqs_queue"."redrive_allow_policy", NO_DEFAULT, "aws_sqs_queue_redrive_allow_policy"."queue_url"),
+    whole!("aws_sqs_queue"."redrive_policy", NO_DEFAULT, "aws_sqs_queue_redrive_policy"."queue_url"),
+    whole!("aws_vpc_endpoint"."policy", NO_DEFAULT, "aws_vpc_endpoint_policy"."vpc_endpoint_id"),
+    whole!("aws_vpc_endpoint"."private_dns_enabled", NO_DEFAULT, "aws_vpc_endpoint_private_dns"."vpc_endpoint_id"),
+    whole!("aws_vpn_gateway"."vpc_id", NO_DEFAULT, "aws_vpn_gateway_attachment"."vpn_gateway_id"),
+    Part { parents: PEERINGS, attribute: "accepter", form: NO_DEFAULT, children: PEERING_OPTIONS },
+    Part { parents: PEERINGS, attribute: "requester", form: NO_DEFAULT, children: PEERING_OPTIONS },
+];
+
 /// Prefixes of the descriptions that Kubernetes gives to the rules for its load balancers.
 const CONTROLLER_RULES: [&str; 2] = ["elbv2.k8s.aws/", "kubernetes.io/rule/"];
 
 pub(super) fn parts_of(ty: &str) -> impl Iterator<Item = &'static Part> {
     PARTS.iter().filter(move |part| part.parents.contains(&ty))
+}
+
+/// The attributes that separate resources are known to fill, including those that others may fill too.
+pub(super) fn managed_parts() -> impl Iterator<Item = &'static Part> {
+    PARTS.iter().chain(ATTACHMENTS)
+}
+
+pub(super) fn managed_parts_of(ty: &str) -> impl Iterator<Item = &'static Part> {
+    managed_parts().filter(move |part| part.parents.contains(&ty))
+}
+
+pub(super) fn is_child(ty: &str) -> bool {
+    managed_parts().flat_map(|part| part.children).any(|child| child.ty == ty)
+}
+
+/// An instance lists its root volume in `ebs_block_device` once its last other volume is detached.
+pub(super) fn is_root_volume(instance: &Value, device: &Value) -> bool {
+    let id = |device: &Value| member(device, &["volume_id"]);
+    let root = instance.attribute("root_block_device").and_then(|it| id(it.as_slice()?.first()?));
+    root.is_some() && root == id(device)
 }
 
 /// Whether Kubernetes created the rule. A rule that is open to all addresses is always reported,

@@ -60,6 +60,7 @@ impl Part {
                 entries.collect()
             }
             Form::Elements(names) => {
+                let elements = elements.filter(|it| !aws::is_root_volume(parent, it));
                 let entries = elements.filter_map(|element| {
                     let key = if names.is_empty() { text(element) } else { member(element, names) };
                     Some(entry(&key?, &content(element), Some(element), Some(element.clone())))
@@ -76,6 +77,16 @@ impl Part {
     /// The keys of the resources that could manage this entry. A record with any one of them accounts for the entry.
     pub(super) fn explaining_keys(&self, entry: &Entry) -> Vec<String> {
         vec![entry.key.clone(), self.key(ALL)]
+    }
+
+    /// The [explaining keys](Self::explaining_keys) of each entry that an object has gained.
+    pub(super) fn keys_of_additions(&self, old: &Value, new: &Value) -> Vec<Vec<String>> {
+        if !matches!(self.form, Form::Elements(_)) {
+            return vec![vec![self.key(ALL)]];
+        }
+        let known: BTreeSet<_> = self.entries(old).into_iter().map(|entry| entry.digest).collect();
+        let added = self.entries(new).into_iter().filter(|entry| !known.contains(&entry.digest));
+        added.map(|entry| self.explaining_keys(&entry)).collect()
     }
 
     /// The keys of the entries that one separate resource, such as a security group rule, manages in the object `parent`.
@@ -187,7 +198,7 @@ pub(super) fn content(value: &Value) -> String {
     }
 }
 
-fn digest(parts: &[&str]) -> String {
+pub(super) fn digest(parts: &[&str]) -> String {
     hex::encode(&Sha256::digest(parts.join("\0"))[..8])
 }
 

@@ -1,14 +1,17 @@
-//! Finds the resources in an estate's own plan that explain a change to another of its objects.
+//! Finds the resources of an estate that explain a change to another of its objects.
 
-use super::aws::parts_of;
+use super::aws::{is_child, managed_parts_of};
 use super::explanations::{Explanations, identifiers};
+use super::snapshot::Snapshot;
 use engine_model::plan::Plan;
+use engine_model::state::State;
 use std::collections::{BTreeMap, BTreeSet};
-use values::Value;
-use values::address::{ProviderConfigAddress, ResourceMode};
+use values::address::{ProviderConfigAddress, ResourceInstance, ResourceMode};
+use values::{Path, Value};
 
-/// The estate's own resources that can account for outside changes of its objects. Names are unique only within an account, so if
+/// The estate's own resources that can account for changes of its objects. Names are unique only within an account, so if
 /// objects under several provider configurations share a name, only resources with the same provider configuration count.
+#[derive(Default)]
 pub(super) struct OwnExplanations {
     all: Explanations,
     /// The objects that exist under several provider configurations, by type and ID.
@@ -17,58 +20,92 @@ pub(super) struct OwnExplanations {
 }
 
 impl OwnExplanations {
-    /// Adds the plan's records and refreshed values to the empty explanations that `new` returns.
-    pub(super) fn of(plan: &Plan, new: impl Fn() -> Explanations) -> OwnExplanations {
-        let mut owners = BTreeMap::<_, BTreeSet<_>>::new();
-        for (address, read) in &plan.refreshed {
-            let ty = &address.resource.ty;
-            let parent = read.current.as_ref().filter(|_| parts_of(ty).next().is_some());
-            let parent = parent.filter(|_| address.resource.mode == ResourceMode::Managed);
-            if let Some(name) = parent.and_then(|parent| name(ty, &parent.value)) {
-                owners.entry(name).or_default().insert(&read.provider);
+    /// The plan's recorded, refreshed and imported objects. Refreshed values are included so that a security group rule that was
+    /// edited outside is reported only for its own resource, and not for its group as well.
+    pub(super) fn of_plan(plan: &Plan) -> OwnExplanations {
+        let mut own = OwnExplanations::of_records(plan, &[&plan.prior], &|_| true);
+        let imported =
+            plan.changes.resources.iter().filter(|it| plan.imports.contains_key(&it.address));
+        let real = plan.drift.iter().map(|it| (it, &it.after));
+        for (change, value) in real.chain(imported.map(|it| (it, &it.before))) {
+            own.add(&change.address.resource.ty, &change.provider, &value.unmark_deep());
+        }
+        own
+    }
+
+    /// The wanted instances of these states.
+    pub(super) fn of_records(
+        plan: &Plan,
+        states: &[&State],
+        is_wanted: &dyn Fn(&ResourceInstance) -> bool,
+    ) -> OwnExplanations {
+        let mut own = OwnExplanations { ambiguous: ambiguous(plan), ..OwnExplanations::default() };
+        for (address, instance) in states.iter().flat_map(|state| &state.instances) {
+            let resource = &address.resource;
+            if resource.mode != ResourceMode::Managed
+                || !is_child(&resource.ty)
+                || !is_wanted(address)
+            {
+                continue;
+            }
+            for object in instance.current.iter().chain(instance.deposed.values()) {
+                if let Ok(record) = values::json::decode(object.attributes.as_bytes()) {
+                    own.add(&resource.ty, &object.provider, &record);
+                }
             }
         }
-        owners.retain(|_, providers| providers.len() > 1);
-        let providers: BTreeSet<_> = owners.values().flatten().copied().collect();
-        let of_provider = |provider: &ProviderConfigAddress| {
-            (provider.clone(), with_plan(new(), plan, &|other| other == provider))
-        };
-        OwnExplanations {
-            all: with_plan(new(), plan, &|_| true),
-            by_provider: providers.into_iter().map(of_provider).collect(),
-            ambiguous: owners.into_keys().collect(),
+        own
+    }
+
+    fn add(&mut self, ty: &str, provider: &ProviderConfigAddress, record: &Value) {
+        self.all.add(ty, record);
+        if !self.ambiguous.is_empty() {
+            self.by_provider.entry(provider.clone()).or_default().add(ty, record);
         }
     }
 
+    /// The resources that may refer to an object. `None` if there are none.
     pub(super) fn of_object(
         &self,
-        ty: &str,
-        object: &Value,
+        object: &Snapshot<'_>,
         provider: &ProviderConfigAddress,
-    ) -> &Explanations {
-        let is_ambiguous = name(ty, object).is_some_and(|name| self.ambiguous.contains(&name));
-        self.by_provider.get(provider).filter(|_| is_ambiguous).unwrap_or(&self.all)
+    ) -> Option<&Explanations> {
+        match name(object.ty, &object.value).is_some_and(|name| self.ambiguous.contains(&name)) {
+            true => self.by_provider.get(provider),
+            false => Some(&self.all),
+        }
     }
+
+    /// The digests of the rules, attachments or policies at a path that a resource manages.
+    pub(super) fn explained_entries(
+        &self,
+        object: &Snapshot<'_>,
+        path: &Path,
+        provider: &ProviderConfigAddress,
+    ) -> BTreeSet<String> {
+        let Some((part, known)) = object.part(path).zip(self.of_object(object, provider)) else {
+            return BTreeSet::new();
+        };
+        let (identifiers, entries) = (identifiers(&object.value), part.entries(&object.value));
+        let entries = entries.into_iter();
+        let explained = entries.filter(|it| known.has_any(&identifiers, &part.explaining_keys(it)));
+        explained.map(|entry| entry.digest).collect()
+    }
+}
+
+fn ambiguous(plan: &Plan) -> BTreeSet<(String, String)> {
+    let mut owners = BTreeMap::<_, BTreeSet<_>>::new();
+    for (address, read) in &plan.refreshed {
+        let ty = &address.resource.ty;
+        let parent = read.current.as_ref().filter(|_| managed_parts_of(ty).next().is_some());
+        let parent = parent.filter(|_| address.resource.mode == ResourceMode::Managed);
+        if let Some(name) = parent.and_then(|parent| name(ty, &parent.value)) {
+            owners.entry(name).or_default().insert(&read.provider);
+        }
+    }
+    owners.into_iter().filter(|(_, providers)| providers.len() > 1).map(|(name, _)| name).collect()
 }
 
 fn name(ty: &str, object: &Value) -> Option<(String, String)> {
     Some((ty.to_owned(), identifiers(object).into_iter().next()?))
-}
-
-/// Adds the plan's recorded, refreshed and imported objects to `explanations`. Refreshed values are included so that a security group
-/// rule that was edited outside is reported only for its own resource, and not for its group as well.
-fn with_plan(
-    mut explanations: Explanations,
-    plan: &Plan,
-    is_wanted: &dyn Fn(&ProviderConfigAddress) -> bool,
-) -> Explanations {
-    explanations.add_objects(&plan.prior, is_wanted);
-    let imported =
-        plan.changes.resources.iter().filter(|it| plan.imports.contains_key(&it.address));
-    let real = plan.drift.iter().map(|it| (it, &it.after));
-    let values = real.chain(imported.map(|it| (it, &it.before)));
-    for (change, value) in values.filter(|(change, _)| is_wanted(&change.provider)) {
-        explanations.add(&change.address.resource.ty, &value.unmark_deep());
-    }
-    explanations
 }

@@ -1,259 +1,187 @@
-//! Keeps an unrelated apply from silently accepting an outside change, such as an opened port.
+//! Reads and changes the list of unaccepted outside changes.
 //!
-//! Every apply copies the objects that it has read into the records, as Terraform does. The digests
-//! of the entries that no record explains are therefore stored in the estate's record. Drift checks
-//! treat those entries as if the records lacked them. A refresh-only plan that targets their
-//! resource shows them as changes, and applying it accepts them.
+//! An apply copies the objects that it has read into the records, as Terraform does. The values that were set outside are therefore
+//! listed in the estate's record, and drift checks treat them as if the records lacked them.
 
+use super::attributes::member;
 use super::aws::parts_of;
-use super::entries::{Entry, retained, with_attribute};
-use super::explanations::{Explanations, identifiers};
-use super::own::OwnExplanations;
-use super::parts::Part;
-use super::suspects::is_kept;
-use super::unset::is_ignored;
-use crate::context::OperationContext;
-use backends::RunError;
-use engine_model::plan::changes::{Action, ResourceInstanceChange};
-use engine_model::plan::{Plan, PlanMode};
-use engine_model::saved_plan::{RecordedOptions, SavedPlan};
+use super::entries::{retained, with_attribute};
+use super::snapshot::{Addition, Snapshot, attribute_of};
+use engine_model::plan::moves::MovedInstances;
+use engine_model::record_format::body::PathBody;
 use engine_model::state::State;
-use engine_model::target::Target;
-use engine_plan::planner::ignored_paths;
-use engine_transaction::estate::EstateReading;
-use language::diagnostics::Diagnostic;
-use language::module::Configuration;
+use engine_transaction::estate::unaccepted_drift::{ObjectDrift, UnacceptedDrift, ValueDrift};
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
-use values::Value;
 use values::address::{ResourceInstance, ResourceMode};
+use values::{Path, PathStep, Value};
 
-/// The resources whose outside changes, such as added rules, a plan accepts into the records: the targets of a refresh-only plan.
-struct Accepted(Vec<Target>);
+/// The size of the largest earlier value that is kept for reports, in bytes of JSON.
+const LARGEST_VALUE: usize = 1024;
 
-impl Accepted {
-    fn by(plan: &Plan, options: &RecordedOptions) -> Accepted {
-        let targets = options.targets.iter().filter(|_| plan.mode == PlanMode::RefreshOnly);
-        Accepted(targets.filter_map(|target| target.parse().ok()).collect())
-    }
-
-    fn names(&self, address: &ResourceInstance) -> bool {
-        self.0.iter().any(|target| match target {
-            Target::Instance(instance) => instance == address,
-            Target::Resource(resource) => *resource == address.containing(),
-            Target::Module(_) => false,
-        })
-    }
-}
-
-/// Updates the estate's list of unaccepted drift (outside changes that are in the records but that no person has accepted) for a plan
-/// that is about to be applied. Writes only if the list changes.
-pub(crate) async fn update(
-    context: &OperationContext,
-    configuration: &Configuration,
-    saved: &SavedPlan,
-    reading: &EstateReading,
-) -> Result<(), RunError> {
-    let Some(header) = &reading.header else { return Ok(()) };
-    let (plan, stored) = (&saved.plan, header.unaccepted_drift());
-    let accepted = Accepted::by(plan, &saved.options);
-    let drifted = |is_wanted: &dyn Fn(&ResourceInstance) -> bool| -> BTreeSet<String> {
-        let wanted = plan.drift.iter().filter(|it| is_wanted(&it.address));
-        wanted.flat_map(|it| digests(&it.address.resource.ty, &it.after.unmark_deep())).collect()
-    };
-    let mut removed = drifted(&|address| accepted.names(address));
-    // Remove obsolete entries from the list of unaccepted drift only if no other transaction is running. Another transaction may have
-    // added entries for objects that it has not written to the records yet.
-    if !stored.is_empty() && header.under_way.len() <= 1 {
-        let (recorded, drifted) = (recorded_digests(&reading.state), drifted(&|_| true));
-        let gone = stored.iter().filter(|it| !recorded.contains(*it) && !drifted.contains(*it));
-        removed.extend(gone.cloned());
-    }
-    let mut added = unexplained(configuration, plan, &accepted);
-    added.extend(leaving(configuration, plan));
-    Ok(context.estate.change_unaccepted_drift(header, &added, &removed).await?)
-}
-
-/// After an apply, adds to the estate's list of unaccepted drift the outside changes that updates have copied into the records although
-/// the plan had not seen them, such as a port that was opened while the plan waited for approval. Returns a warning if that fails.
-pub(crate) async fn after_updates(
-    context: &OperationContext,
-    configuration: &Configuration,
-    plan: &Plan,
-) -> Option<Diagnostic> {
-    let updates = plan.changes.resources.iter();
-    let updates: Vec<_> =
-        updates.filter(|it| it.action == Action::Update && is_parent(&it.address)).collect();
-    if updates.is_empty() {
-        return None;
-    }
-    let note = async {
-        let reading = context.estate.read().await?;
-        let Some(header) = &reading.header else { return Ok(()) };
-        let mut added = BTreeSet::new();
-        for change in updates {
-            let Some(now) = record(&reading.state, &change.address) else { continue };
-            let seen = digests(&change.address.resource.ty, &change.before.unmark_deep());
-            let parts = watched_parts(configuration, plan, &change.address, &now);
-            let entries = parts.filter(|part| is_kept(change, part.attribute));
-            let entries = entries.flat_map(|part| part.entries(&now)).map(|entry| entry.digest);
-            added.extend(entries.filter(|digest| !seen.contains(digest)));
-        }
-        context.estate.change_unaccepted_drift(header, &added, &BTreeSet::new()).await
-    };
-    note.await.err().map(|error| {
-        let detail = format!(
-            "If a rule or a policy was added outside to an object that this apply has updated, drift checks will not report it: {error}."
-        );
-        Diagnostic::warning("Outside changes could not be noted", detail)
-    })
-}
-
-/// For a refresh-only plan with targets, adds the targets' unaccepted drift (outside changes that an unrelated apply copied into the
-/// records) to the plan's drift, so that there is something to review and to apply.
-pub(crate) fn show(plan: &mut Plan, options: &RecordedOptions, reading: &EstateReading) {
-    let accepted = Accepted::by(plan, options);
-    let header = reading.header.as_ref().filter(|_| !accepted.0.is_empty());
-    let unaccepted = header.map(|header| header.unaccepted_drift()).unwrap_or_default();
-    if unaccepted.is_empty() {
-        return;
-    }
-    let own = OwnExplanations::of(plan, Explanations::default);
-    let drift = std::mem::take(&mut plan.drift).into_iter();
-    let mut drift: BTreeMap<_, _> = drift.map(|it| (it.address.clone(), it)).collect();
-    for (address, refreshed) in plan.refreshed.iter().filter(|(address, _)| accepted.names(address))
-    {
-        let Some(object) = &refreshed.current else { continue };
-        for part in parts_of(&address.resource.ty) {
-            let real = object.value.unmark_deep();
-            let own = own.of_object(&address.resource.ty, &real, &refreshed.provider);
-            let mut entries = part.entries(&real);
-            entries.retain(|it| unaccepted.contains(&it.digest) && !explains(own, part, &real, it));
-            if entries.is_empty() {
-                continue;
-            }
-            let change = drift.entry(address.clone()).or_insert_with(|| ResourceInstanceChange {
-                address: address.clone(),
-                previous_address: None,
-                deposed: None,
-                provider: refreshed.provider.clone(),
-                action: Action::Update,
-                reason: None,
-                before: object.value.clone(),
-                after: object.value.clone(),
-                requires_replace: Vec::new(),
-                private: object.private.clone(),
-                dependencies: object.dependencies.clone(),
-                create_before_destroy: object.create_before_destroy,
-            });
-            change.action = Action::Update;
-            change.before = without(&change.before, part, &entries);
-        }
-    }
-    plan.drift = drift.into_values().collect();
-}
-
-fn without(object: &Value, part: &Part, entries: &[Entry]) -> Value {
-    let Some(value) = object.attribute(part.attribute) else { return object.clone() };
-    let elements: BTreeSet<&Value> = entries.iter().flat_map(|it| &it.element).collect();
-    let value = match elements.is_empty() {
-        true => Value::null(value.ty()),
-        false => retained(&value.unmark_deep(), |element| !elements.contains(element)),
-    };
-    with_attribute(object, part.attribute, &value)
-}
-
-/// The digests of the items, such as security group rules, that the plan found in remote objects, that the records lack, and that no
-/// resource manages.
-fn unexplained(
-    configuration: &Configuration,
-    plan: &Plan,
-    accepted: &Accepted,
-) -> BTreeSet<String> {
-    let mut found = BTreeSet::new();
-    let drift =
-        plan.drift.iter().filter(|it| is_parent(&it.address) && !accepted.names(&it.address));
-    let drift: Vec<_> = drift.collect();
-    if drift.is_empty() {
-        return found;
-    }
-    let own = OwnExplanations::of(plan, Explanations::default);
-    let changes = plan.changes.resources.iter().filter(|change| change.deposed.is_none());
-    let changes: BTreeMap<_, _> = changes.map(|change| (&change.address, change)).collect();
-    for ResourceInstanceChange { address, provider, before, after, .. } in drift {
-        let (ty, real) = (&address.resource.ty, after.unmark_deep());
-        let (recorded, own) =
-            (digests(ty, &before.unmark_deep()), own.of_object(ty, &real, provider));
-        for part in watched_parts(configuration, plan, address, &real) {
-            if changes.get(address).is_none_or(|change| is_kept(change, part.attribute)) {
-                let new =
-                    part.entries(&real).into_iter().filter(|it| !recorded.contains(&it.digest));
-                found.extend(new.filter(|it| !explains(own, part, &real, it)).map(|it| it.digest));
-            }
-        }
-    }
-    found
-}
-
-/// The digests of the items in a parent's attribute, such as a security group's rules, whose own resource the plan deletes or changes.
-/// They stay in the parent's record until it is read again, and must be reported if someone adds them back. A targeted plan may not have
-/// read the parent.
-fn leaving(configuration: &Configuration, plan: &Plan) -> BTreeSet<String> {
-    let mut leaving = Explanations::default();
-    let changes = plan.changes.resources.iter();
-    for change in changes.filter(|it| !matches!(it.action, Action::NoOp | Action::Forget)) {
-        leaving.add(&change.address.resource.ty, &change.before.unmark_deep());
-    }
-    let mut found = BTreeSet::new();
-    for address in plan.prior.instances.keys().filter(|it| !leaving.is_empty() && is_parent(it)) {
-        let read = plan.refreshed.get(address).and_then(|it| it.current.as_ref());
-        let parent = read.map(|object| object.value.unmark_deep());
-        let Some(parent) = parent.or_else(|| record(&plan.prior, address)) else { continue };
-        let parts = watched_parts(configuration, plan, address, &parent);
-        let entries = parts.flat_map(|part| part.entries(&parent));
-        let identifiers = identifiers(&parent);
-        let entries =
-            entries.filter(|it| leaving.has_any(&identifiers, std::slice::from_ref(&it.key)));
-        found.extend(entries.map(|entry| entry.digest));
-    }
-    found
-}
-
-fn is_parent(address: &ResourceInstance) -> bool {
-    address.resource.mode == ResourceMode::Managed
-        && parts_of(&address.resource.ty).next().is_some()
-}
-
-/// The attributes of an object that separate resources fill, except those under `ignore_changes`.
-fn watched_parts<'a>(
-    configuration: &Configuration,
-    plan: &Plan,
-    address: &'a ResourceInstance,
-    object: &Value,
-) -> impl Iterator<Item = &'static Part> + use<'a> {
-    let resource = &address.resource;
-    let provider = plan.refreshed.get(address).map(|it| &it.provider.provider);
-    let schema = provider.and_then(|it| plan.schemas.get(it, resource.mode, &resource.ty));
-    let block = configuration.resource(&address.config());
-    let ignored = block.zip(schema).map_or(Vec::new(), |(block, schema)| {
-        ignored_paths(&block.lifecycle.ignore_changes, &schema.block, object)
+/// The unaccepted changes, by the address that each object has in `state`. `moves` are the moves that led to that state.
+pub(super) fn by_instance(
+    drift: UnacceptedDrift,
+    state: &State,
+    moves: &MovedInstances,
+) -> BTreeMap<ResourceInstance, ObjectDrift> {
+    let id_at = |address: &ResourceInstance| id_of(&record(state, address)?);
+    let by_id = LazyCell::new(|| {
+        let ids = state.instances.keys().filter_map(|at| Some(((&at.resource.ty, id_at(at)?), at)));
+        ids.collect::<BTreeMap<_, _>>()
     });
-    parts_of(&resource.ty).filter(move |part| !is_ignored(&ignored, part.attribute))
+    let targets: BTreeMap<_, _> = moves.iter().map(|(now, was)| (was, now)).collect();
+    let mut found = BTreeMap::<_, ObjectDrift>::new();
+    for (address, ObjectDrift { id, values }) in drift.objects {
+        let Ok(was) = address.parse::<ResourceInstance>() else { continue };
+        let mut address = targets.get(&was).map_or(was.clone(), |now| (*now).clone());
+        if let Some(id) = id.clone().filter(|id| id_at(&address).as_ref() != Some(id))
+            && let Some(moved) = by_id.get(&(&address.resource.ty, id)).map(|it| (*it).clone())
+        {
+            address = moved;
+        }
+        let id = id_at(&address).or(id);
+        let object = found.entry(address).or_default();
+        object.id = id;
+        for value in values {
+            let Ok(path) = value.path.to_path() else { continue };
+            let Some(own) = value_at(object, &path) else { continue };
+            own.unaccepted.extend(value.unaccepted);
+            own.accepted.extend(value.accepted);
+            own.before = own.before.take().or(value.before);
+        }
+    }
+    add_released(&mut found, &drift.released, state);
+    found
 }
 
-fn explains(explanations: &Explanations, part: &Part, parent: &Value, entry: &Entry) -> bool {
-    explanations.has_any(&identifiers(parent), &part.explaining_keys(entry))
-}
-
-fn digests(ty: &str, object: &Value) -> BTreeSet<String> {
-    parts_of(ty).flat_map(|part| part.entries(object)).map(|entry| entry.digest).collect()
+/// Finds the objects of the digests that an earlier release has stored.
+fn add_released(
+    found: &mut BTreeMap<ResourceInstance, ObjectDrift>,
+    digests: &BTreeSet<String>,
+    state: &State,
+) {
+    for address in state.instances.keys().filter(|_| !digests.is_empty()) {
+        for part in parts_of(&address.resource.ty) {
+            let Some(record) = record(state, address) else { continue };
+            let entries = part.entries(&record).into_iter().map(|entry| entry.digest);
+            for digest in entries.filter(|digest| digests.contains(digest)) {
+                let object = found.entry(address.clone()).or_default();
+                object.id = id_of(&record);
+                if let Some(value) = value_at(object, &Path::attribute(part.attribute)) {
+                    value.unaccepted.insert(digest);
+                }
+            }
+        }
+    }
 }
 
 fn record(state: &State, address: &ResourceInstance) -> Option<Value> {
-    let object = state.instances.get(address)?.current.as_ref()?;
+    let object = state.instances.get(address)?.current.as_ref();
+    let object = object.filter(|_| address.resource.mode == ResourceMode::Managed)?;
     values::json::decode(object.attributes.as_bytes()).ok()
 }
 
-fn recorded_digests(state: &State) -> BTreeSet<String> {
-    let parents = state.instances.keys().filter(|address| is_parent(address));
-    parents.filter_map(|it| Some(digests(&it.resource.ty, &record(state, it)?))).flatten().collect()
+fn id_of(object: &Value) -> Option<String> {
+    member(object, &["arn", "id"])
+}
+
+/// The entry for a path, which is added if there is none. `None` if the path cannot be stored.
+fn value_at<'a>(object: &'a mut ObjectDrift, path: &Path) -> Option<&'a mut ValueDrift> {
+    let path = PathBody::from_path(path).ok()?;
+    if !object.values.iter().any(|value| value.path == path) {
+        let (unaccepted, accepted) = Default::default();
+        object.values.push(ValueDrift { path: path.clone(), unaccepted, accepted, before: None });
+    }
+    object.values.iter_mut().find(|value| value.path == path)
+}
+
+/// The entries of one top-level attribute, each with its path.
+pub(super) fn values_of<'a>(
+    object: Option<&'a ObjectDrift>,
+    attribute: &str,
+) -> Vec<(Path, &'a ValueDrift)> {
+    let values = object.into_iter().flat_map(|object| &object.values);
+    let values = values.filter_map(|value| Some((value.path.to_path().ok()?, value)));
+    values.filter(|(path, _)| attribute_of(path) == Some(attribute)).collect()
+}
+
+/// Lists values that were added to `old` outside.
+pub(super) fn add_unaccepted(object: &mut ObjectDrift, old: &Snapshot<'_>, addition: &Addition) {
+    let Addition { path, added, replaced } = addition;
+    object.id = id_of(&old.value);
+    let Some(value) = value_at(object, path) else { return };
+    let added = added - &value.accepted;
+    if added.is_empty() {
+        return;
+    }
+    if value.unaccepted.is_empty() {
+        let top = attribute_of(path).and_then(|name| old.marked.attribute(name));
+        // An attribute that separate resources fill may be a copy of their sensitive arguments.
+        let may_keep =
+            old.part(path).is_none() && !top.is_some_and(|it| it.deep_marks().is_secret());
+        let before = path.get(&old.value).filter(|_| may_keep);
+        let json = before.and_then(|before| values::json::to_json(&before, &before.ty()).ok());
+        value.before = json.filter(|json| json.len() <= LARGEST_VALUE);
+    }
+    value.accepted.extend(replaced - &value.unaccepted);
+    value.unaccepted.extend(added);
+}
+
+/// Lists values that an apply has added to `old` without recording them.
+pub(super) fn add_accepted(object: &mut ObjectDrift, old: &Snapshot<'_>, addition: &Addition) {
+    object.id = id_of(&old.value);
+    if let Some(value) = value_at(object, &addition.path) {
+        let added = &addition.added - &value.unaccepted;
+        value.accepted.extend(added);
+    }
+}
+
+/// The recorded value of an attribute without its unaccepted changes, as far as the earlier values are known.
+pub(super) fn as_accepted(
+    recorded: &Snapshot<'_>,
+    attribute: &str,
+    values: &[(Path, &ValueDrift)],
+) -> Option<Value> {
+    let mut object = recorded.value.clone();
+    for (path, value) in values {
+        if recorded.digests(path).is_disjoint(&value.unaccepted) {
+            continue;
+        }
+        let Some(now) = path.get(&object) else { continue };
+        let entries = recorded.part(path).map(|part| part.entries(&recorded.value));
+        let entries =
+            entries.into_iter().flatten().filter(|it| value.unaccepted.contains(&it.digest));
+        let elements: BTreeSet<Value> = entries.filter_map(|entry| entry.element).collect();
+        let before = match &value.before {
+            Some(json) => values::json::from_json(json.as_bytes(), &now.ty()).ok(),
+            None if elements.is_empty() => None,
+            None => Some(retained(&now, |element| !elements.contains(element))),
+        };
+        object = replaced(&object, &path.0, &before.unwrap_or_else(|| Value::null(now.ty())));
+    }
+    object.attribute(attribute)
+}
+
+/// The recorded object without the unaccepted changes of these attributes.
+pub(super) fn object_as_accepted<'a>(
+    recorded: &Snapshot<'_>,
+    object: &ObjectDrift,
+    attributes: impl Iterator<Item = &'a str>,
+) -> Value {
+    attributes.fold(recorded.marked.clone(), |whole, attribute| {
+        let accepted = as_accepted(recorded, attribute, &values_of(Some(object), attribute));
+        match accepted.filter(|it| Some(it) != recorded.value.attribute(attribute).as_ref()) {
+            Some(accepted) => with_attribute(&whole, attribute, &accepted),
+            None => whole,
+        }
+    })
+}
+
+fn replaced(whole: &Value, steps: &[PathStep], part: &Value) -> Value {
+    let Some((step, rest)) = steps.split_first() else { return part.clone() };
+    whole.map_children(&mut |own, child| match own == *step {
+        true => replaced(child, rest, part),
+        false => child.clone(),
+    })
 }

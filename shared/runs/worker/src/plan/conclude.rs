@@ -30,7 +30,7 @@ pub(super) async fn conclude(
     deployment: &Deployment,
     purpose: Purpose,
     prepared: &Prepared,
-    Planned { saved, diagnostics, mut verdicts, unset }: Planned,
+    Planned { saved, diagnostics, mut verdicts }: Planned,
     runner: Option<&Runner>,
 ) -> Result<Answer, StepError> {
     let sources = &prepared.source.configuration.sources;
@@ -84,7 +84,7 @@ pub(super) async fn conclude(
         ),
         (None, Purpose::Check) => {
             let context = &prepared.context;
-            let check = drift_check::conclude(step, deployment, context, &saved, &unset, output);
+            let check = drift_check::conclude(step, deployment, context, &saved, output);
             return Box::pin(check).await;
         }
         _ if is_stored => return store(step, deployment, saved, changes, written, output).await,

@@ -10,7 +10,6 @@ use engine_model::plan::clean::RefreshScope;
 use engine_model::saved_plan::SavedPlan;
 use engine_model::verdict::Verdict;
 use engine_plan::planner::{AbsentInstances, PlanOptions};
-use handlers::drift::UnsetAttributes;
 use handlers::plan::PlanRequest;
 use handlers::refresh::{IndexAccess, RefreshSettings, SuspectedDrift};
 use language::diagnostics::Diagnostics;
@@ -27,7 +26,6 @@ use run_step::variables;
 use run_step::workload::{self, Workload};
 use run_store::events;
 use std::ops::ControlFlow::{self, Break, Continue};
-use std::sync::Arc;
 
 /// A plan that has not been judged yet. It is incomplete if `diagnostics` has errors.
 pub(super) struct Planned {
@@ -35,8 +33,6 @@ pub(super) struct Planned {
     pub(super) diagnostics: Diagnostics,
     /// The results of checking the records that it was made from.
     pub(super) verdicts: Vec<Verdict>,
-    /// Collected only for a drift check.
-    pub(super) unset: Arc<UnsetAttributes>,
 }
 
 /// Breaks with the step's response if the plan has to be made again.
@@ -51,10 +47,6 @@ pub(super) async fn plan(
     // Advice against `-target` does not apply to targets that the deployment has chosen.
     let advice = request.options.targeting_warning().filter(|_| kind.has_chosen_targets());
     let Prepared { context, source, is_scratch, warnings, inputs, checkout, .. } = prepared;
-    let unset = Arc::new(UnsetAttributes::default());
-    if purpose == Purpose::Check {
-        context.environment.hooks.push(unset.clone());
-    }
     // A check can print any value of the state, also of a data source that no change shows.
     if !deployment.checks_of(&step.run.estate.0).is_empty() {
         context.environment.hooks.push(step.redactor.observer());
@@ -96,7 +88,7 @@ pub(super) async fn plan(
     // Count both changes and refreshed objects, because a refresh-only plan has no changes and a first plan has refreshed nothing.
     let resources = outcome.plan().changes.resources.len().max(outcome.plan().refreshed.len());
     workload::note(|so_far| Workload { resources, ..so_far });
-    Ok(Continue(Planned { saved: outcome.saved, diagnostics, verdicts: outcome.verdicts, unset }))
+    Ok(Continue(Planned { saved: outcome.saved, diagnostics, verdicts: outcome.verdicts }))
 }
 
 async fn request(

@@ -156,6 +156,7 @@ fn a_failed_apply_records_its_side_effects() {
     let failing = "resource \"test_thing\" \"bad\" {\nname = \"bad\"\nfail_on = \"create\"\n}\n";
     estate.configure(&(server("") + ATTACHMENT + failing));
     assert_eq!(estate.run(&APPLY).status.code(), Some(1));
+    assert!(findings(&estate).iter().all(|it| it.starts_with("pending")));
     apply(&estate, &(server("") + ATTACHMENT));
     assert_eq!(findings(&estate), [""; 0]);
 }

@@ -3,6 +3,7 @@
 mod claims;
 mod invocations;
 mod journal;
+mod known_records;
 mod messages;
 
 use crate::estate::{

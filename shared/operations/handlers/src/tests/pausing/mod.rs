@@ -2,6 +2,7 @@
 
 mod cloud;
 mod limits;
+mod parents;
 mod property;
 mod reads;
 mod updates;

@@ -1,0 +1,66 @@
+//! The interface through which an apply reports changes that it did not plan, before it copies them into the records.
+
+use async_trait::async_trait;
+use engine_model::object::{Object, StoredObject};
+use engine_model::plan::Plan;
+use engine_model::record_format::body::ClaimedAction;
+use engine_model::state::{InstanceState, State};
+use engine_transaction::recorder::RecordError;
+use engine_transaction::transaction::InFlight;
+use providers::TypedSchema;
+use values::Value;
+use values::address::{ProviderConfigAddress, ResourceInstance};
+
+/// The values of one object at two times, with their marks.
+#[derive(Clone)]
+pub struct ObjectChange {
+    pub address: ResourceInstance,
+    pub provider: ProviderConfigAddress,
+    pub schema: TypedSchema,
+    pub before: Value,
+    pub after: Value,
+}
+
+/// Remembers which recorded values were set outside Plumbline, so that recording them does not accept them.
+#[async_trait]
+pub trait DriftLog: Send + Sync {
+    /// These objects differ from their records, and no call of this invocation can be the cause.
+    async fn changed_outside(&self, changes: &[ObjectChange]) -> Result<(), RecordError>;
+
+    /// These objects changed while the apply updated them or changed their children. `records` has the apply's results.
+    async fn changed_during_calls(
+        &self,
+        changes: &[ObjectChange],
+        records: &State,
+    ) -> Result<(), RecordError>;
+
+    /// These changes, which were reported as [changed during calls](Self::changed_during_calls), are not written to the records.
+    async fn left_unrecorded(&self, changes: &[ObjectChange]) -> Result<(), RecordError>;
+}
+
+/// Decodes a record without a provider call. `None` if another version of the schema wrote it.
+pub fn decode_record(stored: &StoredObject, schema: &TypedSchema) -> Option<Object> {
+    let json = (stored.schema_version == schema.version).then_some(&stored.attributes)?;
+    let value = values::json::from_json(json.as_bytes(), schema.ty()).ok()?;
+    Some(stored.decoded(&value, &schema.block))
+}
+
+/// The difference between a record and the object that a takeover has read for it. The interrupted call may have caused it, but
+/// so may anyone since then.
+pub(crate) fn found_by_takeover(
+    plan: &Plan,
+    InFlight { address, claim, recorded, .. }: &InFlight,
+    found: &InstanceState,
+) -> Option<ObjectChange> {
+    let found = found.current.as_ref().filter(|_| claim.action != ClaimedAction::Create)?;
+    let resource = &address.resource;
+    let schema = plan.schemas.get(&found.provider.provider, resource.mode, &resource.ty)?;
+    let schema = TypedSchema::from((**schema).clone());
+    Some(ObjectChange {
+        address: address.clone(),
+        provider: found.provider.clone(),
+        before: decode_record(recorded.current.as_ref()?, &schema)?.value,
+        after: decode_record(found, &schema)?.value,
+        schema,
+    })
+}

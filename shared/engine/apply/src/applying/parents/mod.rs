@@ -1,0 +1,410 @@
+//! Separates the side effects of an apply from outside changes.
+//!
+//! A call can change objects other than its own: adding a rule changes its security group. An object that a changed resource
+//! names is its *parent*. It is read before the first call of its children and after the last, however many
+//! there are. Differences from the record in the first read are outside changes. Differences between the two reads are recorded
+//! as the apply's work. The same holds for an updated object, whose second read is the update's result.
+
+mod index;
+
+use super::ApplyWalk;
+use super::drift_log::{DriftLog, ObjectChange, decode_record};
+use super::instance_records::stored;
+use super::resource::schema;
+use engine_evaluate::change_rules::is_empty;
+use engine_evaluate::evaluation::provider_meta::running_at;
+use engine_evaluate::objects::read::read_unobserved;
+use engine_evaluate::provider::diagnostics::CallFailure;
+use engine_model::durations::has_remote_effects;
+use engine_model::environment::stop::StopLevel;
+use engine_model::hashing::HashSet;
+use engine_model::object::Object;
+use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::saved_plan::configurable_attributes;
+use engine_model::service_values::is_set_by_service;
+use engine_model::value_paths::restore_path;
+use engine_transaction::recorder::RecordError;
+use engine_transaction::transaction::EstateRecorder;
+use futures::stream::{self, StreamExt};
+use index::{Child, Index};
+use language::diagnostics::Diagnostic;
+use providers::TypedSchema;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use tokio::sync::OnceCell;
+use values::address::{ProviderConfigAddress, ResourceInstance, ResourceMode};
+use values::quote::shell_quoted;
+use values::remedy::PLUMB;
+use values::{Path, Value};
+
+/// The reads of parents in one walk.
+pub(crate) struct Parents {
+    log: Arc<dyn DriftLog>,
+    records: Arc<EstateRecorder>,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// Built on first use.
+    index: Option<Index>,
+    /// The provider blocks that are configured and still running.
+    providers: HashSet<ProviderConfigAddress>,
+    /// Each object before the first call that may have changed it. `None` if that is unknown.
+    before: BTreeMap<ResourceInstance, Arc<OnceCell<Option<Value>>>>,
+    /// Each parent after the last call of its children.
+    after: BTreeMap<ResourceInstance, Value>,
+    /// The children whose calls have ended since parents were last read.
+    ended: Vec<Child>,
+    /// The parents that were changed themselves after they had been read.
+    outdated: BTreeSet<ResourceInstance>,
+    /// The instances that this walk has created.
+    created: HashSet<ResourceInstance>,
+    /// The parents of children that earlier invocations changed.
+    of_earlier_calls: BTreeSet<ResourceInstance>,
+}
+
+/// An object as its record has it.
+struct Recorded {
+    provider: ProviderConfigAddress,
+    schema: TypedSchema,
+    object: Object,
+}
+
+impl Recorded {
+    fn change(&self, address: &ResourceInstance, before: &Value, after: &Value) -> ObjectChange {
+        ObjectChange {
+            address: address.clone(),
+            provider: self.provider.clone(),
+            schema: self.schema.clone(),
+            before: before.clone(),
+            after: after.clone(),
+        }
+    }
+}
+
+impl Parents {
+    pub(crate) fn new(log: Arc<dyn DriftLog>, records: Arc<EstateRecorder>) -> Parents {
+        Parents { log, records, state: Mutex::default() }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn provider_started(&self, address: &ProviderConfigAddress) {
+        self.state().providers.insert(address.without_key());
+    }
+
+    pub(super) fn provider_stops(&self, address: &ProviderConfigAddress) {
+        self.state().providers.remove(&address.without_key());
+    }
+
+    /// Reads the parents of a change before its call. `config` is `None` for a delete. Pass the result to [`Parents::after_call`].
+    pub(super) async fn before_call(
+        &self,
+        walk: &ApplyWalk,
+        change: &ResourceInstanceChange,
+        config: Option<&Value>,
+    ) -> Option<Child> {
+        let child = child(walk, change, config)?;
+        for parent in self.parents_of(walk, &child) {
+            // An object that this plan creates has no earlier value to compare with.
+            let action = walk.change(&parent).map_or(Action::NoOp, |change| change.action);
+            if action.creates() && !walk.members.is_begun(&parent) {
+                continue;
+            }
+            // The child's permit covers the read. If this fails, all that the second read finds counts as an outside change.
+            let _ = self.note_before(walk, &parent, self.read(walk, &parent)).await;
+        }
+        Some(child)
+    }
+
+    /// Notes that a call has ended, whatever its result.
+    pub(super) fn after_call(&self, child: Option<Child>) {
+        self.state().ended.extend(child);
+    }
+
+    /// Notes that the record of an instance has a new object, or new values.
+    pub(super) fn recorded(&self, change: &ResourceInstanceChange) {
+        let (address, mut state) = (&change.address, self.state());
+        if change.action.creates() && !change.after.is_null() && change.deposed.is_none() {
+            state.before.remove(address);
+            state.created.insert(address.clone());
+        }
+        if state.after.remove(address).is_some() {
+            state.outdated.insert(address.clone());
+        }
+        if let Some((index, object)) = state.index.as_mut().zip(self.records.known_object(address))
+        {
+            index.add(address, &object);
+        }
+    }
+
+    /// Logs the outside changes of an object before its update.
+    ///
+    /// # Errors
+    /// If they cannot be logged. The object must then not be recorded.
+    pub(super) async fn before_update(
+        &self,
+        walk: &ApplyWalk,
+        address: &ResourceInstance,
+        reading: impl Future<Output = Option<Value>>,
+    ) -> Result<(), RecordError> {
+        if self.value_before(address).is_none() {
+            self.state().before.remove(address);
+        }
+        self.note_before(walk, address, reading).await
+    }
+
+    /// Logs the outside changes that `reading` shows, unless the object was already read before an earlier call.
+    async fn note_before(
+        &self,
+        walk: &ApplyWalk,
+        address: &ResourceInstance,
+        reading: impl Future<Output = Option<Value>>,
+    ) -> Result<(), RecordError> {
+        let before = self.state().before.entry(address.clone()).or_default().clone();
+        let note = || async {
+            let Some(value) = reading.await else { return Ok::<_, RecordError>(None) };
+            let Some(recorded) = self.recorded_or_planned(walk, address) else { return Ok(None) };
+            let change = recorded.change(address, &recorded.object.value, &value);
+            self.log.changed_outside(&[change]).await?;
+            Ok(Some(value))
+        };
+        before.get_or_try_init(note).await.map(drop)
+    }
+
+    /// Reads the parents of the calls that have ended. Call this before a provider stops or loses its credentials.
+    pub(super) async fn read_again(&self, walk: &ApplyWalk) {
+        let ended = std::mem::take(&mut self.state().ended);
+        let mut parents = std::mem::take(&mut self.state().outdated);
+        parents.extend(ended.iter().flat_map(|it| self.parents_of(walk, it)));
+        let reads = parents.into_iter().map(|address| self.read_after(walk, address));
+        let reads: Vec<_> = reads.collect();
+        let parallelism = walk.context.environment.parallelism.max(1);
+        stream::iter(reads).buffer_unordered(parallelism).collect::<()>().await;
+    }
+
+    async fn read_after(&self, walk: &ApplyWalk, address: ResourceInstance) {
+        let Some(stored) = self.records.known_object(&address) else { return };
+        let (provider, ty) = (&stored.provider.provider, &address.resource.ty);
+        let Some(_permit) = walk.context.permit_to_call(provider, ty).await else { return };
+        // A stop ends the wait for the user's limits, which must still hold.
+        let has_limits = || !walk.context.environment.providers.call_limits().limits.is_empty();
+        if walk.context.stop.is_stopping() && has_limits() {
+            return;
+        }
+        let Some(value) = self.read(walk, &address).await else { return };
+        let mut state = self.state();
+        if self.records.known_object(&address).as_ref() == Some(&stored) {
+            state.after.insert(address, value);
+        } else {
+            state.outdated.insert(address);
+        }
+    }
+
+    /// Ends an invocation that leaves work. No record is written, because the remaining changes must see the same values as
+    /// without a pause.
+    pub(super) async fn pause(&self, walk: &ApplyWalk) {
+        self.read_again(walk).await;
+        if let Some(own) = self.log_changes(walk).await {
+            warn(walk, self.log.left_unrecorded(&own).await);
+        }
+    }
+
+    /// Ends the last invocation: reads the parents of all calls, and records their changes. Returns the new values.
+    pub(super) async fn commit(&self, walk: &ApplyWalk) -> Vec<(ResourceInstance, Value)> {
+        self.add_earlier_calls(walk);
+        self.read_again(walk).await;
+        let Some(mut own) = self.log_changes(walk).await else { return Vec::new() };
+        let after = std::mem::take(&mut self.state().after);
+        let writes: Vec<_> = after.iter().map(|(at, value)| self.record(walk, at, value)).collect();
+        let parallelism = walk.context.environment.parallelism.max(1);
+        let written: Vec<_> = stream::iter(writes).buffered(parallelism).collect().await;
+        let (mut values, mut unrecorded) = (Vec::new(), HashSet::default());
+        for (address, written) in after.into_keys().zip(written) {
+            match written {
+                Written::Nothing => {}
+                Written::Value(value) => values.push((address, value)),
+                Written::Failed => drop(unrecorded.insert(address)),
+            }
+        }
+        own.retain(|change| unrecorded.contains(&change.address));
+        warn(walk, self.log.left_unrecorded(&own).await);
+        values
+    }
+
+    fn add_earlier_calls(&self, walk: &ApplyWalk) {
+        let changes = walk.plan.changes.resources.iter();
+        for change in changes.filter(|change| walk.members.is_begun(&change.address)) {
+            let now = self.recorded_or_planned(walk, &change.address);
+            let now = now.map(|it| configurable_attributes(&it.schema.block, &it.object.value));
+            if let Some(child) = child(walk, change, now.as_ref()) {
+                let parents = self.parents_of(walk, &child);
+                let mut state = self.state();
+                state.of_earlier_calls.extend(parents);
+                state.ended.push(child);
+            }
+        }
+    }
+
+    /// Logs the changes of parents and updated objects. Returns those during this walk's calls, or `None` after an error.
+    async fn log_changes(&self, walk: &ApplyWalk) -> Option<Vec<ObjectChange>> {
+        let addresses: BTreeSet<_> = {
+            let state = self.state();
+            state.before.keys().chain(state.after.keys()).cloned().collect()
+        };
+        let (mut own, mut outside) = (Vec::new(), Vec::new());
+        for address in addresses {
+            let Some(recorded) = self.recorded_or_planned(walk, &address) else { continue };
+            let (before, value) = (self.value_before(&address), &recorded.object.value);
+            let state = self.state();
+            let result = walk.records.is_touched(&address).then_some(value);
+            let Some(after) = state.after.get(&address).or(result) else { continue };
+            match before.as_ref().or(state.created.contains(&address).then_some(value)) {
+                Some(before) => own.push(recorded.change(&address, before, after)),
+                None => outside.push(recorded.change(&address, value, after)),
+            }
+        }
+        own.retain(|change| change.before != change.after);
+        let mut logged = self.log.changed_outside(&outside).await;
+        if logged.is_ok() && !own.is_empty() {
+            logged = self.log.changed_during_calls(&own, &self.records.known_instances()).await;
+        }
+        warn(walk, logged).then_some(own)
+    }
+
+    fn value_before(&self, address: &ResourceInstance) -> Option<Value> {
+        self.state().before.get(address)?.get()?.clone()
+    }
+
+    /// Writes the attributes of a parent that its children may have changed. The others stay as they are, so that an argument that
+    /// was changed outside is still reported as such.
+    async fn record(&self, walk: &ApplyWalk, address: &ResourceInstance, after: &Value) -> Written {
+        let Some(Recorded { provider, schema, mut object }) = self.recorded_now(walk, address)
+        else {
+            return Written::Failed;
+        };
+        let is_behind =
+            walk.records.is_touched(address) || self.state().of_earlier_calls.contains(address);
+        let before = self.value_before(address).filter(|_| !is_behind);
+        let (recorded, now) = (object.value.unmark_deep(), after.unmark_deep());
+        let before = before.map_or_else(|| recorded.clone(), |value| value.unmark_deep());
+        for (name, old) in recorded.as_map().into_iter().flatten() {
+            let is_left_to_others = schema.block.attributes.get(name).is_none_or(|it| it.computed)
+                || is_empty(old.clone())
+                || old.as_str() == Some("")
+                || is_set_by_service(&address.resource.ty, name);
+            if is_left_to_others && before.attribute(name) != now.attribute(name) {
+                object.value = restore_path(&object.value, after, &Path::attribute(name.clone()));
+            }
+        }
+        if object.value.unmark_deep() == recorded {
+            return Written::Nothing;
+        }
+        let Ok(stored) = stored(&provider, &schema, &object) else { return Written::Failed };
+        match self.records.refresh_known(address, stored).await {
+            Ok(true) => Written::Value(object.value),
+            Ok(false) | Err(_) => Written::Failed,
+        }
+    }
+
+    /// The parents that still exist after the apply.
+    fn parents_of(&self, walk: &ApplyWalk, child: &Child) -> BTreeSet<ResourceInstance> {
+        let new = || Index::new(&walk.plan, &self.records.known_instances());
+        let mut parents = self.state().index.get_or_insert_with(new).parents_of(child);
+        parents.retain(|parent| {
+            walk.change(parent)
+                .is_none_or(|it| !matches!(it.action, Action::Delete | Action::Forget))
+        });
+        parents
+    }
+
+    /// Reads an object. `None` if it is gone or cannot be read, or if this apply does not use its provider configuration.
+    async fn read(&self, walk: &ApplyWalk, address: &ResourceInstance) -> Option<Value> {
+        let context = &walk.context;
+        let Recorded { provider, schema, object } = self.recorded_or_planned(walk, address)?;
+        let is_configured = self.state().providers.contains(&provider.without_key());
+        let provider = running_at(context, &provider, address).filter(|_| is_configured)?;
+        let read = tokio::select! {
+            biased;
+            () = context.stop.reached(StopLevel::Graceful) => return None,
+            read = read_unobserved(context, &*provider, &schema, address, &object) => read,
+        };
+        match read {
+            Ok((now, _)) => {
+                let value = now?.value;
+                context.environment.hook(|hook| hook.object_known(&value));
+                Some(value)
+            }
+            // The changes themselves report a provider that has died.
+            Err(CallFailure::Call(_)) => None,
+            Err(failure) => {
+                context.report([unread(address, &failure)]);
+                None
+            }
+        }
+    }
+
+    fn recorded_now(&self, walk: &ApplyWalk, address: &ResourceInstance) -> Option<Recorded> {
+        let stored = self.records.known_object(address)?;
+        let schema = schema(walk, address, &stored.provider.provider)?;
+        let object = decode_record(&stored, &schema)?;
+        Some(Recorded { provider: stored.provider, schema, object })
+    }
+
+    /// Falls back to the plan's object if an older provider wrote the record.
+    fn recorded_or_planned(
+        &self,
+        walk: &ApplyWalk,
+        address: &ResourceInstance,
+    ) -> Option<Recorded> {
+        self.recorded_now(walk, address).or_else(|| {
+            self.records.known_object(address)?;
+            let planned = walk.plan.refreshed.get(address)?;
+            let schema = schema(walk, address, &planned.provider.provider)?;
+            let object = planned.current.clone()?;
+            Some(Recorded { provider: planned.provider.clone(), schema, object })
+        })
+    }
+}
+
+/// The result of recording a parent.
+enum Written {
+    /// Its record was up to date.
+    Nothing,
+    Value(Value),
+    Failed,
+}
+
+/// `None` if the change cannot affect other objects.
+fn child(
+    walk: &ApplyWalk,
+    change: &ResourceInstanceChange,
+    config: Option<&Value>,
+) -> Option<Child> {
+    let (address, provider) = (&change.address, &change.provider.provider);
+    let has_effects = address.resource.mode == ResourceMode::Managed
+        && !matches!(change.action, Action::NoOp | Action::Forget)
+        && has_remote_effects(provider);
+    let schema = has_effects.then(|| schema(walk, address, provider))??;
+    let old = configurable_attributes(&schema.block, &change.before);
+    Some(Child::new(change, &Vec::from_iter(config.cloned().into_iter().chain([old]))))
+}
+
+/// Reports a failure to log changes. Returns whether there was none.
+fn warn(walk: &ApplyWalk, logged: Result<(), RecordError>) -> bool {
+    let Err(RecordError { summary, detail }) = logged else { return true };
+    walk.context.report([Diagnostic::warning(summary, detail)]);
+    false
+}
+
+fn unread(address: &ResourceInstance, failure: &CallFailure) -> Diagnostic {
+    let detail = format!(
+        "This apply changes a resource that refers to {address}, which could not be read: {}. A drift check may report the effects on it as an outside change. To accept them, run `{PLUMB} apply -refresh-only -target={}`.",
+        failure.summary(),
+        shell_quoted(address)
+    );
+    Diagnostic::warning("A parent object could not be read", detail)
+}

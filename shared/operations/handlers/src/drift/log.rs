@@ -1,0 +1,272 @@
+//! Keeps an apply from accepting outside changes, by listing each before it can reach a record.
+
+use super::acceptance::Accepted;
+use super::configured::Configured;
+use super::own::OwnExplanations;
+use super::snapshot::{Addition, Snapshot, attribute_of};
+use super::unaccepted::{add_accepted, add_unaccepted, by_instance};
+use async_trait::async_trait;
+use engine_apply::applying::drift_log::{DriftLog, ObjectChange, decode_record};
+use engine_model::plan::changes::Action;
+use engine_model::plan::moves::moved_state;
+use engine_model::plan::{Plan, PlanMode};
+use engine_model::saved_plan::SavedPlan;
+use engine_model::state::State;
+use engine_transaction::estate::unaccepted_drift::{ObjectDrift, UnacceptedDrift};
+use engine_transaction::estate::{Estate, EstateError, EstateHeader, EstateReading};
+use engine_transaction::recorder::RecordError;
+use providers::TypedSchema;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, OnceLock};
+use tokio::sync::Mutex;
+use values::Value;
+use values::address::{ResourceInstance, ResourceMode};
+use views::findings::changed_paths;
+
+/// Maintains the estate's list of unaccepted changes during one invocation of an apply.
+pub(crate) struct EstateDriftLog {
+    estate: Estate,
+    plan: Arc<Plan>,
+    configured: Configured,
+    accepted: Accepted,
+    /// The addresses that were listed when the invocation began.
+    listed: BTreeSet<String>,
+    explanations: OnceLock<OwnExplanations>,
+    /// The estate's record, as this log last read or wrote it.
+    header: Mutex<EstateHeader>,
+}
+
+/// An addition to an object, with the object before it.
+struct Found<'a> {
+    address: &'a ResourceInstance,
+    old: Snapshot<'a>,
+    additions: Vec<Addition>,
+}
+
+impl EstateDriftLog {
+    pub(crate) fn new(
+        estate: &Estate,
+        header: &EstateHeader,
+        saved: &SavedPlan,
+        plan: Arc<Plan>,
+    ) -> EstateDriftLog {
+        EstateDriftLog {
+            estate: estate.clone(),
+            plan,
+            configured: Configured::of(&saved.bundle),
+            accepted: Accepted::by(saved),
+            listed: header.unaccepted_drift().objects.into_keys().collect(),
+            explanations: OnceLock::new(),
+            header: Mutex::new(header.clone()),
+        }
+    }
+
+    /// Before the first change: lists the outside changes that the plan has found, and removes those that were undone, configured or
+    /// accepted. `reading` has the records that the plan was checked against.
+    ///
+    /// # Errors
+    /// If the estate's record cannot be written.
+    pub(crate) async fn begin(&self, reading: &EstateReading) -> Result<(), EstateError> {
+        let (plan, Some(header)) = (&*self.plan, &reading.header) else { return Ok(()) };
+        let state = moved_state(&reading.state, &plan.moves);
+        let stored = header.unaccepted_drift();
+        let listed = by_instance(stored, &state, &plan.moves);
+        // A destroy plan reports no drift, but records the objects that it leaves.
+        let read = plan.refreshed.keys().filter(|_| plan.mode == PlanMode::Destroy);
+        let drifted = plan.drift.iter().map(|change| &change.address);
+        let addresses: BTreeSet<_> = listed.keys().chain(drifted).chain(read).collect();
+        let deleted = plan.changes.resources.iter().filter(|change| change.deposed.is_none());
+        let deleted = deleted.filter(|change| change.action == Action::Delete);
+        let deleted: BTreeSet<_> = deleted.map(|change| &change.address).collect();
+        let drift: BTreeMap<_, _> = plan.drift.iter().map(|it| (&it.address, &it.before)).collect();
+        let changes = addresses.difference(&deleted);
+        let changes = changes.filter_map(|at| self.as_planned(at, drift.get(at).copied(), &state));
+        let changes: Vec<_> = changes.collect();
+        let unaccepted = changes.iter().filter(|change| !self.accepted.names(&change.address));
+        let found = self.unexplained(unaccepted);
+
+        *self.header.lock().await = header.clone();
+        self.write(|drift, now| {
+            let mut objects = by_instance(std::mem::take(drift), &state, &plan.moves);
+            // Another transaction may have listed values that it has not written to the records yet.
+            let is_alone = now.serial == header.serial && now.under_way.len() <= 1;
+            objects.retain(|address, _| !is_alone || state.instances.contains_key(address));
+            for change in &changes {
+                if let Some(object) = objects.get_mut(&change.address) {
+                    self.remove_resolved(object, change, is_alone);
+                }
+            }
+            drift.objects = objects.into_iter().map(|(at, it)| (at.to_string(), it)).collect();
+            add(drift, &found, add_unaccepted);
+        })
+        .await
+    }
+
+    /// The record of an instance, and the object that the plan has read. `None` if the record has changed since, because the
+    /// plan's read is then not written over it.
+    fn as_planned(
+        &self,
+        address: &ResourceInstance,
+        upgraded: Option<&Value>,
+        now: &State,
+    ) -> Option<ObjectChange> {
+        let (plan, resource) = (&self.plan, &address.resource);
+        let read =
+            plan.refreshed.get(address).filter(|_| resource.mode == ResourceMode::Managed)?;
+        let stored = now.instances.get(address)?.current.as_ref()?;
+        let planned = plan.prior.instances.get(address)?.current.as_ref()?;
+        let schema = plan.schemas.get(&read.provider.provider, resource.mode, &resource.ty)?;
+        let schema = TypedSchema::from((**schema).clone());
+        let after = read.current.as_ref()?.value.clone();
+        // The drift of an accepting plan also shows values that are already recorded.
+        let before = upgraded.filter(|_| !self.accepted.names(address)).cloned();
+        let before = before.or_else(|| Some(decode_record(stored, &schema)?.value));
+        (stored.attributes == planned.attributes).then(|| ObjectChange {
+            address: address.clone(),
+            provider: read.provider.clone(),
+            schema,
+            before: before.unwrap_or_else(|| after.clone()),
+            after,
+        })
+    }
+
+    /// Removes the values that the plan accepts or finds configured, and with `is_alone` those that are gone.
+    fn remove_resolved(&self, object: &mut ObjectDrift, change: &ObjectChange, is_alone: bool) {
+        let (recorded, real) = snapshots(change);
+        let unset = real.unset(self.configured.attributes(&change.address).unwrap_or_default());
+        object.values.retain_mut(|value| {
+            let Ok(path) = value.path.to_path() else { return false };
+            let (in_record, in_object) = (recorded.digests(&path), real.digests(&path));
+            let mut resolved =
+                self.explanations().explained_entries(&real, &path, &change.provider);
+            if self.accepted.names(&change.address) {
+                resolved = &in_record | &in_object;
+            }
+            value.unaccepted.retain(|it| !resolved.contains(it));
+            if is_alone {
+                value.unaccepted.retain(|it| in_record.contains(it) || in_object.contains(it));
+                if value.unaccepted.is_empty() {
+                    value.accepted.retain(|it| in_object.contains(it) && !in_record.contains(it));
+                }
+            }
+            unset.iter().any(|name| attribute_of(&path) == Some(&**name))
+        });
+    }
+
+    /// The resources that account for entries of their parents. One that was itself changed outside does not: its entries must still
+    /// be reported after it is removed from the configuration.
+    fn explanations(&self) -> &OwnExplanations {
+        self.explanations.get_or_init(|| {
+            let drifted = self.plan.drift.iter().filter(|change| {
+                !changed_paths(&change.before.unmark_deep(), &change.after.unmark_deep()).is_empty()
+            });
+            let drifted: BTreeSet<_> = drifted.map(|change| &change.address).collect();
+            let is_trusted = |address: &ResourceInstance| {
+                !drifted.contains(address) && !self.listed.contains(&address.to_string())
+            };
+            OwnExplanations::of_records(&self.plan, &[&self.plan.prior], &is_trusted)
+        })
+    }
+
+    /// The additions to attributes that are not known to be configured.
+    fn additions<'a>(&self, change: &'a ObjectChange) -> (Found<'a>, Snapshot<'a>) {
+        let (address, (old, new)) = (&change.address, snapshots(change));
+        let unset = new.unset(self.configured.attributes(address).unwrap_or_default());
+        let additions = unset.iter().flat_map(|name| new.additions(&old, name)).collect();
+        (Found { address, old, additions }, new)
+    }
+
+    /// The additions that no resource of this estate accounts for.
+    fn unexplained<'a>(&self, changes: impl Iterator<Item = &'a ObjectChange>) -> Vec<Found<'a>> {
+        let changes = changes.filter(|change| change.before != change.after);
+        let found = changes.map(|change| {
+            let (mut found, new) = self.additions(change);
+            for Addition { path, added, .. } in &mut found.additions {
+                if new.part(path).is_some() {
+                    let explained =
+                        self.explanations().explained_entries(&new, path, &change.provider);
+                    added.retain(|digest| !explained.contains(digest));
+                }
+            }
+            found
+        });
+        found.collect()
+    }
+
+    async fn write(
+        &self,
+        change: impl Fn(&mut UnacceptedDrift, &EstateHeader) + Send + Sync,
+    ) -> Result<(), EstateError> {
+        let mut header = self.header.lock().await;
+        *header = self.estate.change_unaccepted_drift(&header, change).await?;
+        Ok(())
+    }
+
+    async fn list(&self, found: &[Found<'_>], how: Add) -> Result<(), RecordError> {
+        if found.iter().flat_map(|it| &it.additions).all(|it| it.added.is_empty()) {
+            return Ok(());
+        }
+        self.write(|drift, _| add(drift, found, how)).await.map_err(|error| RecordError {
+            summary: "Outside changes could not be recorded".into(),
+            detail: format!(
+                "The estate's record, which keeps outside changes from being accepted by an apply, could not be written: {error}. Run a drift check, and then plan and apply again."
+            ),
+        })
+    }
+}
+
+type Add = fn(&mut ObjectDrift, &Snapshot<'_>, &Addition);
+
+fn add(drift: &mut UnacceptedDrift, found: &[Found<'_>], how: Add) {
+    for Found { address, old, additions } in found {
+        for addition in additions {
+            how(drift.objects.entry(address.to_string()).or_default(), old, addition);
+        }
+    }
+}
+
+fn snapshots(change: &ObjectChange) -> (Snapshot<'_>, Snapshot<'_>) {
+    let (ty, schema) = (&change.address.resource.ty, &change.schema.block);
+    (Snapshot::new(ty, schema, &change.before), Snapshot::new(ty, schema, &change.after))
+}
+
+#[async_trait]
+impl DriftLog for EstateDriftLog {
+    async fn changed_outside(&self, changes: &[ObjectChange]) -> Result<(), RecordError> {
+        let found = self.unexplained(changes.iter());
+        self.list(&found, add_unaccepted).await
+    }
+
+    /// All resource types that add a rule, a route or a policy are known, so one that no record describes is not the apply's work.
+    async fn changed_during_calls(
+        &self,
+        changes: &[ObjectChange],
+        records: &State,
+    ) -> Result<(), RecordError> {
+        let own = OwnExplanations::of_records(&self.plan, &[&self.plan.prior, records], &|_| true);
+        let found = changes.iter().map(|change| {
+            let (mut found, new) = self.additions(change);
+            found.additions.retain(|addition| new.part(&addition.path).is_some());
+            for Addition { path, added, replaced } in &mut found.additions {
+                let explained = own.explained_entries(&new, path, &change.provider);
+                added.retain(|digest| !explained.contains(digest));
+                // The apply may have deleted them.
+                replaced.clear();
+            }
+            found
+        });
+        let found: Vec<_> = found.collect();
+        self.list(&found, add_unaccepted).await
+    }
+
+    async fn left_unrecorded(&self, changes: &[ObjectChange]) -> Result<(), RecordError> {
+        let found = changes.iter().map(|change| {
+            let (mut found, new) = self.additions(change);
+            // Records explain the others.
+            found.additions.retain(|addition| new.part(&addition.path).is_none());
+            found
+        });
+        let found: Vec<_> = found.collect();
+        self.list(&found, add_accepted).await
+    }
+}

@@ -1,0 +1,19 @@
+//! The effects of an apply on parents are its own, even if it pauses.
+
+use super::{PAST_THE_FIRST_THIRD, Scene, chain, errors};
+use crate::drift::suspects;
+use engine_model::saved_plan::UnverifiedPlan;
+
+#[tokio::test]
+async fn a_parent_has_no_drift_after_a_pause() {
+    let mut scene = Scene::new(10);
+    scene.apply(&chain(1, "")).await;
+    let plan = scene.plan(&chain(3, "")).await;
+    assert!(scene.invoke(&plan, PAST_THE_FIRST_THIRD).await.is_to_be_continued());
+    assert_eq!(errors(&scene.invoke(&plan, 1).await), "");
+
+    let check = UnverifiedPlan::parse(&scene.plan(&chain(3, "")).await).unwrap();
+    let check = check.contents_for_showing();
+    assert!(check.plan.drift.is_empty(), "{:?}", check.plan.drift);
+    assert!(suspects(&scene.context, check).await.unwrap().is_empty());
+}
