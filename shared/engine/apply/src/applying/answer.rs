@@ -1,8 +1,8 @@
 //! Checks and records a provider's response to a create or update.
 
 use super::ApplyWalk;
-use super::adoption::Objection;
-use super::lookup::Lookup;
+use super::adoption::{Objection, PlannedObject};
+use super::lookup::{Lookup, Search};
 use super::target::{FinalPlan, Target};
 use engine_evaluate::change_rules::{
     assert_object_compatible, assert_write_only_null, without_unknowns, without_write_only,
@@ -14,6 +14,7 @@ use engine_model::environment::stop::{StopCause, StopLevel};
 use engine_model::object::concealment::keep_marks;
 use engine_model::object::{ObjectStatus, StoredObject};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::record_format::body::Claim;
 use providers::{ApplyResourceResponse, ProviderError, Response};
 use std::future::Future;
 use std::sync::Arc;
@@ -27,6 +28,13 @@ pub(super) const STOPPED: &str =
     "stopped before it finished; the next attempt of this apply resumes it";
 
 const INVALID_RESULT: &str = "Provider returned invalid result object after apply";
+
+/// Explains that a failed create may have left an object that no doubt names.
+fn unchecked(cause: &str) -> String {
+    format!(
+        "{cause}, so Plumbline could not check whether this create left an object. If the request may have arrived, as after a timeout or a lost connection, an unrecorded object may exist. Look for it before you apply again, and import or delete it."
+    )
+}
 
 /// The result of a change.
 pub(super) struct Taken {
@@ -70,6 +78,7 @@ impl Target {
         self: &Arc<Self>,
         change: &ResourceInstanceChange,
         plan: &FinalPlan,
+        search: Option<&Search>,
         answer: Answer,
     ) -> Taken {
         let cut_short = self.walk.has_cut_short();
@@ -84,7 +93,7 @@ impl Target {
                 }
                 (false, Some(text), None)
             }
-            Some(Ok(response)) => {
+            Some(Ok(mut response)) => {
                 let first = response.diagnostics.iter().find(|d| d.is_error());
                 let error = first.map(|d| d.summary.clone());
                 let state = response.value.as_ref().and_then(|value| value.new_state.as_ref());
@@ -102,6 +111,13 @@ impl Target {
                 if error.is_some() && !has_result && is_remote_create && self.walk.has_cancelled() {
                     return self.put_off(plan);
                 }
+                if !has_result
+                    && matches!(search, Some(Search::Impossible))
+                    && let Some(first) = response.diagnostics.iter_mut().find(|d| d.is_error())
+                {
+                    let note = unchecked("Objects of this type cannot be listed");
+                    first.detail = format!("{}\n\n{note}", first.detail).trim_start().to_owned();
+                }
                 self.report(response.diagnostics);
                 (error.is_none(), error, response.value)
             }
@@ -114,7 +130,7 @@ impl Target {
         let identity =
             identity.as_ref().filter(|given| !given.is_null()).or(plan.identity.as_ref());
         let Some(state) = new_state else {
-            self.settle_without_result(change, plan).await;
+            self.settle_without_result(change, plan, search).await;
             let error = error.unwrap_or_else(|| "no object returned".into());
             return Taken::failed(plan.prior.clone(), error);
         };
@@ -168,7 +184,7 @@ impl Target {
         }
         let error = error.or_else(|| (!ok).then(|| INVALID_RESULT.to_owned()));
         if state.is_null() {
-            self.settle_without_result(change, plan).await;
+            self.settle_without_result(change, plan, search).await;
             return Taken { ok: false, value: state, error };
         }
         let status = match !ok && change.action != Action::Update {
@@ -187,15 +203,23 @@ impl Target {
     }
 
     /// Ends a call that failed and returned no object. An error does not prove that a create made
-    /// nothing, so its key is looked up. The lookup is immediate, so that an ordinary failure is
-    /// not delayed.
-    async fn settle_without_result(&self, change: &ResourceInstanceChange, plan: &FinalPlan) {
+    /// nothing, so its key is looked up, or its type is listed. That is immediate, so that an ordinary
+    /// failure is not delayed.
+    async fn settle_without_result(
+        &self,
+        change: &ResourceInstanceChange,
+        plan: &FinalPlan,
+        search: Option<&Search>,
+    ) {
         let settling = self.settling(change);
         let claim = self.walk.recorder.claim(&self.address).filter(|claim| {
             // A setting exists before its create too, and the next apply overwrites it.
             plan.creates() && (claim.token.is_some() || !settling.is_repeatable(claim))
         });
         let Some(claim) = claim else { return self.restore(plan.creates()).await };
+        if matches!(search, Some(Search::Listing)) {
+            return self.settle_without_key(change, plan, &claim).await;
+        }
         if self.walk.keys.fail(&self.address.resource.ty, &claim) {
             return self.restore(true).await;
         }
@@ -213,6 +237,29 @@ impl Target {
             Some(Lookup::Inconclusive(_) | Lookup::Failed(_)) | None => {
                 self.doubt(&claim, Vec::new()).await;
             }
+        }
+    }
+
+    async fn settle_without_key(
+        &self,
+        change: &ResourceInstanceChange,
+        plan: &FinalPlan,
+        claim: &Claim,
+    ) {
+        let settling = self.settling(change);
+        let planned = PlannedObject::new(&plan.config, &plan.planned);
+        match self.walk.answer(self.walk.creates.left_by(&settling, claim, &planned)).await {
+            Some(listed) if !listed.candidates.is_empty() => {
+                self.doubt(claim, listed.candidates).await;
+            }
+            Some(listed) if listed.is_complete => self.restore(true).await,
+            Some(_) if !self.walk.has_cancelled() => {
+                let detail = unchecked("The provider did not list all objects of this type");
+                self.fail("A failed create could not be checked", detail);
+                self.restore(true).await;
+            }
+            // A stop has cut the check short.
+            _ => self.doubt(claim, Vec::new()).await,
         }
     }
 

@@ -3,6 +3,7 @@
 use super::adoption::PlannedObject;
 use super::lookup::{NewObject, Search};
 use super::members::{Part, Place};
+use super::settling::Settling;
 use super::target::{FinalPlan, Target};
 use super::visit_permit::VisitPermit;
 use super::{ApplyWalk, Pass, request_token};
@@ -17,7 +18,7 @@ use engine_model::environment::stop::StopCause;
 use engine_model::object::{Object, ObjectStatus, StoredIdentity};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::plan::deferral::Deferral;
-use engine_model::record_format::body::{ClaimedAction, ClaimedObject, CreateIntent};
+use engine_model::record_format::body::{CallDetails, ClaimedAction, ClaimedObject, CreateIntent};
 use engine_plan::planner::{read_data_source, unread};
 use engine_transaction::recorder::{Call, CallRefused, Step};
 use providers::{ApplyResourceRequest, ProviderSchema};
@@ -72,6 +73,21 @@ pub(super) enum Work {
     /// No change: the values that were unknown during planning turned out to equal the current
     /// ones.
     Nothing(FinalPlan),
+}
+
+impl ApplyWalk {
+    /// The stored details of an update or delete, if a claim will hold them.
+    pub(super) async fn details_of_change(
+        &self,
+        settling: &Settling<'_>,
+        call: &Call,
+    ) -> Option<serde_json::Value> {
+        if !call.reaches_outside || self.recorder.claim(settling.address).is_none() {
+            return None;
+        }
+        let destination = self.destinations.of_call(settling, None).await;
+        CallDetails { destination, create: None }.to_stored()
+    }
 }
 
 impl Target {
@@ -328,8 +344,8 @@ impl Target {
         let Some(schemas) = self.walk.context.pool.schema(&change.provider.provider) else {
             return false;
         };
-        let call = match self.described(change, &plan, planned, &schemas, token).await {
-            Ok(call) => call,
+        let (call, search) = match self.described(change, &plan, planned, &schemas, token).await {
+            Ok(described) => described,
             Err(failure) => {
                 self.report_failure(failure);
                 return false;
@@ -348,7 +364,7 @@ impl Target {
         let object = HookObject { address: &self.address, deposed: None };
         let environment = &self.walk.context.environment;
         environment.hook(|h| h.pre_apply(&object, action, &plan.prior, &plan.planned));
-        let is_findable = call.token.is_some() || call.import_identity.is_some();
+        let is_findable = call.token.is_some() || matches!(search, Some(Search::Key(_) | Search::Listing));
         let stopwatch = self.walk.stopwatch(planned);
         let request = ApplyResourceRequest {
             ty: self.address.resource.ty.clone(),
@@ -359,8 +375,12 @@ impl Target {
             provider_meta: call.token.and_then(|token| request_token::meta(&schemas, &token)),
             planned_identity: plan.identity.clone(),
         };
+        let sent = plan.creates().then(|| self.walk.creates.send(&self.address.resource.ty));
         let answer = self.walk.answer(self.provider.apply_resource(request)).await;
-        let taken = self.take_answer(change, &plan, answer).await;
+        if let Some(sent) = sent {
+            sent.answered(answer.as_ref().and_then(|it| it.as_ref().ok()?.value.as_ref()));
+        }
+        let taken = self.take_answer(change, &plan, search.as_ref(), answer).await;
         stopwatch.stop(taken.ok);
         if is_findable && self.walk.members.is_left_in_flight(&self.address) {
             self.walk.needs_recovery.store(true, Ordering::SeqCst);
@@ -369,7 +389,8 @@ impl Target {
         taken.ok && self.made(change, taken.value).await
     }
 
-    /// Describes a call for its claim, with everything needed to find its outcome later.
+    /// Describes a call for its claim, with everything needed to find its outcome later. For a create with remote effects and no
+    /// request token, also returns how its object can be found.
     async fn described(
         &self,
         change: &ResourceInstanceChange,
@@ -377,7 +398,7 @@ impl Target {
         planned: &PlannedCall,
         schemas: &ProviderSchema,
         token: Option<String>,
-    ) -> Result<Call, CallFailure> {
+    ) -> Result<(Call, Option<Search>), CallFailure> {
         let update = Call {
             provider: Some(change.provider.clone()),
             provisioners: self.provisioners_standing(change),
@@ -386,8 +407,10 @@ impl Target {
             sensitive_paths: paths_beyond_schema(&self.schema, &plan.config),
             ..Call::new(ClaimedObject::Current, ClaimedAction::Update)
         };
+        let settling = self.settling(change);
         if !plan.creates() {
-            return Ok(update);
+            let import_identity = self.walk.details_of_change(&settling, &update).await;
+            return Ok((Call { import_identity, ..update }, None));
         }
         let random = &*self.walk.context.environment.random;
         let token =
@@ -396,25 +419,35 @@ impl Target {
         let (config, facts) = (&plan.config, &self.walk.facts);
         let new = NewObject { config, planned: &plan.planned, replaced, facts };
         let search = match token.is_none() && update.reaches_outside {
-            true => self.settling(change).search_for(&new).await,
-            false => Search::Impossible,
+            true => Some(settling.search_for(&new).await?),
+            false => None,
         };
         let intent = |key| {
             let estimate = self.walk.schedule.estimator().estimate_for_adoption(planned);
             let estimate = Some(estimate.duration.as_secs());
             let values = PlannedObject::store(&self.schema, config, &plan.planned);
-            CreateIntent { key, estimate, started: None, values }.to_json()
+            CreateIntent { key, estimate, started: None, values }
         };
-        let import_identity = match search {
-            Search::Key(key) => Some(intent(Some(key))),
-            Search::Listing => Some(intent(None)),
-            Search::Impossible => token.is_some().then(|| intent(None)),
-            Search::Unavailable(failure) => return Err(failure),
+        let create = match &search {
+            Some(Search::Key(key)) => Some(intent(Some(key.clone()))),
+            Some(Search::Listing) => Some(intent(None)),
+            Some(Search::KeyTaken | Search::Impossible) => None,
+            None => token.is_some().then(|| intent(None)),
         };
+        let mut details = CallDetails { create, destination: None };
+        // A create that cannot be looked up is in doubt wherever it went.
+        if details.create.is_some() && self.walk.recorder.claim(&self.address).is_some() {
+            details.destination = self.walk.destinations.of_call(&settling, Some(config)).await;
+            if matches!(search, Some(Search::Listing)) {
+                self.walk.creates.prepare(&settling, config).await;
+            }
+        }
+        let import_identity = details.to_stored();
         let current = self.walk.records.get(&self.address).current;
         let put_aside =
             current.and(replaced).and_then(|_| self.walk.deposed_key(&self.address).cloned());
-        Ok(Call { action: ClaimedAction::Create, put_aside, token, import_identity, ..update })
+        let action = ClaimedAction::Create;
+        Ok((Call { action, put_aside, token, import_identity, ..update }, search))
     }
 
     /// Builds an object from a provider's response.

@@ -5,7 +5,7 @@ use super::drift::Intent;
 use super::instance_records::{put, stored};
 use super::members::{Part, Place};
 use super::provisioning::{Provisioned, Unprovisioned};
-use super::resuming::stopped_at_deadline;
+use super::settling::Settling;
 use super::visit_permit::VisitPermit;
 use super::{ApplyWalk, Pass};
 use engine_evaluate::change_rules::without_unknowns;
@@ -165,6 +165,11 @@ impl Deletion<'_> {
     fn is_remote(&self, provider: &dyn Provider) -> bool {
         provider.reaches_outside() && has_remote_effects(&self.change.provider.provider)
     }
+    fn settling<'s>(&'s self, provider: &'s dyn Provider, schema: &'s TypedSchema) -> Settling<'s> {
+        let (context, prior) = (&*self.walk.context, &*self.walk.plan.prior);
+        let (configured, address) = (&self.change.provider, self.address);
+        Settling { context, provider, schema, configured, address, prior }
+    }
     fn hooked(&self) -> HookObject<'_> {
         HookObject { address: self.address, deposed: self.deposed }
     }
@@ -194,10 +199,15 @@ impl Deletion<'_> {
             return Subject::Object(Box::new(object));
         }
         permit.mark_used();
-        if let Place::InFlight(claim) = place
-            && !self.walk.outlast(self.address, self.walk.quiet_from(claim)).await
-        {
-            return Subject::Nothing;
+        if let Place::InFlight(claim) = place {
+            let settling = self.settling(provider, schema);
+            if let Err(unreachable) = self.walk.destinations.check(&settling, claim).await {
+                self.walk.leave_unsettled(self.address, unreachable);
+                return Subject::Nothing;
+            }
+            if !self.walk.outlast(self.address, self.walk.quiet_from(claim)).await {
+                return Subject::Nothing;
+            }
         }
         let context = &self.walk.context;
         let now = match read_object(context, provider, schema, &self.hooked(), &object).await {
@@ -256,10 +266,12 @@ impl Deletion<'_> {
         planned: &PlannedCall,
     ) -> bool {
         let (walk, context) = (self.walk, &self.walk.context);
-        let announced = Call {
+        let mut announced = Call {
             reaches_outside: self.is_remote(provider) || self.provisioners(recorded).is_some(),
             ..Call::new(self.deposed.into(), ClaimedAction::Delete)
         };
+        announced.import_identity =
+            walk.details_of_change(&self.settling(provider, schema), &announced).await;
         match walk.recorder.begin(self.address, &announced).await {
             Ok(()) => {}
             Err(CallRefused::Unrecorded(e)) => {
@@ -424,7 +436,7 @@ impl Deletion<'_> {
             let consequence = format!(
                 "The object stays recorded, and the delete may still be in progress. Run \"{PLUMB} plan\" to see what is left."
             );
-            context.report([stopped_at_deadline(self.change, "delete", &consequence)]);
+            self.walk.report_cut_short(self.change, "delete", &consequence);
         }
         context.report(in_body(response.diagnostics, None, self.source(), &shown));
         let left = match response.value {

@@ -10,10 +10,12 @@ mod check_results;
 mod commit;
 mod deletion;
 mod deletion_order;
+mod destination;
 mod drift;
 pub mod drift_log;
 mod graph;
 mod instance_records;
+mod leftovers;
 mod lookup;
 mod lost_inputs;
 mod members;
@@ -52,6 +54,7 @@ use values::remedy::PLUMB;
 
 use actions::Invoked;
 use check_results::Unchecked;
+use destination::Destinations;
 use drift::NextToDeletes;
 use engine_evaluate::ephemeral;
 use engine_evaluate::evaluation::cycles::has_cycles;
@@ -76,6 +79,7 @@ use engine_transaction::recorder::{RecordError, Recorder, Step};
 use engine_transaction::transaction::{Progress, StoredImpureValues, TransactionError};
 use instance_records::{InstanceRecords, put, stored};
 use language::diagnostics::{Diagnostic, Diagnostics};
+use leftovers::Creates;
 use lookup::{Facts, SharedKeys};
 use lost_inputs::LostInputs;
 use members::{Members, Part, Place};
@@ -196,6 +200,8 @@ pub(crate) struct ApplyWalk {
     pass: Pass,
     facts: Facts,
     keys: SharedKeys,
+    destinations: Destinations,
+    creates: Creates,
     /// Whether a provider died during a create whose object can be looked up.
     needs_recovery: AtomicBool,
     settle_not_before: BTreeMap<u32, i64>,
@@ -435,6 +441,8 @@ pub(crate) async fn apply(
         pass,
         facts: Facts::default(),
         keys: SharedKeys::default(),
+        destinations: Destinations::default(),
+        creates: Creates::default(),
         needs_recovery: AtomicBool::new(false),
         settle_not_before: options.settle_not_before,
         in_doubt: options.in_doubt,

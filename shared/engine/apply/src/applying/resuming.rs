@@ -4,25 +4,27 @@
 //! ready, and providers do more work after their own wait. The exception is a create whose object
 //! is found and [adopted](super::adoption).
 
-use super::Pass;
 use super::adoption::{
     Decision, Finishing, Objection, PlannedObject, UnansweredCreate, Unfinished,
 };
 use super::change::Work;
+use super::destination::Unreachable;
 use super::settling::{Outcome, Settling};
 use super::target::Target;
+use super::{ApplyWalk, Pass};
 use engine_evaluate::objects::codec::mark_by_configuration;
 use engine_model::durations::{PlannedCall, has_remote_effects};
 use engine_model::object::{Object, ObjectStatus};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::record_format::body::{
-    Candidate, Claim, ClaimedAction, ClaimedObject, CreateIntent,
+    CallDetails, Candidate, Claim, ClaimedAction, ClaimedObject, CreateIntent,
 };
 use engine_transaction::recorder::Call;
 use language::diagnostics::Diagnostic;
 use providers::ProviderDiagnostic;
 use std::sync::atomic::Ordering;
 use values::Value;
+use values::address::ResourceInstance;
 use values::quote::shell_quoted;
 use values::remedy::PLUMB;
 
@@ -38,6 +40,49 @@ fn consequence(change: &ResourceInstanceChange) -> String {
             "The object exists but may be incomplete, so it is recorded as tainted and resources that depend on it were skipped. The next plan replaces it. If you have checked that it is complete, run \"{PLUMB} untaint {}\" instead.",
             shell_quoted(&change.address)
         ),
+    }
+}
+
+impl ApplyWalk {
+    /// Reports that the outcome of a call cannot be read here. The record stays as it is.
+    pub(super) fn leave_unsettled(&self, address: &ResourceInstance, why: Unreachable) {
+        match why {
+            Unreachable::NotNow(errors) => {
+                self.context.report(errors);
+                match self.pass {
+                    Pass::Recovery => self.members.leave_in_flight(address),
+                    // The next invocation reads it again.
+                    Pass::Main | Pass::Only => self.leave(),
+                }
+            }
+            Unreachable::Elsewhere(how) => {
+                let detail = format!(
+                    "The outcome of the change of {address} could not be checked, because {how}. The object stays recorded. Configure the provider as before, and run \"{PLUMB} plan\" to see what is left."
+                );
+                let error = Diagnostic::error(INTERRUPTED, detail);
+                self.context.report([error.for_address(address.to_string())]);
+                self.members.leave_in_flight(address);
+            }
+        }
+    }
+
+    /// The error for a call that was stopped by the deadline, or by the end of the server that ran it.
+    pub(super) fn report_cut_short(
+        &self,
+        change: &ResourceInstanceChange,
+        verb: &str,
+        consequence: &str,
+    ) {
+        let (address, ty) = (&change.address, &change.address.resource.ty);
+        let detail = match self.context.stop.is_handing_over() {
+            true => format!(
+                "The {verb} of {address} was stopped because the server was shutting down. {consequence}"
+            ),
+            false => format!(
+                "The {verb} of {address} took longer than expected and was stopped at the deadline. {consequence}\n\nFrom now on this call counts as slow and starts only if there is time for it. If [durations] sets {ty}, raise that value."
+            ),
+        };
+        self.context.report([Diagnostic::error(INTERRUPTED, detail).for_address(address.to_string())]);
     }
 }
 
@@ -68,6 +113,17 @@ impl Target {
         if may_repeat && !has_remote_effects(&change.provider.provider) {
             return self.repeat(change, config, claim, call).await;
         }
+        match walk.destinations.check(&settling, claim).await {
+            Ok(()) => {}
+            Err(Unreachable::Elsewhere(how)) if creates => {
+                self.doubt(claim, vec![Candidate::unchecked(how)]).await;
+                return None;
+            }
+            Err(unreachable) => {
+                walk.leave_unsettled(&self.address, unreachable);
+                return None;
+            }
+        }
         if may_repeat && creates && settling.is_repeatable(claim) {
             walk.outlast(&self.address, walk.quiet_from(claim)).await.then_some(())?;
             return self.repeat(change, config, claim, call).await;
@@ -91,12 +147,7 @@ impl Target {
             }
             Outcome::NotThere => self.is_gone().await,
             Outcome::NotNow(errors) => {
-                walk.context.report(errors);
-                match may_repeat {
-                    // The next invocation reads it again.
-                    true => walk.leave(),
-                    false => walk.members.leave_in_flight(&self.address),
-                }
+                walk.leave_unsettled(&self.address, Unreachable::NotNow(errors));
             }
         }
         None
@@ -114,7 +165,7 @@ impl Target {
             self.restore(true).await;
             return None;
         }
-        let (intent, estimator) = (CreateIntent::of(claim), walk.schedule.estimator());
+        let (intent, estimator) = (claim.intent(), walk.schedule.estimator());
         let mut estimate = estimator.estimate_for_adoption(call);
         if let Some(claimed) = intent.estimate.filter(|own| *own > estimate.duration.as_secs()) {
             estimate = estimator.estimate_as_claimed(&self.address.resource.ty, claimed);
@@ -198,13 +249,14 @@ impl Target {
     ) -> Option<Object> {
         let (walk, claim) = (&self.walk, create.claim);
         self.admit(call).then_some(())?;
-        let intent = CreateIntent { started: create.started(), ..CreateIntent::of(claim) };
+        let intent = CreateIntent { started: create.started(), ..claim.intent() };
+        let details = CallDetails { create: Some(intent), ..claim.details() };
         let sensitive = claim.sensitive_paths.iter().filter_map(|path| path.to_path().ok());
         let announced = Call {
             provider: Some(change.provider.clone()),
             sensitive_paths: sensitive.collect(),
             token: claim.token.clone(),
-            import_identity: Some(intent.to_json()),
+            import_identity: details.to_stored(),
             ..Call::new(ClaimedObject::Current, ClaimedAction::Create)
         };
         self.begin(&announced).await.then_some(())?;
@@ -268,7 +320,7 @@ impl Target {
     /// Reports a change that its provider gave up when the deadline came.
     pub(super) fn fail_at_deadline(&self, change: &ResourceInstanceChange) {
         let verb = if change.action == Action::Update { "update" } else { "create" };
-        self.walk.context.report([stopped_at_deadline(change, verb, &consequence(change))]);
+        self.walk.report_cut_short(change, verb, &consequence(change));
     }
 
     /// Fails a change whose object no longer exists, and removes the object from the record.
@@ -289,17 +341,4 @@ impl Target {
         }
         self.walk.members.note_doubt(&self.address);
     }
-}
-
-/// The error for a call that took longer than its estimate and ran into the deadline.
-pub(super) fn stopped_at_deadline(
-    change: &ResourceInstanceChange,
-    verb: &str,
-    consequence: &str,
-) -> Diagnostic {
-    let (address, ty) = (&change.address, &change.address.resource.ty);
-    let detail = format!(
-        "The {verb} of {address} took longer than expected and was stopped at the deadline. {consequence}\n\nFrom now on this call counts as slow and starts only if there is time for it. If [durations] sets {ty}, raise that value."
-    );
-    Diagnostic::error(INTERRUPTED, detail).for_address(address.to_string())
 }

@@ -52,9 +52,11 @@ pub(super) struct Stopwatch<'a> {
 }
 
 impl Stopwatch<'_> {
-    /// Records the duration. A call that failed by itself says nothing about how long a successful one takes.
+    /// Records the duration. A call that failed by itself, or was cancelled by a shutdown, says nothing about how long a
+    /// successful one takes.
     pub(super) fn stop(self, succeeded: bool) {
-        let end = match (succeeded, self.walk.has_cut_short()) {
+        let is_late = self.walk.has_cut_short() && !self.walk.context.stop.is_handing_over();
+        let end = match (succeeded, is_late) {
             (true, _) => CallEnd::Finished,
             (false, true) => CallEnd::Interrupted,
             (false, false) => return,

@@ -1,6 +1,7 @@
 //! Settles the calls that another, dead transaction had in flight, from its claims and with our own provider configurations.
 
 use super::adoption::{Decision, Objection, PlannedObject, UnansweredCreate, Unfinished};
+use super::destination::{Destinations, Unreachable};
 use super::settling::{Outcome, Settling};
 use engine_evaluate::evaluation::EvalContext;
 use engine_evaluate::evaluation::provider_instances::matches_block;
@@ -10,10 +11,9 @@ use engine_evaluate::provider::schemas::resource_schema;
 use engine_model::durations::{Estimate, has_remote_effects};
 use engine_model::environment::stop::Deadline;
 use engine_model::object::{DeposedKey, Object, StoredObject};
-use engine_model::plan::changes::Action;
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::record_format::body::{
-    Claim, ClaimedAction, ClaimedObject, CreateIntent, SharedAddresses,
+    Candidate, Claim, ClaimedAction, ClaimedObject, SharedAddresses,
 };
 use engine_model::state::InstanceState;
 use engine_plan::planner::with_providers;
@@ -21,7 +21,7 @@ use engine_transaction::transaction::{InFlight, Reservation, Settled, Settlement
 use language::diagnostics::Diagnostic;
 use language::module::Configuration;
 use values::Marks;
-use values::address::{ProviderConfigAddress, ResourceInstance};
+use values::address::ProviderConfigAddress;
 
 /// One call to settle.
 pub(crate) struct Takeover<'a> {
@@ -37,7 +37,7 @@ impl Takeover<'_> {
     /// The time from which the call's outcome can be determined, in seconds since the epoch.
     pub(crate) fn not_before(&self) -> i64 {
         let InFlight { claim, quiet, .. } = self.in_flight;
-        let has_key = claim.token.is_some() || CreateIntent::of(claim).key.is_some();
+        let has_key = claim.token.is_some() || claim.intent().key.is_some();
         match claim.action == ClaimedAction::Create && has_key {
             true => self.estimate.lookup_from(claim.started, *quiet),
             false => *quiet,
@@ -46,7 +46,7 @@ impl Takeover<'_> {
 
     async fn settle_create(&self, settling: &Settling<'_>, mode: PlanMode) -> Settlement {
         let InFlight { claim, recorded, .. } = self.in_flight;
-        let values = CreateIntent::of(claim).values;
+        let values = claim.intent().values;
         let planned = values.and_then(|values| PlannedObject::load(settling.schema, &values));
         let create = UnansweredCreate { claim, estimate: self.estimate, planned: planned.as_ref() };
         let finishing = match settling.settle_create(&create).await {
@@ -83,14 +83,13 @@ impl Takeover<'_> {
         }
     }
 
-    async fn settle_change(&self, settling: &Settling<'_>, plan: &Plan) -> Settled {
+    async fn settle_change(&self, settling: &Settling<'_>) -> Settled {
         let (key, object) = subject(self.in_flight);
         match settling.settle_change(object).await {
             Outcome::NotNow(errors) => not_now(errors),
             Outcome::There(object) => self.record(settling, *object),
-            // Our provider may be configured for another account or region than the call was. The object therefore stays recorded
-            // until a plan shows that it is gone or deletes it.
-            Outcome::NotThere if !removes(plan, &self.in_flight.address, key.as_ref()) => {
+            // The object may be missing only here, so it stays recorded until a refresh is applied.
+            Outcome::NotThere if self.in_flight.claim.details().destination.is_none() => {
                 Settled::InDoubt
             }
             Outcome::NotThere => {
@@ -118,18 +117,6 @@ impl Takeover<'_> {
             Err(error) => Settled::NotNow(error.to_string()),
         }
     }
-}
-
-/// Whether the plan deletes this current or deposed object, or its refresh found it deleted.
-fn removes(plan: &Plan, address: &ResourceInstance, deposed: Option<&DeposedKey>) -> bool {
-    let mut changes = plan.changes.resources.iter().chain(&plan.drift);
-    changes.any(|change| {
-        matches!(
-            change.action,
-            Action::Delete | Action::DeleteThenCreate | Action::CreateThenDelete
-        ) && change.deposed.as_ref() == deposed
-            && (change.address == *address || change.previous_address.as_ref() == Some(address))
-    })
 }
 
 fn not_now(errors: impl IntoIterator<Item = Diagnostic>) -> Settled {
@@ -209,9 +196,11 @@ pub(crate) async fn settle(
     let (provider, configured) = (&*provider, provider_address);
     let prior = takeover.reservation.map_or(&*plan.prior, Reservation::records);
     let settling = Settling { context, provider, schema, configured, address, prior };
-    match claim.action {
-        ClaimedAction::Create => takeover.settle_create(&settling, plan.mode).await,
-        _ => takeover.settle_change(&settling, plan).await.into(),
+    match (Destinations::default().check(&settling, claim).await, claim.action) {
+        (Err(Unreachable::NotNow(errors)), _) => not_now(errors).into(),
+        (Err(Unreachable::Elsewhere(how)), _) => Settlement::doubt(vec![Candidate::unchecked(how)]),
+        (Ok(()), ClaimedAction::Create) => takeover.settle_create(&settling, plan.mode).await,
+        (Ok(()), _) => takeover.settle_change(&settling).await.into(),
     }
 }
 

@@ -7,7 +7,6 @@ use async_trait::async_trait;
 use engine_model::durations::Estimator;
 use engine_model::environment::stop::Deadline;
 use engine_model::plan::Plan;
-use engine_model::record_format::body::CreateIntent;
 use engine_transaction::transaction::{InFlight, Reservation, Settled, Settlement, Settler};
 use language::module::Configuration;
 use std::sync::Arc;
@@ -63,7 +62,7 @@ impl ProviderSettler {
         reservation: Option<&dyn Reservation>,
     ) -> Settlement {
         let ty = &in_flight.address.resource.ty;
-        let estimate = match CreateIntent::of(&in_flight.claim).estimate {
+        let estimate = match in_flight.claim.intent().estimate {
             Some(claimed) => self.estimator.estimate_as_claimed(ty, claimed),
             None => self.estimator.estimate_any_create(ty),
         };

@@ -100,6 +100,7 @@ pub(super) async fn configure_provider(
     let place = block.map(|b| b.span);
     let shown = address.to_string();
     let placed = |d| crate::provider::diagnostics::in_body(d, body, place, &shown);
+    context.pool.note_configuration(address, config.clone());
     let config = config.unmark_deep();
     // A provider with required arguments needs a provider block.
     let missing = schema.provider.block.attributes.values().any(|a| a.required);

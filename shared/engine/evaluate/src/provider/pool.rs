@@ -14,6 +14,7 @@ use providers::{Provider, ProviderError, ProviderSchema, Providers};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, RwLock};
 use tokio::sync::{Mutex, RwLockReadGuard};
+use values::Value;
 use values::address::{ProviderAddress, ProviderConfigAddress, ResourceInstance};
 use values::remedy::PLUMB;
 
@@ -26,6 +27,7 @@ pub struct ProviderPool {
     /// one.
     borrowed: tokio::sync::RwLock<()>,
     schemas: RwLock<HashMap<ProviderAddress, Arc<ProviderSchema>>>,
+    configurations: RwLock<HashMap<ProviderConfigAddress, Value>>,
     /// Held while starting, so that one configuration never has two processes.
     starting: Mutex<()>,
     /// Set once the pool is closed. No provider starts afterwards.
@@ -50,6 +52,7 @@ impl ProviderPool {
             spare: RwLock::default(),
             borrowed: tokio::sync::RwLock::new(()),
             schemas: RwLock::default(),
+            configurations: RwLock::default(),
             starting: Mutex::new(()),
             closed: AtomicBool::new(false),
             ephemerals: OpenEphemerals::default(),
@@ -196,6 +199,15 @@ impl ProviderPool {
     /// The schema of a provider that has been started.
     pub fn schema(&self, address: &ProviderAddress) -> Option<Arc<ProviderSchema>> {
         read(&self.schemas).get(address).cloned()
+    }
+
+    /// The arguments that a provider was last configured with, including their marks.
+    pub fn configuration(&self, address: &ProviderConfigAddress) -> Option<Value> {
+        read(&self.configurations).get(address).cloned()
+    }
+
+    pub(crate) fn note_configuration(&self, address: &ProviderConfigAddress, config: Value) {
+        write(&self.configurations).insert(address.clone(), config);
     }
 
     fn all(&self) -> Vec<Arc<dyn Provider>> {

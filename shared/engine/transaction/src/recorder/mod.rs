@@ -41,7 +41,7 @@ pub struct Call {
     pub sensitive_paths: Vec<Path>,
     /// A request token by which the provider can find the object of a create.
     pub token: Option<String>,
-    /// The key by which the object of a create can be found, with what else is needed to settle the create.
+    /// The stored form of the call's [details](engine_model::record_format::body::CallDetails).
     pub import_identity: Option<serde_json::Value>,
     /// The progress of the object's creation-time provisioners, if it has any.
     pub provisioners: Option<ProvisionersStanding>,

@@ -8,7 +8,7 @@ use crate::applying::lookup::{Found, aws, in_region, text, with_attributes};
 use crate::applying::settling::Settling;
 use engine_evaluate::objects::codec::mark_by_schema;
 use engine_model::object::Object;
-use engine_model::record_format::body::Candidate;
+use engine_model::record_format::body::{Candidate, Claim};
 use providers::{ListRequest, ListedObject};
 use std::ops::ControlFlow;
 use std::time::Duration;
@@ -20,6 +20,13 @@ const MAX_LISTED: i64 = 1000;
 const MAX_LISTING_TIME: Duration = Duration::from_secs(30);
 
 const MAX_SHOWN: usize = 5;
+
+/// The result of looking for candidates.
+pub(crate) struct Listed {
+    pub(crate) candidates: Vec<Candidate>,
+    /// Whether every object of the type was examined.
+    pub(crate) is_complete: bool,
+}
 
 impl Settling<'_> {
     /// The configuration that lists all objects of the type, if the provider can do that without arguments.
@@ -33,35 +40,75 @@ impl Settling<'_> {
         Some(with_attributes(&block.empty_value(), region.map(|r| (aws::REGION, Value::string(r)))))
     }
 
-    /// The unrecorded objects that do not contradict the configuration, closest first. A listing that fails shows fewer.
+    /// Lists the objects of the type where a create with `config` would make one. Returns whether `take` got all of them.
+    pub(crate) async fn list(
+        &self,
+        config: &Value,
+        include_resource: bool,
+        limit: i64,
+        time: Duration,
+        mut take: impl FnMut(ListedObject) + Send,
+    ) -> bool {
+        let Some(config) = self.list_config(text(config, aws::REGION).as_ref()) else {
+            return false;
+        };
+        let ty = self.address.resource.ty.clone();
+        let request = ListRequest { ty, config, include_resource, limit };
+        let (mut count, mut has_failed) = (0, false);
+        let mut take = |listed: ListedObject| {
+            count += 1;
+            has_failed |= listed.diagnostics.iter().any(|reported| reported.is_error());
+            take(listed);
+            if count < limit { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        };
+        let has_ended = tokio::select! {
+            biased;
+            listed = self.provider.list(request, &mut take) => listed.is_ok(),
+            () = self.context.environment.clock.sleep(time) => false,
+        };
+        has_ended && !has_failed && count < limit
+    }
+
+    /// The candidates of an unanswered create. A listing that fails shows fewer.
     pub(crate) async fn list_candidates(&self, create: &UnansweredCreate<'_>) -> Vec<Candidate> {
         let planned = create.planned.filter(|_| create.claim.can_be_looked_up());
         let Some(planned) = planned else { return Vec::new() };
-        let region = text(&planned.config, aws::REGION);
-        let Some(config) = self.list_config(region.as_ref()) else { return Vec::new() };
-        let ty = self.address.resource.ty.clone();
-        let request = ListRequest { ty, config, include_resource: true, limit: MAX_LISTED };
-        let mut similar = Vec::new();
-        let mut take = |listed: ListedObject| {
-            let is_new = |o: &Value| !CreationTime::of(self.schema, o).precedes(create.started());
-            let object = listed.object.filter(is_new);
-            similar.extend(object.and_then(|o| Some((missing_arguments(&o, planned)?, o))));
-            ControlFlow::Continue(())
+        self.list_similar(create.claim, planned, create.started(), |_| true).await.candidates
+    }
+
+    /// The wanted, unrecorded objects that do not contradict the configuration, closest first. Those that report a creation time
+    /// before `started` are left out.
+    pub(crate) async fn list_similar(
+        &self,
+        claim: &Claim,
+        planned: &PlannedObject,
+        started: Option<i64>,
+        is_wanted: impl Fn(&ListedObject) -> bool + Send + Sync,
+    ) -> Listed {
+        let (mut similar, mut has_all) = (Vec::new(), true);
+        let take = |listed: ListedObject| {
+            if is_wanted(&listed) {
+                has_all &= listed.object.is_some();
+                let is_new = |o: &Value| !CreationTime::of(self.schema, o).precedes(started);
+                let object = listed.object.filter(is_new);
+                similar.extend(object.and_then(|o| Some((missing_arguments(&o, planned)?, o))));
+            }
         };
-        tokio::select! {
-            biased;
-            _ = self.provider.list(request, &mut take) => {}
-            () = self.context.environment.clock.sleep(MAX_LISTING_TIME) => {}
-        }
+        let has_ended = self.list(&planned.config, true, MAX_LISTED, MAX_LISTING_TIME, take).await;
+        let region = text(&planned.config, aws::REGION);
         similar.sort_by_key(|(missing, _)| *missing);
         let recorded = self.recorded_ids();
         let unrecorded = similar.into_iter().filter_map(|(_, object)| {
-            let id = text(&object, "id").filter(|id| !recorded.contains(id))?;
+            let id = text(&object, "id");
+            if id.as_ref().is_some_and(|id| recorded.contains(id)) {
+                return None;
+            }
             let object = Object::of(mark_by_schema(self.schema, &object));
-            Some(Found { object, id: Some(in_region(id, region.as_ref())) })
+            Some(Found { object, id: id.map(|id| in_region(id, region.as_ref())) })
         });
-        let shown = unrecorded.take(MAX_SHOWN);
-        shown.map(|found| Objection::HasNoKey.against(found.shown_id(create.claim))).collect()
+        let candidate = |found: Found| Objection::HasNoKey.against(found.shown_id(claim));
+        let candidates = unrecorded.take(MAX_SHOWN).map(candidate).collect();
+        Listed { candidates, is_complete: has_ended && has_all }
     }
 
     fn recorded_ids(&self) -> engine_model::hashing::HashSet<String> {

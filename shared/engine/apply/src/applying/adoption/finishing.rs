@@ -33,7 +33,7 @@ pub(crate) enum Unfinished {
 
 impl Settling<'_> {
     /// The provider's plan from `prior` to `config`. `ignore_changes` does not apply, because a create sets those attributes too.
-    pub(super) async fn plan_update(
+    pub(in crate::applying) async fn plan_update(
         &self,
         prior: &Object,
         config: &Value,

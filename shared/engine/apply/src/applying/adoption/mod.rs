@@ -12,6 +12,7 @@ mod planned_object;
 mod unreadable;
 mod write_only;
 
+pub(super) use candidates::Listed;
 pub(super) use comparison::contradicts;
 pub(super) use creation_time::CreationTime;
 pub(super) use finishing::{Finishing, Unfinished};
@@ -23,7 +24,7 @@ use super::settling::Settling;
 use comparison::{other_code, unconfirmed};
 use engine_model::durations::Estimate;
 use engine_model::object::Object;
-use engine_model::record_format::body::{Candidate, Claim, CreateIntent};
+use engine_model::record_format::body::{Candidate, Claim};
 use language::diagnostics::Diagnostic;
 use std::fmt;
 use std::sync::Arc;
@@ -43,12 +44,21 @@ pub(crate) struct UnansweredCreate<'a> {
 impl UnansweredCreate<'_> {
     /// When the create was sent.
     pub(super) fn started(&self) -> Option<i64> {
-        CreateIntent::of(self.claim).started.or(self.claim.started)
+        self.claim.intent().started.or(self.claim.started)
     }
 
     /// Whether the object is looked up by a request token, which proves that this create made it.
     fn is_proven(&self) -> bool {
         self.claim.token.is_some()
+    }
+
+    /// The outcome if the provider shows no trace of the call. That proves nothing unless it has looked where the call went.
+    fn not_found(&self) -> Decision {
+        if self.claim.details().destination.is_some() {
+            return Decision::NotMade;
+        }
+        let reason = "its record does not say where the call went";
+        Decision::Doubt(vec![Candidate::unchecked(reason.into())], Vec::new())
     }
 }
 
@@ -86,7 +96,7 @@ pub(super) enum Objection {
 
 impl Objection {
     pub(super) fn against(&self, id: Option<String>) -> Candidate {
-        Candidate { id, reason: self.to_string() }
+        Candidate::found(id, self.to_string())
     }
 }
 
@@ -133,11 +143,12 @@ impl fmt::Display for Objection {
 }
 
 impl Settling<'_> {
-    /// Looks for the object of a create whose request cannot arrive any more, and decides what to do with it.
+    /// Looks for the object of a create whose request cannot arrive any more, and decides what to do with it. The
+    /// caller has checked that the provider does not look in another place.
     pub(super) async fn settle_create(&self, create: &UnansweredCreate<'_>) -> Decision {
         let found = match self.look_up(create.claim).await {
             Lookup::Found(found) => found,
-            Lookup::Absent => return Decision::NotMade,
+            Lookup::Absent => return create.not_found(),
             Lookup::NoKey => {
                 return Decision::Doubt(self.list_candidates(create).await, Vec::new());
             }
@@ -154,7 +165,7 @@ impl Settling<'_> {
         match self.judge(create, &found, id.clone()).await {
             Ok(decision) => decision,
             // The create would have overwritten the existing setting. The setting differs, so the request never arrived.
-            Err(Objection::Contradicts(_)) if self.is_repeatable(create.claim) => Decision::NotMade,
+            Err(Objection::Contradicts(_)) if self.is_repeatable(create.claim) => create.not_found(),
             // If the lookup now fails too, the provider has died, and the next attempt can decide.
             Err(Objection::Unchecked(errors))
                 if self.context.stop.is_stopping()

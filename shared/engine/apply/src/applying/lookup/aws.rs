@@ -5,11 +5,19 @@ use super::{Fact, Method, Rule};
 /// The argument that moves a single resource to another region, from provider version 6. An import id takes it after an `@`.
 pub(crate) const REGION: &str = "region";
 
+pub(crate) const CALLER_IDENTITY: &str = "aws_caller_identity";
+
+/// Whether every region of an account has the same objects of this type.
+pub(crate) fn is_global(ty: &str) -> bool {
+    let services = ["aws_cloudfront_", "aws_iam_", "aws_organizations_", "aws_route53_"];
+    services.iter().any(|it| ty.starts_with(it)) && !ty.starts_with("aws_route53_resolver_")
+}
+
 /// Values for placeholders that a resource does not have as an attribute.
 pub(super) const FACTS: [Fact; 4] = [
     Fact {
         name: "account_id",
-        data_source: "aws_caller_identity",
+        data_source: CALLER_IDENTITY,
         attribute: "account_id",
         flag: None,
     },

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use values::Value;
 
-/// Stored in a claim's `import_identity`. No identity attribute starts with `$`, so the forms cannot be confused.
+/// Stored as the key of a create's intent. No identity attribute starts with `$`, so the forms cannot be confused.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) enum Locator {
     /// The id for an import.

@@ -19,7 +19,7 @@ use engine_evaluate::objects::codec;
 use engine_evaluate::provider::diagnostics::{CallFailure, accepted, not_deferred};
 use engine_model::hashing::HashMap;
 use engine_model::object::Object;
-use engine_model::record_format::body::{Claim, CreateIntent};
+use engine_model::record_format::body::Claim;
 use locator::Locator;
 use providers::{ImportResourceRequest, ProviderDiagnostic, ReadDataSourceRequest};
 use std::collections::BTreeMap;
@@ -81,9 +81,9 @@ pub(super) enum Search {
     Key(serde_json::Value),
     /// The object has no key. It can only be suggested to the user from a listing of all objects of its type.
     Listing,
+    /// Another object has its key, and would be mistaken for it.
+    KeyTaken,
     Impossible,
-    /// The provider has stopped responding, so the create must not be announced.
-    Unavailable(CallFailure),
 }
 
 /// An object that is about to be created.
@@ -117,7 +117,7 @@ impl Settling<'_> {
 
     /// Whether an unanswered create can be sent again without making a second object.
     pub(super) fn is_repeatable(&self, claim: &Claim) -> bool {
-        let is_named = CreateIntent::of(claim).key.is_some();
+        let is_named = claim.intent().key.is_some();
         claim.token.is_some() || is_named && self.rule().is_some_and(|rule| rule.is_repeatable)
     }
 
@@ -134,32 +134,32 @@ impl Settling<'_> {
         }
     }
 
-    /// Works out how to find the object, before its create. A key that an object has already is useless, because that object
-    /// would be mistaken for the new one.
-    pub(super) async fn search_for(&self, new: &NewObject<'_>) -> Search {
+    /// Works out how to find the object, before its create. Fails if the provider has stopped responding, so that the create must
+    /// not be announced.
+    pub(super) async fn search_for(&self, new: &NewObject<'_>) -> Result<Search, CallFailure> {
         let rule = self.rule();
         let locator = match rule {
             Some(rule) => self.locator_by(rule.method, new).await,
             None => Locator::identity(self.schema, new.config),
         };
         let is_repeatable = rule.is_some_and(|rule| rule.is_repeatable);
-        let Some(locator) = locator else {
-            // Do not list for an idempotent create, such as that of a setting. Earlier releases would mistake its claim for one with a
-            // key, and send the create again.
-            let can_list = !is_repeatable && self.list_config(None).is_some();
-            return if can_list { Search::Listing } else { Search::Impossible };
+        // Do not list for an idempotent create, such as that of a setting. Earlier releases would mistake its claim for one with a
+        // key, and send the create again.
+        let without_key = || match !is_repeatable && self.list_config(None).is_some() {
+            true => Search::Listing,
+            false => Search::Impossible,
         };
+        let Some(locator) = locator else { return Ok(without_key()) };
         let is_usable = match rule {
             Some(_) if is_repeatable => Ok(true),
             Some(_) => self.exists(&locator).await.map(|exists| !exists),
             None => self.is_unused_identity(&locator, new).await,
         };
         match is_usable {
-            Ok(true) => locator.into_claim().map_or(Search::Impossible, Search::Key),
-            Err(CallFailure::Call(error)) if error.leaves_doubt() => {
-                Search::Unavailable(CallFailure::Call(error))
-            }
-            Ok(false) | Err(_) => Search::Impossible,
+            Ok(true) => Ok(locator.into_claim().map_or_else(without_key, Search::Key)),
+            Ok(false) => Ok(Search::KeyTaken),
+            Err(CallFailure::Call(error)) if error.leaves_doubt() => Err(CallFailure::Call(error)),
+            Err(_) => Ok(without_key()),
         }
     }
 
@@ -247,7 +247,7 @@ impl Settling<'_> {
 
     /// Looks for an object with the request token or the key of a claim.
     pub(super) async fn look_up(&self, claim: &Claim) -> Lookup {
-        let locator = match (&claim.token, CreateIntent::of(claim).key) {
+        let locator = match (&claim.token, claim.intent().key) {
             (Some(token), _) => Locator::ImportId(request_token::import_id(token)),
             (None, Some(json)) => Locator::from_claim(&json),
             (None, None) => return Lookup::NoKey,
@@ -325,7 +325,7 @@ impl Settling<'_> {
         }
     }
 
-    async fn read_data(
+    pub(super) async fn read_data(
         &self,
         ty: &str,
         arguments: Vec<(&str, Value)>,

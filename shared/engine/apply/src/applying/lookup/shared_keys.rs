@@ -1,7 +1,7 @@
 //! Notices that several creates of one apply use the same key, as with one fixed name in a resource that has `count`.
 
 use engine_model::hashing::HashMap;
-use engine_model::record_format::body::{Claim, CreateIntent};
+use engine_model::record_format::body::Claim;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// For each key, how many creates are in flight or have succeeded.
@@ -30,5 +30,5 @@ impl SharedKeys {
 }
 
 fn key(ty: &str, claim: &Claim) -> Option<String> {
-    Some(format!("{} {ty} {}", claim.provider.as_ref()?, CreateIntent::of(claim).key?))
+    Some(format!("{} {ty} {}", claim.provider.as_ref()?, claim.intent().key?))
 }

@@ -83,7 +83,7 @@ pub struct Claim {
     /// A request token by which the provider finds what it was asked to create.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<String>,
-    /// The key by which the object of a create can be found, with the other facts that are needed to settle the create.
+    /// The stored form of the facts that are needed to settle the call in flight. [`Claim::details`] reads it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub import_identity: Option<serde_json::Value>,
     /// The sensitive paths of the object being created. A provider does not report them if the object is looked up later.

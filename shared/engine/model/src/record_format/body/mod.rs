@@ -3,10 +3,11 @@
 //! Fields that this version does not know are kept when a body is written again; a format that it does
 //! not know is refused. Errors name the key and never quote the body, which may hold secrets.
 
+mod call_details;
 mod candidates;
 mod checks;
-mod create_intent;
 mod decision;
+mod destination;
 mod estate;
 mod instance;
 mod journal;
@@ -18,11 +19,12 @@ mod plan_key;
 pub mod transaction;
 mod workspace;
 
+pub use call_details::{CallDetails, CreateIntent, IntendedValues};
 pub use candidates::Candidate;
 pub use candidates::DoubtDetails;
 pub use checks::ChecksBody;
-pub use create_intent::{CreateIntent, IntendedValues};
 pub use decision::{Decided, DecisionBody};
+pub use destination::{Coordinate, Destination};
 pub use estate::{EstateBody, Seal};
 pub use instance::{
     Claim, ClaimState, ClaimedAction, ClaimedObject, Doubt, InstanceBody, MovedFrom,

@@ -1,0 +1,252 @@
+//! Works out where a provider's calls go, and whether it would look for an interrupted call in the right place.
+
+use super::adoption::PlannedObject;
+use super::blank::is_blank;
+use super::lookup::{aws, text};
+use super::settling::Settling;
+use engine_evaluate::evaluation::fingerprints::Fields;
+use engine_evaluate::objects::codec::mark_by_schema;
+use engine_model::hashing::HashMap;
+use engine_model::object::Object;
+use engine_model::record_format::body::{Claim, Coordinate, Destination};
+use engine_model::saved_plan::inputs::credentials::Credentials;
+use language::diagnostics::Diagnostic;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+use tokio::sync::OnceCell;
+use values::address::ProviderConfigAddress;
+use values::{Kind, Path, PathStep, Value};
+
+/// A provider's argument selects no place if its name has one of these words, and not "endpoint". Every other argument may.
+const NO_PLACE: [&str; 19] = [
+    "agent",
+    "annotations",
+    "batching",
+    "debug",
+    "delay",
+    "exec",
+    "features",
+    "insecure",
+    "labels",
+    "parallelism",
+    "password",
+    "proxy",
+    "retries",
+    "retry",
+    "secret",
+    "skip",
+    "tags",
+    "timeout",
+    "token",
+];
+
+/// Attributes that a provider may fill from its environment, and that say where a new object is.
+const PLANNED_PLACES: [&str; 6] =
+    ["account_id", "location", "project", "region", "subscription_id", "zone"];
+
+/// How long a provider may take to report its account or region.
+const MAX_READ_TIME: Duration = Duration::from_secs(20);
+
+/// Why a provider cannot settle a call.
+pub(super) enum Unreachable {
+    /// It would look in another place. The text follows "because".
+    Elsewhere(String),
+    /// It could not report where it would look.
+    NotNow(Vec<Diagnostic>),
+}
+
+type Described = Result<Destination, Vec<Diagnostic>>;
+
+/// The destination of each provider configuration, which is worked out once.
+#[derive(Default)]
+pub(super) struct Destinations(Mutex<HashMap<ProviderConfigAddress, Arc<OnceCell<Described>>>>);
+
+impl Destinations {
+    async fn of_provider(&self, settling: &Settling<'_>) -> Described {
+        let cell = {
+            let mut cells = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+            cells.entry(settling.configured.clone()).or_default().clone()
+        };
+        cell.get_or_init(|| describe(settling)).await.clone()
+    }
+
+    /// Where the call for an object goes. `config` is the configuration of a create. `None` if the provider did not say.
+    pub(super) async fn of_call(
+        &self,
+        settling: &Settling<'_>,
+        config: Option<&Value>,
+    ) -> Option<Destination> {
+        let mut destination = self.of_provider(settling).await.ok()?;
+        // A lookup names the region that the resource itself sets.
+        let has_own_region = config.and_then(|config| text(config, aws::REGION)).is_some();
+        if has_own_region || aws::is_global(&settling.address.resource.ty) {
+            destination.region = None;
+        }
+        Some(destination)
+    }
+
+    /// Checks the provider against all that a claim says about the place of its call.
+    pub(super) async fn check(
+        &self,
+        settling: &Settling<'_>,
+        claim: &Claim,
+    ) -> Result<(), Unreachable> {
+        let details = claim.details();
+        if let Some(then) = &details.destination {
+            let now = self.of_provider(settling).await.map_err(Unreachable::NotNow)?;
+            then.difference(&now).map_or(Ok(()), |how| Err(Unreachable::Elsewhere(how)))?;
+        }
+        let values = details.create.and_then(|create| create.values);
+        let Some(then) = values.and_then(|values| PlannedObject::load(settling.schema, &values))
+        else {
+            return Ok(());
+        };
+        match other_default(settling, &then).await {
+            Some(name) => Err(Unreachable::Elsewhere(Destination::other_value(name))),
+            None => Ok(()),
+        }
+    }
+}
+
+/// A place that the provider chose for the create, and would now choose differently.
+async fn other_default(settling: &Settling<'_>, then: &PlannedObject) -> Option<&'static str> {
+    let was_chosen =
+        |name: &&str| text(&then.config, name).is_none() && text(&then.planned, name).is_some();
+    let chosen: Vec<&'static str> = PLANNED_PLACES.into_iter().filter(was_chosen).collect();
+    if chosen.is_empty() {
+        return None;
+    }
+    let nothing = Object::of(settling.schema.null());
+    let now = settling.plan_update(&nothing, &then.config).await.ok()?.planned;
+    chosen.into_iter().find(|name| text(&now, name) != text(&then.planned, name))
+}
+
+async fn describe(settling: &Settling<'_>) -> Described {
+    let (pool, provider) = (&settling.context.pool, &settling.configured.provider);
+    let (Some(config), Some(schemas)) =
+        (pool.configuration(settling.configured), pool.schema(provider))
+    else {
+        return Ok(Destination::default());
+    };
+    let config = mark_by_schema(&schemas.provider, &config);
+    let mut destination = Destination {
+        arguments: arguments(&config, Credentials::of(provider)),
+        ..Destination::default()
+    };
+    if &*provider.ty != "aws" || !schemas.data_sources.contains_key(aws::CALLER_IDENTITY) {
+        return Ok(destination);
+    }
+    // The provider reports the account and region that it uses, wherever they come from.
+    let coordinate = |name: String| Coordinate {
+        digest: digest([&name]),
+        name: (!is_in_secret(&name, &config, false)).then_some(name),
+    };
+    destination.region = read(settling, "aws_region", &["region", "name"]).await?.map(coordinate);
+    let skips = |name| config.attribute(name).and_then(|it| it.as_bool()) == Some(true);
+    // With both settings, the provider never asks STS, which the endpoint may not offer.
+    if !(skips("skip_credentials_validation") && skips("skip_requesting_account_id")) {
+        let account = read(settling, aws::CALLER_IDENTITY, &["account_id"]).await?;
+        destination.account = account.map(coordinate);
+    }
+    let selects_account = |name: &str| name == "profile" || name.starts_with("assume_role");
+    let has_account = destination.account.is_some();
+    destination
+        .arguments
+        .retain(|name, _| name == "endpoints" || !has_account && selects_account(name));
+    Ok(destination)
+}
+
+/// The first of these attributes that a data source has.
+async fn read(
+    settling: &Settling<'_>,
+    data_source: &str,
+    attributes: &[&str],
+) -> Result<Option<String>, Vec<Diagnostic>> {
+    tokio::select! {
+        biased;
+        read = settling.read_data(data_source, Vec::new()) => match read {
+            Ok(read) => Ok(attributes.iter().find_map(|name| text(&read, name))),
+            Err(failure) => Err(settling.diagnostics(failure)),
+        },
+        () = settling.context.environment.clock.sleep(MAX_READ_TIME) => {
+            let detail = format!(
+                "{} did not read {data_source} in time. Check that it can reach its endpoint, and apply again.",
+                settling.configured
+            );
+            Err(vec![Diagnostic::error("The provider did not report its account and region", detail)])
+        }
+    }
+}
+
+/// Whether `text` is a part of a marked string in `value`, as an account is of a sensitive role.
+fn is_in_secret(text: &str, value: &Value, is_below_mark: bool) -> bool {
+    let is_marked = is_below_mark || !value.marks().is_empty();
+    let mut found = is_marked && value.as_str().is_some_and(|own| own.contains(text));
+    value.for_each_child(|_, child| found |= is_in_secret(text, child, is_marked));
+    found
+}
+
+/// The digests of the arguments that are set and may select a place. Without a list, whatever is sensitive is a credential.
+fn arguments(config: &Value, credentials: Option<Credentials>) -> BTreeMap<String, String> {
+    let is_left_out = |path: &Path, value: &Value| {
+        let is_credential = match credentials {
+            Some(listed) => listed.covers(&path.to_string()),
+            None => value.marks().is_sensitive(),
+        };
+        is_credential || value.marks().is_ephemeral()
+    };
+    let may_select = |name: &str| {
+        name.contains("endpoint") || !name.split('_').any(|word| NO_PLACE.contains(&word))
+    };
+    let mut digests = BTreeMap::new();
+    for (name, value) in config.as_map().into_iter().flatten().filter(|(it, _)| may_select(it)) {
+        let mut found = Vec::new();
+        leaves(&Path::attribute(name.clone()), value, &is_left_out, &mut found);
+        found.sort();
+        if !found.is_empty() {
+            digests.insert(name.to_string(), digest(&found));
+        }
+    }
+    digests
+}
+
+/// Collects the values that are set, with their paths. Blank ones are left out, so that a provider's upgrade may add arguments.
+fn leaves(
+    path: &Path,
+    value: &Value,
+    is_left_out: &dyn Fn(&Path, &Value) -> bool,
+    found: &mut Vec<String>,
+) {
+    if is_blank(value) || is_left_out(path, value) {
+        return;
+    }
+    match value.kind() {
+        Kind::Unknown(..) => found.push(format!("{path}?")),
+        Kind::Bool(set) => found.push(format!("{path}={set}")),
+        Kind::Number(number) => found.push(format!("{path}={number}")),
+        Kind::String(text) => found.push(format!("{path}={}", without_login(text))),
+        _ => value.for_each_child(|step, child| {
+            // The step to an element of a set holds the element, with any credential in it.
+            let step = if matches!(step, PathStep::Element(_)) { PathStep::Index(0) } else { step };
+            leaves(&path.child(step), child, is_left_out, found);
+        }),
+    }
+}
+
+/// A URL without its user, password and query. Other text is returned as it is.
+fn without_login(text: &str) -> String {
+    let Some((scheme, rest)) = text.split_once("://") else { return text.to_owned() };
+    let rest = rest.split_once('?').map_or(rest, |(place, _)| place);
+    let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+    let host = authority.rsplit_once('@').map_or(authority, |(_, host)| host);
+    format!("{scheme}://{host}{path}")
+}
+
+fn digest<'t>(texts: impl IntoIterator<Item = &'t String>) -> String {
+    let mut fields = Fields::default();
+    for text in texts {
+        fields.add(text);
+    }
+    fields.finish().0.iter().take(16).map(|byte| format!("{byte:02x}")).collect()
+}

@@ -1,0 +1,143 @@
+//! Finds the object that a failed create without a key may have left.
+//!
+//! An error does not show whether the request took effect, and an older object may look just like the planned one. So the type is
+//! listed before its first such create. After a failure, only an object that is new since then, and that no other create of this
+//! apply has returned, can be the create's.
+
+use super::adoption::{Listed, PlannedObject};
+use super::lookup::{aws, text};
+use super::settling::Settling;
+use engine_model::environment::stop::StopLevel;
+use engine_model::hashing::{HashMap, HashSet};
+use engine_model::record_format::body::Claim;
+use providers::{ApplyResourceResponse, ListedObject};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::time::Duration;
+use tokio::sync::{Mutex as AsyncMutex, OnceCell, OwnedMutexGuard};
+use values::Value;
+use values::address::ProviderConfigAddress;
+
+/// How many identities are listed, and for how long. The first listing delays every create of its type.
+const MAX_IDENTITIES: i64 = 10_000;
+const MAX_IDENTITIES_TIME: Duration = Duration::from_secs(15);
+
+/// The creates of one walk, by resource type.
+#[derive(Default)]
+pub(super) struct Creates(Mutex<HashMap<Arc<str>, CreatesOfType>>);
+
+#[derive(Default)]
+struct CreatesOfType {
+    /// What existed before the first create, by provider configuration and the resource's own region.
+    before: HashMap<Scope, Arc<OnceCell<Arc<Identities>>>>,
+    /// Each is locked until its create has responded.
+    in_flight: Vec<Weak<AsyncMutex<()>>>,
+    /// The identities and IDs that creates have returned.
+    returned: HashSet<String>,
+}
+
+type Scope = (ProviderConfigAddress, Option<String>);
+
+#[derive(Default)]
+struct Identities {
+    listed: HashSet<String>,
+    is_complete: bool,
+}
+
+/// A create that has not responded yet.
+pub(super) struct Sent<'a> {
+    creates: &'a Creates,
+    ty: &'a Arc<str>,
+    _unanswered: Option<OwnedMutexGuard<()>>,
+}
+
+impl Sent<'_> {
+    pub(super) fn answered(self, response: Option<&ApplyResourceResponse>) {
+        let identity = response.and_then(|it| identity_text(it.identity.as_ref()?));
+        let id = response.and_then(|it| text(it.new_state.as_ref()?, "id"));
+        self.creates.with(self.ty, |own| own.returned.extend(identity.into_iter().chain(id)));
+    }
+}
+
+impl Creates {
+    fn with<T>(&self, ty: &Arc<str>, change: impl FnOnce(&mut CreatesOfType) -> T) -> T {
+        change(self.0.lock().unwrap_or_else(PoisonError::into_inner).entry(ty.clone()).or_default())
+    }
+
+    pub(super) fn send<'a>(&'a self, ty: &'a Arc<str>) -> Sent<'a> {
+        let unanswered = Arc::new(AsyncMutex::new(()));
+        let (waiting, locked) = (Arc::downgrade(&unanswered), unanswered.try_lock_owned().ok());
+        self.with(ty, |own| {
+            own.in_flight.retain(|other| other.strong_count() > 0);
+            own.in_flight.push(waiting);
+        });
+        Sent { creates: self, ty, _unanswered: locked }
+    }
+
+    /// Lists the objects that exist before a create with this configuration, unless an earlier create has done so.
+    pub(super) async fn prepare(&self, settling: &Settling<'_>, config: &Value) {
+        self.before(settling, config).await;
+    }
+
+    async fn before(&self, settling: &Settling<'_>, config: &Value) -> Arc<Identities> {
+        let scope = (settling.configured.clone(), text(config, aws::REGION));
+        let ty = &settling.address.resource.ty;
+        let cell = self.with(ty, |own| own.before.entry(scope).or_default().clone());
+        let list = || async {
+            tokio::select! {
+                biased;
+                listed = identities(settling, config) => Arc::new(listed),
+                () = settling.context.stop.reached(StopLevel::Draining) => Arc::default(),
+            }
+        };
+        cell.get_or_init(list).await.clone()
+    }
+
+    /// The new objects that fit a create which has failed.
+    pub(super) async fn left_by(
+        &self,
+        settling: &Settling<'_>,
+        claim: &Claim,
+        planned: &PlannedObject,
+    ) -> Listed {
+        let ty = &settling.address.resource.ty;
+        let before = self.before(settling, &planned.config).await;
+        let Identities { listed: mut new, is_complete } =
+            identities(settling, &planned.config).await;
+        let is_returned = |key: &String| self.with(ty, |own| own.returned.contains(key));
+        new.retain(|identity| !before.listed.contains(identity) && !is_returned(identity));
+        if !new.is_empty() {
+            let others: Vec<_> =
+                self.with(ty, |own| own.in_flight.iter().filter_map(Weak::upgrade).collect());
+            for other in others {
+                drop(other.lock().await);
+            }
+            new.retain(|identity| !is_returned(identity));
+        }
+        if new.is_empty() {
+            return Listed { candidates: Vec::new(), is_complete };
+        }
+        let is_new = |listed: &ListedObject| {
+            let id = listed.object.as_ref().and_then(|object| text(object, "id"));
+            listed.identity.as_ref().and_then(identity_text).is_some_and(|it| new.contains(&it))
+                && !id.is_some_and(|id| is_returned(&id))
+        };
+        // A complete listing proves that an object is new, whatever the clocks say.
+        let not_before = claim.started.filter(|_| !before.is_complete);
+        let similar = settling.list_similar(claim, planned, not_before, is_new).await;
+        Listed { is_complete: is_complete && similar.is_complete, ..similar }
+    }
+}
+
+async fn identities(settling: &Settling<'_>, config: &Value) -> Identities {
+    let (mut listed, mut has_all) = (HashSet::default(), true);
+    let take = |object: ListedObject| match object.identity.as_ref().and_then(identity_text) {
+        Some(identity) => listed.extend([identity]),
+        None => has_all = false,
+    };
+    let is_complete = settling.list(config, false, MAX_IDENTITIES, MAX_IDENTITIES_TIME, take).await;
+    Identities { listed, is_complete: is_complete && has_all }
+}
+
+fn identity_text(identity: &Value) -> Option<String> {
+    values::json::to_json(identity, &identity.ty()).ok().filter(|_| !identity.is_null())
+}
