@@ -1,44 +1,87 @@
-//! SIGINT and SIGTERM: the first lets changes in flight finish, and the second cancels them.
+//! SIGINT and SIGTERM: the first lets changes in flight finish, and the second cancels them. SIGTERM announces a kill, so it
+//! also cancels them by itself after a few seconds.
 
 use crate::reporter::{Reporter, to_stderr};
 use crate::terminal;
 use engine_model::environment::stop::{Stop, StopLevel};
 use rustix::process::Signal;
 use std::sync::Arc;
-use tokio::signal::unix::{SignalKind, signal};
+use std::time::Duration;
+use tokio::signal::unix::{Signal as Listener, SignalKind, signal};
+
+/// How long changes in flight may go on after SIGTERM. Docker kills a process after 10 seconds, and Kubernetes after 30.
+const GRACE: Duration = Duration::from_secs(5);
+
+/// SIGINT and SIGTERM.
+pub(crate) struct Signals {
+    interrupt: Listener,
+    terminate: Listener,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Received {
+    Interrupt,
+    Terminate,
+}
+
+impl Signals {
+    pub(crate) fn listen() -> std::io::Result<Signals> {
+        let interrupt = signal(SignalKind::interrupt())?;
+        Ok(Signals { interrupt, terminate: signal(SignalKind::terminate())? })
+    }
+
+    pub(crate) async fn next(&mut self) -> Received {
+        tokio::select! {
+            _ = self.interrupt.recv() => Received::Interrupt,
+            _ = self.terminate.recv() => Received::Terminate,
+        }
+    }
+
+    /// Waits for the signal after `first`. If that was SIGTERM and its grace period ends before, calls `cancel`.
+    pub(crate) async fn next_after(&mut self, first: Received, cancel: impl FnOnce()) {
+        if first == Received::Terminate {
+            if tokio::time::timeout(GRACE, self.next()).await.is_ok() {
+                return;
+            }
+            cancel();
+        }
+        self.next().await;
+    }
+}
 
 /// The messages for the first and the second signal.
 pub(crate) struct Words {
     first: &'static str,
+    /// For the end of SIGTERM's grace period, if that cancels anything.
+    cancelling: Option<&'static str>,
     second: &'static str,
 }
 
 /// For commands that plan or apply.
 pub(crate) const CHANGES: Words = Words {
     first: "\nInterrupt received.\nPlease wait for plumb to exit. Changes in flight will be finished and recorded, and no new ones will start.\nInterrupt again to cancel them.\n\nGracefully shutting down...\n",
+    cancelling: Some("\nSIGTERM announces a kill. Cancelling the provider calls in flight, and recording what they return.\n"),
     second: "\nTwo interrupts received. Cancelling the provider calls in flight and exiting. Plan again to check their results.\n",
 };
 
 /// For `plumb test`, whose resources are tracked only in memory.
 pub(crate) const TESTS: Words = Words {
     first: "\nInterrupt received.\nPlease wait for plumb to exit. The current run block will finish, and test resources will be destroyed.\n\nGracefully shutting down...\n",
+    cancelling: None,
     second: "\nTwo interrupts received. Cancelling the provider calls in flight and exiting. Test resources are not destroyed.\n",
 };
 
 /// For `plumb query`, which changes nothing.
 pub(crate) const QUERIES: Words = Words {
     first: "\nInterrupt received.\nPlease wait for plumb to exit. Queries in flight will finish, and no new ones will start.\n\nGracefully shutting down...\n",
+    cancelling: None,
     second: "\nTwo interrupts received. Exiting immediately.\n",
 };
 
 /// Turns each signal into a stop request, for the rest of the process's life.
 pub(crate) fn listen(stop: Stop, reporter: Arc<Reporter>, words: Words) {
     tokio::spawn(async move {
-        let (Ok(mut interrupt), Ok(mut terminate)) =
-            (signal(SignalKind::interrupt()), signal(SignalKind::terminate()))
-        else {
-            return;
-        };
+        let Ok(mut signals) = Signals::listen() else { return };
         if let Ok(mut resumed) = signal(SignalKind::from_raw(Signal::CONT.as_raw())) {
             tokio::spawn(async move {
                 while resumed.recv().await.is_some() {
@@ -46,15 +89,22 @@ pub(crate) fn listen(stop: Stop, reporter: Arc<Reporter>, words: Words) {
                 }
             });
         }
+        let request = || match stop.request() {
+            StopLevel::Hard => reporter.say(words.second),
+            _ => reporter.say(words.first),
+        };
+        let first = signals.next().await;
+        request();
+        let cancel = || {
+            if let Some(cancelling) = words.cancelling {
+                reporter.say(cancelling);
+                stop.cancel_changes();
+            }
+        };
+        signals.next_after(first, cancel).await;
         loop {
-            tokio::select! {
-                _ = interrupt.recv() => {}
-                _ = terminate.recv() => {}
-            }
-            match stop.request() {
-                StopLevel::Hard => reporter.say(words.second),
-                _ => reporter.say(words.first),
-            }
+            request();
+            signals.next().await;
         }
     });
 }
@@ -82,17 +132,10 @@ pub(crate) fn stop_trial(stop: Stop) {
 }
 
 fn exit_at_second(stop: Stop, messages: [&'static str; 2]) {
-    let (Ok(mut interrupt), Ok(mut terminate)) =
-        (signal(SignalKind::interrupt()), signal(SignalKind::terminate()))
-    else {
-        return;
-    };
+    let Ok(mut signals) = Signals::listen() else { return };
     tokio::spawn(async move {
         for message in messages {
-            tokio::select! {
-                _ = interrupt.recv() => {}
-                _ = terminate.recv() => {}
-            }
+            signals.next().await;
             to_stderr(message);
             stop.request();
         }

@@ -6,6 +6,7 @@ use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
 use crate::serve::{HttpServer, LocalFunctions, Log, Responder, Slots, Steps, scan_on_schedule};
 use crate::session::Session;
+use crate::signals::Signals;
 use crate::working_directory::STORE;
 use crate::{WATCHDOG, local_server, project};
 use project_settings::{DirectoryTable, FILE, Project, StoreTable};
@@ -25,7 +26,6 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
-use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use values::remedy::PLUMB;
@@ -46,7 +46,7 @@ pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment
 async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     flags.at_most(0, "This command takes no arguments.")?;
     let address = address(flags)?;
-    let mut signals = Signals::listen()?;
+    let mut signals = Signals::listen().map_err(|error| Failure::error("Failed to install signal handlers", format!("{error}.")))?;
     let (root, project) = project::locate(&session.directory.path, &session.environment)?;
     if session.default_project().is_ok()
         && let location = session.locate(&session.workspace).await?.location
@@ -131,19 +131,23 @@ async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         ));
     });
     log.line(&format!("Listening on {here}"));
-    signals.next().await;
+    let first = signals.next().await;
     log.line(
         "Stopping after the changes in flight finish. Unfinished runs resume when plumb serve restarts. Interrupt again to exit immediately.",
     );
     drop(scheduled);
     stop.send_replace(true);
     slots.hand_over();
+    let cancel = || {
+        log.line("SIGTERM announces a kill. Cancelling the changes in flight, and recording what they return.");
+        slots.cancel_changes();
+    };
     tokio::select! {
         () = async {
             workflow.stop().await;
             let _ = server.await;
         } => Ok(0),
-        () = signals.next() => Ok(1),
+        () = signals.next_after(first, cancel) => Ok(1),
     }
 }
 
@@ -369,29 +373,4 @@ fn welcome(log: &Log, local: &LocalDeployment, api: &str, made: &[NewToken]) {
     log.line(&format!("Estates:  {}", estates.join(", ")));
     log.line(&format!("Data:     {}", local.folder.display()));
     log.line(&format!("Webhooks: {api}/webhooks/github, {api}/webhooks/gitlab"));
-}
-
-/// SIGINT and SIGTERM.
-struct Signals {
-    interrupt: Signal,
-    terminate: Signal,
-}
-
-impl Signals {
-    fn listen() -> Result<Signals, Failure> {
-        let listen = || {
-            let interrupt = signal(SignalKind::interrupt())?;
-            Ok(Signals { interrupt, terminate: signal(SignalKind::terminate())? })
-        };
-        listen().map_err(|error: std::io::Error| {
-            Failure::error("Failed to install signal handlers", format!("{error}."))
-        })
-    }
-
-    async fn next(&mut self) {
-        tokio::select! {
-            _ = self.interrupt.recv() => {}
-            _ = self.terminate.recv() => {}
-        }
-    }
 }

@@ -63,6 +63,12 @@ impl Slots {
         let made = self.made.lock().unwrap_or_else(PoisonError::into_inner);
         made.iter().for_each(|environment| environment.handover.ask());
     }
+
+    /// Cancels the changes that are still in flight after [`Slots::hand_over`].
+    pub(crate) fn cancel_changes(&self) {
+        let made = self.made.lock().unwrap_or_else(PoisonError::into_inner);
+        made.iter().for_each(|environment| environment.handover.cancel_changes());
+    }
 }
 
 impl Drop for Slot {

@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import re
+import signal
 import sys
 import tempfile
 import time
@@ -161,9 +162,9 @@ def another_plan_finds_what_a_killed_apply_made(estate):
     assert_only_the_database_is_in_doubt(estate, made, status, output)
 
 
-def sigterm_lets_creates_finish(estate):
+def an_interrupt_lets_creates_finish(estate):
     process, made = all_in_flight(estate, QUICK)
-    process.terminate()
+    process.send_signal(signal.SIGINT)
     assert any("Interrupt received." in line for line in process.stdout)
     estate.gateway.release()
     output = process.stdout.read()
@@ -183,7 +184,7 @@ def main():
             the_same_plan_finds_what_a_killed_apply_made,
             the_apply_finds_what_its_dead_provider_made,
             another_plan_finds_what_a_killed_apply_made,
-            sigterm_lets_creates_finish,
+            an_interrupt_lets_creates_finish,
         ]:
             began = time.monotonic()
             check(estate)

@@ -105,8 +105,8 @@ class Soak:
         doubts = {address for address, body in records.items() if "doubt" in body}
         in_flight = {address for address, body in records.items() if body.get("claim", {}).get("state") == "applying"} - recorded
         is_unfinished = status in (TO_BE_CONTINUED, -signal.SIGKILL)
-        # SIGTERM finishes the calls of its own apply, but does not wait for those of an earlier one.
-        left = in_flight if is_unfinished else in_flight & self.in_flight if kind == SIGTERM else set()
+        # SIGTERM cancels the calls that take more than a few seconds, and does not wait for those of an earlier apply.
+        left = in_flight if is_unfinished or kind == SIGTERM else set()
         lost = objects - recorded - doubts - left
         assert not lost, f"{kind}: neither recorded nor in a doubt: {sorted(lost)}\n{output}"
         assert recorded <= objects, f"{kind}: recorded, but missing: {sorted(recorded - objects)}\n{output}"

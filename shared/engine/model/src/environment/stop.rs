@@ -130,6 +130,11 @@ impl Stop {
         self.request();
         self.raise(StopLevel::Graceful);
     }
+    /// Asks providers to cancel the changes in flight, because the process is about to be killed. What they return is recorded,
+    /// however long that takes.
+    pub fn cancel_changes(&self) {
+        self.raise_each(StopLevel::Running, StopLevel::Graceful);
+    }
     /// Abandons the changes that have not responded soon after a second interrupt.
     pub async fn abandon_when_cancelled(&self, clock: &dyn Clock) {
         self.until(|stop| stop.interrupts() >= 2).await;

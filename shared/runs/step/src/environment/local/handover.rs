@@ -22,6 +22,11 @@ impl Handover {
         latest.stop.hand_over();
     }
 
+    /// Cancels the changes that are still in flight after [`Handover::ask`].
+    pub fn cancel_changes(&self) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).stop.cancel_changes();
+    }
+
     /// Interrupts the engine that is working here now. Later work is not affected.
     pub fn interrupt(&self) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).stop.cancel();
