@@ -180,8 +180,7 @@ async fn make_plan(
     Ok(PlanOutcome { saved, diagnostics, verdicts })
 }
 
-/// Warns of creates in doubt, even if the plan does not touch them. Otherwise a destroy would
-/// appear to leave nothing behind.
+/// Warns of creates in doubt, even if the plan does not touch them.
 fn doubts(reading: &EstateReading) -> impl Iterator<Item = Diagnostic> {
     let doubted = reading.records.iter().filter(|(_, facts)| facts.doubt.is_some());
     doubted.map(|(address, facts)| {

@@ -1,6 +1,7 @@
 //! The records stage: verdicts on records that other runs have changed or claimed since the plan was made.
 
 use crate::estate::{EstateReading, RecordFacts};
+use crate::transaction::destroy_scope::DestroyScope;
 use crate::transaction::foreign_claims::{deleted, foreign_claims, self_referring};
 use crate::transaction::namesakes::{Namesake, namesakes};
 use crate::transaction::output_definitions::Redefinitions;
@@ -80,6 +81,8 @@ pub fn check_records(plan: &SavedPlan, reading: &EstateReading, others: &Others)
     verdicts.extend(recorded_meanwhile(plan, assumptions.as_ref(), reading));
     let outputs = Redefinitions::new(plan, assumptions.as_ref(), &reading.state);
     verdicts.extend(outputs.conflicts(reading.header.as_ref()));
+    let survivors = survivors(plan, reading, &verdicts);
+    verdicts.extend(survivors);
     if verdicts.is_empty() {
         let except = match updated {
             0 => String::new(),
@@ -356,6 +359,32 @@ fn recorded_meanwhile(
         }
     };
     namesakes(plan, assumptions, reading).into_iter().filter_map(verdict).collect()
+}
+
+/// Rejects a destroy plan that would leave an object: one that was recorded since the plan was made, or that may exist without a
+/// record. Instances that `earlier` verdicts reject are left out.
+fn survivors(plan: &SavedPlan, reading: &EstateReading, earlier: &[Verdict]) -> Vec<Verdict> {
+    let Some(scope) = DestroyScope::of(plan) else { return Vec::new() };
+    let rejects = earlier.iter().filter(|verdict| verdict.is_reject());
+    let rejected: BTreeSet<&str> = rejects.filter_map(|it| it.address.as_deref()).collect();
+    let is_open = |address: &ResourceInstance| {
+        scope.contains(address) && !rejected.contains(&*address.to_string())
+    };
+    let mut verdicts = Vec::new();
+    for (address, facts) in reading.records.iter().filter(|(address, _)| is_open(address)) {
+        let seen = plan.plan.previous.instances.get(address);
+        let now = reading.state.instances.get(address);
+        if let Some(doubt) = &facts.doubt {
+            verdicts.push(doubtful(address, doubt, &facts.candidates()));
+        } else if now.is_some_and(|now| seen.is_none_or(|seen| seen.revision != now.revision)) {
+            verdicts.push(written_since(reading, address, "the plan would not destroy its object"));
+        }
+    }
+    for stray in reading.strays.iter().filter(|stray| is_open(&stray.address)) {
+        let message = format!("the plan would not destroy the object in {}", stray.key);
+        verdicts.push(in_doubt(&stray.address, message));
+    }
+    verdicts
 }
 
 /// Rejects new instances of resources whose set of instance keys the plan read.

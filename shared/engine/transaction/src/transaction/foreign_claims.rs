@@ -1,5 +1,6 @@
 //! Finds the claims of other transactions on the records that a plan writes or depends on.
 
+use super::destroy_scope::DestroyScope;
 use super::namesakes::namesakes;
 use super::reads::is_spared;
 use crate::estate::{EstateReading, RecordFacts};
@@ -19,12 +20,14 @@ pub(crate) fn foreign_claims<'r>(
     let namesakes = namesakes(plan, assumptions.as_ref(), reading).into_iter();
     let namesakes: HashSet<_> = namesakes.map(|namesake| namesake.address).collect();
     let existence = LookedAt::Paths(Vec::new());
+    let destroyed = DestroyScope::of(plan);
     let in_the_way = |(address, facts): (&'r ResourceInstance, &'r RecordFacts)| {
         let claim = facts.claim.as_ref().filter(|claim| claim.transaction != plan.id)?;
         let managed = address.resource.mode == ResourceMode::Managed;
         let read = plan.read_set.get(address).filter(|_| managed).map(|member| &member.looked_at);
         let read = read.or(plan.key_sets.contains(&address.containing()).then_some(&existence));
         let ours = plan.write_set.contains_key(address)
+            || destroyed.as_ref().is_some_and(|scope| scope.contains(address))
             || namesakes.contains(address)
             || read.is_some_and(|read| assumptions.is_none() || !is_spared(read, facts, claim));
         let depends = || deleted.first_referring(address, &claim.dependencies).is_some();

@@ -6,6 +6,7 @@ use super::purpose::Purpose;
 use crate::long_runner::calls_too_long;
 use crate::{checks, drift_check, written_files};
 use backends::RunError;
+use engine_model::plan::PlanMode;
 use engine_model::saved_plan::SavedPlan;
 use engine_model::verdict::{Outcome, Verdict};
 use handlers::policy::PolicyGate;
@@ -43,7 +44,12 @@ pub(super) async fn conclude(
     let view = PlanView::new(&saved.plan);
     let (changes, has_changes) = (counts(&view), view.is_applyable());
     let is_read_only = prepared.checkout.settings.estate.read_only;
-    let has_work = has_changes || step.state.request.options.unresolved().is_some();
+    let mut has_work = has_changes || step.state.request.options.unresolved().is_some();
+    if !has_work && saved.plan.mode == PlanMode::Destroy {
+        // An interrupted create may have left an object that only an apply can find.
+        let reading = prepared.context.estate.read().await.map_err(RunError::from)?;
+        has_work = reading.unsettled().next().is_some();
+    }
     let is_stored = purpose == Purpose::Apply && has_work && !is_read_only;
     // Collect the files before the checks run, so that files which a check writes are not stored with the plan.
     let written = match is_stored {
