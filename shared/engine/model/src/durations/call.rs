@@ -24,7 +24,8 @@ const SDK_TIMEOUTS: &str = "e2bfb730-ecaa-11e6-8f88-34363bc7c4c0";
 /// The attribute name under which a call's duration is recorded for the object as a whole.
 const WHOLE_OBJECT: &str = "*";
 
-/// The attribute name under which tag-only updates are recorded, so that they have their own history of durations.
+/// The attribute name under which tag-only updates are recorded, so that they have their own history of durations. A type's other
+/// quick attributes get a `*` for the same reason.
 const TAGS_ONLY: &str = "*tags";
 
 /// The attribute name for deletes that match a conditional row of the table, so that they do not make ordinary deletes
@@ -101,10 +102,13 @@ impl PlannedCall {
                     Condition::PlanRemoves(removal) => facts.removes(removal),
                 });
                 let tag_update = listing.tag_update.filter(|_| {
-                    kind == CallKind::Update && are_tags(&attributes, &listing, object, block)
+                    kind == CallKind::Update && are_quick(&attributes, &listing, object, block)
                 });
                 let attributes = match kind {
-                    CallKind::Update if tag_update.is_some() => [TAGS_ONLY.into()].into(),
+                    CallKind::Update if tag_update.is_some() => {
+                        let own = listing.quick_attributes.iter().filter(|it| attributes.contains(**it));
+                        own.map(|name| Arc::<str>::from(format!("*{name}"))).chain([TAGS_ONLY.into()]).collect()
+                    }
                     CallKind::Delete if listing.conditional.is_some() => {
                         [CONDITIONAL_DELETE.into()].into()
                     }
@@ -165,18 +169,18 @@ fn attributes(change: &ResourceInstanceChange, kind: CallKind) -> BTreeSet<Arc<s
     }
 }
 
-/// Whether an update changes tags and asks for no other change.
-fn are_tags(
+/// Whether an update changes tags or other quick attributes, and asks for no other change.
+fn are_quick(
     changed: &BTreeSet<Arc<str>>,
     listing: &Listing,
     after: &Value,
     block: Option<&Body>,
 ) -> bool {
-    let is_tags = |name: &str| {
-        TAG_UPDATE_ATTRIBUTES.contains(&name) || listing.tag_attributes.contains(&name)
+    let is_quick = |name: &str| {
+        TAG_UPDATE_ATTRIBUTES.contains(&name) || listing.quick_attributes.contains(&name)
     };
-    changed.iter().any(|name| is_tags(name))
-        && changed.iter().all(|name| is_tags(name) || is_computed(after, name, block))
+    changed.iter().any(|name| is_quick(name))
+        && changed.iter().all(|name| is_quick(name) || is_computed(after, name, block))
 }
 
 /// Whether an attribute is unknown only because the provider computes it. One that the resource's `block` sets may become anything.

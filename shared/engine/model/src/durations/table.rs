@@ -44,8 +44,8 @@ pub(super) struct Listing {
     pub(super) depends_on_size: bool,
     /// The estimate for an update of tags alone, or `None` if that is like any other update.
     pub(super) tag_update: Option<Duration>,
-    /// The type's own attributes that hold tags.
-    pub(super) tag_attributes: Vec<&'static str>,
+    /// The type's own attributes whose update is as quick as one of tags.
+    pub(super) quick_attributes: Vec<&'static str>,
 }
 
 /// Looks up a call. `holds` says whether a condition is true of it.
@@ -65,7 +65,7 @@ pub(super) fn lookup(ty: &str, kind: CallKind, holds: impl Fn(Condition) -> bool
             Some(TagUpdate::Takes(duration)) => Some(duration),
             Some(TagUpdate::Slow) => None,
         },
-        tag_attributes: general.iter().flat_map(|row| &row.tag_attributes).copied().collect(),
+        quick_attributes: general.iter().flat_map(|row| &row.quick_attributes).copied().collect(),
     }
 }
 
@@ -114,7 +114,7 @@ struct Row {
     conditions: Vec<Condition>,
     depends_on_size: bool,
     tags: Option<TagUpdate>,
-    tag_attributes: Vec<&'static str>,
+    quick_attributes: Vec<&'static str>,
 }
 
 impl Row {
@@ -136,7 +136,7 @@ impl Row {
                 (_, "") => return None,
                 ("tags", "slow") => row.tags = Some(TagUpdate::Slow),
                 ("tags", _) => row.tags = Some(TagUpdate::Takes(parse(value)?)),
-                ("tags-in", _) => row.tag_attributes.extend(values),
+                ("quick", _) => row.quick_attributes.extend(values),
                 ("sets", _) => row.conditions.extend(values.map(Condition::Sets)),
                 ("has", _) => row.conditions.extend(values.map(Condition::Has)),
                 ("plan-removes", _) => row.conditions.extend(values.map(plan_removes)),
