@@ -60,7 +60,9 @@ pub(crate) struct Words {
 /// For commands that plan or apply.
 pub(crate) const CHANGES: Words = Words {
     first: "\nInterrupt received.\nPlease wait for plumb to exit. Changes in flight will be finished and recorded, and no new ones will start.\nInterrupt again to cancel them.\n\nGracefully shutting down...\n",
-    cancelling: Some("\nSIGTERM announces a kill. Cancelling the provider calls in flight, and recording what they return.\n"),
+    cancelling: Some(
+        "\nSIGTERM announces a kill. Cancelling the provider calls in flight, and recording what they return.\n",
+    ),
     second: "\nTwo interrupts received. Cancelling the provider calls in flight and exiting. Plan again to check their results.\n",
 };
 

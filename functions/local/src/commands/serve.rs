@@ -46,7 +46,9 @@ pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment
 async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     flags.at_most(0, "This command takes no arguments.")?;
     let address = address(flags)?;
-    let mut signals = Signals::listen().map_err(|error| Failure::error("Failed to install signal handlers", format!("{error}.")))?;
+    let mut signals = Signals::listen().map_err(|error| {
+        Failure::error("Failed to install signal handlers", format!("{error}."))
+    })?;
     let (root, project) = project::locate(&session.directory.path, &session.environment)?;
     if session.default_project().is_ok()
         && let location = session.locate(&session.workspace).await?.location

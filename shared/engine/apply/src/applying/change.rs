@@ -364,7 +364,8 @@ impl Target {
         let object = HookObject { address: &self.address, deposed: None };
         let environment = &self.walk.context.environment;
         environment.hook(|h| h.pre_apply(&object, action, &plan.prior, &plan.planned));
-        let is_findable = call.token.is_some() || matches!(search, Some(Search::Key(_) | Search::Listing));
+        let is_findable =
+            call.token.is_some() || matches!(search, Some(Search::Key(_) | Search::Listing));
         let stopwatch = self.walk.stopwatch(planned);
         let request = ApplyResourceRequest {
             ty: self.address.resource.ty.clone(),

@@ -82,7 +82,8 @@ impl ApplyWalk {
                 "The {verb} of {address} took longer than expected and was stopped at the deadline. {consequence}\n\nFrom now on this call counts as slow and starts only if there is time for it. If [durations] sets {ty}, raise that value."
             ),
         };
-        self.context.report([Diagnostic::error(INTERRUPTED, detail).for_address(address.to_string())]);
+        self.context
+            .report([Diagnostic::error(INTERRUPTED, detail).for_address(address.to_string())]);
     }
 }
 

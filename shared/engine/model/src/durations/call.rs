@@ -106,8 +106,11 @@ impl PlannedCall {
                 });
                 let attributes = match kind {
                     CallKind::Update if tag_update.is_some() => {
-                        let own = listing.quick_attributes.iter().filter(|it| attributes.contains(**it));
-                        own.map(|name| Arc::<str>::from(format!("*{name}"))).chain([TAGS_ONLY.into()]).collect()
+                        let own =
+                            listing.quick_attributes.iter().filter(|it| attributes.contains(**it));
+                        own.map(|name| Arc::<str>::from(format!("*{name}")))
+                            .chain([TAGS_ONLY.into()])
+                            .collect()
                     }
                     CallKind::Delete if listing.conditional.is_some() => {
                         [CONDITIONAL_DELETE.into()].into()

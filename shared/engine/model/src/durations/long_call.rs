@@ -117,7 +117,9 @@ impl fmt::Display for LongCall {
             Source::Provisioner => "it runs a provisioner whose duration is not recorded yet",
             Source::ConfiguredTimeout => "its timeouts block",
             Source::Table => "the built-in estimate for this type",
-            Source::TagUpdate => "the built-in estimate for an update of tags or other quick attributes",
+            Source::TagUpdate => {
+                "the built-in estimate for an update of tags or other quick attributes"
+            }
             Source::ConditionalRow => "the built-in estimate for such an object in this plan",
             Source::DeclaredTimeout => "the provider's default timeout",
             Source::Unknown => "no duration is known for this type yet",

@@ -165,7 +165,9 @@ impl Settling<'_> {
         match self.judge(create, &found, id.clone()).await {
             Ok(decision) => decision,
             // The create would have overwritten the existing setting. The setting differs, so the request never arrived.
-            Err(Objection::Contradicts(_)) if self.is_repeatable(create.claim) => create.not_found(),
+            Err(Objection::Contradicts(_)) if self.is_repeatable(create.claim) => {
+                create.not_found()
+            }
             // If the lookup now fails too, the provider has died, and the next attempt can decide.
             Err(Objection::Unchecked(errors))
                 if self.context.stop.is_stopping()

@@ -15,12 +15,7 @@ pub(crate) fn is_global(ty: &str) -> bool {
 
 /// Values for placeholders that a resource does not have as an attribute.
 pub(super) const FACTS: [Fact; 4] = [
-    Fact {
-        name: "account_id",
-        data_source: CALLER_IDENTITY,
-        attribute: "account_id",
-        flag: None,
-    },
+    Fact { name: "account_id", data_source: CALLER_IDENTITY, attribute: "account_id", flag: None },
     Fact { name: "partition", data_source: "aws_partition", attribute: "partition", flag: None },
     Fact { name: "region", data_source: "aws_region", attribute: "name", flag: None },
     Fact { name: "vpc_id", data_source: "aws_vpc", attribute: "id", flag: Some("default") },
