@@ -34,7 +34,7 @@ const PROVISIONER_ERROR: &str = "local-exec provisioner error";
 pub struct Redactor {
     /// Secrets that were given as such: by the deployment, in sensitive variables, or by other estates.
     words: BTreeSet<String>,
-    /// Given secrets that are a single string or number, however short.
+    /// The given secrets, however short. They are recognized only as whole values.
     whole: BTreeSet<String>,
     /// The sensitive parts of objects and outputs. Those that are in `names` are no secrets.
     marked: BTreeSet<String>,
@@ -205,7 +205,15 @@ impl Redactor {
 
     /// Learns the marked parts of a value that was given to the step, such as another estate's output.
     pub fn add_marked(&mut self, value: &Value) {
-        self.whole.extend(text_of(value).filter(|it| value.marks().is_secret() && !it.is_empty()));
+        // A number counts only on its own. In an object, it is a port or a count that other values equal by chance.
+        let number = value.as_number().filter(|_| value.marks().is_secret());
+        self.whole.extend(number.map(ToString::to_string));
+        let mut open = vec![value.clone()];
+        while let Some(part) = open.pop() {
+            let text = part.as_str().filter(|it| part.marks().is_secret() && !it.is_empty());
+            self.whole.extend(text.map(str::to_owned));
+            part.for_each_child(|_, child| open.push(child.clone().with_marks(part.marks())));
+        }
         self.learn(value.clone(), false);
     }
 

@@ -19,6 +19,7 @@ use engine_model::object::{Object, ObjectStatus, StoredIdentity};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::plan::deferral::Deferral;
 use engine_model::record_format::body::{CallDetails, ClaimedAction, ClaimedObject, CreateIntent};
+use engine_model::saved_plan::inputs::written;
 use engine_plan::planner::{read_data_source, unread};
 use engine_transaction::recorder::{Call, CallRefused, Step};
 use providers::{ApplyResourceRequest, ProviderSchema};
@@ -146,7 +147,11 @@ impl Target {
             }
         };
         environment.hook(|h| h.post_read(&this.address, Ok(&value)));
-        if !this.record(&read_object(value.clone(), change), Step::Done).await {
+        let (files, directory) = (&*environment.files, &environment.working_directory);
+        let written = |block| written::private_data(block, &config, &value, files, directory);
+        let private = this.block().map(written).unwrap_or_default();
+        if !this.record(&Object { private, ..read_object(value.clone(), change) }, Step::Done).await
+        {
             return false;
         }
         this.walk.context.working.set_instance(&this.address, value.clone());

@@ -6,11 +6,15 @@
 use super::ApplyWalk;
 use super::call_groups::{is_file, shared_values};
 use super::members::{Part, Place};
-use super::remaining::Remaining;
+use super::remaining::{Remaining, remaining_users};
 use super::target::Target;
 use engine_evaluate::graph::Graph;
 use engine_evaluate::graph::vertex::Vertex;
 use engine_model::hashing::{HashMap, HashSet};
+use engine_model::plan::deferral::Deferral;
+use engine_model::saved_plan::inputs::WrittenFile;
+use engine_model::saved_plan::inputs::effects::may_write_files;
+use engine_plan::planner::read_data_source;
 use language::diagnostics::Diagnostic;
 use language::module::Configuration;
 use std::collections::BTreeSet;
@@ -24,6 +28,8 @@ pub(super) struct LostInputs {
     blocked: HashMap<Vertex, usize>,
     /// The changes that calls of this invocation wait for.
     awaited: HashSet<ResourceInstance>,
+    /// The data sources that the apply reads, and whose files the remaining work may need.
+    writing: HashSet<ResourceInstance>,
     /// The vertices that need a [planned file](super::planned_files) which is not available.
     pub(super) without_file: HashSet<Vertex>,
 }
@@ -68,6 +74,20 @@ impl LostInputs {
             _ => None,
         });
         lost.awaited = changes.collect();
+        let (dependents, mut used) = (graph.dependents(), HashMap::default());
+        let mut is_used = |source: Vertex| {
+            let has_users = |source: &Vertex| {
+                !remaining_users(graph, &dependents, remaining, source).is_empty()
+            };
+            *used.entry(source).or_insert_with_key(has_users)
+        };
+        let is_needed = |address: &&ResourceInstance| {
+            let block = address.config();
+            configuration.resource(&block).is_some_and(may_write_files)
+                && (is_used(Vertex::Keyed(block.clone(), address.key.clone()))
+                    || is_used(Vertex::Resource(block)))
+        };
+        lost.writing = lost.awaited.iter().filter(is_needed).cloned().collect();
         lost
     }
 
@@ -123,12 +143,43 @@ impl Target {
     pub(super) fn has_lost_value(&self) -> bool {
         self.walk.lost.refuses(&Vertex::Change(self.address.clone()))
     }
+
+    /// Reads a data source again if a file that it wrote in an earlier invocation is missing. Returns `false` after reporting a
+    /// file that differs.
+    async fn restore_files(self: &Arc<Self>, private: &[u8]) -> bool {
+        let (written, files) =
+            (WrittenFile::of_private_data(private), &*self.walk.context.environment.files);
+        let is_rebuilt = written.iter().any(|file| file.is_missing(files));
+        if is_rebuilt {
+            let Some(config) = self.configuration().await else { return false };
+            let (provider, address) = (&*self.provider, &self.address);
+            match read_data_source(provider, &self.schema, address, &config, Deferral::Refused)
+                .await
+            {
+                Ok(_) => {}
+                Err(_) if !self.walk.may_begin() => return false,
+                Err(failure) => self.report_failure(failure),
+            }
+        }
+        let Some(problem) = written.iter().find_map(|file| file.problem(files, is_rebuilt)) else {
+            return true;
+        };
+        self.fail(
+            "A written file was lost",
+            format!(
+                "An earlier attempt of this apply wrote the file of {}, but {problem}, so the changes that may read it were not made. Plan and apply again.",
+                self.address
+            ),
+        );
+        false
+    }
 }
 
 impl ApplyWalk {
     /// Whether an earlier invocation wrote a file that is missing here and that calls of this one may need. Reports it if so.
     pub(super) async fn has_lost_file(self: &Arc<Self>, address: &ResourceInstance) -> bool {
-        let Some(change) = self.change(address).filter(|change| is_file(change)) else {
+        let is_read = self.lost.writing.contains(address);
+        let Some(change) = self.change(address).filter(|change| is_read || is_file(change)) else {
             return false;
         };
         if !self.lost.awaited.contains(address) || self.place(change, Part::Change) != Place::Done {
@@ -136,6 +187,9 @@ impl ApplyWalk {
         }
         let Some(target) = Target::of(self, address) else { return true };
         let Ok(Some(recorded)) = target.recorded().await else { return false };
+        if is_read {
+            return !Arc::new(target).restore_files(&recorded.private).await;
+        }
         match target.read_world(&recorded).await {
             Ok(Some(_)) => return false,
             Ok(None) => target.fail(

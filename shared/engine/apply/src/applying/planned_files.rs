@@ -1,10 +1,10 @@
 //! Checks the files that data sources wrote while planning, before a resumed apply makes a change. It may run on another
 //! machine than the invocation that validated the plan.
 
-use super::remaining::Remaining;
+use super::remaining::{Remaining, remaining_users};
 use engine_evaluate::evaluation::{EvalContext, Operation};
+use engine_evaluate::graph::Graph;
 use engine_evaluate::graph::vertex::Vertex;
-use engine_evaluate::graph::{Graph, VertexId};
 use engine_model::environment::Environment;
 use engine_model::hashing::HashSet;
 use engine_model::saved_plan::SavedPlan;
@@ -31,12 +31,9 @@ pub(super) async fn restore(
     let Some(recorded) = &context.inputs.planned else { return refused };
     let (dependents, mut users) = (graph.dependents(), BTreeMap::new());
     for (address, _) in recorded.written_files().filter(|(_, file)| file.reaches_change) {
-        users.entry(address.config()).or_insert_with(|| {
-            let source = graph.id(&Vertex::Resource(address.config()));
-            let mut users = users_of(graph, &dependents, source);
-            users.retain(|id| remaining[id.index()].has_work());
-            users
-        });
+        let find =
+            || remaining_users(graph, &dependents, remaining, &Vertex::Resource(address.config()));
+        users.entry(address.config()).or_insert_with(find);
     }
     let needing = |address: &ResourceInstance, file: &WrittenFile| {
         users.get(&address.config()).filter(|users| file.reaches_change && !users.is_empty())
@@ -72,28 +69,6 @@ pub(super) async fn restore(
         }
     }
     refused
-}
-
-/// The changes and invocations that refer to a data source or wait for it, directly or through named values.
-fn users_of(
-    graph: &Graph<Vertex>,
-    dependents: &[Vec<VertexId>],
-    source: Option<VertexId>,
-) -> Vec<VertexId> {
-    let (mut pending, mut seen, mut users) =
-        (Vec::from_iter(source), HashSet::default(), Vec::new());
-    while let Some(id) = pending.pop() {
-        for dependent in dependents[id.index()].iter().copied().filter(|id| seen.insert(*id)) {
-            match graph.vertex(dependent) {
-                Vertex::Change(_) | Vertex::InvokedAfter(_) | Vertex::Invoked(_) => {
-                    users.push(dependent)
-                }
-                Vertex::Resource(_) | Vertex::Provider(_) | Vertex::Destroy(..) => {}
-                _ => pending.push(dependent),
-            }
-        }
-    }
-    users
 }
 
 /// A context like those in which the first invocation has validated the plan.

@@ -3,9 +3,10 @@
 use super::instance_records::InstanceRecords;
 use super::members::{Members, Part, Place};
 use super::planned_calls::PlannedCalls;
-use engine_evaluate::graph::Graph;
 use engine_evaluate::graph::vertex::Vertex;
+use engine_evaluate::graph::{Graph, VertexId};
 use engine_model::durations::PlannedCall;
+use engine_model::hashing::HashSet;
 use engine_model::plan::changes::ResourceInstanceChange;
 use engine_model::record_format::body::transaction::InvocationStanding;
 use engine_transaction::recorder::Recorder;
@@ -19,13 +20,6 @@ pub(super) struct Remaining<'a> {
     pub(super) change: Option<&'a ResourceInstanceChange>,
     /// Whether an earlier invocation has started one of its calls.
     pub(super) has_begun: bool,
-}
-
-impl Remaining<'_> {
-    /// Whether a call or a read is left.
-    pub(super) fn has_work(&self) -> bool {
-        !self.calls.is_empty() || self.change.is_some()
-    }
 }
 
 /// The remaining work, by vertex. Vertices that depend on a failure have none.
@@ -73,4 +67,28 @@ pub(super) async fn remaining<'a>(
         }
     }
     all
+}
+
+/// The vertices with work left that refer to `source` or wait for it, directly or through named values.
+pub(super) fn remaining_users(
+    graph: &Graph<Vertex>,
+    dependents: &[Vec<VertexId>],
+    remaining: &[Remaining<'_>],
+    source: &Vertex,
+) -> Vec<VertexId> {
+    let mut pending = Vec::from_iter(graph.id(source));
+    let (mut seen, mut users) = (HashSet::default(), Vec::new());
+    while let Some(id) = pending.pop() {
+        for dependent in dependents[id.index()].iter().copied().filter(|id| seen.insert(*id)) {
+            match graph.vertex(dependent) {
+                Vertex::Change(_) | Vertex::InvokedAfter(_) | Vertex::Invoked(_) => {
+                    let Remaining { calls, change, .. } = &remaining[dependent.index()];
+                    users.extend((!calls.is_empty() || change.is_some()).then_some(dependent));
+                }
+                Vertex::Resource(_) | Vertex::Provider(_) | Vertex::Destroy(..) => {}
+                _ => pending.push(dependent),
+            }
+        }
+    }
+    users
 }

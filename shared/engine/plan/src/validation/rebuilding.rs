@@ -14,7 +14,7 @@ use std::sync::Arc;
 use values::address::ResourceInstance;
 
 /// Selects files, each with the data source that wrote it.
-pub type Selection<'a> = &'a (dyn Fn(&ResourceInstance, &WrittenFile) -> bool + Sync);
+type Selection<'a> = &'a (dyn Fn(&ResourceInstance, &WrittenFile) -> bool + Sync);
 
 /// Reads data sources again so that they write their files. Their results are dropped: the planned ones stay in use.
 pub struct Rebuilding<'a> {

@@ -29,18 +29,18 @@ pub(super) struct NamedFiles<'a> {
 }
 
 impl<'a> NamedFiles<'a> {
-    pub(super) fn new(
-        plan: &Plan,
-        files: &'a dyn FileSystem,
-        working_directory: &'a Path,
-        digests: &FileDigests,
-    ) -> NamedFiles<'a> {
+    pub(super) fn new(files: &'a dyn FileSystem, working_directory: &'a Path) -> NamedFiles<'a> {
+        NamedFiles { files, working_directory, used: BTreeMap::new() }
+    }
+
+    /// Also finds the files that a plan uses, in a named directory or in a message.
+    pub(super) fn used_by(self, plan: &Plan, digests: &FileDigests) -> NamedFiles<'a> {
         let planned = plan.effective_changes().flat_map(|change| strings(&change.after));
         let planned = planned.filter(|(_, value)| !value.marks().is_secret());
         let planned = planned.filter_map(|(_, value)| value.as_str().map(str::to_owned));
         let used = planned.chain(digests.content_paths().cloned()).filter(|it| could_be_path(it));
         let used = used.map(|text| (normal(Path::new(&text)), text)).collect();
-        NamedFiles { files, working_directory, used }
+        NamedFiles { used, ..self }
     }
 
     /// The files that the computed attributes of a data source name, relative to the root module or to the program's directory.

@@ -1,4 +1,4 @@
-//! The files that data sources write while planning: archives, and the files that a program's result names.
+//! The files that data sources write: archives, and the files that a program's result names.
 
 use super::effects::{may_write_files, path_argument, runs_program};
 use super::files::{FileDigests, of_bytes};
@@ -7,14 +7,16 @@ use crate::plan::Plan;
 use crate::plan::changes::Action;
 use crate::saved_plan::input_digest::InputDigest;
 use language::files::{FileKind, FileSystem};
-use language::module::Configuration;
+use language::module::{Configuration, ResourceBlock};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::path::Path;
+use std::sync::Arc;
+use values::Value;
 use values::address::{ConfigResource, ResourceInstance, ResourceMode};
 
-/// A file that a data source wrote while planning.
+/// A file that a data source has written.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct WrittenFile {
     path: String,
@@ -41,6 +43,25 @@ pub enum WrittenState {
 }
 
 impl WrittenFile {
+    /// The file as it is now. `None` if it cannot be read.
+    fn read(files: &dyn FileSystem, path: &str, is_sensitive: bool) -> Option<WrittenFile> {
+        let (digest, is_directory) = content_digest(files, path)?;
+        Some(WrittenFile {
+            path: path.to_owned(),
+            digest,
+            is_sensitive,
+            reaches_change: true,
+            is_read_by_function: false,
+            is_read_by_every_invocation: false,
+            is_directory,
+        })
+    }
+
+    /// The files in the private data that [`private_data`] has made.
+    pub fn of_private_data(private: &[u8]) -> Vec<WrittenFile> {
+        serde_json::from_slice(private).unwrap_or_default()
+    }
+
     pub(super) fn digest(&self) -> &InputDigest {
         &self.digest
     }
@@ -57,9 +78,9 @@ impl WrittenFile {
         }
     }
 
-    /// How the file differs from the plan, as a clause. `is_rebuilt` says whether its data source has just been read again.
+    /// How the file differs from its record, as a clause. `is_rebuilt` says whether its data source has just been read again.
     pub fn problem(&self, files: &dyn FileSystem, is_rebuilt: bool) -> Option<String> {
-        const OTHER: &str = "other content than it had when the plan was made";
+        const OTHER: &str = "other content than the plan expects";
         let path = if self.is_sensitive { "(sensitive path)" } else { &self.path };
         Some(match (self.state(files), is_rebuilt) {
             (WrittenState::Same, _) => return None,
@@ -117,7 +138,8 @@ impl WrittenFiles<'_> {
             return BTreeMap::new();
         }
         let (awaited, needed) = (self.only_awaited(), self.needed_blocks());
-        let named = NamedFiles::new(self.plan, self.files, self.working_directory, self.digests);
+        let named =
+            NamedFiles::new(self.files, self.working_directory).used_by(self.plan, self.digests);
         let has_actions = !self.plan.changes.actions.all.is_empty();
         let written = programs.into_iter().filter_map(|(address, planned)| {
             let block = address.config();
@@ -145,15 +167,11 @@ impl WrittenFiles<'_> {
         if !reaches_change && !is_read_by_function {
             return None;
         }
-        let (digest, is_directory) = content_digest(self.files, path)?;
         Some(WrittenFile {
-            path: path.to_owned(),
-            digest,
-            is_sensitive,
             reaches_change,
             is_read_by_function,
             is_read_by_every_invocation: self.digests.is_read_by_every_invocation(path),
-            is_directory,
+            ..WrittenFile::read(self.files, path, is_sensitive)?
         })
     }
 
@@ -198,6 +216,31 @@ pub fn data_sources_behind<'a>(
         }
     }
     found
+}
+
+/// The private data of a data source that was read during an apply: the files that it has written, for later invocations.
+pub fn private_data(
+    block: &ResourceBlock,
+    arguments: &Value,
+    result: &Value,
+    files: &dyn FileSystem,
+    working_directory: &Path,
+) -> Arc<[u8]> {
+    let mut written = Vec::new();
+    if let Some(path) = path_argument(&block.address).and_then(|name| arguments.attribute(name)) {
+        written.extend(
+            path.as_str().and_then(|it| WrittenFile::read(files, it, path.marks().is_secret())),
+        );
+    } else if runs_program(block) {
+        let named = NamedFiles::new(files, working_directory).in_result(arguments, result);
+        written
+            .extend(named.iter().filter_map(|it| WrittenFile::read(files, &it.path, it.is_secret)));
+    }
+    match written.is_empty() {
+        true => Arc::default(),
+        // Strings and flags always have a JSON form.
+        false => serde_json::to_vec(&written).unwrap_or_default().into(),
+    }
 }
 
 /// Whether the apply will have a data source write a file, from sources that the plan has not read.

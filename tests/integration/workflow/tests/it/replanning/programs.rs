@@ -196,3 +196,27 @@ fn a_resumed_apply_builds_the_file_of_a_finished_change_only_if_it_evaluates_a_c
         assert_eq!(runs(&estate), expected, "{more}");
     }
 }
+
+#[test]
+fn a_resumed_apply_also_restores_a_file_that_an_earlier_invocation_has_built() {
+    let archive = r#"
+data "archive_file" "late" {
+  provider    = test
+  source_file = "source"
+  output_path = "late.zip"
+  depends_on  = [test_thing.first]
+}
+"#;
+    let first = thing("first", "name = \"first\"");
+    let gate = thing("gate", "name = \"gate\"\n  depends_on = [data.archive_file.late]");
+    let arguments = "name = data.archive_file.late.output_path\n  depends_on = [test_thing.gate]";
+    for source in ["reviewed", "edited"] {
+        let estate = killed_at_the_gate(&(thing("function", arguments) + &first + &gate + archive));
+        delete(&estate, "late.zip");
+        estate.write("source", source);
+        let applied = run(&estate, APPLY);
+        assert_eq!(content(&estate, "late.zip"), source);
+        assert_eq!(applied.status.success(), source == "reviewed", "{}", applied.said());
+        assert_eq!(estate.names().contains(&"late.zip".to_owned()), source == "reviewed");
+    }
+}
