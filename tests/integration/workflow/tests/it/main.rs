@@ -39,6 +39,7 @@ mod querying;
 mod refresh_changed;
 mod regressions;
 mod released;
+mod released_plans;
 mod replacement;
 mod replanning;
 mod resumed;
