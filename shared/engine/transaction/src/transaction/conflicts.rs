@@ -1,6 +1,7 @@
 //! The records stage: verdicts on records that other runs have changed or claimed since the plan was made.
 
 use crate::estate::{EstateReading, RecordFacts};
+use crate::transaction::cycles::closing_dependency;
 use crate::transaction::destroy_scope::DestroyScope;
 use crate::transaction::foreign_claims::{deleted, foreign_claims, self_referring};
 use crate::transaction::namesakes::{Namesake, namesakes};
@@ -78,6 +79,10 @@ pub fn check_records(plan: &SavedPlan, reading: &EstateReading, others: &Others)
     verdicts.extend(newly_protected(plan, reading));
     verdicts.extend(lost_dependencies(plan, reading));
     verdicts.extend(new_instances(plan, reading));
+    verdicts.extend(closing_dependency(plan, reading, others).map(|(address, on)| {
+        let and = format!("depends on {on}, which would form a cycle with the plan's dependencies");
+        written_since(reading, address, &and)
+    }));
     verdicts.extend(recorded_meanwhile(plan, assumptions.as_ref(), reading));
     let outputs = Redefinitions::new(plan, assumptions.as_ref(), &reading.state);
     verdicts.extend(outputs.conflicts(reading.header.as_ref()));

@@ -8,6 +8,7 @@
 mod claim_notes;
 mod claiming;
 pub mod conflicts;
+mod cycles;
 mod destroy_scope;
 mod error;
 mod estate_recorder;

@@ -98,6 +98,17 @@ fn a_replacement_is_stale_although_the_attributes_that_were_read_stay() {
 }
 
 #[test]
+fn two_plans_do_not_make_two_objects_depend_on_each_other() {
+    let estate = Estate::new(&(network("") + &subnet("")));
+    estate.succeed(APPLY);
+    estate.configure(&(network("") + &subnet("tags = { of = test_thing.network.id }")));
+    estate.succeed(&["plan", "-out=plan"]);
+    estate.configure(&(network("tags = { of = test_thing.subnet.id }") + &subnet("")));
+    estate.succeed(APPLY);
+    estate.run(&["apply", "plan"]).assert_failed(&["(stale)", "would form a cycle"]);
+}
+
+#[test]
 fn an_update_that_failed_is_stale_for_all_attributes() {
     let failing = format!("{TAGGED}\nfail_on = \"update\"\npartial = true");
     let estate = planned(&subnet("size = test_thing.network.size"), &failing);
