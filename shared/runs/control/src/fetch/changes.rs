@@ -7,7 +7,7 @@ use run_model::kind::RunKind;
 use run_model::source::{Commit, RunSource};
 use run_step::error::StepError;
 use run_step::step::Step;
-use run_store::ledger::used_paths;
+use run_store::ledger::used_paths::{self, Impact};
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use vcs::range::CommitRange;
@@ -72,9 +72,15 @@ impl<'a> History<'a> {
 
     /// Whether a range of commits may affect the estate. True if the range or its changed files are unknown.
     pub(super) async fn affects(&self, range: Option<&CommitRange>) -> Result<bool, StepError> {
+        Ok(self.impact(range).await? != Impact::Unaffected)
+    }
+
+    /// How a range of commits affects the estate. That is unknown if the range or its changed files are.
+    pub(super) async fn impact(&self, range: Option<&CommitRange>) -> Result<Impact, StepError> {
+        let Step { states, run, .. } = self.step;
         match range.and_then(|range| range.paths.as_ref()) {
-            Some(files) => self.touches(files).await,
-            None => Ok(true),
+            Some(files) => Ok(used_paths::impact(states, &run.estate, &self.settings, files).await?),
+            None => Ok(Impact::Unknown),
         }
     }
 

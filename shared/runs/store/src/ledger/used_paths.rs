@@ -58,6 +58,34 @@ impl ChangedPaths<'_> {
     }
 }
 
+/// Whether a change affects an estate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Impact {
+    /// A changed file is one that the estate uses, or the estate has no `paths`.
+    Affected,
+    /// No changed file is known to be used, but the estate may use more than is known.
+    Unknown,
+    Unaffected,
+}
+
+/// How a change to these files on its branch affects the estate. Costs at most two reads.
+pub async fn impact(
+    states: &RunStates,
+    estate: &EstateReference,
+    settings: &DeployedEstate,
+    files: &[String],
+) -> Result<Impact, RunStateError> {
+    let changed = ChangedPaths::of(files);
+    let affects = match changed.affect_settings(settings) {
+        Some(affects) => affects,
+        None => match read(states, estate).await? {
+            Some(used) => changed.affect_used(Some(&used)),
+            None => return Ok(Impact::Unknown),
+        },
+    };
+    Ok(if affects { Impact::Affected } else { Impact::Unaffected })
+}
+
 /// Whether a change to these files affects the estate. Costs at most two reads.
 pub async fn touches(
     states: &RunStates,
