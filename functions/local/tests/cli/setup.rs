@@ -1,6 +1,7 @@
 //! `plumb setup`: the settings that it writes, and the files that it leaves alone.
 
 mod layouts;
+mod programs;
 
 use crate::scene::{Ran, Scene, flat};
 use std::process::Command;

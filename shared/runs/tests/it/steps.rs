@@ -1,6 +1,7 @@
 //! The fixture for testing the steps of a run in one process, on a directory store.
 
 mod accepted_drift;
+mod affected;
 mod catalog;
 mod confinement;
 mod dependencies;

@@ -79,7 +79,9 @@ impl<'a> History<'a> {
     pub(super) async fn impact(&self, range: Option<&CommitRange>) -> Result<Impact, StepError> {
         let Step { states, run, .. } = self.step;
         match range.and_then(|range| range.paths.as_ref()) {
-            Some(files) => Ok(used_paths::impact(states, &run.estate, &self.settings, files).await?),
+            Some(files) => {
+                Ok(used_paths::impact(states, &run.estate, &self.settings, files).await?)
+            }
             None => Ok(Impact::Unknown),
         }
     }

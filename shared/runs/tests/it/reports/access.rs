@@ -1,5 +1,6 @@
 //! Permissions that a repository's credentials lack, as `plumb doctor` reports them.
 
+use super::fake_host::response;
 use super::rig::{GITLAB, rig};
 use async_trait::async_trait;
 use aws_lc_rs::encoding::AsDer;
@@ -10,7 +11,9 @@ use project_settings::secrets::{Secret, SecretError, Secrets};
 use run_model::deployment::Deployment;
 use serde_json::json;
 use std::sync::Arc;
+use test_environment::SetClock;
 use vcs::host::AccessGap;
+use vcs::repository::RefKind;
 
 #[tokio::test]
 async fn a_developer_cannot_set_statuses_on_a_branch_that_only_maintainers_merge_to() {
@@ -51,4 +54,30 @@ async fn an_app_that_delivers_pushes_needs_the_other_events_too() {
     assert!(matches!(gaps[..], [AccessGap::AppEvent { permission: "Issues", .. }]), "{gaps:?}");
     rig.host.json("/installation", &json!({"id": 2, "events": []}));
     assert_eq!(hosts.app_gaps(name).await.unwrap(), []);
+}
+
+#[tokio::test]
+async fn the_token_of_an_app_is_reused_until_it_is_old_or_refused() {
+    let (rig, name) = (rig(GITLAB).await, "github.com/acme/infra");
+    let mut hosts = rig.host.hosts(&rig.scene.environment).await;
+    let settings = format!("[repositories.'{name}']\napp = {{ id = 1, private_key = 'key' }}");
+    hosts.deployment = Deployment::parse(&settings).unwrap();
+    let key = KeyPair::generate(KeySize::Rsa2048).unwrap().as_der().unwrap();
+    hosts.secrets = Arc::new(AppKey(STANDARD.encode(key.as_ref())));
+    let clock = Arc::new(SetClock::at(1_000_000));
+    hosts.clock = clock.clone();
+    rig.host.json("/installation", &json!({"id": 2}));
+    rig.host.json("heads/a", &json!({"object": {"type": "commit", "sha": "a"}}));
+    for _ in 0..4 {
+        rig.host.once("access_tokens", response(201, &[], &json!({"token": "t"})));
+    }
+    let read = async || hosts.of(name).await.unwrap().commit_at(RefKind::Branch, "a").await.is_ok();
+    assert!(read().await && read().await);
+    assert_eq!(rig.host.count("access_tokens"), 1);
+    clock.advance(45 * 60);
+    assert!(read().await && read().await);
+    assert_eq!(rig.host.count("access_tokens"), 2);
+    rig.host.once("heads/a", response(401, &[], &json!({})));
+    assert!(!read().await && read().await);
+    assert_eq!(rig.host.count("access_tokens"), 3);
 }

@@ -1,0 +1,162 @@
+//! An estate is unaffected only if its plans have shown that.
+
+use super::service::{NAME, Service};
+use run_model::reference::EstateReference;
+use run_store::keys;
+
+const MAIN: &str = "app/main.tf";
+const READS_MEMBERS: &str =
+    r#"resource "terraform_data" "a" { input = file("${path.module}/../people/members") }"#;
+const READS_NOTHING: &str = r#"resource "terraform_data" "a" { input = "nobody" }"#;
+
+fn settings(needs_approval: bool) -> String {
+    format!(
+        "[repositories.'{NAME}']\nwebhook_secret = 's'\ntoken = 't'\n\
+         [approvals]\nrequired = {needs_approval}\n\
+         [estates.app]\nrepository = '{NAME}'\npaths = ['app']\n"
+    )
+}
+
+async fn unplanned(files: &[(&str, &str)]) -> Service {
+    let project = [("plumb.toml", "[estates.app]\ndirectory = 'app'\n"), ("people/members", "ada")];
+    Service::new(&settings(false), &[&project, files].concat()).await
+}
+
+/// A deployment that has applied this root module.
+async fn applied(main: &str, files: &[(&str, &str)]) -> Service {
+    let mut service = unplanned(files).await;
+    assert_eq!(service.push(&[(MAIN, main)]).await.planned, ["app"]);
+    service
+}
+
+impl Service {
+    /// Whether a pull request that changes the file is planned.
+    async fn previews(&mut self, file: &str) -> bool {
+        !self.propose(&[(file, "# changed")]).await.planned.is_empty()
+    }
+
+    /// Whether a push that changes the file starts a run.
+    async fn starts(&mut self, file: &str) -> bool {
+        let text = format!("# after {}", self.repository.lock().main);
+        !self.push(&[(file, &text)]).await.started.is_empty()
+    }
+}
+
+#[tokio::test]
+async fn what_functions_and_arguments_name_affects_the_estate() {
+    let main = r#"
+resource "terraform_data" "a" {
+  input = [
+    file("${path.module}/../people/members"),
+    fileexists("../flags/on"),
+    try(file("../optional/extra"), ""),
+    fileset("../rules", "*.json"),
+    fileset("../tenants", "*/name"),
+    "${path.module}/../sources/function",
+    abspath("../charts/web"),
+    jsonencode({ path = "../packaged/lib" }),
+  ]
+}
+resource "terraform_data" "b" { input = templatefile("../templates/b", { id = terraform_data.a.id }) }
+"#;
+    let files =
+        ["rules/a.json", "rules/old/a.json", "tenants/a/name", "packaged/lib/a", "templates/b"];
+    let mut service = applied(main, &files.map(|path| (path, ""))).await;
+    for (file, is_used) in [
+        ("people/members", true),
+        ("people/others", false),
+        ("flags/on", true),
+        ("optional/extra", true),
+        ("rules/new.json", true),
+        ("rules/old/a.json", false),
+        ("tenants/new/name", true),
+        ("tenants/a/notes", false),
+        ("sources/function/main.py", true),
+        ("charts/web/Chart.yaml", true),
+        ("packaged/lib/a", true),
+        ("templates/b", true),
+        ("README.md", false),
+    ] {
+        assert_eq!(service.previews(file).await, is_used, "{file}");
+    }
+    assert!(!service.starts("README.md").await);
+    assert!(service.starts("people/members").await);
+}
+
+#[tokio::test]
+async fn the_targets_of_links_affect_the_estate() {
+    let files = [
+        ("app/shared.tf", "-> ../links/shared.tf"),
+        ("links/shared.tf", "-> ../common/shared.tf"),
+        ("common/shared.tf", ""),
+        ("app/missing.txt", "-> ../later/missing.txt"),
+        ("team", "-> people"),
+        ("unused", "-> common/other.tf"),
+    ];
+    let main = r#"resource "terraform_data" "a" { input = file("../team/members") }"#;
+    let mut service = applied(main, &files).await;
+    for (file, is_used) in [
+        ("common/shared.tf", true),
+        ("links/shared.tf", true),
+        ("later/missing.txt", true),
+        ("people/members", true),
+        ("people/others", false),
+        ("common/other.tf", false),
+    ] {
+        assert_eq!(service.previews(file).await, is_used, "{file}");
+    }
+}
+
+#[tokio::test]
+async fn a_path_is_kept_until_a_commit_that_does_not_use_it_is_applied() {
+    let mut service = applied(READS_MEMBERS, &[]).await;
+    assert_eq!(service.propose(&[(MAIN, READS_NOTHING)]).await.planned, ["app"]);
+    assert!(service.previews("people/members").await, "a pull request has removed the path");
+
+    service.configure(&settings(true)).await;
+    service.push(&[(MAIN, READS_NOTHING)]).await;
+    assert!(!service.previews("README.md").await, "the waiting run has planned");
+    assert!(service.previews("people/members").await, "the applied commit uses the path");
+
+    service.configure(&settings(false)).await;
+    service.push(&[(MAIN, &READS_NOTHING.replace("nobody", "no one"))]).await;
+    assert!(!service.previews("people/members").await);
+}
+
+#[tokio::test]
+async fn every_push_starts_a_run_after_a_failed_fetch_or_plan() {
+    for broken in ["resource {", r#"output "a" { value = tonumber(file("../people/members")) }"#] {
+        let mut service = applied(READS_NOTHING, &[]).await;
+        service.push(&[(MAIN, broken)]).await;
+        assert!(service.starts("README.md").await, "{broken}");
+        service.push(&[(MAIN, READS_NOTHING)]).await;
+        assert!(!service.starts("README.md").await, "{broken}");
+    }
+}
+
+#[tokio::test]
+async fn every_push_starts_a_run_until_the_newest_run_has_planned() {
+    let service = applied(READS_NOTHING, &[]).await;
+    service.deliver_push(&[(MAIN, READS_MEMBERS)]).await;
+    let run = serde_json::from_value(service.pending()[0]["run"].clone()).unwrap();
+    service.fetch(&run).await.unwrap();
+    let response = service.deliver_push(&[("people/members", "grace")]).await;
+    assert_eq!(response["runs"].as_array().unwrap().len(), 1);
+}
+
+#[tokio::test]
+async fn a_preview_never_excuses_an_estate_from_a_push() {
+    let mut service = unplanned(&[(MAIN, READS_MEMBERS)]).await;
+    assert_eq!(service.propose(&[(MAIN, READS_NOTHING)]).await.planned, ["app"]);
+    assert!(service.starts("people/members").await);
+}
+
+#[tokio::test]
+async fn the_paths_of_an_earlier_release_are_not_taken_for_complete() {
+    let mut service = unplanned(&[(MAIN, READS_MEMBERS)]).await;
+    let key = keys::used_paths(&EstateReference::try_from("app".to_owned()).unwrap()).unwrap();
+    let stored = r#"{"app":11,"modules/vpc":11,"plumb.toml":11}"#;
+    service.scene.runs_store().await.put_if_absent(&key, stored.into()).await.unwrap();
+    assert!(service.starts("people/members").await);
+    assert!(!service.starts("README.md").await);
+}
