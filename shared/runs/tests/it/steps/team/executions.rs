@@ -1,8 +1,10 @@
-//! Invokes the functions in the order of `run.asl.json`. A function that dies or has a transient failure is invoked again.
+//! Invokes the functions in the order of `run.asl.json`. A function that dies or has a transient failure is invoked again, unless the
+//! host is down for longer than the state machine retries.
 
 use super::Team;
 use super::git::{position, sha};
 use super::machine::{Next, Stage};
+use super::oracle::{Oracle, Run};
 use aws_config::SdkConfig;
 use engine_model::environment::clock::Clock;
 use engine_model::environment::stop::Deadline;
@@ -10,10 +12,10 @@ use jiff::{SignedDuration, Timestamp};
 use modules::Reach;
 use run_control::dispatch::{Dispatcher, Response};
 use run_control::fetch::module_installation::ModuleNetwork;
-use run_control::notify::{Delivery, Outbox};
-use run_control::order::{Coordinator, OrderAnswer};
+use run_control::notify::Delivery;
+use run_control::order::OrderAnswer;
 use run_control::render::RenderInvocation;
-use run_model::reference::{Answer, Invocation, Mode, Outcome, ReportInvocation, RunReference};
+use run_model::reference::{Answer, Invocation, Mode, Outcome, RunReference};
 use run_model::runner::{Compute, Runner, StepAnswer};
 use run_step::error::StepError;
 use run_worker::early_plan::{PlanInvocation, plan_early_or_finally};
@@ -22,6 +24,34 @@ use vcs::host::RepositoryHosts;
 
 /// The client repeats a read three times, so an outage of this many requests reaches its caller.
 const LONG_OUTAGE: usize = 4;
+/// The error of a function whose transient failure has outlasted its retries.
+const UNAVAILABLE: &str = "Unavailable";
+
+/// Why a function has not responded.
+enum Failure {
+    /// The state machine invokes it again.
+    Retried,
+    /// The state machine catches this error.
+    Unavailable,
+    /// The run was about to wait for an approval.
+    Superseded,
+}
+
+/// The state that catches the failure of a step.
+fn after_catch(next: Next) -> Next {
+    let Next::Run(run, stage) = next else { return Next::Nothing };
+    match stage {
+        Stage::PlanEarly | Stage::RenderEarly(_) => Next::Run(run, Stage::Wait),
+        Stage::Report(outcome, _) if outcome != Outcome::Waiting => Next::Nothing,
+        Stage::FollowUp => Next::Nothing,
+        _ => Next::Run(run, Stage::Report(Outcome::Failed, Some(UNAVAILABLE.to_owned()))),
+    }
+}
+
+fn undelivered(response: Response) -> Option<Delivery> {
+    let Response::Outbox(response) = response else { panic!("{response:?}") };
+    response.delivery
+}
 
 impl Team {
     /// Takes the next step of an execution that is ready. Returns whether there was one.
@@ -41,19 +71,20 @@ impl Team {
         let failures = if self.fails(6) { [1, LONG_OUTAGE][self.pick(2)] } else { 0 };
         let first = self.host.lock().requests + 1 + self.pick(4);
         self.host.lock().outage = first..first + failures;
-        match next {
-            Next::Run(run, stage) => {
-                if matches!(stage, Stage::Render(_)) && run.mode == Mode::Deploy {
-                    self.oracle.rendering(&self.describe(&run));
-                }
-                if let Some((run, stage)) = self.run_step(*run, stage) {
-                    self.machine.set(&name, Next::Run(Box::new(run), stage));
-                }
+        let unfetched = self.machine.unfetched();
+        match (self.take(&name, next.clone()), next) {
+            (Ok(()), _) => {}
+            (Err(Failure::Superseded), Next::Run(run, _)) => {
+                self.machine.set(&name, Next::Run(run, Stage::Report(Outcome::Superseded, None)));
             }
-            Next::Reconcile(request) => self.reconcile(&name, &request),
-            Next::Deliver(delivery) => self.send_stored(&name, &delivery),
-            Next::Nothing => {}
+            (Err(Failure::Unavailable), next) => {
+                self.note(format!("{name} has used up its retries"));
+                self.oracle.count("steps that outlast their retries");
+                self.machine.set(&name, after_catch(next));
+            }
+            (Err(_), next) => self.machine.set(&name, next),
         }
+        self.oracle.stepped(&name, &unfetched, &self.machine.unfetched());
         if failures > 0 && self.host.lock().requests >= first {
             self.note(format!("the host has failed up to {failures} requests of {name}"));
         }
@@ -61,13 +92,45 @@ impl Team {
         true
     }
 
-    /// `None` if the function has to be invoked again.
+    /// Takes a step, and sets the execution's next one.
+    fn take(&mut self, name: &str, next: Next) -> Result<(), Failure> {
+        let next = match next {
+            Next::Run(run, Stage::Wait) => {
+                // The function may wake the execution before it returns.
+                self.machine.set(name, Next::Run(run.clone(), Stage::WaitingForRun));
+                return self.order("wait", &run).map(drop);
+            }
+            Next::Run(run, Stage::FollowUp) => {
+                if run.mode != Mode::Plan {
+                    self.order("follow_up", &run)?;
+                }
+                Next::Nothing
+            }
+            Next::Run(run, stage) => {
+                let (run, stage) = self.run_step(*run, stage)?;
+                Next::Run(Box::new(run), stage)
+            }
+            Next::Reconcile(request) => {
+                self.dispatch("reconcile", name, json!({"reconcile": request, "machine": ""}))?;
+                Next::Nothing
+            }
+            Next::Deliver(delivery) => {
+                let payload = json!({"delivery": delivery, "machine": ""});
+                let rest = undelivered(self.dispatch("deliver", name, payload)?);
+                rest.map_or(Next::Nothing, Next::Deliver)
+            }
+            Next::Nothing => Next::Nothing,
+        };
+        self.machine.set(name, next);
+        Ok(())
+    }
+
     fn attempt<T>(
         &self,
         name: &'static str,
         subject: &str,
         function: impl AsyncFnOnce(&RepositoryHosts) -> Result<T, StepError>,
-    ) -> Option<T> {
+    ) -> Result<T, Failure> {
         let environment = &self.scene.environment;
         let function = async {
             let hosts = RepositoryHosts {
@@ -78,45 +141,23 @@ impl Team {
             };
             function(&hosts).await
         };
-        let result = self.invoke(name, subject, function)?;
-        result
-            .inspect_err(|error| assert!(error.is_retryable(), "{name} of {subject}: {error}"))
-            .ok()
+        let result = self.invoke(name, subject, function).ok_or(Failure::Retried)?;
+        let is_down = self.host.lock().downtime.is_some();
+        result.map_err(|error| match error {
+            StepError::Superseded { .. } if name == "report" => Failure::Superseded,
+            error if !error.is_retryable() => panic!("{name} of {subject}: {error}"),
+            _ if is_down => Failure::Unavailable,
+            _ => Failure::Retried,
+        })
     }
 
-    fn reconcile(&self, name: &str, request: &Value) {
-        let payload = serde_json::from_value(json!({"reconcile": request, "machine": ""})).unwrap();
-        let reconciled = self.attempt("reconcile", name, async |hosts| {
-            let coordinator = Coordinator::open(&self.scene.environment, &*self.machine).await?;
-            coordinator.with_repositories(hosts).reconcile(payload).await
-        });
-        if reconciled.is_some() {
-            self.machine.set(name, Next::Nothing);
-        }
+    fn order(&self, order: &'static str, run: &RunReference) -> Result<Response, Failure> {
+        let payload = json!({"order": order, "run": run, "machine": "", "task_token": run.run});
+        self.dispatch(order, run.run.as_str(), payload)
     }
 
-    fn send_stored(&self, name: &str, delivery: &Delivery) {
-        let rest = self.attempt("deliver", name, async |hosts| {
-            let outbox = Outbox::open(&self.scene.environment, hosts).await?.batching();
-            outbox.deliver(delivery).await?;
-            outbox.start_executions(&*self.machine).await;
-            Ok(outbox.response(None).delivery)
-        });
-        if let Some(rest) = rest {
-            self.machine.set(name, rest.map_or(Next::Nothing, Next::Deliver));
-        }
-    }
-
-    fn order(&self, order: &'static str, run: &RunReference) -> Option<Response> {
-        self.dispatch(
-            order,
-            run,
-            json!({"order": order, "run": run, "machine": "", "task_token": run.run}),
-        )
-    }
-
-    fn dispatch(&self, name: &'static str, run: &RunReference, payload: Value) -> Option<Response> {
-        self.attempt(name, run.run.as_str(), async |hosts| {
+    fn dispatch(&self, name: &'static str, of: &str, payload: Value) -> Result<Response, Failure> {
+        self.attempt(name, of, async |hosts| {
             let (environment, sdk) = (&self.scene.environment, &SdkConfig::builder().build());
             let (repositories, executions) = (hosts, &*self.machine);
             let dispatcher =
@@ -125,8 +166,15 @@ impl Team {
         })
     }
 
-    /// Runs one step of a run. Returns the next stage, or `None` if the step has to be repeated or has set the next stage itself.
-    fn run_step(&mut self, run: RunReference, stage: Stage) -> Option<(RunReference, Stage)> {
+    /// Runs one step of a run. Returns the next stage.
+    fn run_step(
+        &mut self,
+        run: RunReference,
+        stage: Stage,
+    ) -> Result<(RunReference, Stage), Failure> {
+        if matches!(stage, Stage::Render(_)) && run.mode == Mode::Deploy {
+            self.observe(&run, Oracle::rendering);
+        }
         let name = run.run.to_string();
         let next = match stage {
             Stage::Check => match self.order("check", &run)? {
@@ -136,7 +184,7 @@ impl Team {
                     Stage::Report(Outcome::Failed, Some(code))
                 }
                 _ => {
-                    self.oracle.admitted(&self.describe(&run));
+                    self.observe(&run, Oracle::admitted);
                     Stage::Plan
                 }
             },
@@ -145,20 +193,13 @@ impl Team {
                     (PlanInvocation { run: run.clone(), early: true }, self.runner());
                 let plan = plan_early_or_finally(&self.scene.environment, invocation, &runner);
                 let response = json!(self.attempt("early plan", &name, async |_| plan.await)?);
-                self.oracle.planned(&self.describe(&run));
+                self.observe(&run, Oracle::planned);
                 Stage::RenderEarly(response)
             }
             Stage::RenderEarly(response) => {
-                self.dispatch(
-                    "early render",
-                    &run,
-                    json!({"render_early": run, "response": response}),
-                )?;
+                let payload = json!({"render_early": run, "response": response});
+                self.dispatch("early render", &name, payload)?;
                 Stage::Wait
-            }
-            Stage::Wait => {
-                self.machine.set(&name, Next::Run(Box::new(run.clone()), Stage::WaitingForRun));
-                return self.order("wait", &run).is_none().then_some((run, Stage::Wait));
             }
             Stage::Preview => {
                 let (invocation, runner) = (Invocation { run: run.clone() }, self.runner());
@@ -167,19 +208,20 @@ impl Team {
                 Stage::Render(json!(self.attempt("preview", &name, async |_| preview.await)?))
             }
             Stage::Report(outcome, code) => self.report(&run, outcome, code)?,
-            Stage::FollowUp => {
-                if run.mode != Mode::Plan {
-                    self.order("follow_up", &run)?;
-                }
-                self.machine.set(&name, Next::Nothing);
-                return None;
-            }
             stage => {
                 let answer = self.answer_of(&run, &stage)?;
-                return Some(self.after(&run, &stage, &answer));
+                return Ok(self.after(&run, &stage, &answer));
             }
         };
-        Some((run, next))
+        Ok((run, next))
+    }
+
+    /// Reports an event of a run to the oracle, unless the run's estate was removed.
+    fn observe(&mut self, run: &RunReference, event: impl FnOnce(&mut Oracle, &Run)) {
+        if self.is_deployed(run) {
+            let run = self.describe(run);
+            event(&mut self.oracle, &run);
+        }
     }
 
     pub(super) fn runner(&self) -> Runner {
@@ -187,7 +229,7 @@ impl Team {
         Runner::new(Compute::Lambda, now, Deadline::at(now + SignedDuration::from_mins(15)))
     }
 
-    fn answer_of(&self, run: &RunReference, stage: &Stage) -> Option<Answer> {
+    fn answer_of(&self, run: &RunReference, stage: &Stage) -> Result<Answer, Failure> {
         let (environment, runner, name) =
             (&self.scene.environment, self.runner(), run.run.as_str());
         let invocation = Invocation { run: run.clone() };
@@ -216,7 +258,7 @@ impl Team {
             other => panic!("{other:?} has no answer"),
         };
         let StepAnswer::Other(answer) = answer? else { panic!("there is no long runner") };
-        Some(answer)
+        Ok(answer)
     }
 
     /// The stage that follows from a step's response.
@@ -230,34 +272,25 @@ impl Team {
             (Stage::Fetch, Answer::Success { .. }) if run.mode == Mode::Plan => Stage::Preview,
             (Stage::Fetch, Answer::Success { .. }) => Stage::Check,
             (Stage::Plan, Answer::Success { .. } | Answer::ApprovalRequired { .. }) => {
-                self.oracle.planned(&self.describe(run));
+                self.observe(run, Oracle::planned);
                 return (run.clone(), Stage::Render(json!(answer)));
             }
             (Stage::Plan, Answer::NothingToDo { .. }) => {
-                self.oracle.unchanged(&self.describe(run));
+                self.observe(run, Oracle::unchanged);
                 Stage::Report(Outcome::Planned, None)
             }
+            (Stage::Plan, Answer::Continue { .. }) => Stage::Check,
             (Stage::Render(_), Answer::Success { .. }) => Stage::Validate,
             (Stage::Validate, Answer::Success { .. }) => Stage::Apply,
             (Stage::Apply, Answer::Success { .. }) => {
-                let applied = self.describe(run);
-                let list = self.get("/runs", applied.estate);
-                let shown = list["runs"]
-                    .as_array()
-                    .unwrap()
-                    .iter()
-                    .find(|it| it["run"] == *applied.id)
-                    .unwrap();
-                assert_eq!(
-                    shown["commit"]["sha"],
-                    sha(applied.commit),
-                    "the list lacks the commit of {applied:?}"
-                );
-                self.oracle.applied(&applied, !shown["rollback_of"].is_null());
+                if self.is_deployed(run) {
+                    self.check_applied(run);
+                }
                 Stage::Report(Outcome::Applied, None)
             }
             (_, Answer::ApprovalRequired { .. }) => {
-                self.oracle.presenting(run.run.as_str(), self.clock.seconds());
+                let now = self.clock.seconds();
+                self.observe(run, |oracle, run| oracle.presenting(run, now));
                 Stage::Report(Outcome::Waiting, None)
             }
             (_, Answer::NothingToDo { .. }) => Stage::Report(Outcome::Planned, None),
@@ -272,35 +305,42 @@ impl Team {
             }
             other => panic!("{other:?}"),
         };
-        if *stage == Stage::Fetch {
-            self.oracle.fetched(run.run.as_str());
-        }
         (answer.run().clone(), next)
     }
 
-    fn report(&self, run: &RunReference, outcome: Outcome, code: Option<String>) -> Option<Stage> {
-        let (environment, name) = (&self.scene.environment, run.run.as_str());
+    fn check_applied(&mut self, run: &RunReference) {
+        let applied = self.describe(run);
+        let list = self.get("/runs", applied.estate);
+        let shown = list["runs"].as_array().unwrap().iter().find(|it| it["run"] == *applied.id);
+        let shown = shown.unwrap();
+        let commit = &shown["commit"]["sha"];
+        assert_eq!(*commit, sha(applied.commit), "the list lacks the commit of {applied:?}");
+        self.oracle.applied(&applied, !shown["rollback_of"].is_null());
+    }
+
+    fn report(
+        &mut self,
+        run: &RunReference,
+        outcome: Outcome,
+        code: Option<String>,
+    ) -> Result<Stage, Failure> {
+        let name = run.run.as_str();
         let commit = self.state(run).commit().map(|it| position(&it.sha));
         let (mode, estate) = (run.mode, &run.estate.0);
         self.note(format!("{name}, {mode} of {estate} at {commit:?}: {outcome:?} {code:?}"));
         let waits = outcome == Outcome::Waiting;
-        let task_token = waits.then(|| name.to_owned());
-        let invocation = ReportInvocation { run: run.clone(), outcome, code, task_token };
-        self.attempt("report", name, async |hosts| {
-            let (outbox, sdk) =
-                (Outbox::open(environment, hosts).await?.batching(), SdkConfig::builder().build());
-            let recipients = async |state| outbox.recipients(&sdk, &state).await;
-            match run_control::report::report(environment, invocation, None, recipients).await {
-                Err(StepError::Superseded { .. }) => {
-                    return Ok(Stage::Report(Outcome::Superseded, None));
-                }
-                reported => drop(reported?),
-            }
-            outbox.start_executions(&*self.machine).await;
-            if let Some(delivery) = outbox.response(None).delivery {
-                self.machine.set(&format!("{name} delivery"), Next::Deliver(delivery));
-            }
-            Ok(if waits { Stage::WaitingForApproval } else { Stage::FollowUp })
-        })
+        let payload = json!({
+            "run": run, "machine": "", "outcome": outcome, "code": code,
+            "task_token": waits.then_some(name),
+        });
+        if let Some(delivery) = undelivered(self.dispatch("report", name, payload)?) {
+            self.machine.set(&format!("{name} delivery"), Next::Deliver(delivery));
+        }
+        let has_failed =
+            matches!(outcome, Outcome::Failed | Outcome::Declined | Outcome::Cancelled);
+        if has_failed && mode == Mode::Deploy && commit.is_some() {
+            self.unsuccessful.push(run.clone());
+        }
+        Ok(if waits { Stage::WaitingForApproval } else { Stage::FollowUp })
     }
 }

@@ -1,7 +1,6 @@
 //! A repository in memory. A commit gives each estate two numbers, which its output shows once they are applied.
 
-use bytes::Bytes;
-use modules::bundle::BundleFiles;
+use super::files::Layout;
 
 pub(super) const ESTATES: [&str; 3] = ["guarded", "reviewed", "open"];
 /// The estate that needs approvals.
@@ -29,6 +28,8 @@ pub(super) struct Commit {
     pub(super) co_author: Option<Person>,
     /// The pull request whose merge has created it.
     pub(super) pull_request: Option<usize>,
+    /// Its files, if they are not arranged like its parent's.
+    pub(super) layout: Option<Layout>,
 }
 
 /// Commits are named by their positions.
@@ -36,9 +37,11 @@ pub(super) struct Git {
     pub(super) commits: Vec<Commit>,
     /// The head of the branch.
     pub(super) head: usize,
-    /// Whether `reviewed` depends on `guarded`.
+    /// The estate that the next two fields describe.
+    pub(super) downstream: usize,
+    /// Whether it depends on `guarded`.
     pub(super) is_chained: bool,
-    /// Whether the resource `note` of `reviewed` holds the output `a` of `guarded`.
+    /// Whether its resource `note` holds the output `a` of `guarded`.
     pub(super) reads_upstream: bool,
 }
 
@@ -52,7 +55,8 @@ pub(super) fn position(sha: &str) -> usize {
 
 impl Commit {
     pub(super) fn new(parent: usize, tree: Tree, author: Person) -> Commit {
-        Commit { parent: Some(parent), tree, author, co_author: None, pull_request: None }
+        let (co_author, pull_request, layout) = (None, None, None);
+        Commit { parent: Some(parent), tree, author, co_author, pull_request, layout }
     }
 
     pub(super) fn authors(&self) -> impl Iterator<Item = Person> + use<> {
@@ -65,6 +69,7 @@ impl Git {
         Git {
             commits: vec![Commit { parent: None, ..Commit::new(0, [[1; 2]; 3], "ada") }],
             head: 0,
+            downstream: REVIEWED,
             is_chained: false,
             reads_upstream: false,
         }
@@ -94,13 +99,27 @@ impl Git {
         self.history(head).into_iter().rev().filter(|commit| !known.contains(commit)).collect()
     }
 
-    /// The files changed by the commits that `head` has and `base` lacks. Every commit changes the README.
-    pub(super) fn files(&self, base: usize, head: usize) -> Vec<String> {
-        let Some(first) = self.added(base, head).first().copied() else { return Vec::new() };
-        let (before, after) = (self.tree(self.parent(first)), self.tree(head));
-        let changed = (0..ESTATES.len()).filter(|estate| before[*estate] != after[*estate]);
-        let files = changed.map(|estate| format!("{}/main.tf", ESTATES[estate]));
-        files.chain(["README.md".to_owned()]).collect()
+    /// The newest commit that both have.
+    pub(super) fn merge_base(&self, one: usize, other: usize) -> usize {
+        self.added(one, other).first().map_or(other, |first| self.parent(*first))
+    }
+
+    pub(super) fn layout(&self, commit: usize) -> Layout {
+        self.history(commit).into_iter().find_map(|it| self.commits[it].layout).unwrap_or_default()
+    }
+
+    /// Whether any file that an estate uses differs between two commits. All estates use `plumb.toml`.
+    pub(super) fn differs(&self, estate: usize, one: usize, other: usize) -> bool {
+        let content = |commit: usize| {
+            let Layout { places, names } = self.layout(commit);
+            (self.tree(commit)[estate], places[estate], names)
+        };
+        content(one) != content(other)
+    }
+
+    /// Whether a commit changes a file that an estate uses.
+    pub(super) fn changes(&self, commit: usize, estate: usize) -> bool {
+        self.differs(estate, self.parent(commit), commit)
     }
 
     /// The branch's content with the changes from `before` to `after`, which win any conflict.
@@ -113,33 +132,5 @@ impl Git {
             }
         }
         tree
-    }
-
-    pub(super) fn archive(&self, commit: usize) -> Bytes {
-        let configuration = |inputs: Inputs| match inputs {
-            [BROKEN, _] | [_, BROKEN] => "resource {".to_owned(),
-            [a, b] => format!(
-                "resource \"terraform_data\" \"a\" {{ input = {a} }}\n\
-                 resource \"terraform_data\" \"b\" {{ input = {b} }}\n\
-                 resource \"terraform_data\" \"note\" {{}}\n\
-                 output \"a\" {{ value = terraform_data.a.input }}\n\
-                 output \"b\" {{ value = terraform_data.b.input }}\n"
-            ),
-        };
-        let mut project = ESTATES.map(|name| format!("[estates.{name}]\ndirectory = '{name}'\n"));
-        if self.is_chained {
-            project[REVIEWED] += "depends_on = ['guarded']\n";
-        }
-        let mut texts = self.tree(commit).map(configuration);
-        if self.reads_upstream {
-            let note = "\"note\" { input = data.terraform_remote_state.up.outputs.a }\n\
-                        data \"terraform_remote_state\" \"up\" {\n backend = \"local\"\n\
-                        config = { path = \"../guarded/terraform.tfstate\" }\n}";
-            texts[REVIEWED] = texts[REVIEWED].replace("\"note\" {}", note);
-        }
-        let files = ESTATES.iter().zip(texts).map(|(name, it)| (format!("top/{name}/main.tf"), it));
-        let files: BundleFiles =
-            files.chain([("top/plumb.toml".to_owned(), project.concat())]).collect();
-        files.to_archive().unwrap()
     }
 }

@@ -1,12 +1,17 @@
-//! GitHub's API for one repository in memory, with pull requests, reviews, comments and statuses.
+//! A repository host in memory, with pull requests, reviews, comments and statuses. [`github`] and [`gitlab`] are its APIs.
+
+mod github;
+mod gitlab;
 
 use super::git::{Git, Person, position, sha};
 use crate::reports::fake_host::response;
 use async_trait::async_trait;
 use bytes::Bytes;
-use engine_model::environment::clock::{Clock, moment};
+use engine_model::environment::clock::Clock;
 use http::{Request, Response};
 use providers::https::{Https, HttpsError};
+use run_api::ApiRequest;
+use run_model::deployment::HostKind;
 use serde_json::{Value, json};
 use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -48,9 +53,41 @@ pub(super) struct Comment {
     pub(super) pull_request: usize,
     pub(super) body: String,
     pub(super) updated: i64,
+    /// The newest commit of the pull request that it has ever named.
+    pub(super) newest_shown: Option<usize>,
+}
+
+/// A person's comment on a pull request.
+#[derive(Clone, Debug)]
+pub(super) struct Command {
+    pub(super) pull_request: usize,
+    pub(super) by: Person,
+    pub(super) text: String,
+    pub(super) written: i64,
+}
+
+/// The subject of a webhook.
+#[derive(Clone, Debug)]
+pub(super) enum Event {
+    Push {
+        pusher: Person,
+        before: usize,
+        after: usize,
+    },
+    /// A pull request was opened, or has got a commit.
+    PullRequest(usize),
+    Comment(Command),
+}
+
+/// How the host responds to every request during a long outage.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Downtime {
+    ServerError,
+    RateLimit,
 }
 
 pub(super) struct Hosted {
+    kind: HostKind,
     pub(super) git: Git,
     pub(super) pull_requests: Vec<PullRequest>,
     pub(super) comments: Vec<Comment>,
@@ -61,6 +98,9 @@ pub(super) struct Hosted {
     pub(super) outage: Range<usize>,
     /// Requests fail if their path contains this.
     pub(super) failing: Option<&'static str>,
+    pub(super) downtime: Option<Downtime>,
+    /// The earlier head that the API reports while it lags behind the branch.
+    pub(super) lagging_head: Option<usize>,
 }
 
 pub(super) struct Host {
@@ -72,16 +112,47 @@ pub(super) fn address(person: Person) -> String {
     format!("{person}@example.com")
 }
 
+pub(super) fn repository(kind: HostKind) -> &'static str {
+    match kind {
+        HostKind::GitHub => "github.com/acme/infra",
+        HostKind::GitLab => "gitlab.com/acme/infra",
+    }
+}
+
+fn number(text: &str) -> usize {
+    text.parse().unwrap()
+}
+
+fn found(body: &Value) -> Response<Bytes> {
+    response(200, &[], body)
+}
+
+fn status(code: u16) -> Response<Bytes> {
+    response(code, &[], &json!({}))
+}
+
+impl Comment {
+    /// Whether it is the one that shows the pull request's plans.
+    pub(super) fn has_plans(&self) -> bool {
+        ["plans", "estate="].iter().any(|it| self.body.starts_with(&format!("<!-- plumbline {it}")))
+    }
+}
+
 impl PullRequest {
     pub(super) fn head(&self) -> usize {
         *self.commits.last().unwrap()
     }
+
+    fn previous_head(&self) -> Option<usize> {
+        self.commits.iter().rev().nth(1).copied()
+    }
 }
 
 impl Host {
-    pub(super) fn new(clock: Arc<dyn Clock>) -> Host {
+    pub(super) fn new(kind: HostKind, clock: Arc<dyn Clock>) -> Host {
         let (pull_requests, comments, green) = Default::default();
         let hosted = Hosted {
+            kind,
             git: Git::new(),
             pull_requests,
             comments,
@@ -89,6 +160,8 @@ impl Host {
             requests: 0,
             outage: 0..0,
             failing: None,
+            downtime: None,
+            lagging_head: None,
         };
         Host { hosted: Mutex::new(hosted), clock }
     }
@@ -99,102 +172,60 @@ impl Host {
 }
 
 impl Hosted {
-    pub(super) fn pull_request_json(&self, number: usize) -> Value {
-        let request = &self.pull_requests[number];
-        let repository = json!({"full_name": "acme/infra"});
-        json!({
-            "number": number, "user": {"login": request.opener}, "commits": request.commits.len(),
-            "head": {"ref": "topic", "sha": sha(request.head()), "repo": repository},
-            "base": {"ref": "main", "sha": sha(self.git.head), "repo": repository},
-            "merged_at": request.merge.map(|merge| moment(merge.time)),
-            "merge_commit_sha": request.merge.map(|merge| sha(merge.commit)),
-        })
-    }
-
-    fn commits_json(&self, commits: &[usize]) -> Value {
-        let describe = |position: &usize| {
-            let commit = &self.git.commits[*position];
-            let trailer =
-                commit.co_author.map(|it| format!("Co-authored-by: {it} <{}>", address(it)));
-            let message = format!("Edit\n\n{}", trailer.unwrap_or_default());
-            json!({
-                "sha": sha(*position), "author": {"login": commit.author}, "parents": [{}],
-                "commit": {"author": {"email": address(commit.author)}, "message": message},
-            })
-        };
-        commits.iter().map(describe).collect()
-    }
-
-    fn comparison(&self, range: &str) -> Value {
-        let (base, head) = range.split_once("...").unwrap();
-        let (base, head) = (position(base), position(head));
-        let (added, removed) = (self.git.added(base, head), self.git.added(head, base));
-        let files: Value =
-            self.git.files(base, head).iter().map(|name| json!({"filename": name})).collect();
-        json!({
-            "ahead_by": added.len(), "behind_by": removed.len(),
-            "commits": self.commits_json(&added), "files": files,
-        })
-    }
-
-    fn reviews_json(&self, number: usize) -> Value {
-        let describe = |review: &Review| {
-            let state = match review.verdict {
-                Verdict::Approved => "APPROVED",
-                Verdict::ChangesRequested => "CHANGES_REQUESTED",
-                Verdict::Dismissed => "DISMISSED",
-            };
-            json!({
-                "user": {"login": review.by}, "state": state, "commit_id": sha(review.commit),
-                "submitted_at": moment(review.submitted), "html_url": "https://github.com/review",
-            })
-        };
-        self.pull_requests[number].reviews.iter().map(describe).collect()
-    }
-
-    fn read(&self, path: &[&str], now: i64) -> Value {
-        let number = |text: &str| text.parse::<usize>().unwrap();
-        match *path {
-            ["git", "ref", "heads", "main"] => {
-                json!({"object": {"type": "commit", "sha": sha(self.git.head)}})
-            }
-            ["git", "commits", _] => json!({"message": "Edit"}),
-            ["compare", range] => self.comparison(range),
-            ["commits", commit, "pulls"] => {
-                let is_linked = |it: &usize| self.pull_requests[*it].merge.unwrap().linked <= now;
-                let request = self.git.commits[position(commit)].pull_request.filter(is_linked);
-                request.into_iter().map(|it| self.pull_request_json(it)).collect()
-            }
-            ["pulls", it] => self.pull_request_json(number(it)),
-            ["pulls", it, "commits"] => self.commits_json(&self.pull_requests[number(it)].commits),
-            ["pulls", it, "reviews"] => self.reviews_json(number(it)),
-            ["issues", it, "comments"] => (self.comments.iter().enumerate())
-                .filter(|(_, comment)| comment.pull_request == number(it))
-                .map(
-                    |(id, it)| json!({"id": id, "body": it.body, "updated_at": moment(it.updated)}),
-                )
-                .collect(),
-            _ => panic!("GET {path:?}"),
+    /// The webhook of an event that has just happened. `id` is unique to it.
+    pub(super) fn webhook(&self, event: &Event, id: usize) -> ApiRequest {
+        match self.kind {
+            HostKind::GitHub => github::webhook(self, event, id),
+            HostKind::GitLab => gitlab::webhook(self, event, id),
         }
     }
 
-    fn write(&mut self, path: &[&str], sent: &Value, updated: i64) {
-        let text = |name: &str| sent[name].as_str().unwrap().to_owned();
-        match *path {
-            ["statuses", commit] => {
-                let is_green = sent["state"] == "success";
-                self.green.extend(is_green.then(|| (position(commit), text("context"))));
-            }
-            ["issues", "comments", id] => {
-                let comment = &mut self.comments[id.parse::<usize>().unwrap()];
-                (comment.body, comment.updated) = (text("body"), updated);
-            }
-            ["issues", number, "comments"] => {
-                let pull_request = number.parse().unwrap();
-                self.comments.push(Comment { pull_request, body: text("body"), updated });
-            }
-            _ => panic!("cannot write {path:?}"),
+    /// The newest commit of its pull request that a comment names.
+    pub(super) fn shown_in(&self, comment: &Comment) -> Option<usize> {
+        let commits = self.pull_requests[comment.pull_request].commits.iter().copied();
+        commits.filter(|commit| comment.body.contains(&sha(*commit)[..8])).max()
+    }
+
+    fn reported_head(&self) -> String {
+        sha(self.lagging_head.unwrap_or(self.git.head))
+    }
+
+    fn message(&self, commit: usize) -> String {
+        let co_author = self.git.commits[commit].co_author;
+        let trailer = co_author.map(|it| format!("Co-authored-by: {it} <{}>", address(it)));
+        format!("Edit\n\n{}", trailer.unwrap_or_default())
+    }
+
+    /// The pull request whose merge has created a commit, once the host has linked the two.
+    fn pull_request_of(&self, commit: &str, now: i64) -> Option<usize> {
+        let is_linked = |it: &usize| self.pull_requests[*it].merge.unwrap().linked <= now;
+        self.git.commits[position(commit)].pull_request.filter(is_linked)
+    }
+
+    /// Plumbline's comments on a pull request, with their IDs.
+    fn comments_on(&self, pull_request: usize) -> impl Iterator<Item = (usize, &Comment)> {
+        self.comments.iter().enumerate().filter(move |(_, it)| it.pull_request == pull_request)
+    }
+
+    fn set_status(&mut self, commit: &str, context: &Value, state: &Value) -> Response<Bytes> {
+        if state == "success" {
+            self.green.push((position(commit), context.as_str().unwrap().to_owned()));
         }
+        status(201)
+    }
+
+    fn add_comment(&mut self, pull_request: usize, sent: &Value, now: i64) -> Response<Bytes> {
+        let body = String::new();
+        self.comments.push(Comment { pull_request, body, updated: now, newest_shown: None });
+        self.edit_comment(self.comments.len() - 1, sent, now)
+    }
+
+    fn edit_comment(&mut self, id: usize, sent: &Value, now: i64) -> Response<Bytes> {
+        let comment = &mut self.comments[id];
+        (comment.body, comment.updated) = (sent["body"].as_str().unwrap().to_owned(), now);
+        let shown = self.shown_in(&self.comments[id]);
+        self.comments[id].newest_shown = self.comments[id].newest_shown.max(shown);
+        found(&json!({"id": id}))
     }
 }
 
@@ -203,21 +234,14 @@ impl Https for Host {
     async fn send(&self, request: Request<Bytes>, _: u64) -> Result<Response<Bytes>, HttpsError> {
         let (mut hosted, now) = (self.lock(), self.clock.seconds());
         hosted.requests += 1;
-        if hosted.outage.contains(&hosted.requests)
-            || hosted.failing.is_some_and(|it| request.uri().path().contains(it))
-        {
-            return Ok(response(502, &[], &json!({})));
-        }
-        let path = request.uri().path().strip_prefix("/repos/acme/infra/").unwrap();
-        let path: Vec<&str> = path.split('/').collect();
-        Ok(match (request.method().as_str(), &*path) {
-            ("GET", ["tarball", commit]) => Response::new(hosted.git.archive(position(commit))),
-            ("GET", ["git", "trees", _]) => response(404, &[], &json!({})),
-            ("GET", path) => response(200, &[], &hosted.read(path, now)),
-            (_, path) => {
-                hosted.write(path, &serde_json::from_slice(request.body()).unwrap(), now);
-                response(201, &[], &json!({}))
-            }
+        let fails = hosted.outage.contains(&hosted.requests)
+            || hosted.failing.is_some_and(|it| request.uri().path().contains(it));
+        Ok(match (hosted.downtime, hosted.kind) {
+            (Some(Downtime::RateLimit), _) => response(429, &[("retry-after", "120")], &json!({})),
+            (Some(Downtime::ServerError), _) => status(502),
+            _ if fails => status(502),
+            (None, HostKind::GitHub) => github::respond(&mut hosted, &request, now),
+            (None, HostKind::GitLab) => gitlab::respond(&mut hosted, &request, now),
         })
     }
 }

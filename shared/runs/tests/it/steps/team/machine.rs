@@ -6,7 +6,7 @@ use run_control::notify::Delivery;
 use run_model::reference::{Outcome, RunReference};
 use serde_json::Value;
 use state_machine::executions::{ExecutionError, Executions};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
 pub(super) const SECRET: &str = "secret";
@@ -51,14 +51,21 @@ impl Machine {
 
     /// The executions that neither wait nor have ended.
     pub(super) fn ready(&self) -> Vec<(String, Next)> {
-        let mut all = self.0.lock().unwrap().clone();
-        all.retain(|_, next| {
+        let is_ready = |next: &Next| {
             !matches!(
                 next,
                 Next::Nothing | Next::Run(_, Stage::WaitingForRun | Stage::WaitingForApproval)
             )
-        });
-        all.into_iter().collect()
+        };
+        let all = self.0.lock().unwrap();
+        all.iter().filter(|it| is_ready(it.1)).map(|it| (it.0.clone(), it.1.clone())).collect()
+    }
+
+    /// The executions that have yet to fetch their commit, or to start the runs that will.
+    pub(super) fn unfetched(&self) -> BTreeSet<String> {
+        let is_unfetched =
+            |it: &Next| matches!(it, Next::Reconcile(_) | Next::Run(_, Stage::Fetch));
+        self.ready().into_iter().filter(|it| is_unfetched(&it.1)).map(|it| it.0).collect()
     }
 
     /// The names of all executions that were started.

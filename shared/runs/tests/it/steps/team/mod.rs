@@ -2,6 +2,7 @@
 //! [`scenarios`] follow scripts. In both, the [`oracle`] checks every approval, apply and status.
 
 mod executions;
+mod files;
 mod git;
 mod host;
 mod machine;
@@ -17,15 +18,17 @@ use super::live::LOG_INTERVAL;
 use super::{Scene, scene};
 use engine_model::environment::clock::Clock;
 use engine_model::environment::identifiers::Principal;
-use git::{ESTATES, GUARDED, Inputs, Person, REVIEWED, position};
-use host::{Host, address};
+use files::{Names, estate_named};
+use git::{ESTATES, GUARDED, Inputs, OPEN, Person, REVIEWED, position};
+use host::{Event, Host, address, repository};
 use jiff::Timestamp;
 use machine::{Machine, Stage};
-use oracle::{Oracle, Run};
-use people::Event;
+use oracle::{Oracle, Run, Upstream};
 use process::Crash;
 use run_api::{Api, ApiError, ApiRequest};
 use run_model::author::Author;
+use run_model::deployment::HostKind;
+use run_model::order::Reason;
 use run_model::reference::RunReference;
 use run_model::state::RunState;
 use serde_json::Value;
@@ -58,7 +61,7 @@ enum Faults {
 }
 
 /// The stages of a rollout. `own_approval` says whether each stage after the first needs its own approval.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Debug, Default)]
 struct Stages {
     estates: &'static [&'static [usize]],
     own_approval: bool,
@@ -70,15 +73,62 @@ impl Stages {
         self.estates[..position.unwrap_or(0)].concat()
     }
 
-    fn settings(self) -> String {
+    fn settings(self, names: Names) -> String {
         let table = |(position, stage): (usize, &&[usize])| {
-            let estates: Vec<&str> = stage.iter().map(|estate| ESTATES[*estate]).collect();
+            let estates: Vec<String> = stage.iter().map(|estate| names.of(*estate)).collect();
             let own_approval = self.own_approval && position > 0;
             format!(
                 "[[stages]]\nname = 's{position}'\nestates = {estates:?}\nown_approval = {own_approval}\n"
             )
         };
         self.estates.iter().enumerate().map(table).collect()
+    }
+}
+
+/// The settings of a team's deployment.
+#[derive(Clone, Debug)]
+struct Setup {
+    host: HostKind,
+    estates: Vec<usize>,
+    stages: Stages,
+    is_combined: bool,
+    /// Whether `guarded` and `reviewed` require approvals. `open` never does.
+    has_approvals: bool,
+}
+
+impl Setup {
+    fn requires_approval(&self, estate: usize) -> bool {
+        self.has_approvals && estate != OPEN
+    }
+
+    fn settings(&self, names: Names) -> String {
+        let repository = repository(self.host);
+        let mut settings = format!(
+            "[repositories.'{repository}']\nwebhook_secret = 's'\ntoken = 't'\ncombined_status = {}\n",
+            self.is_combined
+        );
+        for estate in self.estates.iter().copied() {
+            let approvals = match estate {
+                _ if !self.requires_approval(estate) => "required = false",
+                REVIEWED => "by_review = true",
+                _ => "required = true",
+            };
+            settings += &format!(
+                "[estates.{}]\nrepository = '{repository}'\npaths = ['{}']\n\
+                 approvals = {{ {approvals} }}\n",
+                names.of(estate),
+                ESTATES[estate]
+            );
+        }
+        for name in PEOPLE {
+            let approve = if name == PLANNER { "" } else { ", 'approve', 'apply'" };
+            settings += &format!(
+                "[principals.{name}]\nestates = ['*']\ngit_logins = ['{name}', '{}']\n\
+                 actions = ['read', 'plan', 'target', 'replace', 'refresh', 'outputs', 'cancel'{approve}]\n",
+                address(name)
+            );
+        }
+        settings + &self.stages.settings(names)
     }
 }
 
@@ -119,38 +169,17 @@ struct Team {
     /// An execution that takes no step for now.
     slow: Option<String>,
     /// The host's events, each of which can be delivered any number of times.
-    events: Vec<Event>,
+    events: Vec<(Event, ApiRequest)>,
+    /// The names of the estates in the deployment's settings.
+    names: Names,
+    /// The runs that have failed, or were rejected or cancelled.
+    unsuccessful: Vec<RunReference>,
+    /// The runs that people have started as retries, each with the requester of the run that it repeats.
+    retries: BTreeMap<String, Option<Person>>,
     /// How often each function has died, by its name and subject.
     crashes: RefCell<BTreeMap<(&'static str, String), usize>>,
     /// The events so far, which are printed if the test fails.
     log: RefCell<Vec<String>>,
-}
-
-fn settings(estates: &[usize], is_combined: bool) -> String {
-    let mut settings =
-        "[repositories.'github.com/acme/infra']\nwebhook_secret = 's'\ntoken = 't'\n".to_owned();
-    settings += &format!("combined_status = {is_combined}\n");
-    for estate in estates {
-        let name = ESTATES[*estate];
-        let approvals = match *estate {
-            GUARDED => "required = true",
-            REVIEWED => "by_review = true",
-            _ => "required = false",
-        };
-        settings += &format!(
-            "[estates.{name}]\nrepository = 'github.com/acme/infra'\npaths = ['{name}']\n\
-             approvals = {{ {approvals} }}\n"
-        );
-    }
-    for name in PEOPLE {
-        let approve = if name == PLANNER { "" } else { ", 'approve', 'apply'" };
-        settings += &format!(
-            "[principals.{name}]\nestates = ['*']\ngit_logins = ['{name}', '{}']\n\
-             actions = ['read', 'plan', 'target', 'replace', 'refresh', 'outputs', 'cancel'{approve}]\n",
-            address(name)
-        );
-    }
-    settings
 }
 
 impl Team {
@@ -160,15 +189,38 @@ impl Team {
     }
 
     fn with_stages(seed: u64, estates: &[usize], stages: Stages) -> Team {
-        let settings = settings(estates, seed % 2 == 1) + &stages.settings();
-        let (mut scene, clock) = (scene(&settings), Arc::new(SetClock::at(1_000_000)));
+        let (host, estates, is_combined) = (HostKind::GitHub, estates.to_vec(), seed % 2 == 1);
+        Team::with_setup(seed, Setup { host, estates, stages, is_combined, has_approvals: true })
+    }
+
+    fn with_setup(seed: u64, setup: Setup) -> Team {
+        let (mut scene, clock) = (scene(""), Arc::new(SetClock::at(1_000_000)));
         scene.environment.clock = Arc::new(PatientClock(clock.clone()));
-        process::run(scene.settle_in());
-        let host = Arc::new(Host::new(clock.clone()));
-        let (machine, slow, events, crashes, log) = Default::default();
-        let (oracle, random) = (Oracle::new(host.clone(), stages), Cell::new(seed));
-        let faults = Faults::None;
-        Team { scene, clock, host, machine, oracle, random, faults, slow, events, crashes, log }
+        let host = Arc::new(Host::new(setup.host, clock.clone()));
+        let team = Team {
+            scene,
+            clock,
+            oracle: Oracle::new(host.clone(), setup),
+            host,
+            machine: Arc::default(),
+            random: Cell::new(seed),
+            faults: Faults::None,
+            slow: None,
+            events: Vec::new(),
+            names: Names::default(),
+            unsuccessful: Vec::new(),
+            retries: BTreeMap::new(),
+            crashes: RefCell::default(),
+            log: RefCell::default(),
+        };
+        team.upload_settings();
+        team
+    }
+
+    fn upload_settings(&self) {
+        let settings = self.oracle.setup.settings(self.names);
+        std::fs::write(self.scene.folder.path().join("deployment"), settings).unwrap();
+        process::run(self.scene.settle_in());
     }
 
     /// Pushes and applies the inputs `[2, 2]`.
@@ -243,7 +295,7 @@ impl Team {
         let request = ApiRequest {
             method: "GET".into(),
             path: path.into(),
-            query: [("estate".to_owned(), ESTATES[estate].to_owned())].into(),
+            query: [("estate".to_owned(), self.names.of(estate))].into(),
             principal: Some(Principal::from_stored(APPROVER)),
             ..ApiRequest::default()
         };
@@ -252,7 +304,7 @@ impl Team {
 
     /// The inputs that an estate's resources really have, as its outputs show them.
     fn inputs(&self, estate: usize) -> Inputs {
-        let shown = self.get(&format!("/estates/{}/outputs", ESTATES[estate]), estate);
+        let shown = self.get(&format!("/estates/{}/outputs", self.names.of(estate)), estate);
         [0, 1].map(|output| shown["outputs"][output]["value"].as_u64().unwrap())
     }
 
@@ -264,20 +316,42 @@ impl Team {
         process::run(read).unwrap()
     }
 
+    /// Whether the deployment's settings still have a run's estate.
+    fn is_deployed(&self, run: &RunReference) -> bool {
+        let name = run.estate.0.as_str();
+        self.names.of(estate_named(name)) == name
+    }
+
     /// The estate, commit and requester of a run that has been fetched.
     fn describe(&self, run: &RunReference) -> Run {
         let state = self.state(run);
-        let requester = match &state.author {
+        let (requester, is_requested) = self.request_of(&state);
+        Run {
+            id: run.run.to_string(),
+            estate: estate_named(run.estate.0.as_str()),
+            commit: position(&state.commit().unwrap().sha),
+            is_full: state.options.is_empty(),
+            has_cause: state.order.cause.is_some(),
+            is_requested,
+            requester,
+        }
+    }
+
+    /// [`Run::requester`] and [`Run::is_requested`].
+    fn request_of(&self, state: &RunState) -> (Option<Person>, bool) {
+        let principal = match &state.author {
             Author::Principal(name) => PEOPLE.into_iter().find(|it| *it == name.as_str()),
             _ => None,
         };
-        Run {
-            id: run.run.to_string(),
-            estate: ESTATES.iter().position(|name| *name == run.estate.0.as_str()).unwrap(),
-            commit: position(&state.commit().unwrap().sha),
-            is_full: state.options.is_empty(),
-            is_repetition: state.order.cause.is_some(),
-            requester,
+        match (&state.order.cause, self.retries.get(state.run.as_str())) {
+            (None, Some(requester)) => (*requester, true),
+            (None, None) => (principal, principal.is_some()),
+            (Some(cause), _) => {
+                let (estate, run) = (cause.after.estate.clone(), cause.after.run.clone());
+                let earlier = self.state(&RunReference { estate, run, ..state.reference() });
+                let (requester, is_requested) = self.request_of(&earlier);
+                (principal.and(requester), is_requested && cause.reason == Reason::Stale)
+            }
         }
     }
 
@@ -327,13 +401,20 @@ impl Team {
         assert_eq!(self.machine.at(&Stage::WaitingForRun), [], "these runs were never woken");
     }
 
-    fn check_converged(&self, estate: usize) {
+    fn check_converged(&mut self, estate: usize) {
+        let mut before = self.oracle.setup.stages.earlier(estate);
+        let hosted = self.host.lock();
+        let is_downstream = estate == hosted.git.downstream && hosted.git.is_chained;
+        drop(hosted);
+        before.extend(is_downstream.then_some(GUARDED));
         let is_behind = |other: usize| self.get("/runs", other)["behind"] != 0;
-        let mut before = self.oracle.stages.earlier(estate);
-        before.extend((estate == REVIEWED && self.host.lock().git.is_chained).then_some(GUARDED));
-        let may_be_blocked =
-            before.into_iter().any(|it| is_behind(it) || self.oracle.was_stopped(it));
+        let may_be_blocked = before.iter().any(|it| is_behind(*it) || self.oracle.was_stopped(*it));
+        let may_wait = self.waiting().iter().any(|run| {
+            // An earlier stage may itself wait for the estate upstream of it.
+            !before.is_empty() && estate_named(run.estate.0.as_str()) != estate
+        });
+        let real = self.oracle.has_records(estate).then(|| self.inputs(estate));
         let list = self.get("/runs", estate);
-        self.oracle.check_converged(estate, self.inputs(estate), &list, may_be_blocked);
+        self.oracle.check_converged(estate, real, &list, Upstream { may_be_blocked, may_wait });
     }
 }

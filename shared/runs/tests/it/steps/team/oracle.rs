@@ -1,10 +1,17 @@
 //! The test's own record of who wrote, reviewed and approved what, and the rules of the documentation in those terms.
 //!
-//! It reads no ledger, authorship or approval of the deployment. From a run it takes only the subject: see [`Run`].
+//! It reads no ledger, authorship or approval of the deployment. From a run it takes only the subject: see [`Run`]. The rules about
+//! what reaches an estate are in [`contents`].
 
-use super::git::{BROKEN, ESTATES, Inputs, OPEN, Person, REVIEWED, position, sha};
-use super::host::{Host, Hosted, Review, Verdict};
-use super::{APPROVER, MERGER, PLANNER, Stages};
+mod contents;
+
+pub(super) use contents::Upstream;
+
+use super::files::estate_named;
+use super::git::{ESTATES, Person, REVIEWED, sha};
+use super::host::{Command, Host, Hosted, Review, Verdict};
+use super::{APPROVER, MERGER, PLANNER, Setup};
+use contents::Contents;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,25 +23,19 @@ pub(super) struct Run {
     pub(super) commit: usize,
     /// Whether the run plans the whole estate, without options such as targets.
     pub(super) is_full: bool,
-    /// Whether it repeats a run whose plan was stale.
-    pub(super) is_repetition: bool,
+    /// Whether another run has caused it: one upstream, or one whose plan was stale.
+    pub(super) has_cause: bool,
+    /// Whether a person has submitted or retried it, or the stale run that it repeats.
+    pub(super) is_requested: bool,
+    /// The person who has submitted it, or the run that has caused it.
     pub(super) requester: Option<Person>,
-}
-
-/// A person's comment on a pull request.
-#[derive(Clone, Debug)]
-pub(super) struct Command {
-    pub(super) pull_request: usize,
-    pub(super) by: Person,
-    pub(super) text: String,
-    pub(super) written: i64,
 }
 
 /// A push whose webhook has arrived.
 struct Push {
     pusher: Person,
     commits: Vec<usize>,
-    /// The runs of this push that are not fetched yet. The pusher counts as an author once they are.
+    /// The executions that may have yet to fetch this push. The pusher counts as an author once none is left.
     unfetched: BTreeSet<String>,
 }
 
@@ -68,55 +69,93 @@ struct EstateHistory {
     settled: BTreeSet<usize>,
     /// The runs that people have rejected.
     rejected: Vec<Run>,
-    /// Whether the last apply was a rollback.
-    is_rolled_back: bool,
     /// Whether a person has requested the last apply.
     is_submitted: bool,
     /// The runs that people have stopped since the last full apply.
     stopped: Vec<Run>,
     /// A stop blocks the rest of its rollout even if its run succeeds.
     was_stopped: bool,
+    contents: Contents,
 }
 
 pub(super) struct Oracle {
     host: Arc<Host>,
-    pub(super) stages: Stages,
+    pub(super) setup: Setup,
     estates: [EstateHistory; 3],
     runs: BTreeMap<String, RunHistory>,
     pushes: Vec<Push>,
     /// The merges whose reviews have approved an apply.
     used_reviews: BTreeSet<usize>,
-    /// How often each rule was exercised.
+    /// The commits that a force push has removed from the branch, or has made its head again.
+    rewritten: BTreeSet<usize>,
+    /// Whether anything has happened that may hold an estate.
+    may_hold: bool,
+    /// How often each situation was reached.
     pub(super) counts: BTreeMap<&'static str, usize>,
 }
 
 impl Oracle {
-    pub(super) fn new(host: Arc<Host>, stages: Stages) -> Oracle {
-        let (estates, runs, pushes, used_reviews, counts) = Default::default();
-        Oracle { host, stages, estates, runs, pushes, used_reviews, counts }
+    pub(super) fn new(host: Arc<Host>, setup: Setup) -> Oracle {
+        let (estates, runs, pushes, used_reviews, rewritten, counts) = Default::default();
+        let may_hold = false;
+        Oracle { host, setup, estates, runs, pushes, used_reviews, rewritten, may_hold, counts }
     }
 
-    fn count(&mut self, event: &'static str) {
-        *self.counts.entry(event).or_default() += 1;
+    pub(super) fn count(&mut self, situation: &'static str) {
+        *self.counts.entry(situation).or_default() += 1;
     }
 
     fn history(&mut self, run: &str) -> &mut RunHistory {
         self.runs.entry(run.to_owned()).or_default()
     }
 
+    /// The branch has moved from `before` to its head.
+    pub(super) fn pushed(&mut self, before: usize) {
+        let git = &self.host.lock().git;
+        let removed = git.added(git.head, before);
+        if !removed.is_empty() {
+            self.rewritten.extend(removed.into_iter().chain([git.head]));
+            self.may_hold = true;
+        }
+        for (estate, history) in self.estates.iter_mut().enumerate() {
+            if git.differs(estate, before, git.head) {
+                history.contents.pushed(git.head);
+            }
+        }
+    }
+
     pub(super) fn push_delivered(
         &mut self,
         pusher: Person,
-        commits: Vec<usize>,
+        before: usize,
+        after: usize,
         unfetched: BTreeSet<String>,
     ) {
+        let commits = self.host.lock().git.added(before, after);
         self.pushes.push(Push { pusher, commits, unfetched });
     }
 
-    pub(super) fn fetched(&mut self, run: &str) {
-        for push in &mut self.pushes {
-            push.unfetched.remove(run);
+    /// An execution has taken a step, which has changed the set of those that have yet to fetch.
+    pub(super) fn stepped(
+        &mut self,
+        name: &str,
+        before: &BTreeSet<String>,
+        now: &BTreeSet<String>,
+    ) {
+        for push in self.pushes.iter_mut().filter(|push| push.unfetched.contains(name)) {
+            push.unfetched.extend(now.difference(before).cloned());
+            push.unfetched.retain(|it| now.contains(it));
         }
+    }
+
+    /// The deployment now has the estate under a new name, with no records and no runs.
+    pub(super) fn renamed(&mut self, estate: usize) {
+        let (history, head) = (&mut self.estates[estate], self.host.lock().git.head);
+        history.applied = head;
+        history.stopped.clear();
+        history.rejected.clear();
+        history.contents.renamed();
+        self.may_hold = true;
     }
 
     /// The authors of a commit of the branch.
@@ -180,11 +219,11 @@ impl Oracle {
             })
         };
         !self.estates[run.estate].settled.contains(&run.commit)
-            && !self.stages.earlier(run.estate).into_iter().all(has_had)
+            && !self.setup.stages.earlier(run.estate).into_iter().all(has_had)
     }
 
     fn has_own_approval(&self, run: &Run) -> bool {
-        self.stages.own_approval && !self.stages.earlier(run.estate).is_empty()
+        self.setup.stages.own_approval && !self.setup.stages.earlier(run.estate).is_empty()
     }
 
     pub(super) fn admitted(&mut self, run: &Run) {
@@ -212,27 +251,35 @@ impl Oracle {
     /// A rejected push is not planned again by itself.
     pub(super) fn planned(&mut self, run: &Run) {
         let estate = &self.estates[run.estate];
-        let is_pushed = |it: &Run| it.requester.is_none() && !it.is_repetition;
+        let is_pushed =
+            |it: &Run| !it.is_requested && !it.has_cause && !self.rewritten.contains(&it.commit);
         let is_retry = estate.rejected.iter().any(|it| it.commit == run.commit && is_pushed(it));
         assert!(!(is_retry && is_pushed(run)), "a rejected commit is retried: {run:?}");
         self.history(&run.id).base = self.estates[run.estate].applied;
     }
 
     pub(super) fn rendering(&mut self, run: &Run) {
-        let is_reviewed = run.estate == REVIEWED && run.is_full && self.is_reviewed(run);
+        let accepts_reviews = run.estate == REVIEWED && self.setup.has_approvals;
+        let is_reviewed = accepts_reviews && run.is_full && self.is_reviewed(run);
         self.history(&run.id).is_reviewed |= is_reviewed;
     }
 
-    pub(super) fn presenting(&mut self, run: &str, now: i64) {
-        self.history(run).presented.get_or_insert(now);
+    /// Asserts that a run waits for an approval only if it has a reason.
+    pub(super) fn presenting(&mut self, run: &Run, now: i64) {
+        let is_expected = self.setup.requires_approval(run.estate)
+            || !run.is_full
+            || run.is_requested
+            || self.may_hold
+            || !self.setup.stages.earlier(run.estate).is_empty();
+        assert!(is_expected, "a run waits for an approval that it does not need: {run:?}");
+        self.history(&run.id).presented.get_or_insert(now);
     }
 
     /// The last commit in a run's plan that changes its estate, or the merge commit of that commit's pull request if it has one. If no
     /// commit changes the estate, the run's own commit.
     fn last_merge(&self, hosted: &Hosted, run: &Run) -> usize {
         let git = &hosted.git;
-        let is_edit =
-            |it: &usize| git.tree(*it)[run.estate] != git.tree(git.parent(*it))[run.estate];
+        let is_edit = |it: &usize| git.changes(*it, run.estate);
         let edit = git.added(self.runs[&run.id].base, run.commit).into_iter().rfind(is_edit);
         let Some(edit) = edit else { return run.commit };
         let request = git.commits[edit].pull_request.map(|number| &hosted.pull_requests[number]);
@@ -271,13 +318,10 @@ impl Oracle {
         let is_usable = request.merge.unwrap().commit == merge
             && !self.used_reviews.contains(&merge)
             && reviews.iter().all(|it| it.verdict != Verdict::ChangesRequested);
-        let name = format!("`{}`", ESTATES[REVIEWED]);
-        let has_plans = |text: &str| {
-            ["plans", "estate="].iter().any(|it| text.starts_with(&format!("<!-- plumbline {it}")))
-        };
+        let name = format!("`{}`", hosted.git.layout(merge).names.of(REVIEWED));
         let has_result = |line: &str| line.contains(&name) && !line.starts_with("**No result yet");
         let comment = (hosted.comments.iter())
-            .find(|it| it.pull_request == number && has_plans(&it.body))
+            .find(|it| it.pull_request == number && it.has_plans())
             .filter(|it| it.body.lines().any(has_result))
             .filter(|it| is_usable && it.body.contains(&sha(request.head())[..8]));
         let authors = self.authors_of(hosted, merge);
@@ -300,11 +344,13 @@ impl Oracle {
         self.history(&run.id).is_approved |= self.objection(run, who).is_none();
     }
 
-    /// Merging does not make someone an author.
+    /// Neither merging nor retrying makes someone an author, unless the retry is a rollback.
     pub(super) fn refused_as_author(&mut self, run: &Run, who: Person) {
         self.count("refused authors");
-
-        let is_innocent = who == APPROVER || (who == MERGER && !run.is_repetition);
+        let applied = self.estates[run.estate].applied;
+        let is_older = !self.host.lock().git.history(run.commit).contains(&applied);
+        let may_be_author = run.has_cause || (run.is_requested && is_older);
+        let is_innocent = who == APPROVER || (who == MERGER && !may_be_author);
         assert!(!is_innocent, "{who} is taken for an author: {run:?}");
     }
 
@@ -345,6 +391,7 @@ impl Oracle {
         assert_ne!(who, PLANNER, "a rejection was accepted without the permission: {run:?}");
         self.count("rejections");
         self.history(&run.id).is_rejected = true;
+        self.handled(run);
         self.estates[run.estate].rejected.push(run.clone());
     }
 
@@ -360,6 +407,8 @@ impl Oracle {
     pub(super) fn stopped(&mut self, run: &Run, was_applying: bool) {
         self.count(if was_applying { "stopped applies" } else { "cancelled runs" });
         self.history(&run.id).is_cancelled = !was_applying;
+        self.may_hold = true;
+        self.handled(run);
         self.estates[run.estate].stopped.push(run.clone());
         self.estates[run.estate].was_stopped |= was_applying;
     }
@@ -368,15 +417,18 @@ impl Oracle {
         self.estates[estate].was_stopped
     }
 
-    /// Whether a commit lacks the estate's applied commit.
-    fn is_older(&self, run: &Run) -> bool {
-        !self.host.lock().git.history(run.commit).contains(&self.estates[run.estate].applied)
+    /// Whether a run's commit lacks a change to the estate that was applied.
+    fn is_rollback(&self, run: &Run) -> bool {
+        let (git, applied) = (&self.host.lock().git, self.estates[run.estate].applied);
+        let inputs = |commit: usize| git.tree(commit)[run.estate];
+        inputs(git.merge_base(applied, run.commit)) != inputs(applied)
+            && inputs(run.commit) != inputs(applied)
     }
 
     /// Asserts that an applied run had the approval that it needs, and that a run of an older commit was labelled as a
     /// rollback.
     pub(super) fn applied(&mut self, run: &Run, is_labelled: bool) {
-        let is_rollback = run.is_full && self.is_older(run);
+        let is_rollback = run.is_full && self.is_rollback(run);
         let RunHistory {
             mut is_approved,
             is_reviewed,
@@ -398,11 +450,11 @@ impl Oracle {
         assert!(!is_rejected, "a rejected run is applied: {run:?}");
         assert!(!self.runs[&run.id].is_cancelled, "a cancelled run is applied: {run:?}");
         let stopped = &self.estates[run.estate].stopped;
-        let is_held = run.requester.is_none() && stopped.iter().any(|it| it.id != run.id);
+        let is_held = !run.is_requested && stopped.iter().any(|it| it.id != run.id);
         let is_waived = run.is_full
             && !is_rollback
             && !self.has_own_approval(run)
-            && ((run.estate == OPEN && !is_held) || is_reviewed);
+            && ((!self.setup.requires_approval(run.estate) && !is_held) || is_reviewed);
         assert!(is_approved || is_waived, "a run is applied without a valid approval: {run:?}");
         if is_reviewed && !is_approved {
             let merge = self.last_merge(&self.host.lock(), run);
@@ -414,10 +466,13 @@ impl Oracle {
             (true, true) => "rollbacks",
             (true, false) => "full applies",
         });
+        self.may_hold |= is_labelled;
         if run.is_full {
+            self.check_stages(run, is_overridden);
+            self.check_holds(run, is_approved || run.is_requested);
+            self.record_apply(run, is_rollback);
             let estate = &mut self.estates[run.estate];
-            (estate.applied, estate.is_rolled_back) = (run.commit, is_rollback);
-            estate.is_submitted = run.requester.is_some();
+            (estate.applied, estate.is_submitted) = (run.commit, run.is_requested);
             estate.stopped.clear();
             estate.settled.insert(run.commit);
         }
@@ -425,8 +480,9 @@ impl Oracle {
 
     /// Records a plan without changes. If it covers the whole estate, its commit counts as applied.
     pub(super) fn unchanged(&mut self, run: &Run) {
-        let is_older = self.is_older(run);
+        self.handled(run);
         let estate = &mut self.estates[run.estate];
+        let is_older = self.host.lock().git.history(estate.applied).contains(&run.commit);
         if run.is_full {
             estate.settled.insert(run.commit);
             estate.stopped.clear();
@@ -438,18 +494,22 @@ impl Oracle {
     pub(super) fn check_statuses(&self) {
         let mut hosted = self.host.lock();
         for (commit, context) in std::mem::take(&mut hosted.green) {
-            let estate = ESTATES.iter().position(|name| context == format!("plumbline/{name}"));
             let is_proposed = hosted.pull_requests.iter().any(|it| it.commits.contains(&commit));
-            let is_applied = estate.is_none_or(|it| self.estates[it].settled.contains(&commit));
             let inputs = |commit: usize, estate: usize| hosted.git.tree(commit)[estate];
             let has_arrived = |estate: usize| {
                 let mut others =
                     self.estates[estate].settled.iter().copied().chain([hosted.git.parent(commit)]);
                 others.any(|other| inputs(other, estate) == inputs(commit, estate))
             };
-            // The combined status stands for every estate that the commit changes.
-            let is_applied =
-                is_applied && (context != "plumbline" || (0..ESTATES.len()).all(has_arrived));
+            let is_applied = match context.strip_prefix("plumbline/").map(estate_named) {
+                _ if context.ends_with("/operation") => true,
+                Some(estate) => {
+                    self.estates[estate].settled.contains(&commit)
+                        || !hosted.git.changes(commit, estate)
+                }
+                // The combined status stands for every estate that the commit changes.
+                None => (0..ESTATES.len()).all(has_arrived),
+            };
             assert!(
                 is_proposed || is_applied,
                 "{context} is green, but commit {commit} was not applied"
@@ -457,48 +517,14 @@ impl Oracle {
         }
     }
 
-    /// Asserts that the estate is at the head of the branch, or is shown as behind with a run that needs a
-    /// person. `list` is the API's list of its runs.
-    pub(super) fn check_converged(
-        &self,
-        estate: usize,
-        real: Inputs,
-        list: &Value,
-        may_be_blocked: bool,
-    ) {
-        let (git, history) = (&self.host.lock().git, &self.estates[estate]);
-        let inputs = |commit: usize| git.tree(commit)[estate];
-        let shown = |sha: &Value| sha.as_str().map(|sha| inputs(position(sha)));
-        let (name, wanted) = (ESTATES[estate], inputs(git.head));
-        // A stopped apply may have changed either resource.
-        let possible = history.stopped.iter().map(|it| it.commit).chain([history.applied]);
-        let is_possible =
-            |resource: usize| possible.clone().any(|it| inputs(it)[resource] == real[resource]);
-        assert!((0..2).all(is_possible), "{name} is not as its last apply has left it: {real:?}");
-        assert_eq!(
-            shown(&list["applied_commit"]),
-            Some(inputs(history.applied)),
-            "{name} shows a wrong applied commit"
-        );
-        let explains = |run: &Value| {
-            let is_of_head =
-                shown(&run["commit"]["sha"]) == Some(wanted) && run["mode"] == "deploy";
-            match run["status"].as_str().unwrap() {
-                _ if is_of_head && history.stopped.iter().any(|it| run["run"] == *it.id) => true,
-                "failed" if run["code"] == "blocked" => is_of_head && may_be_blocked,
-                "failed" => is_of_head && wanted.contains(&BROKEN),
-                "declined" => is_of_head && history.rejected.iter().any(|it| run["run"] == *it.id),
-                // A stale plan is repeated once, unless a person has applied another commit meanwhile.
-                "rejected" => is_of_head && (history.is_submitted || !run["cause"].is_null()),
-                "applied" => history.is_rolled_back && !run["rollback_of"].is_null(),
-                _ => false,
-            }
-        };
-        let needs_person =
-            list["behind"] != 0 && list["runs"].as_array().unwrap().iter().any(explains);
-        assert!(
-            real == wanted || needs_person,
-            "{name} has {real:?}, its branch has {wanted:?}, and no run says why"
-        );
+    /// Asserts that no comment has gone back to an earlier commit of its pull request.
+    pub(super) fn check_comments(&self) {
+        let hosted = self.host.lock();
+        for comment in hosted.comments.iter().filter(|it| it.has_plans()) {
+            // After the merge, it may show the rollout instead.
+            let shown = hosted.shown_in(comment).or(comment.newest_shown);
+            let number = comment.pull_request;
+            assert_eq!(shown, comment.newest_shown, "the comment on #{number} shows an old commit");
+        }
     }
 }

@@ -2,29 +2,14 @@
 //! deployment only if the simulation delivers it.
 
 use super::Team;
-use super::git::{Commit, ESTATES, Person, Tree, sha};
-use super::host::{Merge, PullRequest, Review, Verdict};
-use super::machine::{SECRET, Stage};
-use super::oracle::Command;
-use crate::api::webhooks::{delivery, signature};
-use engine_model::environment::clock::{Clock, moment};
+use super::git::{Commit, Person, Tree};
+use super::host::{Command, Event, Merge, PullRequest, Review, Verdict};
+use super::machine::Stage;
+use engine_model::environment::clock::Clock;
 use run_api::ApiError;
 use run_model::reference::{Outcome, RunReference};
 use run_store::approval::ApprovalError;
 use serde_json::{Value, json};
-
-#[derive(Clone)]
-pub(super) struct Event {
-    meaning: Meaning,
-    payload: Value,
-}
-
-#[derive(Clone, Debug)]
-enum Meaning {
-    Push { pusher: Person, commits: Vec<usize> },
-    PullRequest,
-    Comment(Command),
-}
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Method {
@@ -44,18 +29,19 @@ impl Team {
         self.host.lock().git.head
     }
 
-    fn emit(&mut self, meaning: Meaning, mut payload: Value) -> usize {
-        self.note(format!("event {}: {meaning:?}", self.events.len()));
-        payload["repository"] = json!({"full_name": "acme/infra"});
-        self.events.push(Event { meaning, payload });
-        self.events.len() - 1
+    fn emit(&mut self, event: Event) -> usize {
+        let id = self.events.len();
+        self.note(format!("event {id}: {event:?}"));
+        let webhook = self.host.lock().webhook(&event, id);
+        self.events.push((event, webhook));
+        id
     }
 
-    fn commit(&self, commit: Commit) -> usize {
-        let Commit { tree, author, co_author, pull_request, .. } = commit;
+    pub(super) fn commit(&self, commit: Commit) -> usize {
+        let Commit { parent, tree, author, co_author, pull_request, layout } = commit;
         let added = self.host.lock().git.add(commit);
         self.note(format!(
-            "commit {added}: {tree:?} by {author}, {co_author:?}, #{pull_request:?}"
+            "commit {added} after {parent:?}: {tree:?} by {author}, {co_author:?}, #{pull_request:?}, {layout:?}"
         ));
         added
     }
@@ -74,20 +60,8 @@ impl Team {
 
     fn announce_push(&mut self, pusher: Person, before: usize) -> usize {
         self.clock.advance(1);
-        let hosted = self.host.lock();
-        let (git, after) = (&hosted.git, hosted.git.head);
-        let describe = |commit: &usize| {
-            let files = git.files(git.parent(*commit), *commit);
-            json!({"modified": files, "author": {"username": git.commits[*commit].author}})
-        };
-        let commits = git.added(before, after);
-        let payload = json!({
-            "ref": "refs/heads/main", "before": sha(before), "after": sha(after),
-            "forced": !git.added(after, before).is_empty(), "sender": {"login": pusher},
-            "commits": commits.iter().map(describe).collect::<Value>(),
-        });
-        drop(hosted);
-        self.emit(Meaning::Push { pusher, commits }, payload)
+        self.oracle.pushed(before);
+        self.emit(Event::Push { pusher, before, after: self.head() })
     }
 
     /// Opens a pull request with one commit. Returns its number and the event.
@@ -104,15 +78,10 @@ impl Team {
         let commit = self.commit(commit);
         let mut hosted = self.host.lock();
         let request = &mut hosted.pull_requests[number];
-        let before = request.commits.last().copied().map(sha);
         request.commits.push(commit);
         self.note(format!("#{number} of {} has {:?}", request.opener, request.commits));
-        let payload = json!({
-            "action": if before.is_some() { "synchronize" } else { "opened" }, "before": before,
-            "number": number, "pull_request": hosted.pull_request_json(number),
-        });
         drop(hosted);
-        self.emit(Meaning::PullRequest, payload)
+        self.emit(Event::PullRequest(number))
     }
 
     pub(super) fn review(&self, number: usize, by: Person, verdict: Verdict) {
@@ -159,41 +128,24 @@ impl Team {
 
     pub(super) fn comment(&mut self, pull_request: usize, by: Person, text: &str) -> usize {
         self.clock.advance(1);
-        let is_open = self.host.lock().pull_requests[pull_request].merge.is_none();
-        let (state, written) = (if is_open { "open" } else { "closed" }, self.clock.seconds());
-        let comment = json!({
-            "id": self.events.len(), "body": text, "user": {"login": by}, "created_at": moment(written),
-        });
-        let issue = json!({"number": pull_request, "state": state, "pull_request": {}});
-        let command = Command { pull_request, by, text: text.to_owned(), written };
-        self.emit(
-            Meaning::Comment(command),
-            json!({"action": "created", "issue": issue, "comment": comment}),
-        )
+        let (text, written) = (text.to_owned(), self.clock.seconds());
+        self.emit(Event::Comment(Command { pull_request, by, text, written }))
     }
 
     /// Delivers an event. Returns the response, unless `api` dies.
     pub(super) fn deliver(&mut self, event: usize) -> Option<Value> {
-        let Event { meaning, payload } = self.events[event].clone();
-        let name = match meaning {
-            Meaning::Push { .. } => "push",
-            Meaning::PullRequest => "pull_request",
-            Meaning::Comment(_) => "issue_comment",
-        };
-        let text = payload.to_string();
-        let request = delivery(name, &text, Some(signature(SECRET, &text)));
+        let (meaning, request) = self.events[event].clone();
         let mut waiting = self.waiting();
         waiting.extend(self.machine.at(&Stage::Report(Outcome::Waiting, None)));
         let response = self.invoke("api", &format!("event {event}"), self.answer(&request));
         let response = response.map(Result::unwrap);
         self.note(format!("event {event} is delivered: {}", json!(response)));
         match (meaning, &response) {
-            (Meaning::Push { pusher, commits }, Some(_)) => {
-                let unfetched = self.machine.at(&Stage::Fetch);
-                let unfetched = unfetched.iter().map(|run| run.run.to_string()).collect();
-                self.oracle.push_delivered(pusher, commits, unfetched);
+            (Event::Push { pusher, before, after }, Some(_)) => {
+                self.oracle.push_delivered(pusher, before, after, self.machine.unfetched());
             }
-            (Meaning::Comment(command), _) => {
+            (Event::Comment(command), _) => {
+                waiting.retain(|run| self.is_deployed(run));
                 let waiting: Vec<_> = waiting.iter().map(|run| self.describe(run)).collect();
                 self.oracle.commented(&command, &waiting, response.as_ref());
             }
@@ -205,9 +157,23 @@ impl Team {
     /// Requests a run that applies. `request` has its source and options.
     pub(super) fn submit(&self, who: Person, estate: usize, mut request: Value) {
         self.clock.advance(1);
-        (request["estate"], request["apply"]) = (json!(ESTATES[estate]), json!(true));
+        (request["estate"], request["apply"]) = (json!(self.names.of(estate)), json!(true));
         let response = self.post(who, "/runs", &request).map(Result::unwrap);
         self.note(format!("{who} submits {request}: {}", json!(response)));
+    }
+
+    /// Retries a run, and repeats the request until `api` responds.
+    pub(super) fn retry(&mut self, run: &RunReference, who: Person) {
+        self.clock.advance(1);
+        let (path, body) = (format!("/runs/{}/retry", run.run), json!({"estate": run.estate}));
+        let response = std::iter::repeat_with(|| self.post(who, &path, &body)).flatten().next();
+        self.note(format!("{who} retries {}: {response:?}", run.run));
+        if let Ok(started) = response.unwrap() {
+            let requester = self.describe(run).requester;
+            let retry = started["run"].as_str().unwrap().to_owned();
+            self.retries.entry(retry).or_insert(requester);
+            self.oracle.count("retries");
+        }
     }
 
     fn decide(

@@ -1,254 +1,188 @@
-//! A seeded simulation. People push, revert, open and review pull requests, merge them singly or in a queue, comment, approve,
-//! approve rollouts, override stages, reject, stop, roll back and start day-two runs.
-//! Deliveries are lost, late and repeated, the host fails, and any function can die
-//! after any write. `TEAM_SEEDS=FIRST..END` runs other seeds.
+//! A seeded simulation. A seed selects the host, the settings and the layout of the files. People then take random [`actions`], while
+//! deliveries are lost, late and repeated, the host fails or lags, and any function can die after any write.
+//! `TEAM_SEEDS=FIRST..END` runs other seeds.
 
-use super::git::{BROKEN, Commit, ESTATES, GUARDED, OPEN, Person, REVIEWED, Tree, sha};
-use super::host::Verdict;
+mod actions;
+
+use super::files::{Layout, Place};
+use super::git::{ESTATES, GUARDED, OPEN, REVIEWED};
 use super::machine::Stage;
-use super::people::Method;
-use super::{APPROVER, DEVELOPERS, Faults, MERGER, PEOPLE, PLANNER, STACK, Stages, Team};
-use serde_json::json;
+use super::{Faults, STACK, Setup, Stages, Team};
+use run_model::deployment::HostKind;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-const SEEDS: &str = "10..15";
-/// The number of rounds. All runs settle after each.
-const ROUNDS: usize = 2;
-const ACTIONS: usize = 9;
-/// The most seconds for which the host lists no pull request for a merged commit.
-const LONGEST_DELAY: usize = 7;
+const GATE: Range<u64> = 0..10;
+const SOAK: Range<u64> = 0..200;
+const ACTIONS: usize = 5;
+/// The most scheduled checks after the last action that may still start a run.
+const MOST_CHECKS: usize = 4;
+/// The situations that some seed of a soak must reach.
+const REQUIRED: &[&str] = &[
+    "GitHub",
+    "GitLab",
+    "applies after a rename",
+    "applies by early approval",
+    "applies by review",
+    "approvals in comments",
+    "automatic runs that a rollback holds",
+    "behind: blocked",
+    "behind: broken",
+    "behind: rolled back",
+    "force pushes that are undone",
+    "no required approvals",
+    "overrides of a change that was taken back",
+    "pushes outside a root module",
+    "pushes to a lagging host",
+    "rejections",
+    "retries",
+    "steps that outlast their retries",
+    "stopped applies",
+];
 
 impl Team {
-    fn one_of<T: Copy>(&self, choices: &[T]) -> T {
-        choices[self.pick(choices.len())]
-    }
-
-    /// Changes an input of an estate to a new number, or breaks the estate. The next edit repairs it. With stages, most edits
-    /// change every estate.
-    fn edit(&self, tree: Tree, estate: usize) -> Tree {
-        match !self.oracle.stages.estates.is_empty() && self.pick(3) > 0 {
-            true => (0..ESTATES.len()).fold(tree, |tree, estate| self.edit_one(tree, estate)),
-            false => self.edit_one(tree, estate),
+    fn of_seed(seed: u64) -> Team {
+        let stages = match seed % 5 {
+            2 => Stages { estates: &[&[GUARDED], &[OPEN]], own_approval: false },
+            3 => Stages { estates: &[&[GUARDED], &[REVIEWED, OPEN]], own_approval: false },
+            4 => Stages { estates: &[&[OPEN], &[GUARDED, REVIEWED]], own_approval: true },
+            _ => Stages::default(),
+        };
+        let (host, host_name) = match seed % 2 {
+            0 => (HostKind::GitHub, "GitHub"),
+            _ => (HostKind::GitLab, "GitLab"),
+        };
+        let (estates, has_approvals) = (vec![GUARDED, REVIEWED, OPEN], !seed.is_multiple_of(3));
+        let setup = Setup { host, estates, stages, is_combined: seed % 4 < 2, has_approvals };
+        // Neighbouring seeds would otherwise begin with similar choices.
+        let mut team = Team::with_setup(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15), setup);
+        team.oracle.count(host_name);
+        if !has_approvals {
+            team.oracle.count("no required approvals");
         }
+        let places = match team.pick(5) {
+            0 | 1 => [Place::MainFile; 3],
+            2 => [Place::SharedFile, team.any_place(), Place::SharedFile],
+            _ => [(); 3].map(|()| team.any_place()),
+        };
+        let downstream =
+            if stages.own_approval { REVIEWED } else { team.one_of(&[REVIEWED, OPEN, OPEN]) };
+        let (is_chained, reads_upstream) =
+            team.one_of(&[(false, false), (true, false), (true, true), (true, true)]);
+        team.note(format!(
+            "{:?}, {places:?}; estate {downstream} is chained: {is_chained}, reads: {reads_upstream}",
+            team.oracle.setup
+        ));
+        let mut hosted = team.host.lock();
+        let git = &mut hosted.git;
+        git.commits[0].layout = Some(Layout { places, ..Layout::default() });
+        (git.downstream, git.is_chained, git.reads_upstream) =
+            (downstream, is_chained, reads_upstream);
+        drop(hosted);
+        team
     }
 
-    fn edit_one(&self, mut tree: Tree, estate: usize) -> Tree {
-        let number = 100 + self.host.lock().git.commits.len() as u64;
-        let broken = tree[estate].iter().position(|input| *input == BROKEN);
-        let resource = broken.unwrap_or_else(|| self.pick(2));
-        tree[estate][resource] = if self.pick(10) == 0 { BROKEN } else { number };
-        tree
-    }
-
-    /// A commit for a pull request.
-    fn proposal(&self, parent: usize, author: Person) -> Commit {
-        let tree = self.host.lock().git.tree(parent);
-        let tree =
-            self.edit(tree, self.one_of(&[GUARDED, GUARDED, REVIEWED, REVIEWED, REVIEWED, OPEN]));
-        let co_author = (self.pick(4) == 0).then(|| self.one_of(&DEVELOPERS));
-        Commit { co_author, ..Commit::new(parent, tree, author) }
-    }
-
-    /// Delivers an event, unless it is lost for now.
-    fn send(&mut self, event: usize) {
-        if !self.fails(5) {
-            self.deliver(event);
-        }
-    }
-
-    /// Takes some steps, between which people decide about waiting runs.
-    fn pass_time(&mut self, steps: usize) {
-        for _ in 0..steps {
-            self.step();
-            let waiting = self.waiting();
-            if waiting.is_empty() || self.pick(4) > 0 {
-                continue;
-            }
-            let (run, who) = (&waiting[self.pick(waiting.len())], self.one_of(&PEOPLE));
-            let commit = self.describe(run).commit;
-            let pull_request = self.host.lock().git.commits[commit].pull_request;
-            if !self.oracle.stages.estates.is_empty() && self.pick(3) > 0 {
-                match self.pick(4) {
-                    0 => drop(self.approve_overriding(run, who)),
-                    _ => drop(self.approve_rollout(commit, self.one_of(&[who, APPROVER]))),
-                }
-                continue;
-            }
-            match (self.pick(8), pull_request) {
-                (0, _) => drop(self.reject(run, who)),
-                (1..=4, Some(number)) => self.command(number),
-                (5, Some(number)) => self.command(self.pick(number + 1)),
-                _ => drop(self.approve(run, who)),
+    /// Ends the faults, and lets the scheduled checks run until one starts nothing but itself.
+    fn quieten(&mut self) {
+        self.faults = Faults::None;
+        self.note("the faults end".to_owned());
+        self.restart();
+        self.work();
+        for _ in 0..MOST_CHECKS {
+            let executions = self.machine.names().len();
+            self.clock.advance(5 * 60);
+            self.schedule();
+            self.work();
+            if self.machine.names().len() == executions + 1 {
+                return;
             }
         }
+        panic!("every scheduled check starts more work");
     }
 
-    fn command(&mut self, number: usize) {
-        let text = self.one_of(&[
-            "plumb approve",
-            "plumb approve",
-            "plumb approve guarded",
-            "plumb approve reviewed open",
-            "plumb approve guarded tomorrow",
-            "plumb plan reviewed",
-        ]);
-        let who = self.one_of(&[MERGER, self.one_of(&PEOPLE)]);
-        let event = self.comment(number, who, text);
-        self.send(event);
-    }
-
-    /// Opens a pull request, to which a second person may add a commit. Most get a review after their plan is shown.
-    fn propose(&mut self) -> usize {
-        let opener = self.one_of(&DEVELOPERS);
-        let (number, mut event) = self.open(opener, self.proposal(self.head(), opener));
-        if self.pick(3) == 0 {
-            event = self.amend(number);
+    fn check_quiet(&mut self) {
+        for run in [self.waiting(), self.machine.at(&Stage::WaitingForRun)].concat() {
+            assert!(self.is_deployed(&run), "a run of a removed estate still waits: {}", run.run);
         }
-        self.send(event);
-        self.pass_time(self.one_of(&[4, 20, 30, 30]));
-        let reviewer = self.one_of(&[MERGER, MERGER, APPROVER, self.one_of(&PEOPLE)]);
-        self.review(number, reviewer, Verdict::Approved);
-        number
-    }
-
-    fn amend(&mut self, number: usize) -> usize {
-        let head = self.host.lock().pull_requests[number].head();
-        self.extend(number, self.proposal(head, self.one_of(&DEVELOPERS)))
-    }
-
-    /// Merges pull requests, after something may have happened to the last one.
-    fn land(&mut self, numbers: &[usize]) {
-        let last = *numbers.last().unwrap();
-        match self.pick(12) {
-            0 => self.review(last, self.one_of(&PEOPLE), Verdict::ChangesRequested),
-            1 => self.review(last, MERGER, Verdict::Dismissed),
-            2 => self.command(last),
-            3 => {
-                let event = self.amend(last);
-                self.send(event);
-            }
-            _ => {}
+        for run in self.waiting() {
+            self.oracle.check_waiting(&self.describe(&run));
         }
-        let merger = self.one_of(&[MERGER, self.one_of(&DEVELOPERS)]);
-        let method = self.one_of(&[Method::Squash, Method::Squash, Method::Rebase]);
-        let delay = self.one_of(&[0, self.pick(LONGEST_DELAY + 1)]);
-        let event = self.merge(numbers, merger, method, delay.try_into().unwrap());
-        self.send(event);
+        (0..ESTATES.len()).for_each(|estate| self.check_converged(estate));
+        self.oracle.check_comments();
     }
 
-    fn push_directly(&mut self, tree: Tree) {
-        let author = self.one_of(&DEVELOPERS);
-        let event = self.push(self.one_of(&[author, self.one_of(&DEVELOPERS)]), author, tree);
-        self.send(event);
-    }
-
-    /// Pushes a change, and reverts it while its run is about to validate or apply.
-    fn revert_during_apply(&mut self, estate: usize) {
-        let (tree, stage) =
-            (self.tree(), if self.pick(3) == 0 { Stage::Validate } else { Stage::Apply });
-        self.push_directly(self.edit(tree, estate));
-        for _ in 0..30 {
-            let run = self
-                .machine
-                .at(&stage)
-                .into_iter()
-                .find(|run| run.estate.0.as_str() == ESTATES[estate]);
-            self.slow = run.map(|run| run.run.to_string());
-            if self.slow.is_some() {
-                break;
-            }
-            self.pass_time(1);
+    /// Whatever has happened before, a push that changes everything reaches every estate.
+    fn check_recovers(&mut self) {
+        let tree = [[1_000; 2]; 3];
+        // This costs as much as two actions, so most seeds that have converged omit it.
+        let has_head =
+            |it: usize| self.oracle.has_records(it) && self.inputs(it) == self.tree()[it];
+        if (0..ESTATES.len()).all(has_head) && self.pick(4) > 0 {
+            return;
         }
-        self.push_directly(tree);
-        self.pass_time(15);
-        self.slow = None;
+        self.push_own("ada", tree);
+        self.settle();
+        let real = [GUARDED, REVIEWED, OPEN].map(|estate| self.inputs(estate));
+        assert_eq!(real, tree, "the last push has not reached every estate");
     }
 
-    /// Submits a commit of the branch, preferably a merge, on whose pull request people can comment.
-    fn submit_commit(&mut self, requester: Person, estate: usize, commits: &[usize]) {
-        let candidates = [self.one_of(commits), self.one_of(commits), self.one_of(commits)];
-        let is_merge =
-            |commit: &usize| self.host.lock().git.commits[*commit].pull_request.is_some();
-        let commit = candidates.into_iter().find(is_merge).unwrap_or(candidates[0]);
-        self.submit(requester, estate, json!({"commit": sha(commit)}));
-        self.pass_time(15);
-    }
-
-    fn act(&mut self) {
-        let (estate, head) = (self.pick(ESTATES.len()), self.head());
-        let history = self.host.lock().git.history(head);
-        let requester = self.one_of(&[PLANNER, self.one_of(&DEVELOPERS)]);
-        let note = ["terraform_data.note"];
-        match self.pick(22) {
-            0..=2 => self.push_directly(self.edit(self.tree(), estate)),
-            3 | 4 => self.revert_during_apply(self.one_of(&[estate, OPEN])),
-            5 => {
-                let reverted = self.host.lock().git.tree(history[1]);
-                self.push_directly(reverted);
-            }
-            6 => self.push_directly(self.tree()),
-            7..=10 => {
-                let number = self.propose();
-                self.land(&[number]);
-            }
-            11 => {
-                let queue = [self.propose(), self.propose()];
-                self.land(&queue);
-            }
-            12 | 13 => {
-                drop(self.deliver(self.events.len() - 1 - self.pick(self.events.len().min(6))))
-            }
-            14 => self.schedule(),
-            20 | 21 => {
-                self.push_directly(self.edit(self.tree(), OPEN));
-                self.stop_next_apply(OPEN, requester);
-            }
-            15 => self.submit(requester, estate, json!({"targets": note, "replace": note})),
-            16 => self.submit(requester, estate, json!({"refresh_only": true})),
-            17 => self.submit(requester, estate, json!({"ref": "main"})),
-            _ => self.submit_commit(requester, estate, &history[..history.len() - 1]),
-        }
-    }
-
-    fn simulate(&mut self) {
+    fn simulate(&mut self, seed: u64) {
         self.deploy();
-        for _ in 0..ROUNDS {
-            self.faults = Faults::Random;
-            for _ in 0..ACTIONS {
-                self.act();
-                self.pass_time(self.pick(20));
-            }
-            self.settle();
-            (0..ESTATES.len()).for_each(|estate| self.check_converged(estate));
+        self.faults = Faults::Random;
+        if self.oracle.setup.has_approvals && seed % 7 == 3 {
+            self.land_approved();
         }
+        for _ in 0..ACTIONS {
+            self.act();
+            self.pass_time(self.pick(20));
+        }
+        self.quieten();
+        self.check_quiet();
+        if !self.waiting().is_empty() {
+            self.settle();
+            self.check_quiet();
+        }
+        self.check_recovers();
+    }
+}
+
+fn seeds() -> Range<u64> {
+    match std::env::var("TEAM_SEEDS") {
+        Ok(seeds) => {
+            let (first, end) = seeds.split_once("..").unwrap();
+            first.parse().unwrap()..end.parse().unwrap()
+        }
+        Err(_) if std::env::var_os("PLUMB_TEST_SOAK").is_some() => SOAK,
+        Err(_) => GATE,
     }
 }
 
 #[test]
 fn every_estate_converges_on_its_branch_or_needs_a_person() {
-    let seeds = std::env::var("TEAM_SEEDS").unwrap_or_else(|_| SEEDS.to_owned());
-    let (first, end) = seeds.split_once("..").unwrap();
-    let (mut failed, mut counts) = (Vec::new(), BTreeMap::<String, usize>::new());
-    for seed in first.parse().unwrap()..end.parse().unwrap() {
-        let stages = match seed % 5 {
-            3 => Stages { estates: &[&[GUARDED], &[REVIEWED, OPEN]], own_approval: false },
-            4 => Stages { estates: &[&[OPEN], &[GUARDED, REVIEWED]], own_approval: true },
-            _ => Stages::default(),
-        };
-        let mut team = Team::with_stages(seed, &[GUARDED, REVIEWED, OPEN], stages);
-        team.host.lock().git.is_chained = stages.own_approval;
-        if catch_unwind(AssertUnwindSafe(|| stacker::grow(STACK, || team.simulate()))).is_err() {
+    let (mut failures, mut reached) = (Vec::new(), BTreeMap::<String, usize>::new());
+    for seed in seeds() {
+        let mut team = Team::of_seed(seed);
+        if let Err(panic) =
+            catch_unwind(AssertUnwindSafe(|| stacker::grow(STACK, || team.simulate(seed))))
+        {
             eprintln!("seed {seed} has failed after:\n{}", team.log.take().join("\n"));
-            failed.push(seed);
+            let literal = panic.downcast_ref::<&str>().copied();
+            let message = literal.or(panic.downcast_ref::<String>().map(String::as_str));
+            failures.push(format!("seed {seed}: {}", message.unwrap_or_default()));
         }
-        for ((function, _), count) in team.crashes.take() {
-            *counts.entry(format!("crashes of {function}")).or_default() += count;
-        }
-        for (event, count) in &team.oracle.counts {
-            *counts.entry((*event).to_owned()).or_default() += count;
-        }
+        let crashes = team.crashes.take().into_keys().map(|(name, _)| format!("crashes of {name}"));
+        let mut situations: Vec<String> = crashes.collect();
+        situations.dedup();
+        situations.extend(team.oracle.counts.keys().map(ToString::to_string));
+        situations.into_iter().for_each(|it| *reached.entry(it).or_default() += 1);
     }
-    eprintln!("{counts:?}");
-    assert!(failed.is_empty(), "these seeds have failed: {failed:?}");
+    for (situation, seeds) in &reached {
+        eprintln!("{seeds:>5} seeds: {situation}");
+    }
+    assert!(failures.is_empty(), "these seeds have failed:\n{}", failures.join("\n"));
+    if seeds() == SOAK {
+        let missed: Vec<_> = REQUIRED.iter().filter(|it| !reached.contains_key(**it)).collect();
+        assert!(missed.is_empty(), "no seed has reached {missed:?}");
+    }
 }

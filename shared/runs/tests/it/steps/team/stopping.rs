@@ -1,6 +1,6 @@
 //! People stop runs that are about to apply, or whose apply has died halfway.
 
-use super::git::{ESTATES, GUARDED, OPEN, Person, REVIEWED};
+use super::git::{GUARDED, OPEN, Person, REVIEWED};
 use super::machine::Stage;
 use super::process::{self, Crash};
 use super::rollouts::{TWO_STAGES, scenario};
@@ -15,7 +15,7 @@ impl Team {
     pub(super) fn next_apply(&mut self, estate: usize) -> Option<RunReference> {
         for _ in 0..40 {
             let mut runs = self.machine.at(&Stage::Apply).into_iter();
-            if let Some(run) = runs.find(|run| run.estate.0.as_str() == ESTATES[estate]) {
+            if let Some(run) = runs.find(|run| run.estate.0.as_str() == self.names.of(estate)) {
                 return Some(run);
             }
             self.step();

@@ -1,0 +1,172 @@
+//! GitLab's API and webhooks.
+
+use super::super::git::{position, sha};
+use super::super::machine::SECRET;
+use super::{Event, Hosted, Review, Verdict, address, found, number, status};
+use bytes::Bytes;
+use engine_model::environment::clock::moment;
+use http::{Request, Response};
+use run_api::ApiRequest;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+const PAGE: &str = "https://gitlab.com/acme/infra";
+/// The notes that GitLab writes have IDs from this one on.
+const FIRST_SYSTEM_NOTE: usize = 1_000;
+
+pub(super) fn respond(hosted: &mut Hosted, request: &Request<Bytes>, now: i64) -> Response<Bytes> {
+    let uri = request.uri();
+    if uri.path() == "/api/graphql" {
+        return status(404);
+    }
+    let path = uri.path().strip_prefix("/api/v4/projects/acme%2Finfra/").unwrap();
+    let path: Vec<&str> = path.split('/').collect();
+    let pairs = uri.query().unwrap_or_default().split('&');
+    let query: BTreeMap<&str, &str> = pairs.filter_map(|pair| pair.split_once('=')).collect();
+    let sent: Value = serde_json::from_slice(request.body()).unwrap_or_default();
+    match (request.method().as_str(), &*path) {
+        ("GET", ["repository", "archive.tar.gz"]) => {
+            Response::new(hosted.git.archive(position(query["sha"])))
+        }
+        ("GET", ["repository", "tree"]) => status(404),
+        ("GET", ["repository", "compare"]) => {
+            found(&comparison(hosted, position(query["from"]), position(query["to"])))
+        }
+        ("GET", ["merge_requests", _, "merge_ref"]) => status(400),
+        ("GET", path) => found(&read(hosted, path, now)),
+        ("POST", ["statuses", it]) => hosted.set_status(it, &sent["name"], &sent["state"]),
+        ("POST", ["merge_requests", it, "notes"]) => hosted.add_comment(number(it), &sent, now),
+        ("PUT", ["merge_requests", _, "notes", id]) => hosted.edit_comment(number(id), &sent, now),
+        other => panic!("GitLab does not serve {other:?}"),
+    }
+}
+
+fn read(hosted: &Hosted, path: &[&str], now: i64) -> Value {
+    match *path {
+        ["pipelines"] => json!([]),
+        ["repository", "branches", "main"] => json!({"commit": {"id": hosted.reported_head()}}),
+        ["repository", "commits", _] => json!({"message": "Edit"}),
+        ["repository", "commits", commit, "merge_requests"] => {
+            let request = hosted.pull_request_of(commit, now);
+            request.into_iter().map(|it| merge_request(hosted, it)).collect()
+        }
+        ["merge_requests", it] => merge_request(hosted, number(it)),
+        ["merge_requests", it, "commits"] => {
+            let newest_first = hosted.pull_requests[number(it)].commits.iter().rev();
+            newest_first.map(|it| commit(hosted, *it)).collect()
+        }
+        ["merge_requests", it, "approvals"] => approvals(hosted, number(it)),
+        ["merge_requests", it, "notes"] => notes(hosted, number(it)),
+        _ => panic!("GitLab does not serve GET {path:?}"),
+    }
+}
+
+fn merge_request(hosted: &Hosted, number: usize) -> Value {
+    let request = &hosted.pull_requests[number];
+    json!({
+        "iid": number, "state": if request.merge.is_none() { "opened" } else { "merged" },
+        "author": {"username": request.opener}, "sha": sha(request.head()),
+        "last_commit": {"id": sha(request.head())}, "target_branch": "main",
+        "source_branch": "topic", "source_project_id": 1, "target_project_id": 1,
+        "merged_at": request.merge.map(|merge| moment(merge.time)),
+        "merge_commit_sha": request.merge.map(|merge| sha(merge.commit)),
+        "web_url": format!("{PAGE}/-/merge_requests/{number}"),
+    })
+}
+
+fn commit(hosted: &Hosted, commit: usize) -> Value {
+    json!({
+        "id": sha(commit), "author_email": address(hosted.git.commits[commit].author),
+        "message": hosted.message(commit), "parent_ids": [sha(hosted.git.parent(commit))],
+    })
+}
+
+fn comparison(hosted: &Hosted, base: usize, head: usize) -> Value {
+    let commits = hosted.git.added(base, head).into_iter().map(|it| commit(hosted, it));
+    let paths = hosted.git.diff(base, head).paths().into_iter();
+    json!({
+        "commits": commits.collect::<Value>(), "compare_timeout": false,
+        "diffs": paths.map(|it| json!({"old_path": it, "new_path": it})).collect::<Value>(),
+    })
+}
+
+/// A push to the merge request resets its approvals.
+fn approvals(hosted: &Hosted, number: usize) -> Value {
+    let request = &hosted.pull_requests[number];
+    let latest: BTreeMap<_, &Review> = request.reviews.iter().map(|it| (it.by, it)).collect();
+    let holds = |it: &&Review| (it.verdict, it.commit) == (Verdict::Approved, request.head());
+    let approvers =
+        latest.into_values().filter(holds).map(|it| json!({"user": {"username": it.by}}));
+    json!({"approved_by": approvers.collect::<Value>()})
+}
+
+fn notes(hosted: &Hosted, number: usize) -> Value {
+    let note = |id: usize, by: &str, body: &str, time: i64| {
+        json!({
+            "id": id, "author": {"username": by}, "system": id >= FIRST_SYSTEM_NOTE, "body": body,
+            "created_at": moment(time), "updated_at": moment(time),
+        })
+    };
+    let own =
+        hosted.comments_on(number).map(|(id, it)| note(id, "plumbline", &it.body, it.updated));
+    let reviews = hosted.pull_requests[number].reviews.iter().zip(FIRST_SYSTEM_NOTE..);
+    let reviews = reviews.map(|(review, id)| {
+        let body = match review.verdict {
+            Verdict::Approved => "approved this merge request",
+            Verdict::ChangesRequested => "requested changes",
+            Verdict::Dismissed => "unapproved this merge request",
+        };
+        note(id, review.by, body, review.submitted)
+    });
+    own.chain(reviews).collect()
+}
+
+pub(super) fn webhook(hosted: &Hosted, event: &Event, id: usize) -> ApiRequest {
+    let git = &hosted.git;
+    let (name, mut payload) = match event {
+        Event::Push { pusher, before, after } => {
+            let describe = |commit: usize| {
+                let diff = git.diff(git.parent(commit), commit);
+                json!({
+                    "id": sha(commit), "author": {"email": address(git.commits[commit].author)},
+                    "added": diff.added, "modified": diff.modified, "removed": diff.removed,
+                })
+            };
+            let payload = json!({
+                "ref": "refs/heads/main", "before": sha(*before), "after": sha(*after),
+                "user_username": pusher,
+                "commits": git.added(*before, *after).into_iter().map(describe).collect::<Value>(),
+            });
+            ("Push Hook", payload)
+        }
+        Event::PullRequest(number) => {
+            let request = &hosted.pull_requests[*number];
+            let (mut attributes, before) =
+                (merge_request(hosted, *number), request.previous_head());
+            attributes["action"] = json!(if before.is_some() { "update" } else { "open" });
+            attributes["oldrev"] = json!(before.map(sha));
+            let user = json!({"username": request.opener});
+            ("Merge Request Hook", json!({"user": user, "object_attributes": attributes}))
+        }
+        Event::Comment(command) => {
+            let payload = json!({
+                "user": {"username": command.by},
+                "merge_request": merge_request(hosted, command.pull_request),
+                "object_attributes": {
+                    "id": id, "note": command.text, "noteable_type": "MergeRequest",
+                    "created_at": moment(command.written),
+                },
+            });
+            ("Note Hook", payload)
+        }
+    };
+    payload["project"] = json!({"path_with_namespace": "acme/infra", "web_url": PAGE});
+    let headers = [("x-gitlab-event", name), ("x-gitlab-token", SECRET)];
+    ApiRequest {
+        method: "POST".into(),
+        path: "/webhooks/gitlab".into(),
+        headers: headers.into_iter().map(|(name, it)| (name.to_owned(), it.to_owned())).collect(),
+        body: payload.to_string().into(),
+        ..ApiRequest::default()
+    }
+}

@@ -1,0 +1,411 @@
+//! What people and the host do at random.
+
+use super::super::files::{Layout, Place};
+use super::super::git::{BROKEN, Commit, ESTATES, GUARDED, OPEN, Person, REVIEWED, Tree, sha};
+use super::super::host::{Downtime, Verdict};
+use super::super::machine::Stage;
+use super::super::people::Method;
+use super::super::{APPROVER, DEVELOPERS, MERGER, PEOPLE, PLANNER, Team};
+use serde_json::json;
+
+/// The most seconds for which the host lists no pull request for a merged commit.
+const LONGEST_DELAY: usize = 7;
+
+impl Team {
+    pub(super) fn one_of<T: Copy>(&self, choices: &[T]) -> T {
+        choices[self.pick(choices.len())]
+    }
+
+    /// A place that only one estate reads.
+    pub(super) fn any_place(&self) -> Place {
+        let file = Place::DataFile(self.pick(100));
+        self.one_of(&[
+            Place::MainFile,
+            Place::SecondFile,
+            Place::Module,
+            Place::FileName,
+            file,
+            file,
+        ])
+    }
+
+    fn layout(&self) -> Layout {
+        let git = &self.host.lock().git;
+        git.layout(git.head)
+    }
+
+    /// A number that no commit has had.
+    fn new_input(&self) -> u64 {
+        100 + self.host.lock().git.commits.len() as u64
+    }
+
+    /// The branch's content with a new value for one input.
+    fn with_new_input(&self, estate: usize, resource: usize) -> Tree {
+        let mut tree = self.tree();
+        self.layout().set(&mut tree, estate, resource, self.new_input());
+        tree
+    }
+
+    /// Changes an input of an estate to a new number, or breaks the estate. The next edit repairs it. With stages, most edits
+    /// change every estate.
+    fn edit(&self, tree: Tree, estate: usize) -> Tree {
+        match !self.oracle.setup.stages.estates.is_empty() && self.pick(3) > 0 {
+            true => (0..ESTATES.len()).fold(tree, |tree, estate| self.edit_one(tree, estate)),
+            false => self.edit_one(tree, estate),
+        }
+    }
+
+    fn edit_one(&self, mut tree: Tree, estate: usize) -> Tree {
+        let broken = tree[estate].iter().position(|input| *input == BROKEN);
+        let resource = broken.unwrap_or_else(|| self.pick(2));
+        let input = if self.pick(12) == 0 { BROKEN } else { self.new_input() };
+        self.layout().set(&mut tree, estate, resource, input);
+        tree
+    }
+
+    /// A commit for a pull request.
+    fn proposal(&self, parent: usize, author: Person) -> Commit {
+        let tree = self.host.lock().git.tree(parent);
+        let tree =
+            self.edit(tree, self.one_of(&[GUARDED, GUARDED, REVIEWED, REVIEWED, REVIEWED, OPEN]));
+        let co_author = (self.pick(4) == 0).then(|| self.one_of(&DEVELOPERS));
+        Commit { co_author, ..Commit::new(parent, tree, author) }
+    }
+
+    /// Delivers an event, unless it is lost for now.
+    fn send(&mut self, event: usize) {
+        if !self.fails(5) {
+            self.deliver(event);
+        }
+    }
+
+    /// Takes some steps, between which people decide about waiting runs.
+    pub(super) fn pass_time(&mut self, steps: usize) {
+        for _ in 0..steps {
+            self.step();
+            let mut waiting = self.waiting();
+            waiting.retain(|run| self.is_deployed(run));
+            if waiting.is_empty() || self.pick(4) > 0 {
+                continue;
+            }
+            let (run, who) = (&waiting[self.pick(waiting.len())], self.one_of(&PEOPLE));
+            let commit = self.describe(run).commit;
+            let pull_request = self.host.lock().git.commits[commit].pull_request;
+            if !self.oracle.setup.stages.estates.is_empty() && self.pick(3) > 0 {
+                match self.pick(4) {
+                    0 => drop(self.approve_overriding(run, who)),
+                    _ => drop(self.approve_rollout(commit, self.one_of(&[who, APPROVER]))),
+                }
+                continue;
+            }
+            match (self.pick(8), pull_request) {
+                (0, _) => drop(self.reject(run, who)),
+                (1..=4, Some(number)) => self.command(number),
+                (5, Some(number)) => self.command(self.pick(number + 1)),
+                _ => drop(self.approve(run, who)),
+            }
+        }
+    }
+
+    fn command(&mut self, number: usize) {
+        let text = self.one_of(&[
+            "plumb approve",
+            "plumb approve",
+            "plumb approve guarded",
+            "plumb approve reviewed open",
+            "plumb approve guarded tomorrow",
+            "plumb plan reviewed",
+        ]);
+        let who = self.one_of(&[MERGER, self.one_of(&PEOPLE)]);
+        let event = self.comment(number, who, text);
+        self.send(event);
+    }
+
+    /// Opens a pull request, to which a second person may add a commit. Most get a review after their plan is shown.
+    fn propose(&mut self) -> usize {
+        let opener = self.one_of(&DEVELOPERS);
+        let (number, mut event) = self.open(opener, self.proposal(self.head(), opener));
+        let first = event;
+        if self.pick(3) == 0 {
+            event = self.amend(number);
+        }
+        self.send(event);
+        if first != event && self.pick(2) == 0 {
+            self.pass_time(self.pick(12));
+            self.oracle.count("deliveries of a pull request in the wrong order");
+            self.deliver(first);
+        }
+        self.pass_time(self.one_of(&[4, 20, 30, 30]));
+        let reviewer = self.one_of(&[MERGER, MERGER, APPROVER, self.one_of(&PEOPLE)]);
+        self.review(number, reviewer, Verdict::Approved);
+        number
+    }
+
+    fn amend(&mut self, number: usize) -> usize {
+        let head = self.host.lock().pull_requests[number].head();
+        self.extend(number, self.proposal(head, self.one_of(&DEVELOPERS)))
+    }
+
+    /// Merges pull requests, after something may have happened to the last one.
+    fn land(&mut self, numbers: &[usize]) {
+        let last = *numbers.last().unwrap();
+        match self.pick(12) {
+            0 => self.review(last, self.one_of(&PEOPLE), Verdict::ChangesRequested),
+            1 => self.review(last, MERGER, Verdict::Dismissed),
+            2 => self.command(last),
+            3 => {
+                let event = self.amend(last);
+                self.send(event);
+            }
+            _ => {}
+        }
+        let merger = self.one_of(&[MERGER, self.one_of(&DEVELOPERS)]);
+        let method = self.one_of(&[Method::Squash, Method::Squash, Method::Rebase]);
+        let delay = self.one_of(&[0, self.pick(LONGEST_DELAY + 1)]);
+        let event = self.merge(numbers, merger, method, delay.try_into().unwrap());
+        self.send(event);
+    }
+
+    /// Merges a pull request whose review approves one estate, and approves another in a comment. Random actions rarely line up for that.
+    pub(super) fn land_approved(&mut self) {
+        let mut tree = self.tree();
+        (tree[GUARDED][0], tree[REVIEWED][0]) = (self.new_input(), self.new_input());
+        let commit = Commit::new(self.head(), tree, self.one_of(&DEVELOPERS));
+        let number = self.reviewed(commit, MERGER);
+        let push = self.merge(&[number], MERGER, Method::Squash, 0);
+        self.handle(push);
+        let comment = self.comment(number, APPROVER, "plumb approve guarded");
+        self.handle(comment);
+    }
+
+    fn push_directly(&mut self, tree: Tree) {
+        let (before, places) = (self.tree(), self.layout().places);
+        let is_outside = |it: usize| !matches!(places[it], Place::MainFile | Place::SecondFile);
+        let changes_only_outside = |it: usize| {
+            is_outside(it) && before[it][0] == tree[it][0] && before[it][1] != tree[it][1]
+        };
+        if (0..ESTATES.len()).any(changes_only_outside) {
+            self.oracle.count("pushes outside a root module");
+        }
+        let author = self.one_of(&DEVELOPERS);
+        let event = self.push(self.one_of(&[author, self.one_of(&DEVELOPERS)]), author, tree);
+        self.send(event);
+    }
+
+    /// Pushes a change, and reverts it while its run is about to validate or apply.
+    fn revert_during_apply(&mut self, estate: usize) {
+        let (tree, stage) =
+            (self.tree(), if self.pick(3) == 0 { Stage::Validate } else { Stage::Apply });
+        self.push_directly(self.edit(tree, estate));
+        for _ in 0..30 {
+            let run = self
+                .machine
+                .at(&stage)
+                .into_iter()
+                .find(|run| run.estate.0.as_str() == self.names.of(estate));
+            self.slow = run.map(|run| run.run.to_string());
+            if self.slow.is_some() {
+                break;
+            }
+            self.pass_time(1);
+        }
+        self.push_directly(tree);
+        self.pass_time(15);
+        self.slow = None;
+    }
+
+    /// Submits a commit of the branch, preferably a merge, on whose pull request people can comment.
+    fn submit_commit(&mut self, requester: Person, estate: usize, commits: &[usize]) {
+        let candidates = [self.one_of(commits), self.one_of(commits), self.one_of(commits)];
+        let is_merge =
+            |commit: &usize| self.host.lock().git.commits[*commit].pull_request.is_some();
+        let commit = candidates.into_iter().find(is_merge).unwrap_or(candidates[0]);
+        self.submit(requester, estate, json!({"commit": sha(commit)}));
+        self.pass_time(15);
+    }
+
+    /// Pushes a commit that changes only the layout of the files.
+    fn rearrange(&mut self, layout: Layout) {
+        let author = self.one_of(&DEVELOPERS);
+        let commit = Commit::new(self.head(), self.tree(), author);
+        let commit = self.commit(Commit { layout: Some(layout), ..commit });
+        let event = self.move_branch(author, commit);
+        self.send(event);
+    }
+
+    /// Moves an estate's second input to another file, and changes it there, often before the move is planned.
+    fn move_file(&mut self, estate: usize) {
+        let mut layout = self.layout();
+        if layout.places[estate] != Place::SharedFile {
+            layout.places[estate] = self.any_place();
+            self.oracle.count("moved files");
+            self.rearrange(layout);
+            self.pass_time(self.one_of(&[0, 2, 15]));
+        }
+        self.push_directly(self.with_new_input(estate, 1));
+    }
+
+    /// Renames an estate in the deployment's settings and in the repository. It keeps its directory.
+    fn rename(&mut self, estate: usize) {
+        self.names.0[estate] += 1;
+        self.note(format!("estate {estate} is renamed"));
+        self.upload_settings();
+        self.oracle.renamed(estate);
+        self.rearrange(Layout { names: self.names, ..self.layout() });
+    }
+
+    /// Resets the branch, or replaces its last commits. In most cases the branch is then restored, and its last commit may be reverted.
+    fn force_push(&mut self, estate: usize) {
+        self.push_directly(self.edit(self.tree(), estate));
+        self.pass_time(self.one_of(&[3, 20, 30]));
+        let (head, who) = (self.head(), self.one_of(&DEVELOPERS));
+        let hosted = self.host.lock();
+        let git = &hosted.git;
+        let mut earlier = git.history(git.parent(head));
+        earlier.retain(|it| *it > 0 && git.layout(*it) == git.layout(head));
+        let (mut target, reverted) =
+            (earlier[self.pick(earlier.len().min(2))], git.tree(earlier[0]));
+        let tree = git.tree(target);
+        drop(hosted);
+        if self.pick(3) == 0 {
+            target = self.commit(Commit::new(target, self.edit(tree, estate), who));
+        }
+        let event = self.move_branch(who, target);
+        self.send(event);
+        if self.pick(4) == 0 {
+            return self.oracle.count("force pushes that stay");
+        }
+        self.pass_time(self.one_of(&[0, 6, 12]));
+        self.oracle.count("force pushes that are undone");
+        let event = self.move_branch(self.one_of(&DEVELOPERS), head);
+        self.send(event);
+        if self.pick(2) == 0 {
+            self.pass_time(15);
+            self.push_directly(reverted);
+        }
+    }
+
+    /// Pushes while the host's API still reports the previous head, or is down.
+    fn push_to_failing_host(&mut self, estate: usize) {
+        let downtime =
+            self.one_of(&[None, None, Some(Downtime::ServerError), Some(Downtime::RateLimit)]);
+        if downtime.is_none() {
+            self.oracle.count("pushes to a lagging host");
+            let head = self.head();
+            self.host.lock().lagging_head = Some(head);
+        }
+        self.push_directly(self.edit(self.tree(), estate));
+        self.pass_time(self.one_of(&[0, 0, 3]));
+        self.note(format!("the host lags, or is down: {downtime:?}"));
+        self.host.lock().downtime = downtime;
+        self.pass_time(self.one_of(&[2, 6, 12]));
+        self.note("the host recovers".to_owned());
+        let mut hosted = self.host.lock();
+        (hosted.downtime, hosted.lagging_head) = (None, None);
+    }
+
+    /// Approves every run until none waits, except for overrides.
+    fn approve_all(&mut self) {
+        self.work();
+        while (self.waiting().iter())
+            .any(|run| self.is_deployed(run) && self.approve(run, APPROVER))
+        {
+            self.work();
+        }
+    }
+
+    /// Applies a change and rolls it back. A colleague may then change the estate upstream.
+    fn roll_back_change(&mut self, estate: usize) {
+        let before = self.head();
+        self.push_directly(self.with_new_input(estate, self.pick(2)));
+        self.approve_all();
+        self.submit(PLANNER, estate, json!({"commit": sha(before)}));
+        self.approve_all();
+        if estate != GUARDED && self.pick(4) > 0 {
+            self.push_directly(self.with_new_input(GUARDED, 0));
+            self.pass_time(20);
+        }
+    }
+
+    /// Changes every estate, and soon takes the change back in the first stage only.
+    fn revert_in_first_stage(&mut self) {
+        let (before, layout, resource) = (self.tree(), self.layout(), self.one_of(&[0, 0, 1]));
+        let mut tree = before;
+        (0..ESTATES.len()).for_each(|it| layout.set(&mut tree, it, resource, self.new_input()));
+        self.push_directly(tree);
+        self.pass_time(self.one_of(&[0, 4, 12, 20]));
+        if self.pick(2) == 0 {
+            self.approve_rollout(self.head(), APPROVER);
+        }
+        for estate in self.oracle.setup.stages.estates[0].iter().copied() {
+            layout.set(&mut tree, estate, resource, before[estate][resource]);
+            if self.pick(3) == 0 {
+                layout.set(&mut tree, estate, 1 - resource, self.new_input());
+            }
+        }
+        self.oracle.count("reverts in one stage");
+        self.push_directly(tree);
+    }
+
+    /// Retries the last run that has not succeeded. If there is none, someone first rejects one.
+    fn retry_last(&mut self, requester: Person) {
+        if self.unsuccessful.is_empty() {
+            self.push_directly(self.with_new_input(GUARDED, 0));
+            self.work();
+            if let Some(run) = self.waiting().pop().filter(|run| self.is_deployed(run)) {
+                self.reject(&run, APPROVER);
+                self.work();
+            }
+        }
+        let Some(run) = self.unsuccessful.pop().filter(|run| self.is_deployed(run)) else { return };
+        let failed = self.describe(&run);
+        let is_pushed = !failed.is_requested && !failed.has_cause;
+        self.retry(&run, if is_pushed { self.one_of(&[MERGER, requester]) } else { requester });
+    }
+
+    pub(super) fn act(&mut self) {
+        let (estate, head) = (self.pick(ESTATES.len()), self.head());
+        let history = self.host.lock().git.history(head);
+        let downstream = self.host.lock().git.downstream;
+        let has_stages = !self.oracle.setup.stages.estates.is_empty();
+        let requester = self.one_of(&[PLANNER, self.one_of(&DEVELOPERS)]);
+        let note = ["terraform_data.note"];
+        match self.pick(if has_stages { 38 } else { 34 }) {
+            0..=2 => self.push_directly(self.edit(self.tree(), estate)),
+            3 | 4 => self.revert_during_apply(self.one_of(&[estate, OPEN])),
+            5 => {
+                let reverted = self.host.lock().git.tree(history[1]);
+                self.push_directly(reverted);
+            }
+            6 => self.push_directly(self.tree()),
+            7..=10 => {
+                let number = self.propose();
+                self.land(&[number]);
+            }
+            11 => {
+                let queue = [self.propose(), self.propose()];
+                self.land(&queue);
+            }
+            12 | 13 => {
+                drop(self.deliver(self.events.len() - 1 - self.pick(self.events.len().min(6))))
+            }
+            14 => self.schedule(),
+            15 => self.submit(requester, estate, json!({"targets": note, "replace": note})),
+            16 => self.submit(requester, estate, json!({"refresh_only": true})),
+            17 => self.submit(requester, estate, json!({"ref": "main"})),
+            18 | 19 => self.submit_commit(requester, estate, &history[..history.len() - 1]),
+            20 | 21 => {
+                self.push_directly(self.edit(self.tree(), OPEN));
+                self.stop_next_apply(OPEN, requester);
+            }
+            22 | 23 => self.force_push(estate),
+            24..=26 => self.push_to_failing_host(estate),
+            27 | 28 => self.roll_back_change(self.one_of(&[estate, downstream, downstream])),
+            29 | 30 => self.retry_last(requester),
+            31 | 32 => self.move_file(estate),
+            // Another estate may read the outputs of `guarded`, and could not be planned without them.
+            33 => self.rename(self.one_of(&[REVIEWED, OPEN, OPEN])),
+            _ => self.revert_in_first_stage(),
+        }
+    }
+}
