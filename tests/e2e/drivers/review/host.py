@@ -119,11 +119,11 @@ class Host(http.server.ThreadingHTTPServer):
     def merged_by(self, sha):
         return [pull for pull in self.pulls.values() if sha in [*pull.rebased, pull.merge_commit]]
 
-    def push_payload(self, sha):
+    def push_payload(self, sha, before=None):
         commit = self.commits[sha]
         author = {"username": commit.author, "email": f"{commit.author}@example.com"}
         listed = {"id": sha, "author": author, "added": [], "removed": [], "modified": list(self.changes(commit.parent, sha)[1])}
-        return {"ref": "refs/heads/main", "before": commit.parent, "after": sha, "commits": [listed]}
+        return {"ref": "refs/heads/main", "before": before or commit.parent, "after": sha, "commits": [listed]}
 
 
 class GitHub(Host):
@@ -147,7 +147,7 @@ class GitHub(Host):
 
     def compare(self, base, head):
         ahead, files = self.changes(base, head)
-        commits = [{"sha": sha} for sha in reversed(ahead)]
+        commits = [self.listed_commit(sha) | {"sha": sha} for sha in reversed(ahead)]
         return {"ahead_by": len(ahead), "commits": commits, "files": [{"filename": name} for name in files]}
 
     def pull(self, number):
@@ -198,8 +198,8 @@ class GitHub(Host):
         comment = self.add_comment(pull.number, text) | {"user": {"login": login, "type": "User"}}
         return self.delivery("issue_comment", {"action": "created", "issue": issue, "comment": comment})
 
-    def push_event(self, sha, pusher):
-        return self.delivery("push", self.push_payload(sha) | {"sender": {"login": pusher}})
+    def push_event(self, sha, pusher, before=None):
+        return self.delivery("push", self.push_payload(sha, before) | {"sender": {"login": pusher}})
 
 
 class GitLab(Host):
@@ -225,7 +225,8 @@ class GitLab(Host):
     def compare(self, base, head):
         ahead, files = self.changes(base, head)
         diffs = [{"old_path": name, "new_path": name} for name in files]
-        return {"commits": [{"id": sha} for sha in reversed(ahead)], "diffs": diffs, "compare_timeout": False}
+        commits = [{"id": sha, "author_email": f"{self.commits[sha].author}@example.com"} for sha in reversed(ahead)]
+        return {"commits": commits, "diffs": diffs, "compare_timeout": False}
 
     def pull(self, number):
         pull = self.pulls[int(number)]
@@ -234,6 +235,8 @@ class GitLab(Host):
             "state": "merged" if pull.merged_at else "opened",
             "author": {"username": pull.author},
             "target_branch": "main",
+            "source_project_id": 1,
+            "target_project_id": 1,
             "sha": pull.head,
             "merged_at": pull.merged_at,
             "merge_commit_sha": None,
@@ -285,8 +288,8 @@ class GitLab(Host):
         payload = {"user": {"username": pull.author}, "object_attributes": action | ends | {"iid": pull.number}}
         return self.delivery("Merge Request Hook", payload)
 
-    def push_event(self, sha, pusher):
-        return self.delivery("Push Hook", self.push_payload(sha) | {"user_username": pusher, "total_commits_count": 1})
+    def push_event(self, sha, pusher, before=None):
+        return self.delivery("Push Hook", self.push_payload(sha, before) | {"user_username": pusher, "total_commits_count": 1})
 
 
 class Handler(http.server.BaseHTTPRequestHandler):

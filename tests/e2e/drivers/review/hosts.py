@@ -1,13 +1,14 @@
 """Pushes, retried updates, commands in comments and chat messages, through plumb serve. Usage: hosts.py PLUMB [PATTERN...]"""
 
 import itertools
+import re
 import sys
 import tempfile
 import time
 import unittest
 
 import host
-from server import WAITING, Server
+from server import ENDED, WAITING, Server
 
 PROJECT = '[store.dir]\npath = ".plumb"\n[estates.app]\ndirectory = "app"\n[estates.other]\ndirectory = "other"\n'
 COMMENT_IDS = itertools.count(9000)
@@ -62,6 +63,61 @@ class BothHosts:
         self.server.comment(missed, "app", "**Superseded")
         self.assertEqual(self.server.approve(run, "lin"), "applied")
 
+    def push_to(self, pull, sha):
+        """Moves a pull request's branch, and returns the delivery."""
+        pull.commits.append(sha)
+        return self.host.pull_event(pull)
+
+    def deliver(self, event):
+        """Sends a pull request's delivery, and returns the statuses of its runs once they have ended."""
+        runs = self.server.send(*event)["runs"]
+
+        def statuses():
+            found = {run["status"] for estate in self.server.estates for run in self.server.runs(estate) if run["run"] in runs}
+            return found <= ENDED and found
+
+        return self.server.until("the end of the previews", statuses)
+
+    def test_a_late_delivery_leaves_the_comment_at_the_head(self):
+        pull = self.server.open(change(1))
+        late = self.push_to(pull, self.host.commit(change(22), pull.head, "ada"))
+        head = self.host.commit(change(33), pull.head, "ada")
+        self.deliver(self.push_to(pull, head))
+        self.server.comment(pull, "app", "-> 33")
+        self.assertEqual(self.deliver(late), {"superseded"})
+        # A push and the force push that takes it back, in the wrong order.
+        late = self.push_to(pull, self.host.commit(change(44), head, "ada"))
+        self.deliver(self.push_to(pull, head))
+        self.assertEqual(self.deliver(late), {"superseded"})
+        self.assertIn("-> 33", pull.comments[0]["body"])
+
+    def test_a_host_that_lags_behind_its_delivery_does_not_hide_the_head(self):
+        pull = self.server.open(change(1))
+        self.push_to(pull, self.host.commit(change(22), pull.head, "ada"))
+        event = self.push_to(pull, self.host.commit(change(33), pull.head, "ada"))
+        pull.commits.pop()
+        self.deliver(event)
+        self.server.comment(pull, "app", "-> 33")
+
+    def test_merging_a_long_pull_request_makes_nobody_an_author(self):
+        pull, before = self.host.open(change(1), "ada"), self.host.main
+        for value in range(2, 36):
+            pull.commits.append(self.host.commit(change(value), pull.head, "ada"))
+        self.host.rebase(pull)
+        self.server.send(*self.host.push_event(self.host.main, "grace", before))
+        self.assertEqual(self.server.approve(self.server.result("app", self.host.main), "grace"), "applied")
+
+    def test_history_names_the_author_of_a_push_whose_delivery_was_lost(self):
+        self.server.merge(self.host.open(change(1, "other"), "ada"))
+        self.server.result("other", self.host.main)
+        self.host.merge(self.host.open(change(1), "lin"))
+        self.server.__exit__()
+        self.server.__enter__()
+        self.assertEqual(self.server.approve(self.server.result("app", self.host.main), "grace"), "applied")
+        path = "/estates/app/resource?address=terraform_data.a"
+        change_of_run = self.server.until("the history", lambda: [it for it in self.server.api(path)["history"] if it["on_deployment"]])[0]
+        self.assertRegex(" ".join(change_of_run["authors"]), r"^lin(@example.com)?$")
+
     def test_a_comment_arrives_after_the_host_recovers(self):
         self.host.failing = "POST"
         pull = self.host.open(change(1), "ada")
@@ -78,6 +134,17 @@ class OnGitHub(BothHosts, unittest.TestCase):
         issue = {"number": pull.number, "state": "closed" if pull.merged_at else "open", "pull_request": {}}
         comment |= {"body": text, "user": {"login": login, "type": "User"}}
         return self.host.delivery("issue_comment", {"action": "created", "issue": issue, "comment": comment})
+
+    def test_a_crash_can_block_an_apply_only_for_the_configured_lease(self):
+        # The provisioner records the lease of its own transaction. Without an estimate, it would move to the long runner.
+        settings = ".plumb/serve/deployment.toml"
+        self.server.write(settings, (self.server.root / settings).read_text() + '[durations]\nterraform_data = "5s"\n')
+        command = f"grep -rhoa 'lease_until.:[0-9]*' {self.server.root}/.plumb > {self.server.root}/leases"
+        provisioner = f'resource "terraform_data" "b" {{\n  provisioner "local-exec" {{ command = "{command}" }}\n}}\n'
+        self.server.merge(self.host.open({"app/b.tf": provisioner}, "ada"))
+        self.assertEqual(self.server.approve(self.server.result("app", self.host.main), "grace"), "applied")
+        ends = re.findall(r"\d+", (self.server.root / "leases").read_text())
+        self.assertLessEqual(max(map(int, ends)), time.time() + 60)
 
     def test_a_channel_hears_of_a_waiting_run_and_of_drift_that_comes_and_goes(self):
         titles, routes = [], self.host.routes
@@ -104,7 +171,7 @@ class OnGitLab(BothHosts, unittest.TestCase):
     kind = host.GitLab
 
     def comment_event(self, pull, login, comment, text):
-        request = self.host.pull(pull.number) | {"source_project_id": 1, "target_project_id": 1}
+        request = self.host.pull(pull.number)
         note = comment | {"note": text, "noteable_type": "MergeRequest"}
         return self.host.delivery("Note Hook", {"user": {"username": login}, "object_attributes": note, "merge_request": request})
 

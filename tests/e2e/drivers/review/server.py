@@ -10,7 +10,7 @@ import urllib.request
 
 from host import WEBHOOK_SECRET
 
-APPROVER = ["read", "plan", "approve"]
+APPROVER = ["read", "plan", "resources", "approve"]
 PEOPLE = {"ada": APPROVER, "grace": APPROVER, "lin": APPROVER, "intern": ["read", "plan"]}
 ENDED = {"applied", "nothing_to_do", "told", "rejected", "declined", "superseded", "timed_out", "cancelled", "failed"}
 WAITING = "waiting_for_approval"

@@ -1,5 +1,6 @@
 //! Tests of the HTTP API on a directory store: permissions, requests and their effects.
 
+mod authors;
 mod browsers;
 mod comments;
 mod controls;
@@ -9,6 +10,7 @@ mod login;
 mod many_estates;
 mod pages;
 mod people;
+mod repository_names;
 mod schedules;
 mod torn_off;
 mod trial;

@@ -89,6 +89,34 @@ async fn a_merge_of_other_commits_is_not_planned_and_a_later_run_asks_again() {
     }
 }
 
+/// GitHub does not repeat its test merge when the branch moves, here from `a` to `b`.
+#[tokio::test]
+async fn an_outdated_merge_gets_the_later_changes_of_the_branch() {
+    let block = |name| format!("resource \"terraform_data\" \"{name}\" {{\n}}\n");
+    let file = |first, last| [block(first), block("kept"), block(last)].concat();
+    let (gone, added) = (block("gone"), block("added"));
+    for (last_on_branch, is_merged) in [("last", true), ("conflicting", false)] {
+        let mut rig = rig(GITHUB).await;
+        rig.follows('a', 'b', BOTH);
+        rig.diverge();
+        rig.offer_merge(['a', 'c']);
+        for (digit, text, other) in [
+            ('a', file("first", "last"), ("network/gone.tf", &*gone)),
+            ('b', file("on_branch", last_on_branch), ("network/added.tf", &*added)),
+            ('d', file("first", "proposed"), ("network/gone.tf", &*gone)),
+        ] {
+            rig.archive(digit, &[FILES, &[("network/a.tf", &*text), other]].concat());
+        }
+        let report = rig.preview("network").await;
+        assert_says(&report, if is_merged { MERGED } else { BEHIND });
+        let names = ["first", "on_branch", "kept", "last", "proposed", "gone", "added"];
+        let is_planned = |name: &&str| report.text.contains(&format!("terraform_data.{name}"));
+        let expected =
+            if is_merged { &["on_branch", "kept", "proposed", "added"][..] } else { &[] };
+        assert_eq!(Vec::from_iter(names.into_iter().filter(is_planned)), expected);
+    }
+}
+
 #[tokio::test]
 async fn without_a_merge_the_comment_says_how_far_behind_the_pull_request_is() {
     for (repository, reason) in [(GITHUB, "has conflicts"), (GITLAB, "no current merge commit")] {

@@ -1,0 +1,114 @@
+//! Who may approve a retry, and a plan that every approver has a part in.
+
+use super::people::started;
+use super::webhooks::{github, runs};
+use super::{ADA, DIGEST, GRACE, Scene, body, reference, scene};
+use engine_model::environment::identifiers::RunId;
+use records::{Key, PutMode};
+use run_api::ApiResponse;
+use run_model::status::Status;
+use run_store::approval;
+use run_store::stores::DeploymentStores;
+use serde_json::json;
+use test_environment::Nowhere;
+
+impl Scene {
+    /// The run of a push by the first of `authors`, with one commit by each.
+    async fn push_by(&self, authors: &[&str]) -> String {
+        let commit = |by| json!({"modified": ["network/main.tf"], "author": {"username": by}});
+        let push = json!({
+            "ref": "refs/heads/main", "after": "a".repeat(40), "sender": {"login": authors[0]},
+            "commits": Vec::from_iter(authors.iter().map(commit)),
+            "repository": {"full_name": "acme/infra"},
+        });
+        runs(&github(self, "push", &push).await).remove(0)
+    }
+
+    /// Fails a run, and lets Ada retry it. The retry waits for approval.
+    async fn retried_by_ada(&self, run: &str) -> String {
+        let states = self.environment.run_states().await.unwrap();
+        let (estate, id) = (reference("network"), RunId::from_stored(run));
+        states.change(&estate, &id, |state| state.status = Status::Failed).await.unwrap();
+        let path = format!("/runs/{run}/retry");
+        let retry = body(&self.post(ADA, &path, json!({"estate": "network"})).await);
+        let retry = retry["run"].as_str().unwrap().to_owned();
+        self.wait(&retry, "network").await;
+        retry
+    }
+
+    async fn approval_by(&self, who: &str, run: &str) -> ApiResponse {
+        let plan = json!({"estate": "network", "plan_digest": DIGEST});
+        self.post(who, &format!("/runs/{run}/approve"), plan).await
+    }
+
+    async fn recorded_approver(&self, run: &str) -> Option<String> {
+        let states = self.environment.run_states().await.unwrap();
+        let found = approval::find(&states, &reference("network"), &RunId::from_stored(run)).await;
+        found.unwrap().map(|approval| approval.approver().to_string())
+    }
+
+    async fn add_approver(&self, name: &str, logins: &[&str]) {
+        let (project, root) = (self.environment.project().unwrap(), self.folder.path());
+        let stores = DeploymentStores { project: &project, root, store_environment: &Nowhere };
+        let settings = format!(
+            "{}[principals.{name}]\nestates = ['*']\nactions = ['read', 'approve']\ngit_logins = {logins:?}\n",
+            super::DEPLOYMENT
+        );
+        let (store, key) = (stores.settings().await.unwrap(), Key::new("deployment.toml").unwrap());
+        store.put(&key, settings.into(), PutMode::Overwrite).await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn retrying_a_push_makes_nobody_an_author() {
+    let scene = scene().await;
+    let retry = scene.retried_by_ada(&scene.push_by(&["eve"]).await).await;
+    let again = scene.retried_by_ada(&retry).await;
+    assert_eq!(scene.approval_by(ADA, &again).await.status, 202);
+}
+
+#[tokio::test]
+async fn a_retry_keeps_the_requester_of_a_submitted_run_from_approving() {
+    let scene = scene().await;
+    let retry = scene.retried_by_ada(&started(&scene).await).await;
+    assert_eq!(scene.approval_by(ADA, &retry).await.status, 403);
+    assert_eq!(scene.approval_by(GRACE, &retry).await.status, 202);
+}
+
+#[tokio::test]
+async fn a_retry_that_has_become_a_rollback_is_the_request_of_the_person_who_retried() {
+    let scene = scene().await;
+    let retry = scene.retried_by_ada(&scene.push_by(&["eve"]).await).await;
+    let states = scene.environment.run_states().await.unwrap();
+    let (estate, id) = (reference("network"), RunId::from_stored(&*retry));
+    states.change_origin(&estate, &id, |it| it.rollback = Some("b".repeat(40))).await.unwrap();
+    assert_eq!(scene.approval_by(ADA, &retry).await.status, 403);
+}
+
+#[tokio::test]
+async fn if_every_approver_is_an_author_two_people_approve_together() {
+    let scene = scene().await;
+    scene.add_approver("ada-laptop", &["ada"]).await;
+    let run = scene.push_by(&["ada", "grace"]).await;
+    scene.wait(&run, "network").await;
+    for who in [ADA, ADA, "ada-laptop"] {
+        let response = scene.approval_by(who, &run).await;
+        assert!(response.status == 403 && response.body.contains("recorded"), "{response:?}");
+        assert_eq!(scene.recorded_approver(&run).await, None);
+    }
+    assert_eq!(scene.approval_by(GRACE, &run).await.status, 202);
+    let approver = scene.recorded_approver(&run).await.unwrap();
+    assert!(approver.contains("ada") && approver.contains(GRACE), "{approver}");
+}
+
+#[tokio::test]
+async fn authors_cannot_approve_together_if_someone_else_can() {
+    let scene = scene().await;
+    scene.add_approver("lin", &["lin"]).await;
+    let run = scene.push_by(&["ada", "grace"]).await;
+    scene.wait(&run, "network").await;
+    for who in [ADA, GRACE, ADA] {
+        assert_eq!(scene.approval_by(who, &run).await.status, 403);
+    }
+    assert_eq!(scene.approval_by("lin", &run).await.status, 202);
+}
