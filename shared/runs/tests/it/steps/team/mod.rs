@@ -1,9 +1,11 @@
 //! A team and its deployment, with the real API, steps and host client. [`simulation`] lets the team act at random, and
 //! [`scenarios`] follow scripts. In both, the [`oracle`] checks every approval, apply and status.
 
+mod convergence;
 mod executions;
 mod files;
 mod git;
+mod holds;
 mod host;
 mod machine;
 mod oracle;
@@ -12,6 +14,7 @@ mod process;
 mod rollouts;
 mod scenarios;
 mod simulation;
+mod skipped_commits;
 mod stopping;
 
 use super::live::LOG_INTERVAL;

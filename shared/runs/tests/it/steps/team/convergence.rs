@@ -1,0 +1,114 @@
+//! An estate reaches the head of its branch, whatever has happened to earlier runs, and runs replace each other.
+
+use super::git::{GUARDED, OPEN, REVIEWED};
+use super::holds::scenario;
+use super::host::Downtime;
+use super::machine::Stage;
+use super::rollouts::{self, TWO_STAGES};
+use super::{APPROVER, PLANNER, Stages};
+use run_model::status::Status;
+use serde_json::json;
+
+#[test]
+fn a_restored_branch_ends_its_rollback_and_a_revert_is_planned() {
+    scenario(|team| {
+        let old = team.head();
+        let new = team.change("ada", &[OPEN], 3);
+        for is_delivered in [true, false] {
+            let reset = team.move_branch("bob", old);
+            team.handle(reset);
+            assert_eq!(team.waiting().len(), 1);
+            let restore = team.move_branch("ada", new);
+            match is_delivered {
+                true => drop(team.deliver(restore)),
+                false => team.schedule(),
+            }
+            team.work();
+            assert_eq!(team.waiting(), []);
+        }
+        team.change("ada", &[OPEN], 2);
+        assert_eq!(team.inputs(OPEN), [2, 2]);
+    });
+}
+
+#[test]
+fn a_failure_of_the_host_is_tried_again_by_the_next_check() {
+    scenario(|team| {
+        for input in [3, 4, 5] {
+            let before = team.head();
+            let push = team.push("ada", "ada", team.changing(&[OPEN], input));
+            team.deliver(push);
+            match input {
+                3 => team.host.lock().downtime = Some(Downtime::ServerError),
+                4 => team.host.lock().lagging_head = Some(before),
+                _ => {
+                    // The run is already in the ledger when the host fails.
+                    team.host.lock().failing = Some("tarball");
+                    team.step();
+                    team.host.lock().failing = None;
+                    team.host.lock().downtime = Some(Downtime::RateLimit);
+                }
+            }
+            team.work();
+            assert_ne!(team.inputs(OPEN)[0], input);
+            team.host.lock().downtime = None;
+            team.host.lock().lagging_head = None;
+            team.clock.advance(60 * 60);
+            team.schedule();
+            team.work();
+            assert_eq!(team.inputs(OPEN), [input, 2]);
+        }
+        let before = team.get("/runs", OPEN);
+        team.schedule();
+        team.work();
+        assert_eq!(team.get("/runs", OPEN), before);
+    });
+}
+
+#[test]
+fn a_run_for_changed_outputs_does_not_replace_a_person_s_run_of_its_commit() {
+    rollouts::scenario(Stages::default(), |team| {
+        team.host.lock().git.reads_upstream = true;
+        team.change("ada", &[REVIEWED], 3);
+        team.settle();
+        team.change("ada", &[REVIEWED], 4);
+        assert!(team.reject(&team.only_waiting(), APPROVER));
+        team.change("ada", &[GUARDED], 4);
+        assert!(team.approve(&team.only_waiting(), APPROVER));
+        // The run for the changed output starts, and is fetched after the person's run.
+        let upstream = team.next_apply(GUARDED).unwrap();
+        while team.machine.at(&Stage::Fetch).is_empty() {
+            assert!(team.step(), "{upstream:?} has started nothing");
+        }
+        team.slow = Some(team.machine.at(&Stage::Fetch)[0].run.to_string());
+        team.submit(PLANNER, REVIEWED, json!({"ref": "main"}));
+        team.work();
+        let submitted = team.only_waiting();
+        team.slow = None;
+        team.work();
+        assert_eq!(team.only_waiting(), submitted);
+        assert!(team.approve(&submitted, APPROVER));
+        team.work();
+        assert_eq!((team.state(&submitted).status, team.waiting()), (Status::Applied, vec![]));
+    });
+}
+
+#[test]
+fn applying_a_commit_ends_the_older_waiting_runs_and_releases_the_next_stage() {
+    rollouts::scenario(TWO_STAGES, |team| {
+        for (input, has_later_commit) in [(3, true), (4, false)] {
+            team.change("ada", &[GUARDED, OPEN][..if has_later_commit { 1 } else { 2 }], input);
+            let older = team.only_waiting();
+            if has_later_commit {
+                team.change("ada", &[OPEN], input);
+            }
+            team.submit(PLANNER, GUARDED, json!({"ref": "main"}));
+            team.work();
+            let newer = team.waiting().into_iter().find(|it| it.run != older.run).unwrap();
+            assert!(team.approve(&newer, APPROVER));
+            team.work();
+            assert_eq!(team.state(&older).status, Status::Superseded);
+            assert_eq!(team.first_inputs(), [input, 2, input]);
+        }
+    });
+}
