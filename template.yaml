@@ -790,6 +790,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/paths/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/edits/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/branches/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~order/estates/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~order/graph"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~summaries/estates/*"}
               - Sid: WriteObjects
@@ -1932,6 +1933,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/runs/~rendered/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~journal/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/estates/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/paths/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/branches/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/caches/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~order/*"}

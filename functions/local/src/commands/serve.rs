@@ -85,6 +85,7 @@ async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let steps = Steps {
         secrets: local.secrets(),
         https: Arc::new(session.https(REQUEST_TIMEOUT)),
+        app_tokens: vcs::host::AppTokens::default(),
         store_environment,
         clock: session.clock.clone(),
         log: log.clone(),

@@ -28,7 +28,7 @@ use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use vcs::clones::Clones;
-use vcs::host::RepositoryHosts;
+use vcs::host::{AppTokens, RepositoryHosts};
 
 /// The time limit for a response from a module host. Archives can be slow.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
@@ -43,6 +43,8 @@ const DRIFT: &str = "drift";
 const MESSAGE: &str = "message";
 /// The label for log lines about comparing branches with their estates.
 const BRANCHES: &str = "branches";
+/// The label for log lines about starting the runs of a webhook.
+const WEBHOOK: &str = "webhook";
 /// The stack size of a step's thread in bytes, the same as that of a Lambda function's process.
 const STACK: usize = 8 << 20;
 
@@ -58,6 +60,7 @@ pub(crate) struct Steps {
     pub(crate) secrets: SecretFiles,
     /// The client for repository hosts and notification targets.
     pub(crate) https: Arc<dyn Https>,
+    pub(crate) app_tokens: AppTokens,
     pub(crate) store_environment: Arc<dyn StoreEnvironment>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) log: Arc<Log>,
@@ -103,6 +106,7 @@ impl Resources for LocalFunctions {
                     None if payload["early"] == true => "plan early",
                     None if is_window(&payload) => "collect events",
                     None if is_reconcile(&payload) => "look for undelivered pushes",
+                    None if is_webhook(&payload) => "start the affected estates",
                     None => word(&function),
                 };
                 self.log.of_run(&estate, &run, step);
@@ -270,6 +274,7 @@ impl Steps {
             secrets: Arc::new(self.secrets.clone()),
             https: self.https.clone(),
             clock: self.clock.clone(),
+            app_tokens: self.app_tokens.clone(),
         })
     }
 
@@ -305,6 +310,9 @@ fn named(payload: &Value) -> (String, String) {
     if let Some(id) = payload["reconcile"]["id"].as_str() {
         return (BRANCHES.to_owned(), id.to_owned());
     }
+    if let Some(id) = payload["start_runs"].as_str() {
+        return (WEBHOOK.to_owned(), id.to_owned());
+    }
     if let Some(sweep) = payload["drift"]["id"].as_str() {
         return (DRIFT.to_owned(), sweep.to_owned());
     }
@@ -330,6 +338,11 @@ fn is_window(payload: &Value) -> bool {
 /// Whether the report function is invoked to compare branches with their estates.
 fn is_reconcile(payload: &Value) -> bool {
     payload.get("reconcile").is_some()
+}
+
+/// Whether the report function is invoked to start the runs of a webhook.
+fn is_webhook(payload: &Value) -> bool {
+    payload.get("start_runs").is_some()
 }
 
 /// The name of a function's step, for the log.

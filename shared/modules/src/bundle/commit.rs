@@ -177,6 +177,15 @@ impl CommitFiles {
         }
     }
 
+    /// Each link that stays within the commit, with its direct target. That need not exist.
+    #[doc(hidden)]
+    pub fn links(&self) -> impl Iterator<Item = (&str, String)> {
+        self.entries
+            .links
+            .iter()
+            .filter_map(|(path, link)| Some((path.as_str(), link.target(path)?)))
+    }
+
     /// Resolves the links. Placeholders remain among the files.
     ///
     /// # Errors

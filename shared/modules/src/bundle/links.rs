@@ -16,6 +16,17 @@ pub(super) enum Link {
     Nowhere,
 }
 
+impl Link {
+    /// The direct target of the link at `path`, or `None` if that is outside the archive.
+    pub(super) fn target(&self, path: &str) -> Option<String> {
+        match self {
+            Link::Entry(target) => Some(target.clone()),
+            Link::Relative(relative) => join(path, relative),
+            Link::Nowhere => None,
+        }
+    }
+}
+
 /// Replaces every link to a file or folder with a copy. Returns the other links, which are broken or point outside the
 /// archive.
 ///
@@ -91,9 +102,7 @@ pub(super) fn resolve(path: &str, links: &BTreeMap<String, Link>) -> Option<Stri
     for _ in 0..CHAIN {
         match links.get(&at) {
             None => return Some(at),
-            Some(Link::Nowhere) => return None,
-            Some(Link::Entry(path)) => at = path.clone(),
-            Some(Link::Relative(relative)) => at = join(&at, relative)?,
+            Some(link) => at = link.target(&at)?,
         }
     }
     None

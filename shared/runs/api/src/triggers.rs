@@ -9,24 +9,20 @@ use engine_model::environment::identifiers::RunId;
 use futures::future::ready;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use project_settings::secrets::Secret;
-use run_control::notify::expect_estates;
-use run_control::order::{self, ReconcileRequest};
+use run_control::order::{ReconcileRequest, RunsRequest, Starter};
 use run_model::author::Author;
-use run_model::ids::{derived_id, run_of};
-use run_model::kind::RunKind;
-use run_model::origin::Origin;
-use run_model::reference::{EstateReference, Mode};
+use run_model::ids::derived_id;
+use run_model::reference::Mode;
 use run_model::run::StoredRun;
-use run_model::source::{Commit, Revision, RevisionName, RunSource};
+use run_model::source::{Revision, RevisionName, RunSource};
 use run_model::state::NewRun;
 use run_model::sweep::SweepReference;
 use run_store::ledger::branch::Branch;
-use run_store::ledger::used_paths;
 use run_store::states::RunStateError;
 use run_store::sweep;
 use serde_json::json;
 use std::collections::BTreeSet;
-use vcs::webhook::{Delivery, Event, GitHubWebhook, GitLabWebhook, Trigger, WebhookError};
+use vcs::webhook::{Delivery, Event, GitHubWebhook, GitLabWebhook, WebhookError};
 
 /// How many estates are read or written at once. An invocation has only seconds for all of them.
 const AT_ONCE: usize = 16;
@@ -59,86 +55,25 @@ impl Api<'_> {
             Event::Command(comment) => return self.command(&comment).await,
             Event::Nothing(why) => return Ok(nothing(why)),
         };
-        let Trigger { commit, files, login, authors, mode, before, title } = trigger;
-        let branch = Branch::of(&commit);
-        let touched =
-            used_paths::touched_estates(&self.states, &self.deployment, &branch, files.as_deref())
-                .await;
-        self.states.record_pull_request(&commit).await?;
-        let run = |estate| run_of(&commit, estate, mode, before.as_deref());
-        let expected = touched.iter().map(|estate| (estate.clone(), Some(run(estate)))).collect();
-        self.expect(&commit, mode, expected).await?;
-        let mut begun = Vec::new();
-        // Record all runs before starting any, so that a later request can start them if this one
-        // is interrupted.
-        for estate in touched {
-            let new = NewRun {
-                run: run_of(&commit, &estate, mode, before.as_deref()),
-                estate,
-                mode,
-                source: RunSource::Commit(commit.clone()),
-                before: before.clone(),
-                author: Author::Login(login.clone()),
-                authors: authors.clone(),
-                bundle: None,
-                plan: None,
-            };
-            begun.push(self.states.begin_push(new, title.clone()));
-        }
-        let begun: Vec<StoredRun> = iter(begun).buffered(AT_ONCE).try_collect().await?;
-        // A run that was started before its webhook arrived does not know its pusher yet.
-        for early in
-            begun.iter().filter(|state| state.unverified_request().author == Author::Schedule)
-        {
-            let name = |origin: &mut Origin| {
-                (origin.author, origin.authors) = (Author::Login(login.clone()), authors.clone());
-            };
-            self.states.change_origin(&early.estate, &early.id, name).await?;
-        }
-        let response = self.executed(&begun).await?;
-        if mode == Mode::Deploy {
-            self.note_push(branch, before.as_deref(), &commit.sha).await?;
-        }
-        Ok(response)
+        self.states.record_pull_request(&trigger.commit).await?;
+        Ok(delivered(self.start_runs(&trigger.into()).await?))
     }
 
-    /// Records which estates a commit affects. This comes before their runs, so that an interrupted request cannot
-    /// leave the commit's status green.
-    pub(super) async fn expect(
+    /// Starts the runs of a webhook, and completes interrupted work on their estates. `None` if there are so many that an execution
+    /// starts them.
+    pub(super) async fn start_runs(
         &self,
-        commit: &Commit,
-        mode: Mode,
-        runs: Vec<(EstateReference, Option<RunId>)>,
-    ) -> Result<(), ApiError> {
-        match expect_estates(&self.states, &self.deployment, (commit, mode), runs).await? {
-            Some(update) => Ok(update.start(self.executions).await?),
-            None => Ok(()),
+        request: &RunsRequest,
+    ) -> Result<Option<Vec<StoredRun>>, ApiError> {
+        let (states, deployment) = (&self.states, &self.deployment);
+        let starter = Starter { states, deployment, executions: self.executions };
+        let begun = starter.receive::<ApiError>(request).await?;
+        // Skip recovery for pull requests: they are frequent, so it would cost too many requests.
+        if request.mode == Mode::Deploy {
+            let estates = begun.iter().flatten().map(|state| state.estate.clone()).collect();
+            self.finish_many(estates, RecoveryAge::AFTER_TIMEOUT).await?;
         }
-    }
-
-    /// Records that the runs of a push exist. If the push does not follow the last known commit, a delivery was missed,
-    /// and the branch is compared with its estates.
-    async fn note_push(
-        &self,
-        branch: Branch,
-        before: Option<&str>,
-        after: &str,
-    ) -> Result<(), ApiError> {
-        if self.deployment.following(&branch.repository, &branch.name).is_empty() {
-            // Keep the branch's progress current, so that this push does not look lost if an estate follows the branch
-            // again.
-            if self.states.branch_progress(&branch).await?.is_some() {
-                self.states.advance_branch(&branch, None, after).await?;
-            }
-            return Ok(());
-        }
-        if self.states.advance_branch(&branch, before, after).await? {
-            return Ok(());
-        }
-        let parts =
-            ["reconcile", &branch.repository, &branch.name, before.unwrap_or_default(), after];
-        self.start_reconciling(ReconcileRequest { id: derived_id(&parts), branch: Some(branch) })
-            .await
+        Ok(begun)
     }
 
     /// Starts an execution that compares every followed branch with its estates, and starts the runs of pushes whose deliveries
@@ -151,27 +86,9 @@ impl Api<'_> {
             return Ok(());
         }
         let id = derived_id(&["reconcile", occasion]);
-        self.start_reconciling(ReconcileRequest { id, branch: None }).await
-    }
-
-    /// `api` holds no repository token, so `report` does the work.
-    async fn start_reconciling(&self, request: ReconcileRequest) -> Result<(), ApiError> {
+        // `api` holds no repository token, so `report` does the work.
+        let request = ReconcileRequest { id, branch: None };
         Ok(self.executions.start(request.id.as_str(), &json!({"reconcile": request})).await?)
-    }
-
-    /// Starts the executions of runs, and completes interrupted work on others.
-    pub(super) async fn executed(&self, states: &[StoredRun]) -> Result<ApiResponse, ApiError> {
-        order::enlist(&self.states, states).await?;
-        let starts: Vec<_> = states.iter().map(|state| self.execute(state)).collect();
-        iter(starts).buffered(AT_ONCE).try_collect::<()>().await?;
-        // Skip recovery for pull requests: they are frequent and have a run for every estate, so it would cost too many
-        // requests.
-        let pushes =
-            states.iter().filter(|state| state.unverified_request().kind() != RunKind::Preview);
-        let estates = pushes.map(|state| state.estate.clone()).collect();
-        self.finish_many(estates, RecoveryAge::AFTER_TIMEOUT).await?;
-        let runs = states.iter().map(|state| state.id.to_string()).collect();
-        Ok(ApiResponse::json(202, &Delivered { runs, ..Delivered::default() }))
     }
 
     /// Starts the drift scan that is scheduled for `time`. It covers the named estates, or else
@@ -219,6 +136,14 @@ impl Api<'_> {
         let _ = self.finish_many(estates_of_looks, RecoveryAge::AFTER_TIMEOUT).await;
         Ok(runs)
     }
+}
+
+/// The response to a webhook, given the result of [`Api::start_runs`].
+pub(super) fn delivered(begun: Option<Vec<StoredRun>>) -> ApiResponse {
+    let later = "many estates may be affected, so their runs start in the background";
+    let reason = begun.is_none().then(|| later.to_owned());
+    let runs = begun.iter().flatten().map(|state| state.id.to_string()).collect();
+    ApiResponse::json(202, &Delivered { runs, reason, approved: None })
 }
 
 /// A drift check of an estate, at whichever commit its branch has when it is fetched.

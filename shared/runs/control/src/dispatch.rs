@@ -2,7 +2,10 @@
 
 use crate::build_quota::{RefusalInvocation, after_refusal};
 use crate::notify::{DeliveryInvocation, NotifyError, Outbox, OutboxResponse, listeners};
-use crate::order::{Coordinator, OrderAction, OrderAnswer, OrderInvocation, ReconcileInvocation};
+use crate::order::{
+    Coordinator, OrderAction, OrderAnswer, OrderInvocation, ReconcileInvocation, StartInvocation,
+    Starter,
+};
 use crate::render::{
     EarlyRenderInvocation, RenderInvocation, render, render_early, wants_early_plan,
 };
@@ -26,7 +29,7 @@ use vcs::repository::Repositories;
 #[derive(Debug, Deserialize)]
 #[serde(
     untagged,
-    expecting = "expected {render, response}, {render_early, response}, {order, run}, {run, outcome}, {run, step, refusal}, {drift}, {delivery}, {window} or {reconcile} from the state machine"
+    expecting = "expected {render, response}, {render_early, response}, {order, run}, {run, outcome}, {run, step, refusal}, {drift}, {delivery}, {window}, {reconcile} or {start_runs} from the state machine"
 )]
 pub enum Request {
     Render(RenderInvocation),
@@ -37,6 +40,7 @@ pub enum Request {
     Delivery(WithMachine<DeliveryInvocation>),
     Window(WindowInvocation),
     Reconcile(ReconcileInvocation),
+    StartRuns(StartInvocation),
     Refusal(RefusalInvocation),
 }
 
@@ -56,6 +60,7 @@ impl Request {
         match self {
             Request::Order(OrderInvocation { machine, .. })
             | Request::Window(WindowInvocation { machine, .. })
+            | Request::StartRuns(StartInvocation { machine, .. })
             | Request::Reconcile(ReconcileInvocation { machine, .. }) => Some(machine),
             Request::Report(WithMachine { machine, .. })
             | Request::Delivery(WithMachine { machine, .. }) => machine.as_deref(),
@@ -148,6 +153,12 @@ impl Dispatcher<'_> {
             }
             Request::Reconcile(invocation) => {
                 Box::pin(self.coordinator().await?.reconcile(invocation)).await?;
+                Response::Order(OrderAnswer::Success)
+            }
+            Request::StartRuns(invocation) => {
+                let (states, deployment) = (&environment.run_states().await?, &hosts.deployment);
+                let starter = Starter { states, deployment, executions: self.executions };
+                Box::pin(starter.compare_and_start(self.repositories, &invocation)).await?;
                 Response::Order(OrderAnswer::Success)
             }
             Request::Window(WindowInvocation { window, .. }) => {

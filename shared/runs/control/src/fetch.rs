@@ -18,29 +18,24 @@ mod submodules;
 mod title;
 pub mod tool_installation;
 
-use crate::origin;
+use crate::{origin, usage};
 use checkout::Checkout;
 use engine_apply::context::Variables;
-use handlers::source::{self, Source};
+use handlers::source;
 use language::diagnostics::{Diagnostic, Diagnostics};
-use language::module::ModuleSource;
 use module_installation::ModuleNetwork;
 use modules::bundle::{ArchiveLayout, Bounds, BundleFiles};
-use project_settings::paths::normalize;
 use run_model::codes::UNTOUCHED;
 use run_model::reference::{Answer, Invocation};
 use run_model::run::lifecycle::Event;
 use run_model::source::{Commit, Revision, RunSource};
-use run_step::environment::function::{FunctionEnvironment, OpenBundle};
+use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
 use run_step::output::StepOutput;
 use run_step::step::{Step, step};
-use run_step::variables;
+use run_step::{used_paths, variables};
 use run_store::artifact;
 use run_store::keys;
-use run_store::ledger::used_paths;
-use std::collections::BTreeSet;
-use std::path::PathBuf;
 use vcs::repository::{self, Repositories, Repository};
 
 /// Fetches a run's configuration and its remote modules, checks that it is complete, and stores it
@@ -108,6 +103,7 @@ async fn work(
         if let Some(end) = Box::pin(reconciling::admit(step, &*repository, &commit)).await? {
             return Ok(end);
         }
+        usage::expect_plan(step, &commit).await?;
     } else if changes::is_unrelated_proposal(step, &*repository, &commit).await? {
         let why = "The pull request does not change any files that this estate uses.";
         let output = StepOutput::default().line(why);
@@ -141,7 +137,7 @@ async fn pin(
 async fn make_bundle(
     step: &mut Step<'_>,
     network: &ModuleNetwork,
-    Checkout { mut files, notes, oversized }: Checkout,
+    Checkout { mut files, links, notes, oversized }: Checkout,
 ) -> Result<Answer, StepError> {
     let gaps = files.take_gaps();
     let install_result = module_installation::install(step, network, &mut files).await?;
@@ -162,7 +158,7 @@ async fn make_bundle(
     step.run.bundle = Some(reference);
     let bundle = step.bundle().await?;
     let run_settings = step.run_settings(&bundle).await?;
-    let (source, mut diagnostics) = {
+    let (source, used, mut diagnostics) = {
         let (disk, settings) = (bundle.files(), &run_settings.estate);
         let environment = &step.environment.variables;
         let inputs = variables::load_inputs(&*disk, &bundle, environment, settings);
@@ -172,10 +168,11 @@ async fn make_bundle(
         if bundle.settings.is_prepared() {
             diagnostics = Diagnostics::new();
         }
-        diagnostics.extend(gaps::check(&gaps, &used(&bundle, &source), &bundle, &source, settings));
+        let used = used_paths::of_configuration(&bundle, &source.configuration);
+        diagnostics.extend(gaps::check(&gaps, &used, &bundle, &source, settings));
         diagnostics
             .extend(oversized.and_then(|oversized| oversized.check(&bundle.settings, &source)));
-        (source, diagnostics)
+        (source, used, diagnostics)
     };
     diagnostics.extend(
         requested_variables::screen_requested(step, &source.configuration.root.module).await?,
@@ -187,10 +184,7 @@ async fn make_bundle(
     }
     dependencies::note_fetched(step, &bundle, &source).await?;
     dependencies::note_affected_by_destroy(step).await?;
-    if step.state.commit().is_some() {
-        let paths = used(&bundle, &source);
-        used_paths::note(&step.states, &step.run.estate, step.run.mode, &paths).await?;
-    }
+    usage::after_fetch(step, used, &links).await?;
     if !diagnostics.has_errors() {
         let configuration = &source.configuration;
         let installed =
@@ -207,25 +201,4 @@ async fn make_bundle(
     }
     step.advance(step_output, Event::Fetched(reference)).await?;
     Ok(Answer::Success { run: step.run.clone() })
-}
-
-/// The repository paths that the estate uses: its local module directories, its variable and backend files, and
-/// `plumb.toml`.
-fn used(bundle: &OpenBundle, source: &Source) -> BTreeSet<String> {
-    // Take the directories from the `module` blocks, not from the modules that were loaded. A directory that does not exist yet must
-    // count too, because a commit that adds it affects the estate.
-    let called = source.configuration.modules().flat_map(|node| {
-        node.module.module_calls.values().filter_map(|call| match &call.source {
-            Some(ModuleSource::Local(path)) => Some(node.module.directory.join(&**path)),
-            _ => None,
-        })
-    });
-    called
-        .filter(|folder| !normalize(folder).starts_with(".terraform"))
-        .chain([PathBuf::new()])
-        .chain(bundle.settings.var_files.iter().map(PathBuf::from))
-        .chain(bundle.settings.backend_files.iter().cloned())
-        .map(|path| normalize(&bundle.settings.directory.join(path)).to_string_lossy().into_owned())
-        .chain([project_settings::FILE.to_owned()])
-        .collect()
 }

@@ -21,4 +21,5 @@ pub mod run_log;
 pub mod run_output;
 pub mod sweep;
 pub mod trial;
+mod usage;
 pub mod window;

@@ -6,9 +6,9 @@ use backends::aws::secrets::SecretsManager;
 use providers::https::HttpsClient;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
-use vcs::host::RepositoryHosts;
+use vcs::host::{AppTokens, RepositoryHosts};
 
 /// The time limit of one HTTPS response. It is long enough to download a repository's archive.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -25,7 +25,10 @@ pub async fn repository_hosts(
     environment: &FunctionEnvironment,
     sdk: &SdkConfig,
 ) -> Result<RepositoryHosts, StepError> {
+    // Lambda keeps a process for later invocations.
+    static APP_TOKENS: LazyLock<AppTokens> = LazyLock::new(AppTokens::default);
     Ok(RepositoryHosts {
+        app_tokens: APP_TOKENS.clone(),
         deployment: environment.deployment().await?,
         secrets: Arc::new(SecretsManager::of(sdk)),
         https: Arc::new(HttpsClient::new(TIMEOUT)),

@@ -10,8 +10,8 @@ mod review;
 pub use early_plan::EarlyRenderInvocation;
 pub(crate) use early_plan::{is_wanted as wants_early_plan, render_early};
 
-use crate::origin;
 use crate::review::RenderedPlan;
+use crate::{origin, usage};
 use backends::RunError;
 use early_approval::FinalPlan;
 use engine_model::saved_plan::{PlanVerifier, SavedPlan, UnverifiedPlan};
@@ -96,6 +96,7 @@ async fn render_signed(
         return Err(StepError::Unsigned);
     }
     step.origin()?.check_plan(&reference, plan)?;
+    usage::after_plan(step).await?;
     let masks = Masks::load(artifacts, &reference.artifact.key).await?;
     let deployment = &environment.deployment().await?;
     let ledger = step.states.enter_in_ledger(&step.state).await?;
@@ -177,6 +178,7 @@ async fn render_preview(step: &mut Step<'_>, response: &Value) -> Result<Answer,
             summary = Some(record(step, rendering).await?);
             if ending == Ending::Planned {
                 review::remember(step, plan, &output.masks).await?;
+                usage::after_preview(step, output.usage).await?;
             }
         }
         None if failed => {}

@@ -6,7 +6,7 @@ use crate::notify::annotations::name_downstream;
 use crate::notify::{Notifier, NotifyError, Report};
 use crate::render::ensure_rendered;
 use crate::run_output::{details, find_approval, run_text};
-use crate::{findings, review};
+use crate::{findings, review, usage};
 use run_model::link;
 use run_model::reference::{Answer, Mode, Outcome, ReportInvocation};
 use run_model::run::Run;
@@ -50,6 +50,7 @@ where
         // Ignore a failure to render the plan. The apply has already happened, so it must be reported even if its plan cannot be shown.
         let _ = ensure_rendered(environment, &run).await;
     }
+    usage::at_end(environment, &states, &run, (outcome, code.as_deref())).await?;
     let state = run_status::record(&states, &run, outcome, code, task_token).await?;
     if outcome == Outcome::Waiting {
         refuse_stopped(&state)?;

@@ -39,3 +39,4 @@ pub mod title;
 pub mod trial;
 pub mod trigger;
 pub mod used_outputs;
+pub mod used_paths;

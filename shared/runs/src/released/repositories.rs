@@ -32,6 +32,7 @@ impl RepositoryHosts {
 
     pub(super) fn working(&self) -> vcs::host::RepositoryHosts {
         vcs::host::RepositoryHosts {
+            app_tokens: vcs::host::AppTokens::default(),
             deployment: self.deployment.working(),
             secrets: self.secrets.clone(),
             https: self.https.clone(),

@@ -88,6 +88,13 @@ fn retriers(state: &str, resource: &str) -> Option<Vec<Retrier>> {
             INACTIVE,
             retry(&["Runtime.OutOfMemory"], 15, 1),
         ],
+        // Nothing else starts the runs of a pull request, so this state outlasts a rate limit of an hour.
+        ("StartRuns", _) => vec![
+            THROTTLED,
+            Retrier { attempts: 60, ..UNAVAILABLE.max_delay(300) },
+            INACTIVE,
+            CRASHED_OR_TIMED_OUT,
+        ],
         (_, "lambda:invoke") => vec![THROTTLED, UNAVAILABLE, INACTIVE, CRASHED_OR_TIMED_OUT],
         // A timeout is the end of the wait, not a fault.
         (_, "lambda:invoke.waitForTaskToken") => vec![THROTTLED, UNAVAILABLE, INACTIVE, CRASHED],

@@ -15,6 +15,7 @@ use records::ArtifactStore;
 use run_model::artifact::ArtifactReference;
 use run_model::reference::{EstateReference, Mode, RunReference};
 use run_model::runner::StepLocation;
+use run_model::used_paths::PlanUsage;
 use run_store::artifact::{self, ArtifactError};
 use run_store::keys;
 use serde::{Deserialize, Serialize};
@@ -56,6 +57,8 @@ pub struct PreviewOutput {
     pub part: StepReport,
     pub location: Option<StepLocation>,
     pub masks: Masks,
+    #[serde(default)]
+    pub usage: PlanUsage,
 }
 
 /// The result that a preview has stored. Only its digest is verified, so its content is untrusted.

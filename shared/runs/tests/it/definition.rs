@@ -17,8 +17,9 @@ use run_worker::early_plan::PlanInvocation;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 
-/// The states that end a run, a drift scan, the reply to a comment, a window of events, and a comparison of branches.
-const REPORTS: [&str; 5] = ["Report", "ReportDrift", "Deliver", "CollectEvents", "Reconcile"];
+/// The states that end a run, a drift scan, the reply to a comment, a window of events, a comparison of branches, and a webhook.
+const REPORTS: [&str; 6] =
+    ["Report", "ReportDrift", "Deliver", "CollectEvents", "Reconcile", "StartRuns"];
 /// The selectors of a stored message for a repository host.
 const DELIVERY_SELECTORS: [&str; 4] = [
     "$.delivery",
@@ -47,6 +48,7 @@ const SELECTORS: &[&str] = &[
     "$.machine",
     "$.window",
     "$.reconcile",
+    "$.start_runs",
     "$$.StateMachine.Id",
     "$$.Map.Item.Value",
     "$.Payload.estates",

@@ -4,6 +4,7 @@ mod conclude;
 mod planning;
 mod prepare;
 mod purpose;
+mod usage;
 
 use crate::long_runner::restartable_step;
 use purpose::Purpose;

@@ -31,7 +31,8 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 const BEGIN: i64 = 1_767_225_600;
 /// One minute after `BEGIN`, in the format that functions return.
 const LATER: &str = "2026-01-01T00:01:00Z";
-const ENDS: [&str; 5] = ["Done", "NotDone", "NotTold", "EventsNotChecked", "NotReconciled"];
+const ENDS: [&str; 6] =
+    ["Done", "NotDone", "NotTold", "EventsNotChecked", "NotReconciled", "RunsNotStarted"];
 
 fn definition() -> Definition {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../functions/run.asl.json");
@@ -114,6 +115,7 @@ fn job(function: String, payload: &Value) -> String {
         None if payload.get("refusal").is_some() => "refusal".to_owned(),
         None if payload.get("window").is_some() => "window".to_owned(),
         None if payload.get("reconcile").is_some() => "reconcile".to_owned(),
+        None if payload.get("start_runs").is_some() => "start runs".to_owned(),
         None => function,
     }
 }

@@ -359,6 +359,15 @@ async fn every_state_is_visited_and_every_end_is_reported() {
         branches.executions.stop().await;
         visited.extend(branches.visited.all());
     }
+    for (does, end) in [(fine(), "Done"), (Behaviour::Fails("Unavailable"), "RunsNotStarted")] {
+        let script = Script::new(&[("start runs", &[does])]);
+        let webhook = process(&store(), &script, fast_forward_clock());
+        webhook.executions.start("s1", &json!({"start_runs": "s1"})).await.unwrap();
+        assert_eq!(webhook.visited.ended("s1").await, end);
+        assert_eq!(script.last("start runs")["start_runs"], "s1");
+        webhook.executions.stop().await;
+        visited.extend(webhook.visited.all());
+    }
     let definition = definition();
     let all: BTreeSet<String> = definition.states().into_iter().map(str::to_owned).collect();
     assert_eq!(visited, all);

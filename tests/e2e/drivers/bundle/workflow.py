@@ -100,6 +100,8 @@ def altered(scene, estate):
     assert window(scene, estate, "2" * 32) == "EventsNotChecked"
     alter(Reconcile=function("Reconcile", absent))
     assert last_state(scene, "3" * 32, {"reconcile": {"id": "3" * 32}}) == "NotReconciled"
+    alter(StartRuns=function("StartRuns", absent))
+    assert last_state(scene, "4" * 32, {"start_runs": "4" * 32}) == "RunsNotStarted"
     alter()
     return "nobody answering within a day, a function that fails, an answer nobody knows and a report that fails are told as such"
 

@@ -1,5 +1,6 @@
 //! The text of a new `deployment.toml`, and how TOML values are written.
 
+use super::estates::EstateSurvey;
 use super::provider_sources::Source;
 use project_settings::paths::normalize;
 use project_settings::{EstateTable, Project};
@@ -15,6 +16,7 @@ pub(super) const TOKEN_SECRET: &str = "plumbline/repository-token";
 /// The inputs for generating a `deployment.toml`.
 pub(super) struct DeploymentSettings<'a> {
     pub(super) project: &'a Project,
+    pub(super) surveys: &'a BTreeMap<String, EstateSurvey>,
     pub(super) repository: String,
     /// The clone that `plumb serve` reads. A stack asks the repository's host instead.
     pub(super) clone: Option<&'a Path>,
@@ -77,10 +79,10 @@ impl DeploymentSettings<'_> {
                 );
             }
             text += &format!("repository = {repository}\nbranch = {}\n", quoted(self.branch));
-            // Terragrunt may read any file, so every change may affect a unit.
-            if let Some(directory) =
-                relative(directory).filter(|_| !estates.iter().any(|it| it.terragrunt))
-            {
+            let mut surveys = estates.iter().filter_map(|it| self.surveys.get(&it.name));
+            if surveys.any(|survey| survey.runs_program) {
+                text += "# It runs a program, which may read any file. Without `paths`, every change affects it.\n";
+            } else if let Some(directory) = relative(directory) {
                 text += &format!("paths = {}\n", list([directory]));
             }
             let unmigrated: Vec<_> =

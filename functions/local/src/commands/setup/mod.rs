@@ -91,6 +91,7 @@ async fn set_up(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             let (surveys, config) = (layout.estates.values(), session.cli_config()?);
             let settings = DeploymentSettings {
                 project: &layout.project,
+                surveys: &layout.estates,
                 repository: repository(&root, is_local)?,
                 clone: is_local.then_some(root.as_path()),
                 branch: &branch,

@@ -3,20 +3,16 @@
 use super::{code, list};
 use crate::error::ApiError;
 use crate::names::{named, nothing};
+use crate::triggers::delivered;
 use crate::{Api, ApiResponse};
-use futures::stream::{StreamExt, TryStreamExt, iter};
-use run_model::author::Author;
+use engine_model::environment::identifiers::RunId;
+use run_control::order::{MOST_UNCOMPARED, PlanComment, RunsRequest};
 use run_model::deployment::Action;
-use run_model::ids::derived_id;
 use run_model::reference::{EstateReference, Mode};
-use run_model::run::StoredRun;
-use run_model::source::{Commit, RunSource};
-use run_model::state::NewRun;
+use run_model::source::Commit;
 use std::collections::{BTreeMap, BTreeSet};
 use vcs::webhook::CommandComment;
 
-/// The number of estates that are read at once.
-const AT_ONCE: usize = 8;
 const CLOSED: &str = "This pull request is not open, so it cannot be planned. To plan the branch, \
                       run `plumb submit BRANCH`.";
 const NOT_PERMITTED: &str = "not planned. You need the `plan` permission for this estate in \
@@ -27,8 +23,7 @@ const NO_EARLIER_PLAN: &str = "This pull request has no earlier plan to repeat. 
                                plan it. Pull requests from forks are never planned.";
 
 impl Api<'_> {
-    /// Plans each estate at the pull request's latest commit, which `fetch` looks up. Returns the response and the
-    /// reply.
+    /// Plans the estates at the pull request's latest commit. Returns the response and the reply.
     ///
     /// The pull request must have been planned before. One from a fork never was, so a comment cannot start a plan of
     /// it.
@@ -51,76 +46,72 @@ impl Api<'_> {
                 estates.insert(estate);
             }
         }
-        let known = self.states.pull_request(&comment.repository, comment.pull_request).await?;
-        let begun: Vec<_> =
-            estates.iter().map(|it| self.plan_again(it, known.as_ref(), comment)).collect();
-        let begun: Vec<Option<StoredRun>> = iter(begun).buffered(AT_ONCE).try_collect().await?;
-        let begun: Vec<StoredRun> = begun.into_iter().flatten().collect();
-        if let Some(commit) = &known {
-            let runs = begun.iter().map(|it| (it.estate.clone(), Some(it.id.clone()))).collect();
-            self.expect(commit, Mode::Plan, runs).await?;
+        let mut begun = Some(Vec::new());
+        if let Some(commit) = self.last_commit(comment, &estates).await? {
+            let request = RunsRequest {
+                commit,
+                mode: Mode::Plan,
+                before: None,
+                files: None,
+                login: comment.login.clone(),
+                // This plan is never applied, so it needs no authors.
+                authors: BTreeSet::new(),
+                title: comment.title.clone(),
+                comment: Some(PlanComment { id: comment.id, estates: estates.clone() }),
+            };
+            begun = self.start_runs(&request).await?;
         }
-        let reply = match (names.is_empty(), estates.is_empty(), begun.is_empty()) {
-            (false, ..) => results(&names, &estates, &begun),
+        let is_refused = begun.as_ref().is_some_and(Vec::is_empty);
+        let reply = match (names.is_empty(), estates.is_empty(), is_refused) {
+            (false, ..) => {
+                let runs = begun.as_ref().map(|runs| {
+                    runs.iter().map(|state| (state.estate.0.as_str(), &state.id)).collect()
+                });
+                results(&names, &estates, runs.as_ref())
+            }
             (true, true, _) => NONE_PERMITTED.to_owned(),
             (true, false, true) => NO_EARLIER_PLAN.to_owned(),
             // No reply is needed, because the pull request's plan comment gets updated.
             (true, false, false) => String::new(),
         };
-        let response = match (estates.is_empty(), begun.is_empty()) {
+        let response = match (estates.is_empty(), is_refused) {
             (true, _) => nothing("the comment's author may not plan these estates"),
             (false, true) => nothing("the pull request has no earlier plan to repeat"),
-            (false, false) => self.executed(&begun).await?,
+            (false, false) => delivered(begun),
         };
         Ok((response, reply))
     }
 
-    /// Records one run for each comment and estate, if the estate follows the pull request's target branch.
-    async fn plan_again(
+    /// The last commit that a webhook has named for the comment's pull request. `None` also if there is no estate to plan.
+    async fn last_commit(
         &self,
-        estate: &EstateReference,
-        known: Option<&Commit>,
-        comment: &CommandComment,
-    ) -> Result<Option<StoredRun>, ApiError> {
-        let CommandComment { repository, pull_request, id, login, .. } = comment;
-        let commit = match known {
-            Some(commit) => Some(commit.clone()),
-            None => self.states.pull_request_from_runs(estate, repository, *pull_request).await?,
-        };
-        let branch = self.deployment.estates.get(estate.0.as_str()).map(|it| &it.branch);
-        let Some(commit) = commit.filter(|it| Some(&it.branch) == branch) else { return Ok(None) };
-        let (id, mode) = (id.to_string(), Mode::Plan.to_string());
-        let mut origin = self.states.new_origin(&NewRun {
-            run: derived_id(&[repository, "comment", &id, estate.0.as_str(), &mode]),
-            estate: estate.clone(),
-            mode: Mode::Plan,
-            source: RunSource::Commit(commit),
-            before: None,
-            author: Author::Login(login.clone()),
-            // This plan is never applied, so it needs no authors.
-            authors: BTreeSet::new(),
-            bundle: None,
-            plan: None,
-        });
-        origin.wants_latest_commit = true;
-        origin.title.clone_from(&comment.title);
-        Ok(Some(self.states.begin_run(origin).await?.0))
+        CommandComment { repository, pull_request, .. }: &CommandComment,
+        estates: &BTreeSet<EstateReference>,
+    ) -> Result<Option<Commit>, ApiError> {
+        let mut known = self.states.pull_request(repository, *pull_request).await?;
+        // Earlier releases kept no such record, but gave every estate of the branch a run.
+        for estate in estates.iter().take(MOST_UNCOMPARED) {
+            if known.is_none() {
+                known =
+                    self.states.pull_request_from_runs(estate, repository, *pull_request).await?;
+            }
+        }
+        Ok(known.filter(|_| !estates.is_empty()))
     }
 }
 
-/// The result for each estate that the comment names.
+/// The result for each estate that the comment names. `runs` is `None` if they have yet to be started.
 fn results(
     names: &BTreeSet<&String>,
     permitted: &BTreeSet<EstateReference>,
-    begun: &[StoredRun],
+    runs: Option<&BTreeMap<&str, &RunId>>,
 ) -> String {
     let permitted: BTreeSet<&str> = permitted.iter().map(|estate| estate.0.as_str()).collect();
-    let runs: BTreeMap<&str, &str> =
-        begun.iter().map(|state| (state.estate.0.as_str(), state.id.as_str())).collect();
-    let result = |name: &str| match runs.get(name) {
-        Some(run) => format!("planning again in run {}.", code(run)),
-        None if permitted.contains(name) => format!("not planned. {NO_EARLIER_PLAN}"),
-        None => NOT_PERMITTED.to_owned(),
+    let result = |name: &str| match runs.map(|runs| runs.get(name)) {
+        _ if !permitted.contains(name) => NOT_PERMITTED.to_owned(),
+        Some(Some(run)) => format!("planning again in run {}.", code(run.as_str())),
+        Some(None) => format!("not planned. {NO_EARLIER_PLAN}"),
+        None => "planning again, if the pull request affects it.".to_owned(),
     };
     list(&names.iter().map(|name| ((*name).clone(), result(name))).collect::<Vec<_>>())
 }

@@ -4,6 +4,7 @@ use super::cache;
 use run_model::deployment::{DeployedEstate, Deployment};
 use run_model::host_error::{HostError, RepositoryError};
 use run_model::kind::RunKind;
+use run_model::reference::Mode;
 use run_model::source::{Commit, RunSource};
 use run_step::error::StepError;
 use run_step::step::Step;
@@ -12,6 +13,9 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use vcs::range::CommitRange;
 use vcs::repository::{self, Repository};
+
+/// Runs that are requested within the same period of this many seconds share one comparison of a pull request with its branch.
+const COMPARISON_SHARED_FOR: i64 = 60;
 
 /// The repository's history, with queries about how it affects the run's estate.
 pub(super) struct History<'a> {
@@ -109,10 +113,20 @@ pub(super) async fn is_unrelated_proposal(
     if history.settings.paths.is_empty() {
         return Ok(false);
     }
-    match repository::proposed_files(repository, commit).await? {
-        Some(files) => Ok(!history.touches(&files).await?),
-        None => Ok(false),
-    }
+    let compare = async {
+        // Strings always have a JSON form.
+        let files = repository::proposed_files(repository, commit).await?;
+        Ok(serde_json::to_vec(&files).unwrap_or_default().into())
+    };
+    let period = step.state.request.requested / COMPARISON_SHARED_FOR;
+    let name = format!("{} proposal for {} {period}", commit.repository, commit.branch);
+    let encoded = cache::get_or_download(step, &name, &[&commit.sha], compare).await?;
+    let Ok(Some(files)) = serde_json::from_slice::<Option<Vec<String>>>(&encoded) else {
+        return Ok(false);
+    };
+    let (states, estate) = (&step.states, &step.run.estate);
+    let impact = used_paths::impact_in(Mode::Plan, states, estate, &history.settings, &files);
+    Ok(impact.await? == Impact::Unaffected)
 }
 
 /// Turns a permanent error of the git host into `None`, meaning "unknown". A transient error stays an error, so that the step is

@@ -12,8 +12,10 @@ use language::files::FileKind;
 use modules::bundle::{Bounds, BundleError, BundleFiles};
 use project_settings::EstateTable;
 use run_model::source::Commit;
+use run_model::used_paths::Links;
 use run_step::environment::function::find_estate;
 use run_step::error::StepError;
+use run_step::programs;
 use run_step::step::Step;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -21,14 +23,13 @@ use vcs::repository::{Repositories, Repository};
 
 /// The most paths or repositories that a run's output names.
 const NAMED: usize = 20;
-/// Types of resources and actions that run a program, or hand a directory to one.
-const PROGRAM_TYPES: [&str; 5] =
-    ["external", "local_command", "shell_script", "docker_image", "docker_registry_image"];
 
 /// The files of a run, before its remote modules are installed.
 #[derive(Default)]
 pub(super) struct Checkout {
     pub(super) files: BundleFiles,
+    /// The commit's links. `files` has copies of their targets.
+    pub(super) links: Links,
     /// Lines for the run's output.
     pub(super) notes: Vec<String>,
     /// Set if files were left out because the commit is too large, although the repository does not set `partial_checkout`.
@@ -47,7 +48,7 @@ pub(super) async fn of_commit(
     let deployment = step.environment.deployment().await?;
     let settings = deployment.repositories.get(&commit.repository).cloned().unwrap_or_default();
     let (hosts, source) = ((repositories, &deployment), (repository, commit));
-    let CommitTree { mut files, origins, refused } =
+    let CommitTree { mut files, links, origins, refused } =
         submodules::download(step, hosts, source, &settings.submodules).await?;
     let mut notes: Vec<_> = refused.iter().take(NAMED).map(|it| how_to_allow(it, commit)).collect();
     let is_too_large = !files.outlined_commits().is_empty()
@@ -69,7 +70,7 @@ pub(super) async fn of_commit(
     }
     let oversized =
         (is_too_large && !settings.partial_checkout).then(|| Oversized(commit.repository.clone()));
-    Ok(Checkout { files, notes, oversized })
+    Ok(Checkout { files, links, notes, oversized })
 }
 
 /// The text of `plumb.toml`. It is empty if the file is missing or invalid, which `find_estate` reports.
@@ -155,17 +156,7 @@ impl Oversized {
     /// Returns an error if the estate runs an external program, because files of this oversized commit were left out. Terraform
     /// functions and providers fail on a missing file, but a script may silently skip it.
     pub(super) fn check(&self, estate: &EstateTable, source: &Source) -> Option<Diagnostic> {
-        let program = source.configuration.modules().find_map(|node| {
-            let mut blocks = node.module.resources.iter();
-            let resource = blocks.find(|(resource, block)| {
-                PROGRAM_TYPES.contains(&&*resource.ty) || !block.provisioners.is_empty()
-            });
-            let is_removed = node.module.removed.iter().any(|it| !it.provisioners.is_empty());
-            let resource = resource.map(|(resource, _)| resource.in_module(&node.path).to_string());
-            let action = node.module.actions.keys().find(|it| PROGRAM_TYPES.contains(&&*it.ty));
-            let action = action.map(|it| format!("action.{}.{}", it.ty, it.name));
-            resource.or(action).or_else(|| is_removed.then(|| "a removed block".to_owned()))
-        });
+        let program = programs::in_configuration(&source.configuration);
         let program =
             program.or_else(|| estate.is_prepared().then(|| "its preparation".to_owned()))?;
         let detail = format!(

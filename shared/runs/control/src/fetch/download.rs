@@ -7,6 +7,7 @@ use modules::bundle::{
     ArchiveLayout, Bounds, BundleError, BundleFiles, CommitFiles, OUTLINE_BOUNDS, TreeEntry,
 };
 use run_model::host_error::{HostError, HostErrorKind, RepositoryError};
+use run_model::used_paths::Links;
 use run_step::error::StepError;
 use run_step::step::Step;
 use vcs::repository::Repository;
@@ -21,19 +22,23 @@ const LARGEST_RESTORED: u64 = 4 << 20;
 const RESTORED_BYTES: usize = 32 << 20;
 const AT_ONCE: usize = 8;
 
-/// The files of a commit of the repository `name`, with placeholders for those that are not available. If the commit exceeds the
-/// limits of a source archive, most files are returned as stubs without content.
+/// The files and links of a commit of the repository `name`, with placeholders for files that are not available. If the commit exceeds
+/// the limits of a source archive, most files are returned as stubs without content.
 pub(super) async fn commit_files(
     step: &Step<'_>,
     repository: &dyn Repository,
     name: &str,
     sha: &str,
-) -> Result<BundleFiles, StepError> {
+) -> Result<(BundleFiles, Links), StepError> {
     let download = Box::pin(complete_archive(step, repository, name, sha));
-    // Add a suffix to the cache name. Earlier releases read the cache under the plain repository name, and would mistake the empty stubs
-    // of a large commit for the files' content.
-    let archive = cache::get_or_download(step, &format!("{name} files"), &[sha], download).await?;
-    Ok(BundleFiles::from_archive(&*archive, ArchiveLayout::Plain, OUTLINE_BOUNDS)?)
+    // Earlier releases cache other formats under other names.
+    let cached =
+        cache::get_or_download(step, &format!("{name} checkout"), &[sha], download).await?;
+    let mut parts = cached.splitn(2, |byte| *byte == b'\n');
+    let links = serde_json::from_slice(parts.next().unwrap_or_default());
+    let links = links.map_err(|error| BundleError::Damaged(error.into()))?;
+    let archive = parts.next().unwrap_or_default();
+    Ok((BundleFiles::from_archive(archive, ArchiveLayout::Plain, OUTLINE_BOUNDS)?, links))
 }
 
 /// The host's own archive of a commit. It is needed if the commit was too large to cache whole, so that the cache has only stubs of
@@ -82,7 +87,8 @@ async fn complete_archive(
     Ok(outline)
 }
 
-/// Adds the files that the git host's archive omits, resolves symbolic links, and packs the result into an archive.
+/// Adds the files that the git host's archive omits, and resolves symbolic links. Returns the links as a line of JSON, followed by an
+/// archive of the files.
 async fn complete(
     repository: &dyn Repository,
     mut files: CommitFiles,
@@ -95,9 +101,12 @@ async fn complete(
         (None, Some(path)) => return Err(RepositoryError::ExportIgnore(path.to_owned()).into()),
         (None, None) => {}
     }
+    let links = Links(files.links().map(|(link, target)| (link.into(), target.into())).collect());
+    // Paths that were strings always have a JSON form.
+    let links = serde_json::to_vec(&links).unwrap_or_default();
     let mut files = files.finish()?;
     files.mark_broken_links();
-    Ok(files.to_archive()?)
+    Ok([&links[..], b"\n", &files.to_archive()?[..]].concat().into())
 }
 
 /// Downloads what the archive omits, within the limits. The rest stays marked as missing.

@@ -10,6 +10,7 @@ use language::diagnostics::{Diagnostic, Diagnostics};
 use modules::bundle::{Gap, GapKind, is_configuration};
 use project_settings::paths::normalize;
 use run_model::deployment::DeployedEstate;
+use run_model::used_paths::UsedPaths;
 use run_step::environment::function::OpenBundle;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -33,7 +34,7 @@ pub(super) fn describe(gaps: &[Gap]) -> Vec<String> {
 /// module directories and variable files.
 pub(super) fn check(
     gaps: &[Gap],
-    used: &BTreeSet<String>,
+    used: &UsedPaths,
     bundle: &OpenBundle,
     source: &Source,
     settings: &DeployedEstate,
@@ -41,7 +42,7 @@ pub(super) fn check(
     if gaps.is_empty() {
         return Diagnostics::new();
     }
-    let mut uses = Uses { modules: used.iter().map(PathBuf::from).collect(), ..Uses::default() };
+    let mut uses = Uses { modules: used.whole().map(PathBuf::from).collect(), ..Uses::default() };
     uses.parents = uses.modules.iter().flat_map(|path| path.ancestors()).map(Into::into).collect();
     for path in &settings.paths {
         uses.add_path(normalize(Path::new(path)));

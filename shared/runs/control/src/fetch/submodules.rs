@@ -5,6 +5,7 @@ use modules::bundle::{BundleError, BundleFiles, Mount};
 use run_model::deployment::Deployment;
 use run_model::host_error::{HostError, HostErrorKind, RepositoryError};
 use run_model::source::{Commit, RevisionName};
+use run_model::used_paths::Links;
 use run_step::error::StepError;
 use run_step::step::Step;
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,6 +30,8 @@ pub(super) struct Origin {
 /// are placeholders.
 pub(super) struct CommitTree {
     pub(super) files: BundleFiles,
+    /// The links of the commit itself. A change of a submodule's links is a change of the whole submodule.
+    pub(super) links: Links,
     pub(super) origins: Vec<Origin>,
     /// The repositories of the submodules that the deployment does not allow.
     pub(super) refused: BTreeSet<String>,
@@ -41,7 +44,8 @@ pub(super) async fn download(
     (repository, commit): (Arc<dyn Repository>, &Commit),
     allowed: &[String],
 ) -> Result<CommitTree, StepError> {
-    let files = download::commit_files(step, &*repository, &commit.repository, &commit.sha).await?;
+    let (files, links) =
+        download::commit_files(step, &*repository, &commit.repository, &commit.sha).await?;
     let root = Origin { repository, name: commit.repository.clone(), sha: commit.sha.clone() };
     let mut bytes = content_size(&files);
     // These lists are filled breadth first, so a submodule always comes after the repository that contains it. The final loop relies on
@@ -69,7 +73,7 @@ pub(super) async fn download(
                 }
                 let repository = repositories.open(name).await?;
                 let files = download::commit_files(step, &*repository, name, &mount.commit).await;
-                let files = files.map_err(|error| of_submodule(error, &mount))?;
+                let (files, _) = files.map_err(|error| of_submodule(error, &mount))?;
                 bytes += content_size(&files);
                 if bytes > MOST_BYTES {
                     return Err(BundleError::TooLarge { limit: MOST_BYTES, unit: "bytes" }.into());
@@ -85,7 +89,7 @@ pub(super) async fn download(
         let (parents, children) = commits.split_at_mut(*child);
         parents[*parent].mount(mount, &children[0])?;
     }
-    Ok(CommitTree { files: commits.swap_remove(0), origins, refused })
+    Ok(CommitTree { files: commits.swap_remove(0), links, origins, refused })
 }
 
 fn content_size(files: &BundleFiles) -> u64 {

@@ -4,7 +4,7 @@ use super::Report;
 use super::comment::{comment, status_line};
 use run_model::codes::UNTOUCHED;
 use run_model::host_error::{HostError, HostErrorKind};
-use run_model::reference::Mode;
+use run_model::reference::{EstateReference, Mode};
 use run_model::run::Run;
 use run_model::source::{Commit, RunSource};
 use run_model::status::Status;
@@ -124,6 +124,16 @@ impl StatusUpdate {
             description: status_line(report),
             link: report.link.clone(),
         })
+    }
+
+    /// The status of an estate that gets no run for a pull request. It reads like that of a run which has found the same.
+    pub(super) fn of_unaffected(estate: &EstateReference, link: Option<String>) -> StatusUpdate {
+        StatusUpdate {
+            context: format!("plumbline/{}", estate.0),
+            state: CommitState::Success,
+            description: format!("Nothing to do ({UNTOUCHED})"),
+            link,
+        }
     }
 
     pub(super) async fn write(

@@ -23,6 +23,8 @@ pub(super) struct CommentInput<'a> {
     pub(super) sections: &'a [Section],
     /// The estates that are expected to report on the commit but have no result yet.
     pub(super) missing: &'a [&'a str],
+    /// The number of estates that have no run, because the commit does not affect them.
+    pub(super) unaffected: usize,
     /// The address of the rollout's page.
     pub(super) link: Option<&'a str>,
     /// The host's size limit, in bytes.
@@ -101,7 +103,8 @@ impl<'a> CommentInput<'a> {
             let sections = self.sections.iter().filter(|it| it.weight == weight);
             sections.map(|it| it.estate.as_str()).collect::<Vec<&'a str>>()
         };
-        let (unchanged, untouched) = (with(Weight::Unchanged), with(Weight::Untouched));
+        let (unchanged, untouched) =
+            (with(Weight::Unchanged), with(Weight::Untouched).len() + self.unaffected);
         let mut room = self.room / 8;
         let named = unchanged.iter().take_while(|name| take(&mut room, code(name).len() + 2));
         let named: BTreeSet<&str> = named.copied().collect();
@@ -109,8 +112,8 @@ impl<'a> CommentInput<'a> {
         if !unchanged.is_empty() {
             lines.push_str(&format!("No changes: {}.\n\n", names(&unchanged, named.len())));
         }
-        if !untouched.is_empty() {
-            lines.push_str(&format!("Not affected: {}.\n\n", estates(untouched.len())));
+        if untouched > 0 {
+            lines.push_str(&format!("Not affected: {}.\n\n", estates(untouched)));
         }
         if !self.missing.is_empty() {
             lines.push_str(&format!("**No result yet:** {}.\n\n", names(self.missing, MOST_NAMED)));

@@ -16,11 +16,13 @@ mod repair;
 mod rollout;
 mod stage_gaps;
 mod stage_gate;
+mod starting;
 
 pub use catch_up::{ReconcileInvocation, ReconcileRequest};
 pub(crate) use graph::note_declared;
 pub use graph::{Dependencies, Dependency, Graph};
 pub use rollout::enlist;
+pub use starting::{MOST_UNCOMPARED, PlanComment, RunsRequest, StartInvocation, Starter};
 
 use crate::effects;
 use crate::window::Windows;

@@ -4,6 +4,7 @@ use super::{rendering, review};
 use crate::notify::annotations::rollback_warning;
 use crate::origin::stop_notice;
 use crate::review::{RenderedPlan, early};
+use crate::usage;
 use engine_model::verdict::Outcome;
 use run_model::reference::{Answer, Invocation, Mode, RunReference};
 use run_step::environment::function::FunctionEnvironment;
@@ -68,6 +69,7 @@ pub(crate) async fn render_early(
                 Err(error) => without_plan(format!("Its early plan cannot be used: {error}.")),
             },
         };
+        usage::after_plan(step).await?;
         step.states.record_early_plan(&step.run.estate, &step.run.run, &plan).await?;
         Ok(Answer::Success { run: step.run.clone() })
     })

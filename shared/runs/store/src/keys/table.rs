@@ -78,6 +78,7 @@ table! {
     "artifacts/*/plans/*" read [plan validate apply report] write [plan] {
         /// The plan's masks and written files have this key with the suffixes `.masks` and `.files`.
         fn saved_plan(estate: &Estate, id: &str) -> Key = "{estate}/plans/{id}";
+        fn plan_usage(estate: &Estate, run: &RunId) -> Key = "{estate}/plans/usage/{run}";
         fn early_plan_results(estate: &Estate) -> String = "{estate}/plans/early";
     }
     // The engine builds the keys of these three.
@@ -115,6 +116,7 @@ table! {
     "runs/~commits/*" read [fetch] write [fetch] {
         expiry = rule("DownloadLeases").days(14);
         fn download_lease(digest: &dyn Display) -> Key = "~commits/{digest}";
+        fn links(id: &str) -> Key = "~commits/links/{id}.json";
     }
     "runs/~rendered/*" write [report] {
         fn renderings_of(estate: &Estate) -> String = "~rendered/{estate}/";
@@ -136,7 +138,7 @@ table! {
         fn ledgers() -> String = "~ledger/estates/";
         fn ledger(estate: &Estate) -> Key = "~ledger/estates/{estate}.json";
     }
-    "runs/~ledger/paths/*" read [fetch] write [fetch] {
+    "runs/~ledger/paths/*" read [fetch] write [fetch report] {
         fn all_used_paths() -> String = "~ledger/paths/";
         fn used_paths(estate: &Estate) -> Key = "~ledger/paths/{estate}.json";
     }
@@ -178,6 +180,8 @@ table! {
     "runs/~outbox/*" write [api report] {
         expiry = rule("UnsentMessages").days(14);
         fn message(id: &dyn Display) -> Key = "~outbox/{id}";
+        /// A webhook whose runs an execution starts.
+        fn runs_request(id: &RunId) -> Key = "~outbox/webhooks/{id}.json";
     }
     // What statuses, comments and chat messages should show. A subject is the digest of a commit, a pull request or a channel.
     "runs/~hosts/*" write [report] {

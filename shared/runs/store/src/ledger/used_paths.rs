@@ -1,62 +1,24 @@
-//! Decides whether a commit affects an estate: whether it changes the estate's `paths`, or a module or variable file that the
-//! estate uses. If those are not known yet, it does.
+//! Decides whether a change affects an estate: whether it is under the estate's `paths`, or among the files that its plans have used.
 //!
-//! `api` must decide this immediately for a push, without reading the repository, so `fetch` records the paths that each estate
-//! uses. It adds to the recorded set instead of replacing it, because commits are fetched in any order and from many branches,
-//! and an extra plan is harmless.
+//! An estate is unaffected only if that is known, which takes a complete plan of the newest commit that has had a run. The paths of
+//! earlier commits are kept until that commit is applied. Previews count only for pull requests, and only until the branch has
+//! had a run.
 
 use super::branch::Branch;
 use crate::cache::{self, Source};
 use crate::document::{Document, IfDamaged};
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
+use records::{Key, StoreError};
 use run_model::deployment::{DeployedEstate, Deployment};
+use run_model::ids::derived_id;
 use run_model::reference::{EstateReference, Mode};
+use run_model::source::Commit;
+use run_model::used_paths::{ChangedPaths, Links, PlanUsage, UsedPaths};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
-
-/// A path that has been unused for this many days is dropped by the next commit on the estate's branch.
-const KEPT_DAYS: i64 = 30;
-const DAY: i64 = 24 * 60 * 60;
-
-/// Paths relative to the repository root, each with the day (since the epoch) when it was last used.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-struct UsedPaths(BTreeMap<String, i64>);
-
-impl Document for UsedPaths {
-    const IF_DAMAGED: IfDamaged = IfDamaged::Replace;
-}
-
-struct ChangedPaths<'f> {
-    files: BTreeSet<&'f Path>,
-    /// The files, with all directories above them.
-    ancestors: BTreeSet<&'f Path>,
-}
-
-impl ChangedPaths<'_> {
-    fn of(files: &[String]) -> ChangedPaths<'_> {
-        let files: BTreeSet<&Path> = files.iter().map(Path::new).collect();
-        ChangedPaths { ancestors: files.iter().copied().flat_map(Path::ancestors).collect(), files }
-    }
-
-    fn contains(&self, path: &str) -> bool {
-        let path = Path::new(path).strip_prefix(".").unwrap_or(Path::new(path));
-        // A submodule or a link to a directory is listed as one changed file.
-        self.ancestors.contains(path) || path.ancestors().any(|above| self.files.contains(above))
-    }
-
-    /// Whether the changed files affect an estate, judging only by its `paths` setting. `None` if that is not enough to decide.
-    fn affect_settings(&self, settings: &DeployedEstate) -> Option<bool> {
-        let matches =
-            settings.paths.is_empty() || settings.paths.iter().any(|it| self.contains(it));
-        (matches || self.files.is_empty()).then_some(!self.files.is_empty())
-    }
-
-    fn affect_used(&self, used: Option<&UsedPaths>) -> bool {
-        used.is_none_or(|used| used.0.keys().any(|path| self.contains(path)))
-    }
-}
+use std::collections::BTreeMap;
+use std::mem::take;
+use std::path::{Path, PathBuf};
 
 /// Whether a change affects an estate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,6 +30,113 @@ pub enum Impact {
     Unaffected,
 }
 
+/// What is known about the files that an estate uses.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Usage {
+    /// The newest commit of the branch that has had a run of the whole estate.
+    newest: Option<Newest>,
+    /// What other commits of the branch have used, since the applied one.
+    earlier: UsedPaths,
+    /// What previews have used, while there is no `newest`.
+    previews: Option<UsedPaths>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+struct Newest {
+    commit: String,
+    paths: UsedPaths,
+    is_complete: bool,
+}
+
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+#[serde(untagged)]
+enum Stored {
+    Usage(Usage),
+    /// Earlier releases knew only modules and variable files, and stored each with the day of its last use.
+    Configuration(BTreeMap<PathBuf, i64>),
+}
+
+impl Document for Stored {
+    const IF_DAMAGED: IfDamaged = IfDamaged::Replace;
+}
+
+impl Document for Links {
+    const IF_DAMAGED: IfDamaged = IfDamaged::Replace;
+}
+
+impl From<Stored> for Usage {
+    fn from(stored: Stored) -> Usage {
+        match stored {
+            Stored::Usage(usage) => usage,
+            Stored::Configuration(paths) => {
+                Usage { earlier: paths.into_keys().collect(), ..Usage::default() }
+            }
+        }
+    }
+}
+
+impl Usage {
+    /// Makes this commit the newest. What the estate uses is then unknown, until the commit has been planned.
+    pub fn expect_plan(&mut self, commit: &str) {
+        if self.newest.as_ref().is_none_or(|newest| newest.commit != commit) {
+            let (commit, paths) = (commit.to_owned(), UsedPaths::default());
+            let replaced = self.newest.replace(Newest { commit, paths, is_complete: false });
+            self.earlier.merge(replaced.map(|it| it.paths).unwrap_or_default());
+            self.previews = None;
+        }
+    }
+
+    /// Adds what a commit of the branch has used.
+    pub fn add(&mut self, commit: &str, PlanUsage { paths, is_complete }: PlanUsage) {
+        match self.newest.as_mut().filter(|newest| newest.commit == commit) {
+            Some(newest) => {
+                newest.paths.merge(paths);
+                newest.is_complete |= is_complete;
+            }
+            None => self.earlier.merge(paths),
+        }
+    }
+
+    /// Drops the paths of other commits, if this one is the newest. Call it if no other can be applied any more.
+    pub fn keep_only(&mut self, commit: &str) {
+        if self.newest.as_ref().is_some_and(|newest| newest.commit == commit && newest.is_complete)
+        {
+            self.earlier = UsedPaths::default();
+        }
+    }
+
+    /// Adds what a complete preview has used.
+    pub fn add_preview(&mut self, paths: UsedPaths) {
+        if self.newest.is_none() {
+            self.previews.get_or_insert_default().merge(paths);
+        }
+    }
+
+    fn impact(&self, changed: &ChangedPaths<'_>, mode: Mode) -> Impact {
+        let (paths, is_complete) = match (&self.newest, &self.previews) {
+            (Some(newest), _) => (Some(&newest.paths), newest.is_complete),
+            (None, Some(previews)) if mode == Mode::Plan => (Some(previews), true),
+            (None, _) => (None, false),
+        };
+        match paths.into_iter().chain([&self.earlier]).any(|paths| paths.has_any(changed)) {
+            true => Impact::Affected,
+            false if is_complete => Impact::Unaffected,
+            false => Impact::Unknown,
+        }
+    }
+}
+
+/// The impact of a change, if the estate's `paths` are enough to tell.
+fn impact_by_settings(settings: &DeployedEstate, changed: &ChangedPaths<'_>) -> Option<Impact> {
+    let DeployedEstate { paths, .. } = settings;
+    let is_listed = paths.is_empty() || paths.iter().any(|it| changed.contains(Path::new(it)));
+    if changed.is_empty() {
+        Some(Impact::Unaffected)
+    } else {
+        is_listed.then_some(Impact::Affected)
+    }
+}
+
 /// How a change to these files on its branch affects the estate. Costs at most two reads.
 pub async fn impact(
     states: &RunStates,
@@ -75,100 +144,159 @@ pub async fn impact(
     settings: &DeployedEstate,
     files: &[String],
 ) -> Result<Impact, RunStateError> {
-    let changed = ChangedPaths::of(files);
-    let affects = match changed.affect_settings(settings) {
-        Some(affects) => affects,
-        None => match read(states, estate).await? {
-            Some(used) => changed.affect_used(Some(&used)),
-            None => return Ok(Impact::Unknown),
-        },
-    };
-    Ok(if affects { Impact::Affected } else { Impact::Unaffected })
+    impact_in(Mode::Deploy, states, estate, settings, files).await
 }
 
-/// Whether a change to these files affects the estate. Costs at most two reads.
+/// Like [`impact`]. In mode `plan`, the change is that of a pull request.
+pub async fn impact_in(
+    mode: Mode,
+    states: &RunStates,
+    estate: &EstateReference,
+    settings: &DeployedEstate,
+    files: &[String],
+) -> Result<Impact, RunStateError> {
+    let changed = ChangedPaths::of(files);
+    match impact_by_settings(settings, &changed) {
+        Some(impact) => Ok(impact),
+        None => Ok(read(states, estate).await?.impact(&changed, mode)),
+    }
+}
+
+/// Whether a change to these files on its branch may affect the estate.
 pub async fn touches(
     states: &RunStates,
     estate: &EstateReference,
     settings: &DeployedEstate,
     files: &[String],
 ) -> Result<bool, RunStateError> {
-    let changed = ChangedPaths::of(files);
-    match changed.affect_settings(settings) {
-        Some(affects) => Ok(affects),
-        None => Ok(changed.affect_used(read(states, estate).await?.as_ref())),
-    }
+    Ok(impact(states, estate, settings, files).await? != Impact::Unaffected)
 }
 
-/// The estates of a branch that a change to these files affects. If the files are unknown, that is all of them. The number of
-/// requests does not grow with the number of estates.
+/// Those of `files` that are known to be the estate's own: they are under `paths`, or a commit of its branch has used them. That
+/// excludes `plumb.toml`, which all estates share. The estate need not be in the deployment's settings any more.
+pub async fn own_files(
+    states: &RunStates,
+    estate: &EstateReference,
+    paths: &[String],
+    files: &[String],
+) -> Result<Vec<String>, RunStateError> {
+    let Usage { newest, earlier: mut own, .. } = read(states, estate).await?;
+    own.merge(newest.map(|newest| newest.paths).unwrap_or_default());
+    paths.iter().for_each(|path| own.add(path.into()));
+    let is_own = |file: &&String| {
+        *file != project_settings::FILE
+            && own.has_any(&ChangedPaths::of(std::slice::from_ref(file)))
+    };
+    Ok(files.iter().filter(is_own).cloned().collect())
+}
+
+/// The estates of a branch that a change to these files on it may affect. If the files are unknown, that is all of them. The number
+/// of requests does not grow with the number of estates.
 pub async fn touched_estates(
     states: &RunStates,
     deployment: &Deployment,
     branch: &Branch,
     files: Option<&[String]>,
 ) -> Vec<EstateReference> {
+    touched_estates_in(Mode::Deploy, states, deployment, branch, files, usize::MAX).await
+}
+
+/// Like [`touched_estates`]. In mode `plan`, the change is that of a pull request. If the cached records of more than `most_reads`
+/// estates are outdated, the remaining estates count as touched.
+pub async fn touched_estates_in(
+    mode: Mode,
+    states: &RunStates,
+    deployment: &Deployment,
+    branch: &Branch,
+    files: Option<&[String]>,
+    most_reads: usize,
+) -> Vec<EstateReference> {
     let changed = files.map(ChangedPaths::of);
     let (mut touched, mut undecided) = (Vec::new(), Vec::new());
     for (name, settings) in deployment.following(&branch.repository, &branch.name) {
         // The names were validated when the deployment's settings were loaded.
         let Ok(estate) = EstateReference::try_from(name.to_owned()) else { continue };
-        match changed.as_ref().map_or(Some(true), |it| it.affect_settings(settings)) {
-            Some(true) => touched.push(estate),
-            Some(false) => {}
+        match changed.as_ref().map_or(Some(Impact::Unknown), |it| impact_by_settings(settings, it))
+        {
+            Some(Impact::Affected | Impact::Unknown) => touched.push(estate),
+            Some(Impact::Unaffected) => {}
             None => undecided.push(estate),
         }
     }
     if let Some(changed) = changed.filter(|_| !undecided.is_empty()) {
-        let used = read_all(states, &undecided).await;
-        // If the used paths cannot be read, treat these estates as affected. The `fetch` step of each run then decides whether it plans.
-        let used = used.unwrap_or_default();
-        undecided.retain(|it| changed.affect_used(used.get(it).and_then(Option::as_ref)));
+        // An estate whose record cannot be read gets a run, whose `fetch` step decides whether it plans.
+        let known = read_many(states, &undecided, most_reads).await.unwrap_or_default();
+        let impact = |estate: &EstateReference| Some(known.get(estate)?.impact(&changed, mode));
+        undecided.retain(|estate| impact(estate) != Some(Impact::Unaffected));
         touched.extend(undecided);
         touched.sort();
     }
     touched
 }
 
-/// Records the paths that an estate uses at one commit.
-pub async fn note(
+/// Changes what is known about an estate. `change` may be called several times.
+pub async fn change(
     states: &RunStates,
     estate: &EstateReference,
-    mode: Mode,
-    paths: &BTreeSet<String>,
+    change: impl Fn(&mut Usage) + Send + Sync,
 ) -> Result<(), RunStateError> {
-    let (known, today) = (read(states, estate).await?, states.clock().seconds() / DAY);
-    let is_noted = |used: &UsedPaths| paths.iter().all(|path| used.0.get(path) == Some(&today));
-    if known.as_ref().is_some_and(is_noted) {
+    let known = read(states, estate).await?;
+    let mut changed = known.clone();
+    change(&mut changed);
+    if changed == known {
         return Ok(());
     }
-    let note = |used: &mut Option<UsedPaths>| {
-        let used = &mut used.get_or_insert_with(|| known.clone().unwrap_or_default()).0;
-        // A plan-only run expires nothing: the branch may still use paths that a pull request does not.
-        used.retain(|_, seen| mode == Mode::Plan || *seen >= today - KEPT_DAYS);
-        used.extend(paths.iter().map(|path| (path.clone(), today)));
+    let change = |stored: &mut Option<Stored>| {
+        let mut usage = take(stored).map_or_else(|| known.clone(), Usage::from);
+        change(&mut usage);
+        *stored = Some(Stored::Usage(usage));
     };
-    states.change_document(&keys::used_paths(estate)?, note).await.map(drop)
+    states.change_document(&keys::used_paths(estate)?, change).await.map(drop)
 }
 
-async fn read_all(
+/// Records the links of a run's commit, if it has any.
+pub async fn record_links(
+    states: &RunStates,
+    commit: &Commit,
+    links: &Links,
+) -> Result<(), RunStateError> {
+    if links.0.is_empty() {
+        return Ok(());
+    }
+    // The runs of a pull request's commit may plan different merges of it, so their links add up.
+    let add = |known: &mut Option<Links>| known.get_or_insert_default().0.extend(links.0.clone());
+    states.change_document(&links_key(commit)?, add).await.map(drop)
+}
+
+pub async fn links(states: &RunStates, commit: &Commit) -> Result<Links, RunStateError> {
+    Ok(states.document(&links_key(commit)?).await?.unwrap_or_default())
+}
+
+fn links_key(commit: &Commit) -> Result<Key, StoreError> {
+    keys::links(derived_id(&[&commit.repository, &commit.sha]).as_str())
+}
+
+async fn read_many(
     states: &RunStates,
     estates: &[EstateReference],
-) -> Result<BTreeMap<EstateReference, Option<UsedPaths>>, RunStateError> {
+    mut most_reads: usize,
+) -> Result<BTreeMap<EstateReference, Usage>, RunStateError> {
     let source = Source {
         cache: keys::used_paths_cache()?,
         prefix: keys::all_used_paths(),
         key: keys::used_paths,
     };
-    cache::read_all(states, source, estates, |estate, _| read(states, estate)).await
+    let read = |estate, _| {
+        most_reads = most_reads.checked_sub(1)?;
+        Some(async move { read(states, estate).await.map(Some) })
+    };
+    cache::read_some(states, source, estates, read).await
 }
 
-async fn read(
-    states: &RunStates,
-    estate: &EstateReference,
-) -> Result<Option<UsedPaths>, RunStateError> {
-    match states.document(&keys::used_paths(estate)?).await? {
-        Some(used) => Ok(Some(used)),
-        None => states.document(&keys::legacy_used_paths(estate)?).await,
-    }
+async fn read(states: &RunStates, estate: &EstateReference) -> Result<Usage, RunStateError> {
+    let stored: Option<Stored> = match states.document(&keys::used_paths(estate)?).await? {
+        Some(stored) => Some(stored),
+        None => states.document(&keys::legacy_used_paths(estate)?).await?,
+    };
+    Ok(stored.map(Usage::from).unwrap_or_default())
 }

@@ -77,9 +77,18 @@ impl TallyId {
 pub struct Members {
     pub commit: Commit,
     estates: BTreeMap<String, Option<Expected>>,
+    /// The estates that get no run because the commit does not affect them, each with the time when that was found.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    unaffected: BTreeMap<String, i64>,
 }
 
 impl Document for Members {}
+
+impl Members {
+    fn new(commit: &Commit) -> Members {
+        Members { commit: commit.clone(), estates: BTreeMap::new(), unaffected: BTreeMap::new() }
+    }
+}
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Expected {
@@ -183,8 +192,7 @@ impl RunStates {
     ) -> Result<(), RunStateError> {
         let since = self.clock().seconds();
         let add = |members: &mut Option<Members>| {
-            let new = || Members { commit: commit.clone(), estates: BTreeMap::new() };
-            let estates = &mut members.get_or_insert_with(new).estates;
+            let estates = &mut members.get_or_insert_with(|| Members::new(commit)).estates;
             for (estate, run) in runs {
                 let known = estates.entry(estate.0.to_string()).or_default();
                 let is_new = |run: &&RunId| known.as_ref().is_none_or(|it| it.run != **run);
@@ -192,6 +200,20 @@ impl RunStates {
                     *known = Some(Expected { run: run.clone(), since });
                 }
             }
+        };
+        self.change_document(&keys::tally_members(id.as_str())?, add).await.map(drop)
+    }
+
+    /// Records that the previews of a commit need no run for these estates.
+    pub async fn record_unaffected(
+        &self,
+        commit: &Commit,
+        estates: &[EstateReference],
+    ) -> Result<(), RunStateError> {
+        let (id, now) = (TallyId::previews(commit), self.clock().seconds());
+        let add = |members: &mut Option<Members>| {
+            let unaffected = &mut members.get_or_insert_with(|| Members::new(commit)).unaffected;
+            unaffected.extend(estates.iter().map(|estate| (estate.0.to_string(), now)));
         };
         self.change_document(&keys::tally_members(id.as_str())?, add).await.map(drop)
     }

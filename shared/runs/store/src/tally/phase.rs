@@ -80,6 +80,10 @@ pub(super) fn of_estates(
         };
         candidates.push((decoded(&encode(estate)), rank, run.cloned()));
     }
+    for (estate, since) in members.iter().flat_map(|members| &members.unaffected) {
+        let rank = (Weight::Full, *since, false, Phase::Untouched);
+        candidates.push((decoded(&encode(estate)), rank, None));
+    }
     // A later entry replaces an earlier one.
     candidates.sort();
     let mut newest = BTreeMap::new();

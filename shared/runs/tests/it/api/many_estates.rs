@@ -409,9 +409,10 @@ async fn a_run_that_no_summary_shows_is_recovered_when_its_estate_has_its_turn()
 }
 
 #[tokio::test]
-async fn a_push_to_a_thousand_estates_reads_the_runs_of_a_hundred() {
-    // In the first case, the push creates the branch. In both cases, the changed files are unknown.
-    for before in ["0", "a"] {
+async fn a_webhook_for_a_thousand_estates_starts_one_execution_and_reads_few_records() {
+    // The first push creates the branch. Only the last lists its files, but it is not known what the estates use.
+    for (before, commits) in [("0", json!([])), ("a", json!([])), ("a", json!([{"added": ["x"]}]))]
+    {
         let fleet = fleet(1_000).await;
         for estate in &fleet.estates {
             fleet.check(estate, &format!("{estate}-check"), None).await;

@@ -50,6 +50,7 @@ impl World {
 pub(super) async fn messages(world: &World, run: &RunState) -> Vec<Value> {
     let (environment, endpoint) = (&world.scene.environment, Arc::new(Endpoint::default()));
     let hosts = RepositoryHosts {
+        app_tokens: Default::default(),
         deployment: environment.deployment().await.unwrap(),
         secrets: endpoint.clone(),
         https: endpoint.clone(),

@@ -89,6 +89,7 @@ impl FakeHost {
         environment: &FunctionEnvironment,
     ) -> RepositoryHosts {
         RepositoryHosts {
+            app_tokens: Default::default(),
             deployment: environment.deployment().await.unwrap(),
             secrets: Arc::new(AnyToken),
             https: self.clone(),

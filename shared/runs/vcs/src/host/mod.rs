@@ -2,6 +2,7 @@
 
 mod access;
 mod api;
+mod app_tokens;
 mod github;
 mod github_app;
 mod github_compare;
@@ -14,6 +15,7 @@ mod reviews;
 mod test_merge;
 
 pub use access::AccessGap;
+pub use app_tokens::AppTokens;
 pub use github::GitHub;
 pub use gitlab::GitLab;
 pub use merge_lookup::MergeLookup;
@@ -25,7 +27,7 @@ use async_trait::async_trait;
 use engine_model::environment::clock::Clock;
 use project_settings::secrets::Secrets;
 use providers::https::Https;
-use run_model::deployment::{Deployment, HostKind, RepositoryTable};
+use run_model::deployment::{Deployment, GitHubAppTable, HostKind, RepositoryTable};
 use run_model::host_error::{HostError, RepositoryError};
 use run_model::source::Commit;
 use std::collections::BTreeSet;
@@ -114,6 +116,8 @@ pub struct RepositoryHosts {
     pub https: Arc<dyn Https>,
     /// The clock for app JWTs and rate limits.
     pub clock: Arc<dyn Clock>,
+    /// The tokens that GitHub Apps were given earlier.
+    pub app_tokens: AppTokens,
 }
 
 impl RepositoryHosts {
@@ -142,17 +146,24 @@ impl RepositoryHosts {
     /// Like [`RepositoryHosts::of`], with another client.
     pub async fn through(
         &self,
-        https: Arc<dyn Https>,
+        mut https: Arc<dyn Https>,
         repository: &str,
     ) -> Result<Arc<dyn RepositoryHost>, RepositoryError> {
         let unknown = || RepositoryError::Unknown(repository.to_owned());
         let table: &RepositoryTable =
             self.deployment.repositories.get(repository).ok_or_else(unknown)?;
         let api = table.api.as_deref();
-        let token = match (&table.token, self.as_app(https.clone(), repository, table).await?) {
+        let token = match (&table.token, &table.app) {
             (Some(name), _) => Some(self.secrets.read(name).await?),
             (None, Some(app)) => {
-                Some(app.installation_token().await.map_err(RepositoryError::App)?)
+                let cached = self.app_tokens.of((repository.to_owned(), table.api.clone(), app.id));
+                let request = async {
+                    let app = self.as_app(https.clone(), (repository, api), app).await?;
+                    app.installation_token().await.map_err(RepositoryError::App)
+                };
+                let token = cached.get(self.clock.seconds(), request).await?;
+                https = cached.dropped_if_refused(https);
+                Some(token)
             }
             (None, None) => None,
         };
@@ -167,27 +178,26 @@ impl RepositoryHosts {
     /// # Errors
     /// If the app's installation cannot be read.
     pub async fn app_gaps(&self, repository: &str) -> Result<Vec<AccessGap>, RepositoryError> {
-        let Some(table) = self.deployment.repositories.get(repository) else {
+        let Some(RepositoryTable { token: None, app: Some(app), api, .. }) =
+            self.deployment.repositories.get(repository)
+        else {
             return Ok(Vec::new());
         };
-        let Some(app) = self.as_app(self.https.clone(), repository, table).await? else {
-            return Ok(Vec::new());
-        };
+        let app = self.as_app(self.https.clone(), (repository, api.as_deref()), app).await?;
         Ok(access::of_app(&app.installation().await.map_err(RepositoryError::App)?.events))
     }
 
-    /// A client that authenticates as the repository's GitHub App itself, if the repository uses one.
+    /// A client that authenticates as the repository's GitHub App itself.
     async fn as_app(
         &self,
         https: Arc<dyn Https>,
-        repository: &str,
-        table: &RepositoryTable,
-    ) -> Result<Option<GitHub>, RepositoryError> {
-        let (None, Some(app)) = (&table.token, &table.app) else { return Ok(None) };
+        (repository, api): (&str, Option<&str>),
+        app: &GitHubAppTable,
+    ) -> Result<GitHub, RepositoryError> {
         let key = self.secrets.read(&app.private_key).await?;
         let proof = github_app::web_token(app.id, &key, self.clock.seconds());
         let proof = proof.ok_or_else(|| RepositoryError::AppKey(app.private_key.clone()))?;
-        Ok(Some(GitHub::new(https, repository, table.api.as_deref(), Some(proof))))
+        Ok(GitHub::new(https, repository, api, Some(proof)))
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::prepare::Prepared;
 use super::purpose::Purpose;
+use super::usage;
 use crate::apply_overlap::overlaps_apply;
 use crate::live_log::LiveLog;
 use crate::long_runner::refuse_interrupted;
@@ -22,6 +23,7 @@ use run_model::runner::StepName;
 use run_step::error::StepError;
 use run_step::output::StepOutput;
 use run_step::step::Step;
+use run_step::used_paths::Observer;
 use run_step::variables;
 use run_step::workload::{self, Workload};
 use run_store::events;
@@ -51,6 +53,8 @@ pub(super) async fn plan(
     if !deployment.checks_of(&step.run.estate.0).is_empty() {
         context.environment.hooks.push(step.redactor.observer());
     }
+    let observer = Observer::attach(&checkout.bundle, &mut context.environment);
+    observer.add(checkout.preparation.unit.as_ref().map_or(&[], |unit| &unit.sources));
     let log = LiveLog::attach(step, StepName::Plan, context);
     let planning = handlers::plan::plan(context, request);
     let (outcome, cancelled_by) = log.record(step, inputs, Box::pin(planning)).await;
@@ -83,6 +87,9 @@ pub(super) async fn plan(
     let identity = inputs.identities.check(&outcome.saved, &source.configuration).into_iter();
     diagnostics.extend(identity.map(|it| if only_reports { it.as_warning() } else { it }));
     step.redactor.of_plan(outcome.plan());
+    let mut used = observer.usage(&outcome.saved);
+    used.is_complete &= !diagnostics.has_errors();
+    usage::store(step, (checkout, source), used).await?;
     Box::pin(inventory::after_plan(step, &context.estate, &outcome)).await;
     Box::pin(resolution::plan(&options, context, &mut outcome.saved)).await?;
     // Count both changes and refreshed objects, because a refresh-only plan has no changes and a first plan has refreshed nothing.

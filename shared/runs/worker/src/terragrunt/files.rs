@@ -38,7 +38,11 @@ struct File {
     is_rendered: bool,
 }
 
-pub(super) struct UnitFiles(Vec<File>);
+pub(super) struct UnitFiles {
+    configuration: Vec<File>,
+    /// The absolute paths of all files that the unit includes or reads.
+    pub(super) paths: Vec<PathBuf>,
+}
 
 impl UnitFiles {
     pub(super) fn read(found: &[u8], unit: &Path, checkout: &Path) -> Result<UnitFiles, String> {
@@ -61,13 +65,13 @@ impl UnitFiles {
                 is_rendered: rendered.contains(path),
             })
         });
-        Ok(UnitFiles(files.collect()))
+        Ok(UnitFiles { configuration: files.collect(), paths: all.into_iter().collect() })
     }
 
     /// Refuses values that Terragrunt would compute differently for the apply. `differing` names the environment variables that
     /// differ between the two steps.
     pub(super) fn check(&self, differing: &BTreeSet<&str>) -> Result<(), String> {
-        for File { name, text, .. } in &self.0 {
+        for File { name, text, .. } in &self.configuration {
             let is_code = |line: &&str| !line.starts_with('#') && !line.starts_with("//");
             let code: String = text.lines().map(str::trim).filter(is_code).collect();
             let code = code.replace(' ', "");
@@ -99,7 +103,7 @@ impl UnitFiles {
                 && sets("mock_outputs")
                 && MOCKING.into_iter().any(sets)
         };
-        let hidden = self.0.iter().filter(move |file| {
+        let hidden = self.configuration.iter().filter(move |file| {
             if file.is_rendered {
                 return false;
             }

@@ -53,6 +53,9 @@ pub(crate) struct Unit {
     /// The unit's input variables. They are not stored, because only planning needs them and the plan holds their values.
     #[serde(skip)]
     pub(crate) inputs: UnitInputs,
+    /// The files that Terragrunt says it has read, and the directory of a local `source`. Only planning needs them.
+    #[serde(skip)]
+    pub(crate) sources: Vec<PathBuf>,
 }
 
 /// The `inputs` of a unit, and its `-var` and `-var-file` arguments.
@@ -98,7 +101,11 @@ pub(crate) async fn run(
     let warning = mock_warning(&mocked, bundle, is_preview).map_err(refusal)?;
     tidy(&mut calls, bundle)
         .map_err(|source| StepError::Machine { what: "Terragrunt's copy", source })?;
-    let unit = unit(&rendered, calls).map_err(refusal)?;
+    let mut unit = unit(&rendered, calls).map_err(refusal)?;
+    // Terragrunt copies everything below the part before `//`. A URL names no path of the checkout that exists.
+    let source = rendered.source().and_then(|source| source.split("//").next());
+    unit.sources = files.paths;
+    unit.sources.extend(source.map(|it| bundle.directory.join(it)).filter(|it| it.is_dir()));
     Ok((unit, warning.into_iter().collect()))
 }
 
@@ -183,6 +190,7 @@ fn unit(rendered: &Rendered, mut calls: Calls) -> Result<Unit, String> {
         parallelism,
         dependencies: outputs.into_values().map(|read| read.dependency).collect(),
         inputs: UnitInputs { environment: inputs, arguments: variables },
+        sources: Vec::new(),
     })
 }
 

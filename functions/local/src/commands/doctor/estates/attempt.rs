@@ -16,6 +16,7 @@ use run_model::reference::{Answer, EstateReference};
 use run_model::source::{Commit, RunSource};
 use run_step::environment::function::{FunctionEnvironment, FunctionEnvironmentError};
 use run_step::error::StepError;
+use run_step::programs;
 use run_step::step::Step;
 use run_store::artifact;
 use run_store::states::RunStates;
@@ -156,6 +157,7 @@ impl<'a> Attempts<'a> {
         tried.packages = Packages::locked(&name, &bundle.locks);
         let mut settings = step.run_settings(&bundle).await?;
         if bundle.settings.is_prepared() {
+            causes.add_program(programs::in_settings(&bundle.settings));
             causes.add_prepared();
             return Ok(());
         }

@@ -17,6 +17,7 @@ use run_model::host_error::RepositoryError;
 use run_step::environment::function::{FunctionEnvironmentError, OpenBundle};
 use run_step::error::StepError;
 use run_step::output::Problem;
+use run_step::programs;
 use run_worker::dry_run::{Checked, CheckedState};
 use values::remedy::{PLUMB, Remedy};
 
@@ -105,6 +106,19 @@ impl<'a> Causes<'a> {
         }
     }
 
+    /// Warns if the estate has `paths` although it runs `program`, whose files no plan shows.
+    pub(super) fn add_program(&mut self, program: Option<String>) {
+        let is_limited = self.settings.repository.is_some() && !self.settings.paths.is_empty();
+        if let Some(program) = program.filter(|_| is_limited) {
+            let cause = Area::Settings.cause(
+                Warned,
+                "The paths of these estates may miss files that a program reads. A change of those starts no run.",
+                "In deployment.toml, check that paths lists everything that the program reads. Or remove paths, so that every change affects the estate.",
+            );
+            self.found.push((cause, program));
+        }
+    }
+
     fn add_undeclared_run_variables(&mut self, module: &Module) {
         let run_variables = self.settings.run_variables.iter();
         for name in run_variables.filter(|name| !module.variables.contains_key(name.as_str())) {
@@ -118,6 +132,7 @@ impl<'a> Causes<'a> {
     }
 
     pub(super) fn add_checked(&mut self, checked: &Checked) {
+        self.add_program(programs::in_configuration(&checked.source.configuration));
         self.add_undeclared_run_variables(&checked.source.configuration.root.module);
         for name in &checked.missing_variables {
             let fix = "Set it under [estates.NAME.variables] in deployment.toml, or in a committed variable file.";

@@ -2,6 +2,7 @@
 
 use super::message::{Body, Message};
 use super::progress::Progress;
+use super::slot::Position;
 use super::{DeliveryInvocation, combined_status};
 use engine_model::environment::identifiers::RunId;
 use engine_model::record_format::key::EstateName;
@@ -42,6 +43,30 @@ pub async fn expect_estates(
     let body =
         Body::Progress { progress: Box::new(Progress::without_event(holder, id)), estate: None };
     let now = states.clock().seconds();
+    let message = Message { destination: commit.repository.clone(), created: now, body };
+    Ok(Some(DeliveryInvocation::of(message.store(states).await?, now)))
+}
+
+/// Records that a pull request's commit does not affect these estates, so that its status and comment do not wait for them. `request`
+/// is the ID of the webhook's request.
+///
+/// If each estate has its own status, this returns the message that sets those, and the caller must start an execution to send it.
+pub(crate) async fn pass_unaffected(
+    states: &RunStates,
+    deployment: &Deployment,
+    (commit, request): (&Commit, &RunId),
+    estates: Vec<EstateReference>,
+) -> Result<Option<DeliveryInvocation>, RunStateError> {
+    if estates.is_empty() {
+        return Ok(None);
+    }
+    states.record_unaffected(commit, &estates).await?;
+    if deployment.repositories.get(&commit.repository).is_some_and(|it| it.combined_status) {
+        return Ok(None);
+    }
+    let now = states.clock().seconds();
+    let position = Position::of_unaffected(request.clone(), now);
+    let body = Body::Unaffected { position, commit: commit.clone(), estates };
     let message = Message { destination: commit.repository.clone(), created: now, body };
     Ok(Some(DeliveryInvocation::of(message.store(states).await?, now)))
 }

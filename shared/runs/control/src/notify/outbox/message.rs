@@ -3,11 +3,13 @@
 use super::progress::{EstateUpdate, Progress};
 use super::slot::{self, Position};
 use super::{DeliveryError, Sender, announcement, chat_webhook};
-use crate::notify::host_update::{CommentUpdate, HostUpdate, pull_request};
+use crate::notify::host_update::{CommentUpdate, HostUpdate, StatusUpdate, pull_request};
 use crate::notify::recipients::can_write;
 use engine_model::environment::identifiers::RunId;
 use records::StoreError;
 use run_model::artifact::digest;
+use run_model::reference::EstateReference;
+use run_model::source::Commit;
 use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use run_store::tally::TallyId;
@@ -30,6 +32,8 @@ pub(super) enum Body {
     /// The commit status of a standalone run, such as a plan that a person submitted or a destroy. A message that an earlier release
     /// stored may also include a pull request comment.
     Run { position: Position, update: Box<HostUpdate> },
+    /// The passing statuses of the estates that a pull request's commit does not affect.
+    Unaffected { position: Position, commit: Commit, estates: Vec<EstateReference> },
     /// A reply to a pull request comment that contained a command, such as `plumb approve`.
     Reply { pull_request: u64, comment: u64, text: String },
     /// The body of a request to a chat webhook.
@@ -77,6 +81,16 @@ impl Message {
                 }
                 send_comment(states, host, position, update).await.and(status)
             }
+            Body::Unaffected { position, commit, estates } => {
+                let host = &*sender.host(&self.destination).await?;
+                // One at a time, as GitHub's secondary rate limit demands.
+                for estate in estates {
+                    let link = sender.outbox.rollout_link(commit);
+                    let status = StatusUpdate::of_unaffected(estate, link);
+                    slot::publish_status(states, host, position, commit, &status).await?;
+                }
+                Ok(())
+            }
             Body::Reply { pull_request, comment, text } => {
                 let host = sender.host(&self.destination).await?;
                 let marker = reply_marker(*comment);
@@ -93,6 +107,7 @@ impl Message {
     pub(super) async fn store(&self, states: &RunStates) -> Result<String, StoreError> {
         let subject = match &self.body {
             Body::Run { position, update } => format!("{} {}", position.run, update.status.context),
+            Body::Unaffected { position, .. } => format!("unaffected {}", position.run),
             Body::Reply { comment, .. } => format!("comment {comment}"),
             Body::Chat { run, .. } => format!("chat {run}"),
             Body::Progress { progress, .. } | Body::Announcement(progress) => {

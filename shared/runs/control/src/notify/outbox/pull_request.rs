@@ -15,7 +15,7 @@ use run_model::reference::Mode;
 use run_store::document::Document;
 use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
-use run_store::tally::{Tally, TallyId};
+use run_store::tally::{Phase, Tally, TallyId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use vcs::markers::{MERGED, PLANS};
@@ -222,12 +222,16 @@ impl Shared for Comment<'_> {
         let described: BTreeSet<&str> = sections.iter().map(|it| &*it.estate).collect();
         let mut missing = unfinished(&tally);
         missing.retain(|estate| !described.contains(estate));
+        let unaffected = tally.estates.iter().filter(|(estate, standing)| {
+            **standing == (None, Phase::Untouched) && !described.contains(estate.as_str())
+        });
         let (marker, link) = (self.marker(), self.sender.outbox.rollout_link(&newest.commit));
         let input = CommentInput {
             marker,
             newest: &newest,
             sections: &sections,
             missing: &missing,
+            unaffected: unaffected.count(),
             link: link.as_deref(),
             room: self.room(),
         };

@@ -43,6 +43,11 @@ impl Position {
         }
     }
 
+    /// The position of a preview that needed no run. `request` is the ID of the webhook's request.
+    pub(super) fn of_unaffected(request: RunId, requested: i64) -> Position {
+        Position { run: request, requested, is_final: true, is_preview: Some(true) }
+    }
+
     /// Whether this report is older than `other`, and so must not replace it. A plan-only run always counts as older than a run that
     /// applies, even if its webhook came later: its success must not mark an unapplied commit as successful. Of two other runs that were
     /// requested in the same second, neither is older.

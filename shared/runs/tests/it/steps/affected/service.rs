@@ -203,6 +203,7 @@ impl Service {
         payload["machine"] = json!("machine");
         let (environment, sdk) = (&self.scene.environment, &SdkConfig::builder().build());
         let hosts = &RepositoryHosts {
+            app_tokens: Default::default(),
             deployment: environment.deployment().await?,
             secrets: Arc::new(OneSecret),
             https: self.repository.clone(),

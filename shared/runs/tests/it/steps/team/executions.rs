@@ -134,6 +134,7 @@ impl Team {
         let environment = &self.scene.environment;
         let function = async {
             let hosts = RepositoryHosts {
+                app_tokens: Default::default(),
                 deployment: environment.deployment().await?,
                 secrets: self.machine.clone(),
                 https: self.host.clone(),

@@ -1,0 +1,309 @@
+//! Starts the runs that a webhook asks for.
+//!
+//! A webhook has seconds to respond, and `api` has no token to compare commits with. So it starts only a few runs itself. For more, it
+//! stores the request and starts one execution, in which `report` compares once and starts the estates that are affected.
+
+use super::rollout::enlist;
+use super::{PARALLELISM, ReconcileRequest};
+use crate::effects;
+use crate::notify::{expect_estates, pass_unaffected};
+use engine_model::environment::identifiers::RunId;
+use futures::stream::{StreamExt, TryStreamExt, iter};
+use run_model::author::Author;
+use run_model::deployment::Deployment;
+use run_model::host_error::{HostError, RepositoryError};
+use run_model::ids::{derived_id, run_of};
+use run_model::origin::Origin;
+use run_model::reference::{EstateReference, Mode};
+use run_model::run::{StoredRun, lifecycle};
+use run_model::source::{Commit, RunSource};
+use run_model::state::{NewRun, previous_commit};
+use run_model::title::Title;
+use run_step::error::StepError;
+use run_store::document::Document;
+use run_store::keys;
+use run_store::ledger::branch::Branch;
+use run_store::ledger::used_paths::touched_estates_in;
+use run_store::states::{RunStateError, RunStates};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use state_machine::executions::{ExecutionError, Executions};
+use std::collections::BTreeSet;
+use vcs::range::CommitRange;
+use vcs::repository::{Repositories, Repository, proposed_files};
+use vcs::webhook::Trigger;
+
+/// The most runs that a webhook starts if it lists the changed files.
+const MOST_STARTED: usize = 25;
+/// The most runs that it starts if it does not. Each then finds out whether it is affected, which costs about as much as comparing first.
+pub const MOST_UNCOMPARED: usize = 5;
+/// The most estates whose used paths a webhook reads one by one, because their cached copies are outdated.
+const MOST_READ: usize = 100;
+
+/// A push, a pull request, a merge group or a `plumb plan` comment. The fields are those of [`Trigger`].
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct RunsRequest {
+    pub commit: Commit,
+    pub mode: Mode,
+    pub before: Option<String>,
+    pub files: Option<Vec<String>>,
+    pub login: String,
+    pub authors: BTreeSet<String>,
+    pub title: Option<Title>,
+    pub comment: Option<PlanComment>,
+}
+
+impl Document for RunsRequest {}
+
+/// A comment that asks for new plans of its pull request's latest commit.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct PlanComment {
+    pub id: u64,
+    /// The estates that it may plan.
+    pub estates: BTreeSet<EstateReference>,
+}
+
+/// The payload with which the state machine asks the `report` Lambda function to start the runs of a stored request.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct StartInvocation {
+    /// The ID of the request.
+    start_runs: RunId,
+    /// The ARN of the state machine.
+    pub machine: String,
+}
+
+impl From<Trigger> for RunsRequest {
+    fn from(
+        Trigger { commit, files, login, authors, mode, before, title }: Trigger,
+    ) -> RunsRequest {
+        RunsRequest { commit, mode, before, files, login, authors, title, comment: None }
+    }
+}
+
+impl RunsRequest {
+    /// The ID of an estate's run. It is the same if the webhook is delivered again.
+    pub fn run_of(&self, estate: &EstateReference) -> RunId {
+        let RunsRequest { commit, mode, before, .. } = self;
+        match &self.comment {
+            None => run_of(commit, estate, *mode, before.as_deref()),
+            Some(PlanComment { id, .. }) => {
+                let (id, mode) = (id.to_string(), mode.to_string());
+                derived_id(&[&commit.repository, "comment", &id, estate.0.as_str(), &mode])
+            }
+        }
+    }
+
+    fn may_start(&self, estate: &EstateReference) -> bool {
+        self.comment.as_ref().is_none_or(|comment| comment.estates.contains(estate))
+    }
+}
+
+pub struct Starter<'a> {
+    pub states: &'a RunStates,
+    pub deployment: &'a Deployment,
+    pub executions: &'a dyn Executions,
+}
+
+impl Starter<'_> {
+    /// Handles a webhook with a bounded number of requests. Returns its runs, or `None` if an execution will start them.
+    ///
+    /// # Errors
+    /// If the store or the state machine fails. Repeating the call finishes the work.
+    pub async fn receive<E>(&self, request: &RunsRequest) -> Result<Option<Vec<StoredRun>>, E>
+    where
+        E: From<RunStateError> + From<ExecutionError>,
+    {
+        let mut estates = self.touched(request, MOST_READ).await;
+        estates.retain(|estate| request.may_start(estate));
+        if estates.len() <= if request.files.is_some() { MOST_STARTED } else { MOST_UNCOMPARED } {
+            self.expect::<E>(request, &estates).await?;
+            return self.start(request, &estates).await.map(Some);
+        }
+        // The ID names the execution. It includes the time, so that delivering the webhook again helps if that execution has failed.
+        let first = estates.first().map(|estate| request.run_of(estate).to_string());
+        let now = self.states.clock().seconds().to_string();
+        let id = derived_id(&["start", &first.unwrap_or_default(), &now]);
+        let key = keys::runs_request(&id).map_err(RunStateError::from)?;
+        self.states.change_document(&key, |stored| *stored = Some(request.clone())).await?;
+        self.executions.start(id.as_str(), &json!({"start_runs": id})).await?;
+        Ok(None)
+    }
+
+    /// Compares the commits of a stored request, and starts the estates that they may affect.
+    ///
+    /// # Errors
+    /// If the git host, the store or the state machine fails. Repeating the call finishes the work.
+    pub async fn compare_and_start(
+        &self,
+        repositories: &dyn Repositories,
+        StartInvocation { start_runs: id, .. }: &StartInvocation,
+    ) -> Result<(), StepError> {
+        let key = keys::runs_request(id).map_err(RunStateError::from)?;
+        let request: Option<RunsRequest> = self.states.document(&key).await?;
+        let mut request = request.ok_or(StepError::MissingReference { what: "webhook" })?;
+        if request.files.is_none() {
+            match compare(repositories, &mut request).await {
+                Err(error) if error.is_retryable() => return Err(error.into()),
+                // Without a comparison every estate gets a run, which reports the error if it has it too.
+                Ok(()) | Err(_) => {}
+            }
+        }
+        let touched = BTreeSet::from_iter(self.touched(&request, usize::MAX).await);
+        let mut estates: Vec<_> =
+            touched.iter().filter(|it| request.may_start(it)).cloned().collect();
+        let mut unaffected = Vec::new();
+        if request.mode == Mode::Plan {
+            let Commit { repository, branch, .. } = &request.commit;
+            let all = self.deployment.following(repository, branch).into_iter();
+            unaffected.extend(
+                all.filter_map(|(name, _)| EstateReference::try_from(name.to_owned()).ok()),
+            );
+            unaffected.retain(|estate| !touched.contains(estate));
+            // Runs send the commit's combined status and replace the comment of an earlier commit, so there is always one.
+            if estates.is_empty() {
+                let first = unaffected.iter().position(|estate| request.may_start(estate));
+                estates.extend(first.map(|position| unaffected.remove(position)));
+            }
+        }
+        self.expect::<StepError>(&request, &estates).await?;
+        let commit = (&request.commit, id);
+        let statuses = pass_unaffected(self.states, self.deployment, commit, unaffected).await?;
+        self.start::<StepError>(&request, &estates).await?;
+        if let Some(statuses) = statuses {
+            statuses.start(self.executions).await?;
+        }
+        Ok(())
+    }
+
+    async fn touched(&self, request: &RunsRequest, most_reads: usize) -> Vec<EstateReference> {
+        let (branch, files) = (Branch::of(&request.commit), request.files.as_deref());
+        touched_estates_in(request.mode, self.states, self.deployment, &branch, files, most_reads)
+            .await
+    }
+
+    /// Records which estates a commit affects. This comes before their runs, so that an interruption cannot leave the commit's
+    /// status green.
+    async fn expect<E>(&self, request: &RunsRequest, estates: &[EstateReference]) -> Result<(), E>
+    where
+        E: From<RunStateError> + From<ExecutionError>,
+    {
+        let runs = estates.iter().map(|it| (it.clone(), Some(request.run_of(it)))).collect();
+        let commit = (&request.commit, request.mode);
+        match expect_estates(self.states, self.deployment, commit, runs).await? {
+            Some(update) => Ok(update.start(self.executions).await?),
+            None => Ok(()),
+        }
+    }
+
+    async fn start<E>(
+        &self,
+        request: &RunsRequest,
+        estates: &[EstateReference],
+    ) -> Result<Vec<StoredRun>, E>
+    where
+        E: From<RunStateError> + From<ExecutionError>,
+    {
+        // Record all runs before starting any, so that a later request can start them if this one is interrupted.
+        let begun: Vec<_> = estates.iter().map(|estate| self.begin(request, estate)).collect();
+        let begun: Vec<StoredRun> = iter(begun).buffered(PARALLELISM).try_collect().await?;
+        enlist(self.states, &begun).await?;
+        let starts: Vec<_> = begun
+            .iter()
+            .map(|it| effects::perform(self.executions, lifecycle::start(it)))
+            .collect();
+        iter(starts).buffered(PARALLELISM).try_collect::<()>().await?;
+        if request.mode == Mode::Deploy
+            && let Some(missed) = self.note_push(request).await?
+        {
+            self.executions.start(missed.id.as_str(), &json!({"reconcile": missed})).await?;
+        }
+        Ok(begun)
+    }
+
+    async fn begin(
+        &self,
+        request: &RunsRequest,
+        estate: &EstateReference,
+    ) -> Result<StoredRun, RunStateError> {
+        let RunsRequest { login, authors, title, .. } = request;
+        let new = NewRun {
+            run: request.run_of(estate),
+            estate: estate.clone(),
+            mode: request.mode,
+            source: RunSource::Commit(request.commit.clone()),
+            before: request.before.clone(),
+            author: Author::Login(login.clone()),
+            authors: authors.clone(),
+            bundle: None,
+            plan: None,
+        };
+        if request.mode == Mode::Plan {
+            let mut origin = self.states.new_origin(&new);
+            origin.title.clone_from(title);
+            // If the files are known, so is the latest commit.
+            origin.wants_latest_commit = request.comment.is_some() && request.files.is_none();
+            return Ok(self.states.begin_run(origin).await?.0);
+        }
+        let state = self.states.begin_push(new, title.clone()).await?;
+        // A run that was started before its webhook arrived does not know its pusher yet.
+        if state.unverified_request().author == Author::Schedule {
+            let name = |origin: &mut Origin| {
+                (origin.author, origin.authors) = (Author::Login(login.clone()), authors.clone());
+            };
+            self.states.change_origin(estate, &state.id, name).await?;
+        }
+        Ok(state)
+    }
+
+    /// Records that the runs of a push exist. If the push does not follow the last known commit, a delivery was missed, and this
+    /// returns the request to compare the branch with its estates.
+    async fn note_push(
+        &self,
+        RunsRequest { commit, before, .. }: &RunsRequest,
+    ) -> Result<Option<ReconcileRequest>, RunStateError> {
+        let (branch, before, after) = (Branch::of(commit), before.as_deref(), &*commit.sha);
+        if self.deployment.following(&branch.repository, &branch.name).is_empty() {
+            // Keep the branch's progress current, so that this push does not look lost if an estate follows the branch again.
+            if self.states.branch_progress(&branch).await?.is_some() {
+                self.states.advance_branch(&branch, None, after).await?;
+            }
+            return Ok(None);
+        }
+        if self.states.advance_branch(&branch, before, after).await? {
+            return Ok(None);
+        }
+        let parts =
+            ["reconcile", &branch.repository, &branch.name, before.unwrap_or_default(), after];
+        Ok(Some(ReconcileRequest { id: derived_id(&parts), branch: Some(branch) }))
+    }
+}
+
+/// Sets the request's files, if the git host lists them all. For a comment, it first looks up the pull request's latest commit.
+async fn compare(
+    repositories: &dyn Repositories,
+    request: &mut RunsRequest,
+) -> Result<(), RepositoryError> {
+    let repository = repositories.open(&request.commit.repository).await?;
+    if let Some(number) = request.commit.pull_request.filter(|_| request.comment.is_some()) {
+        match repository.pull_request_head(number).await {
+            Err(error) if error.is_retryable() => return Err(error.into()),
+            Ok(Some(head)) => request.commit.sha = head,
+            // The token may lack access to pull requests. The last commit from a webhook is planned in that case.
+            Ok(None) | Err(_) => {}
+        }
+    }
+    request.files = match request.mode {
+        Mode::Plan => proposed_files(&*repository, &request.commit).await?,
+        _ => pushed_files(&*repository, request).await?,
+    };
+    Ok(())
+}
+
+async fn pushed_files(
+    repository: &dyn Repository,
+    RunsRequest { commit, before, .. }: &RunsRequest,
+) -> Result<Option<Vec<String>>, HostError> {
+    let Some(before) = previous_commit(before.as_deref()) else { return Ok(None) };
+    Ok(CommitRange::between(repository, before, &commit.sha).await?.paths)
+}

@@ -1,0 +1,107 @@
+//! Keeps the record of the files that an estate uses up to date, as its runs proceed.
+//!
+//! `fetch` records a commit's configuration and links. What its plan has read comes from a function that runs providers, so it is
+//! only ever added to that.
+
+use run_model::codes::SUPERSEDED;
+use run_model::kind::RunKind;
+use run_model::reference::{Mode, Outcome, RunReference};
+use run_model::run::Run;
+use run_model::source::Commit;
+use run_model::used_paths::{Links, PlanUsage, UsedPaths};
+use run_step::environment::function::FunctionEnvironment;
+use run_step::error::StepError;
+use run_step::step::Step;
+use run_store::artifact::ArtifactError;
+use run_store::keys;
+use run_store::ledger::used_paths::{self, Usage};
+use run_store::states::RunStates;
+
+/// Makes the estate's files unknown until the run has planned, if the ledger has admitted it for the branch's newest commit.
+pub(crate) async fn expect_plan(step: &Step<'_>, commit: &Commit) -> Result<(), StepError> {
+    let Step { states, state: run, .. } = step;
+    if run.scope().is_full() && states.ledger(run).await?.head.as_ref() == Some(&commit.sha) {
+        used_paths::change(states, &run.estate, |usage| usage.expect_plan(&commit.sha)).await?;
+    }
+    Ok(())
+}
+
+pub(crate) async fn after_fetch(
+    step: &Step<'_>,
+    configuration: UsedPaths,
+    links: &Links,
+) -> Result<(), StepError> {
+    let Step { states, state: run, .. } = step;
+    let Some(commit) = run.commit().filter(|_| !run.kind().is_check()) else { return Ok(()) };
+    used_paths::record_links(states, commit, links).await?;
+    if run.kind().plans_and_applies() {
+        let fetched = PlanUsage { paths: configuration.following(links), is_complete: false };
+        let add = |usage: &mut Usage| usage.add(&commit.sha, fetched.clone());
+        used_paths::change(states, &run.estate, add).await?;
+    }
+    Ok(())
+}
+
+pub(crate) async fn after_preview(step: &Step<'_>, reported: PlanUsage) -> Result<(), StepError> {
+    let Step { states, state: run, .. } = step;
+    let Some(commit) = run.commit().filter(|_| reported.is_complete) else { return Ok(()) };
+    let paths = reported.paths.following(&used_paths::links(states, commit).await?);
+    Ok(used_paths::change(states, &run.estate, |usage| usage.add_preview(paths.clone())).await?)
+}
+
+/// Adds what the run's plan or early plan has used.
+pub(crate) async fn after_plan(step: &Step<'_>) -> Result<(), StepError> {
+    add_plan(step.environment, &step.states, &step.state, false).await
+}
+
+/// Call it before the run is closed in the ledger, so that whoever sees its final status also finds this record up to date.
+pub(crate) async fn at_end(
+    environment: &FunctionEnvironment,
+    states: &RunStates,
+    run: &RunReference,
+    (outcome, code): (Outcome, Option<&str>),
+) -> Result<(), StepError> {
+    if run.mode != Mode::Deploy || outcome == Outcome::Waiting {
+        return Ok(());
+    }
+    let run = &states.read_run(&run.estate, &run.run).await?;
+    let Some(commit) = run.commit().filter(|_| !run.status().is_final()) else { return Ok(()) };
+    if run.request.archive.is_none() {
+        // The fetch of a push may have failed before it could expect a plan.
+        if run.kind() == RunKind::Push && outcome == Outcome::Failed && code != Some(SUPERSEDED) {
+            used_paths::change(states, &run.estate, |usage| usage.expect_plan(&commit.sha)).await?;
+        }
+        return Ok(());
+    }
+    let is_settled = matches!(outcome, Outcome::Applied | Outcome::Planned)
+        && run.scope().is_full()
+        && states.ledger(run).await?.runs.iter().all(|open| open.run == run.id);
+    add_plan(environment, states, run, is_settled).await
+}
+
+/// `is_settled` says that the run's commit is applied, and no other run is in flight.
+async fn add_plan(
+    environment: &FunctionEnvironment,
+    states: &RunStates,
+    run: &Run,
+    is_settled: bool,
+) -> Result<(), StepError> {
+    let Some(commit) = run.commit().filter(|_| run.kind().plans_and_applies()) else {
+        return Ok(());
+    };
+    let artifacts = environment.stores_for_notes(&run.estate.0).await?.artifacts;
+    let stored = async { artifacts.get(&keys::plan_usage(&run.estate, &run.id)?).await };
+    let stored = stored.await.map_err(ArtifactError::from)?;
+    let Some(mut planned) = stored.and_then(|it| serde_json::from_slice::<PlanUsage>(&it).ok())
+    else {
+        return Ok(());
+    };
+    planned.paths = planned.paths.following(&used_paths::links(states, commit).await?);
+    let add = |usage: &mut Usage| {
+        usage.add(&commit.sha, planned.clone());
+        if is_settled {
+            usage.keep_only(&commit.sha);
+        }
+    };
+    Ok(used_paths::change(states, &run.estate, add).await?)
+}

@@ -1,0 +1,171 @@
+//! The parts of a repository that a plan depends on. All paths are relative to the repository's root.
+
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsStr;
+use std::ops::Bound::{Included, Unbounded};
+use std::path::{Path, PathBuf};
+
+/// The most bytes of paths in a list. A longer one is replaced by the whole repository.
+const LONGEST: usize = 128 << 10;
+/// The most subdirectories that are named for a listed directory. With more, everything below it counts as used.
+const MOST_SUBDIRECTORIES: usize = 100;
+/// The most links in a row that are followed, as when a commit is unpacked.
+const LONGEST_CHAIN: usize = 16;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UsedPaths {
+    /// Files, and directories with everything below them. They need not exist.
+    whole: BTreeSet<PathBuf>,
+    /// The directories that were searched for a pattern, each with the subdirectories that it had. Its files count as used, and so
+    /// does any new subdirectory. An existing one counts only if it was searched too.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    listed: BTreeMap<PathBuf, BTreeSet<String>>,
+}
+
+/// What one plan has used, as the function that made it reports.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct PlanUsage {
+    pub paths: UsedPaths,
+    /// False if the plan has failed, covers only some resources, or leaves a file for the apply to find.
+    pub is_complete: bool,
+}
+
+/// The symbolic links of a commit, each with its direct target.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Links(pub BTreeMap<PathBuf, PathBuf>);
+
+/// The files that a push or a pull request changes.
+pub struct ChangedPaths<'f> {
+    files: BTreeSet<&'f Path>,
+    /// Each directory above a changed file, with the names in it that are or contain one.
+    directories: BTreeMap<&'f Path, BTreeSet<&'f OsStr>>,
+}
+
+impl<'f> ChangedPaths<'f> {
+    pub fn of(files: &'f [String]) -> ChangedPaths<'f> {
+        let files: BTreeSet<&Path> = files.iter().map(Path::new).collect();
+        let mut directories = BTreeMap::<_, BTreeSet<_>>::new();
+        for path in files.iter().copied().flat_map(Path::ancestors) {
+            if let Some((directory, name)) = path.parent().zip(path.file_name()) {
+                directories.entry(directory).or_default().insert(name);
+            }
+        }
+        ChangedPaths { files, directories }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.files.is_empty()
+    }
+
+    /// Whether this file, or anything below this directory, has changed.
+    pub fn contains(&self, path: &Path) -> bool {
+        let path = path.strip_prefix(".").unwrap_or(path);
+        self.directories.contains_key(path) || self.replaces(path)
+    }
+
+    /// A submodule or a link to a directory is listed as one changed file.
+    fn replaces(&self, path: &Path) -> bool {
+        path.ancestors().any(|above| self.files.contains(above))
+    }
+}
+
+impl UsedPaths {
+    pub fn add(&mut self, path: PathBuf) {
+        self.whole.insert(path);
+    }
+
+    pub fn add_listing(&mut self, directory: PathBuf, subdirectories: BTreeSet<String>) {
+        match self.listed.get_mut(&directory) {
+            Some(known) => known.retain(|name| subdirectories.contains(name)),
+            None if subdirectories.len() > MOST_SUBDIRECTORIES => self.add(directory),
+            None => drop(self.listed.insert(directory, subdirectories)),
+        }
+    }
+
+    /// The files, and the directories that are used as a whole.
+    pub fn whole(&self) -> impl Iterator<Item = &Path> {
+        self.whole.iter().map(PathBuf::as_path)
+    }
+
+    /// Adds another list, and drops the paths that others cover.
+    pub fn merge(&mut self, other: UsedPaths) {
+        self.whole.extend(other.whole);
+        for (directory, subdirectories) in other.listed {
+            self.add_listing(directory, subdirectories);
+        }
+        let all = self.whole.clone();
+        let is_below = |path: &Path| path.ancestors().skip(1).any(|above| all.contains(above));
+        self.listed.retain(|directory, _| !all.contains(directory) && !is_below(directory));
+        let is_listed = |path: &Path| {
+            let known = path.parent().and_then(|directory| self.listed.get(directory));
+            let name = path.file_name().and_then(OsStr::to_str);
+            known.zip(name).is_some_and(|(subdirectories, name)| !subdirectories.contains(name))
+        };
+        self.whole.retain(|path| !is_below(path) && !is_listed(path));
+        let paths = self.whole.iter().chain(self.listed.keys()).map(|it| it.as_os_str().len());
+        if paths.chain(self.listed.values().flatten().map(String::len)).sum::<usize>() > LONGEST {
+            *self = UsedPaths::from_iter([PathBuf::new()]);
+        }
+    }
+
+    /// Adds the targets of the links that the paths lead through or contain. A checkout has copies in the place of links, so a plan
+    /// names only the link, while a commit changes the target.
+    #[must_use]
+    pub fn following(mut self, links: &Links) -> UsedPaths {
+        let mut newest = self.clone();
+        for _ in 0..LONGEST_CHAIN {
+            let mut targets = UsedPaths::default();
+            for path in &newest.whole {
+                targets.whole.extend(links.redirect(path));
+                targets.whole.extend(links.below(path).map(|(_, target)| target.clone()));
+            }
+            for (directory, subdirectories) in &newest.listed {
+                targets
+                    .listed
+                    .extend(links.redirect(directory).map(|it| (it, subdirectories.clone())));
+                let entries =
+                    links.below(directory).filter(|(link, _)| link.parent() == Some(directory));
+                targets.whole.extend(entries.map(|(_, target)| target.clone()));
+            }
+            targets.whole.retain(|path| !self.whole.contains(path));
+            self.merge(targets.clone());
+            if targets == UsedPaths::default() {
+                break;
+            }
+            newest = targets;
+        }
+        self
+    }
+
+    pub fn has_any(&self, changed: &ChangedPaths<'_>) -> bool {
+        let changes_listing = |(directory, subdirectories): (&PathBuf, &BTreeSet<String>)| {
+            let mut names = changed.directories.get(directory.as_path()).into_iter().flatten();
+            changed.replaces(directory)
+                || names.any(|name| !name.to_str().is_some_and(|it| subdirectories.contains(it)))
+        };
+        self.whole().any(|path| changed.contains(path)) || self.listed.iter().any(changes_listing)
+    }
+}
+
+impl FromIterator<PathBuf> for UsedPaths {
+    fn from_iter<I: IntoIterator<Item = PathBuf>>(paths: I) -> UsedPaths {
+        UsedPaths { whole: paths.into_iter().collect(), listed: BTreeMap::new() }
+    }
+}
+
+impl Links {
+    /// Where a path leads, if it or a directory above it is a link.
+    fn redirect(&self, path: &Path) -> Option<PathBuf> {
+        let (link, target) = path.ancestors().find_map(|above| self.0.get_key_value(above))?;
+        Some(target.iter().chain(path.strip_prefix(link).ok()?).collect())
+    }
+
+    fn below<'l>(
+        &'l self,
+        directory: &'l Path,
+    ) -> impl Iterator<Item = (&'l PathBuf, &'l PathBuf)> {
+        let later = self.0.range::<Path, _>((Included(directory), Unbounded));
+        later.take_while(move |(link, _)| link.starts_with(directory))
+    }
+}

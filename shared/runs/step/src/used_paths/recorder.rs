@@ -1,0 +1,91 @@
+//! Collects paths, which may be absolute or relative to the root module, as paths of the repository.
+
+use crate::environment::function::OpenBundle;
+use project_settings::paths::normalize;
+use run_model::used_paths::UsedPaths;
+use std::collections::BTreeSet;
+use std::path::{Component, Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use values::Value;
+
+/// A longer string is content, and is not searched for paths.
+const LONGEST_ARGUMENT: usize = 4_096;
+const WILDCARDS: [char; 4] = ['*', '?', '[', '{'];
+
+pub(super) struct Recorder {
+    root: PathBuf,
+    /// The root module's directory.
+    directory: PathBuf,
+    paths: Mutex<UsedPaths>,
+}
+
+impl Recorder {
+    pub(super) fn new(bundle: &OpenBundle) -> Recorder {
+        let (root, directory) = (normalize(&bundle.root), normalize(&bundle.directory));
+        Recorder { root, directory, paths: Mutex::default() }
+    }
+
+    pub(super) fn paths(&self) -> UsedPaths {
+        self.lock().clone()
+    }
+
+    /// Adds a file, or a directory with everything below it.
+    pub(super) fn add(&self, path: &Path) {
+        if let Some(path) = self.in_repository(path) {
+            self.lock().add(path);
+        }
+    }
+
+    pub(super) fn add_listing(&self, directory: &Path, subdirectories: BTreeSet<String>) {
+        if let Some(directory) = self.in_repository(directory) {
+            self.lock().add_listing(directory, subdirectories);
+        }
+    }
+
+    /// Adds the paths that the strings in a value name. A provider may read any of them.
+    pub(super) fn add_arguments(&self, value: &Value) {
+        match value.as_str() {
+            Some(text) => self.add_argument(text),
+            None => value.elements().into_iter().flatten().for_each(|it| self.add_arguments(it.1)),
+        }
+    }
+
+    fn add_argument(&self, text: &str) {
+        // Any other path is in the root module's directory, which counts as used anyway.
+        let may_leave =
+            |text: &str| text.contains("..") || text.contains(&*self.root.to_string_lossy());
+        if text.len() > LONGEST_ARGUMENT || !may_leave(text) {
+            return;
+        }
+        if !text.contains('\n') {
+            self.add(&without_pattern(text));
+        }
+        // A command line or JSON can name paths too. Its words count only if they exist, and `cd ..` uses no file.
+        let words = text.split(|it: char| it.is_whitespace() || "\"',;=".contains(it));
+        for word in words.filter(|word| may_leave(word)) {
+            let path = normalize(&self.directory.join(without_pattern(word)));
+            if !self.directory.starts_with(&path) && path.starts_with(&self.root) && path.exists() {
+                self.add(&path);
+            }
+        }
+    }
+
+    fn in_repository(&self, path: &Path) -> Option<PathBuf> {
+        let path = normalize(&self.directory.join(path));
+        // A commit's paths are UTF-8, and so is the stored list.
+        path.strip_prefix(&self.root).ok()?.to_str().map(PathBuf::from)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, UsedPaths> {
+        self.paths.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// A path or a `file://` URL, up to its first name with a wildcard.
+fn without_pattern(text: &str) -> PathBuf {
+    let is_plain = |part: &Component<'_>| !part.as_os_str().to_string_lossy().contains(WILDCARDS);
+    Path::new(text.strip_prefix("file://").unwrap_or(text))
+        .components()
+        .take_while(is_plain)
+        .collect()
+}
