@@ -12,6 +12,7 @@ mod identity;
 mod lifecycle;
 mod order;
 mod parse_cache;
+mod planned;
 mod policy;
 mod provider_mirror;
 mod released_api;

@@ -14,6 +14,8 @@ use run_model::source::{Commit, RunSource};
 use run_model::state::{NewRun, RunState};
 use run_model::status::Status;
 use run_store::artifact::put_by_digest;
+use run_store::ledger::branch::Branch;
+use run_store::ledger::used_paths;
 use run_store::states::RunStates;
 use run_store::stores::DeploymentStores;
 use serde_json::{Value, json};
@@ -411,16 +413,11 @@ async fn a_run_that_no_summary_shows_is_recovered_when_its_estate_has_its_turn()
 #[tokio::test]
 async fn a_webhook_for_a_thousand_estates_starts_one_execution_and_reads_few_records() {
     // The first push creates the branch. Only the last lists its files, but it is not known what the estates use.
-    for (before, commits) in [("0", json!([])), ("a", json!([])), ("a", json!([{"added": ["x"]}]))]
-    {
+    for (before, commits) in [("0", json!([])), ("a", json!([])), ("a", json!([{"added": ["x"]}]))] {
         let fleet = fleet(1_000).await;
-        for estate in &fleet.estates {
-            fleet.check(estate, &format!("{estate}-check"), None).await;
-        }
-        fleet.get(GRACE, "/", HTML).await;
         let push = json!({
             "ref": "refs/heads/main", "before": before.repeat(40), "after": "b".repeat(40),
-            "sender": {"login": "ada"},
+            "commits": commits, "sender": {"login": "ada"},
             "repository": {"full_name": "acme/infra", "html_url": "https://github.com/acme/infra"},
         })
         .to_string();
@@ -428,13 +425,10 @@ async fn a_webhook_for_a_thousand_estates_starts_one_execution_and_reads_few_rec
         let api = Api::of(&scene.environment, states.clone(), &scene.asked, &Vault).await.unwrap();
         store.reset();
         let request = delivery("push", &push, Some(signature(SECRET, &push)));
-        assert_eq!(runs(&api.handle(&request).await.unwrap()).len(), 1_000);
-        assert_eq!(scene.asked().len(), 1_000);
-        let calls = store.account().calls;
-        let lists = calls.iter().filter(|call| call.method == Method::List);
-        assert_eq!(lists.filter(|call| call.target.contains("/recent/")).count(), 100);
-        let (own, recovery) = (6 * 1_000, 100 * 3);
-        assert!(calls.len() <= own + recovery + 20, "{}", calls.len());
+        assert!(runs(&api.handle(&request).await.unwrap()).is_empty());
+        assert_eq!(scene.asked(), ["start runs"]);
+        let requests = store.reset().total();
+        assert!(requests <= 210, "{requests}");
     }
 }
 
@@ -446,11 +440,13 @@ async fn a_push_that_touches_three_estates_costs_the_same_among_a_thousand() {
         let Fleet { scene, states, store, estates } = fleet(estates).await;
         for estate in &estates {
             let module = if estate == "e0002" { "modules/shared" } else { "modules/other" };
-            let key = Key::new(format!("~ledger/paths/{estate}.json")).unwrap();
-            store.put_if_absent(&key, json!({module: 11}).to_string().into()).await.unwrap();
+            crate::planned::record(&states, estate, "0", &[module]).await;
         }
+        // Fill the cache of used paths, as an earlier push does.
+        let deployment = scene.environment.deployment().await.unwrap();
+        let branch = Branch { repository: "github.com/acme/infra".into(), name: "main".into() };
+        used_paths::touched_estates(&states, &deployment, &branch, Some(&["x".to_owned()])).await;
         let api = Api::of(&scene.environment, states, &scene.asked, &Vault).await.unwrap();
-        // The first push fills the cache of used paths.
         assert!(
             runs(&api.handle(&delivery_of_push(&"a".repeat(40), &["README.md"])).await.unwrap())
                 .is_empty()

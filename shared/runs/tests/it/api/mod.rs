@@ -93,6 +93,11 @@ impl Executions for RecordedRequests {
             self.0.lock().unwrap().push("reconcile".to_owned());
             return Ok(());
         }
+        if let Some(id) = input.get("start_runs") {
+            assert_eq!(id, name);
+            self.0.lock().unwrap().push("start runs".to_owned());
+            return Ok(());
+        }
         let named = input.get("drift").map_or(&input["run"]["run"], |sweep| &sweep["id"]);
         assert_eq!(named, name);
         self.0.lock().unwrap().push(format!("start {name}"));
@@ -156,11 +161,9 @@ async fn scene() -> Scene {
     let settings = stores.settings().await.unwrap();
     let key = Key::new("deployment.toml").unwrap();
     settings.put(&key, DEPLOYMENT.into(), PutMode::Overwrite).await.unwrap();
-    // An earlier release has recorded the paths that these estates use.
-    let runs = stores.runs().await.unwrap();
+    let states = environment.run_states().await.unwrap();
     for estate in ["network", "service"] {
-        let (key, paths) = (Key::new(format!("{estate}/paths")).unwrap(), json!({estate: 11}));
-        runs.put_if_absent(&key, paths.to_string().into()).await.unwrap();
+        crate::planned::record(&states, estate, "0", &[estate]).await;
     }
     Scene { folder, environment, clock, asked: RecordedRequests::default() }
 }

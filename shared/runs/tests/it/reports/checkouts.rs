@@ -285,6 +285,7 @@ async fn a_push_that_moves_a_submodule_affects_the_estates_that_use_a_part_of_it
     rig.head('a');
     for estate in ["network", "service"] {
         success(rig.fetch(&rig.push(estate, '0', 'a').await).await.unwrap());
+        rig.record_plan(estate, 'a').await;
     }
     rig.head('b');
     let network = rig.push("network", 'a', 'b').await;

@@ -114,8 +114,8 @@ async fn a_merge_group_is_fetched_only_for_the_estates_that_it_affects() {
     rig.head('a');
     for known in [false, true] {
         let run = rig.begin("service", Mode::Plan, rig.commit('b', None), None).await;
-        // The first fetch learns which modules the estate uses.
         assert_eq!(matches!(rig.fetch(&run).await.unwrap(), Answer::NothingToDo { .. }), known);
+        rig.record_plan("service", 'a').await;
     }
     success(
         rig.fetch(&rig.begin("network", Mode::Plan, rig.commit('b', None), None).await)

@@ -104,7 +104,7 @@ impl Rig {
             .await
     }
 
-    /// Moves the branch to a commit, and fetches the run of that push.
+    /// Moves the branch to a commit, and fetches the run of that push. Its plan is taken to read no files.
     pub(super) async fn fetched_push(
         &self,
         estate: &str,
@@ -113,7 +113,15 @@ impl Rig {
     ) -> RunReference {
         self.head(after);
         self.archive(after, FILES);
-        success(self.fetch(&self.push(estate, before, after).await).await.unwrap())
+        let run = success(self.fetch(&self.push(estate, before, after).await).await.unwrap());
+        self.record_plan(estate, after).await;
+        run
+    }
+
+    /// Records that the plan of a commit has read no files.
+    pub(super) async fn record_plan(&self, estate: &str, digit: char) {
+        let states = self.scene.environment.run_states().await.unwrap();
+        crate::planned::record(&states, estate, &sha(digit), &[]).await;
     }
 
     /// Serves the archive of a commit.

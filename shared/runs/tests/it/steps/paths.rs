@@ -4,15 +4,15 @@ use super::hosted::Hosted;
 use super::{DEPLOYMENT, FILES, PLUMB, Scene, commit, scene, success};
 use engine_model::environment::identifiers::RunId;
 use run_model::author::Author;
-use run_model::reference::{Answer, Mode};
+use run_model::reference::{Answer, Mode, Outcome};
 use run_model::source::{Commit, RunSource};
 use run_model::state::NewRun;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use test_environment::SetClock;
 
-/// An estate whose `paths` name neither its module nor its file of values, and that was fetched once.
-async fn fetched_once() -> Scene {
+/// An estate whose `paths` name neither its module nor its file of values, and that was planned once.
+async fn planned_once() -> Scene {
     let plumb = format!("{PLUMB}var_files = ['../shared.tfvars']");
     let files = [
         ("plumb.toml", plumb.as_str()),
@@ -21,7 +21,9 @@ async fn fetched_once() -> Scene {
         ("modules/vpc/main.tf", ""),
     ];
     let scene = scene(&format!("{DEPLOYMENT}paths = ['network', './scripts/']"));
-    success(scene.fetch(&scene.begin("r1", Mode::Deploy).await, &files).await);
+    let run = success(scene.fetch(&scene.begin("r1", Mode::Deploy).await, &files).await);
+    scene.plan(&run).await;
+    scene.report(&run, Outcome::Planned, None).await;
     scene
 }
 
@@ -41,7 +43,7 @@ async fn is_planned(scene: &Scene, files: Value) -> bool {
 
 #[tokio::test]
 async fn a_pull_request_is_planned_where_it_changes_what_the_estate_uses() {
-    let scene = fetched_once().await;
+    let scene = planned_once().await;
     for (file, planned) in [
         ("network/main.tf", true),
         ("scripts/setup.sh", true),
@@ -60,23 +62,10 @@ async fn a_pull_request_is_planned_where_it_changes_what_the_estate_uses() {
 
 #[tokio::test]
 async fn and_where_the_host_does_not_name_all_files() {
-    let scene = fetched_once().await;
+    let scene = planned_once().await;
     let many = (0..300).map(|n| json!({"filename": format!("docs/{n}")}));
     for files in [many.collect(), Value::Null, json!("nonsense")] {
         assert!(is_planned(&scene, files).await);
-    }
-}
-
-#[tokio::test]
-async fn a_module_is_forgotten_once_the_branch_has_long_done_without_it() {
-    let mut scene = fetched_once().await;
-    for (days, mode, planned) in
-        [(1, Mode::Deploy, true), (40, Mode::Plan, true), (41, Mode::Deploy, false)]
-    {
-        scene.environment.clock = Arc::new(SetClock::at(1_000_000 + days * 86_400));
-        success(scene.fetch(&scene.begin(&format!("day{days}"), mode).await, FILES).await);
-        let files = json!([{"filename": "modules/vpc/main.tf"}]);
-        assert_eq!(is_planned(&scene, files).await, planned, "after {days} days");
     }
 }
 
@@ -94,7 +83,7 @@ async fn what_is_not_known_yet_or_is_missing_concerns_an_estate() {
 #[tokio::test]
 async fn a_push_that_is_delivered_late_does_not_undo_a_later_one() {
     for (later, outdated) in [("modules/vpc/main.tf", true), ("README.md", false)] {
-        let (scene, hosted) = (fetched_once().await, Hosted::with(FILES));
+        let (scene, hosted) = (planned_once().await, Hosted::with(FILES));
         hosted.commit("later", &json!({"ahead_by": 1, "files": [{"filename": later}]}));
         hosted.points("ref/heads/main", "commit", "later");
         match scene.fetch_from(&hosted, &scene.begin("r2", Mode::Deploy).await).await.unwrap() {
@@ -106,7 +95,7 @@ async fn a_push_that_is_delivered_late_does_not_undo_a_later_one() {
 
 #[tokio::test]
 async fn a_push_that_creates_the_branch_supersedes_the_runs_of_the_deleted_one() {
-    let mut scene = fetched_once().await;
+    let mut scene = planned_once().await;
     let deleted = RunSource::Commit(Commit { sha: "deleted".into(), ..commit() });
     let older = scene.begin_at("older", Mode::Deploy, deleted).await;
     let hosted = Hosted::with(FILES);

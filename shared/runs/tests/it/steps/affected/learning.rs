@@ -3,6 +3,7 @@
 use super::service::{NAME, Service};
 use run_model::reference::EstateReference;
 use run_store::keys;
+use run_store::ledger::used_paths::own_files;
 
 const MAIN: &str = "app/main.tf";
 const READS_MEMBERS: &str =
@@ -153,10 +154,15 @@ async fn a_preview_never_excuses_an_estate_from_a_push() {
 
 #[tokio::test]
 async fn the_paths_of_an_earlier_release_are_not_taken_for_complete() {
-    let mut service = unplanned(&[(MAIN, READS_MEMBERS)]).await;
-    let key = keys::used_paths(&EstateReference::try_from("app".to_owned()).unwrap()).unwrap();
-    let stored = r#"{"app":11,"modules/vpc":11,"plumb.toml":11}"#;
-    service.scene.runs_store().await.put_if_absent(&key, stored.into()).await.unwrap();
-    assert!(service.starts("people/members").await);
-    assert!(!service.starts("README.md").await);
+    let estate = EstateReference::try_from("app".to_owned()).unwrap();
+    for key in [keys::used_paths(&estate).unwrap(), keys::legacy_used_paths(&estate).unwrap()] {
+        let mut service = unplanned(&[(MAIN, READS_MEMBERS)]).await;
+        let stored = r#"{"app":11,"modules/vpc":11,"plumb.toml":11}"#;
+        service.scene.runs_store().await.put_if_absent(&key, stored.into()).await.unwrap();
+        let states = service.scene.environment.run_states().await.unwrap();
+        let files = ["modules/vpc/main.tf", "people/members"].map(str::to_owned);
+        assert_eq!(own_files(&states, &estate, &[], &files).await.unwrap(), files[..1]);
+        assert!(service.starts("people/members").await);
+        assert!(!service.starts("README.md").await);
+    }
 }

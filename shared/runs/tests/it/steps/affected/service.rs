@@ -34,6 +34,8 @@ pub(super) struct Service {
     started: Mutex<Vec<(String, Value)>>,
     /// How many of them have been run.
     finished: usize,
+    /// The waiting runs that were superseded and have yet to end. A run's reference is its task token.
+    superseded: Mutex<Vec<RunReference>>,
 }
 
 /// What has followed from a webhook.
@@ -54,7 +56,8 @@ impl Service {
         scene.environment.clock = clock.clone();
         let repository = Arc::new(Repository::default());
         repository.lock().commit(files);
-        let service = Service { scene, repository, clock, started: Mutex::default(), finished: 0 };
+        let (started, superseded) = Default::default();
+        let service = Service { scene, repository, clock, started, finished: 0, superseded };
         service.configure(settings).await;
         service
     }
@@ -164,7 +167,7 @@ impl Service {
             other => panic!("{other:?}"),
         };
         let run = answer.run();
-        let token = (outcome == "waiting").then_some("token");
+        let token = (outcome == "waiting").then(|| json!(run).to_string());
         let report = json!({"run": run, "outcome": outcome, "code": code, "task_token": token});
         self.dispatch(report).await?;
         if run.mode == Mode::Deploy && token.is_none() {
@@ -182,6 +185,11 @@ impl Service {
                 (Runner::new(Compute::Lambda, now, deadline), Invocation { run: run.clone() });
             json!(run_worker::preview::preview_on(environment, invocation, &runner).await?)
         } else {
+            self.dispatch(json!({"order": "check", "run": run})).await?;
+            let superseded = std::mem::take(&mut *self.superseded.lock().unwrap());
+            for run in superseded {
+                self.dispatch(json!({"run": run, "outcome": "superseded", "code": null})).await?;
+            }
             match self.scene.plan(&run).await {
                 answer @ (Answer::Success { .. } | Answer::ApprovalRequired { .. }) => {
                     json!(answer)
@@ -240,7 +248,8 @@ impl Executions for Service {
         Ok(())
     }
 
-    async fn fail(&self, _: &str, _: &str) -> Result<(), ExecutionError> {
+    async fn fail(&self, token: &str, _: &str) -> Result<(), ExecutionError> {
+        self.superseded.lock().unwrap().push(serde_json::from_str(token).unwrap());
         Ok(())
     }
 }
