@@ -58,7 +58,7 @@ impl Api<'_> {
         let run = self.id_of_retry(&estate, &state.id).await?;
         let mut origin = self.new_origin(run, estate, mode, source, principal);
         if mode != Mode::Drift {
-            (origin.options, origin.unconfirmed) = (earlier.options, earlier.unconfirmed);
+            (origin.options, origin.hold) = (earlier.options, earlier.hold);
         }
         // The ledger has the authors of a push, and knows if the pusher has only merged.
         if state.kind() != RunKind::Push {

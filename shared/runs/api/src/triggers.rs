@@ -77,11 +77,15 @@ impl Api<'_> {
     }
 
     /// Starts an execution that compares every followed branch with its estates, and starts the runs of pushes whose deliveries
-    /// were lost. Repeating an `occasion`, such as a schedule's time, starts nothing new.
+    /// were lost. Repeating an `occasion`, such as a schedule's time, starts nothing new. Also cancels the runs of removed estates.
     ///
     /// # Errors
     /// If the execution cannot be started.
     pub async fn reconcile(&self, occasion: &str) -> Result<(), ApiError> {
+        let estates = self.states.estates_with_ledgers().await?;
+        for effect in self.states.cancel_runs_of_removed(&self.deployment, estates).await? {
+            run_control::effects::perform(self.executions, Some(effect)).await?;
+        }
         if Branch::all_followed(&self.deployment).is_empty() {
             return Ok(());
         }

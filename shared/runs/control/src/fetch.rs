@@ -12,6 +12,7 @@ pub mod module_installation;
 mod named_paths;
 mod provider_installation;
 mod reconciling;
+mod renames;
 mod requested_variables;
 mod selection;
 mod submodules;
@@ -85,7 +86,8 @@ async fn work(
             if step.state.kind().plans_and_applies() {
                 step.states.enter_in_ledger(&step.state).await?;
             }
-            return make_bundle(step, network, Checkout { files, ..Checkout::default() }).await;
+            return make_bundle(step, network, Checkout { files, ..Checkout::default() }, None)
+                .await;
         }
         RunSource::Commit(commit) => {
             let repository = repositories.open(&commit.repository).await?;
@@ -115,7 +117,7 @@ async fn work(
     let checkout =
         Box::pin(checkout::of_commit(step, repositories, repository.clone(), &planned)).await?;
     Box::pin(title::record(step, &*repository, &commit)).await?;
-    make_bundle(step, network, checkout).await
+    make_bundle(step, network, checkout, Some((&*repository, &commit))).await
 }
 
 /// Resolves a branch, tag or hash to a commit and records it for the run. If the step is retried after the branch has moved, it still
@@ -138,6 +140,7 @@ async fn make_bundle(
     step: &mut Step<'_>,
     network: &ModuleNetwork,
     Checkout { mut files, links, notes, oversized }: Checkout,
+    checked_out: Option<(&dyn Repository, &Commit)>,
 ) -> Result<Answer, StepError> {
     let gaps = files.take_gaps();
     let install_result = module_installation::install(step, network, &mut files).await?;
@@ -184,6 +187,9 @@ async fn make_bundle(
     }
     dependencies::note_fetched(step, &bundle, &source).await?;
     dependencies::note_affected_by_destroy(step).await?;
+    if let Some((repository, commit)) = checked_out {
+        Box::pin(renames::note(step, repository, commit, &bundle)).await?;
+    }
     usage::after_fetch(step, used, &links).await?;
     if !diagnostics.has_errors() {
         let configuration = &source.configuration;

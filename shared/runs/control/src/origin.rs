@@ -1,10 +1,9 @@
 //! Records what the fetch step learns about a run in its [`Origin`], the record that providers cannot write: the commit, whether that is
 //! on the estate's branch or is a rollback, and the source archive.
 
-use engine_model::environment::identifiers::RunId;
-use run_model::author::Author;
 use run_model::deployment::Deployment;
 use run_model::earlier_commits::EarlierCommits;
+use run_model::hold::HoldReason;
 use run_model::host_error::RepositoryError;
 use run_model::kind::RunKind;
 use run_model::ledger::Ledger;
@@ -47,32 +46,21 @@ pub(crate) async fn record_rollback(
         .await
 }
 
-/// Records that any changes of the run need an approval, and adds `reason` to the run's output.
-pub(crate) async fn record_unconfirmed(step: &mut Step<'_>, reason: &str) -> Result<(), StepError> {
-    if step.origin()?.unconfirmed {
+/// The hold that a run's plan is under: the estate's, unless the run's request decides about it, or else the one that the run has
+/// inherited.
+pub(crate) fn hold_of(origin: &Origin, ledger: &Ledger) -> Option<HoldReason> {
+    let hold = ledger.hold.as_ref();
+    let hold = hold.filter(|hold| origin.kind().plans_and_applies() && !origin.decides(hold));
+    hold.map(|hold| &hold.reason).or(origin.hold.as_ref()).cloned()
+}
+
+/// Copies the estate's hold into the run's origin, so that `apply` insists on an approval.
+pub(crate) async fn record_hold(step: &mut Step<'_>, ledger: &Ledger) -> Result<(), StepError> {
+    let hold = hold_of(step.origin()?, ledger);
+    if hold == step.origin()?.hold {
         return Ok(());
     }
-    let mark = |origin: &mut Origin| origin.unconfirmed = true;
-    step.change_origin(mark).await?;
-    let text = format!("{reason}, so any changes need an approval.");
-    step.note(StepOutput::default().line(&text), |_| {}).await
-}
-
-/// Makes the run require an approval if a person has stopped an earlier run of the estate. Otherwise a push, or a request that was
-/// already queued, would automatically apply the rest of the stopped work. A run that a person requested after the stop is exempt.
-pub(crate) async fn hold_after_stop(step: &mut Step<'_>, ledger: &Ledger) -> Result<(), StepError> {
-    let origin = step.origin()?;
-    let is_requested = matches!(origin.author, Author::Principal(_))
-        && origin.cause.is_none()
-        && ledger.stopped_at.is_none_or(|stopped| stopped <= origin.requested);
-    match ledger.stopped.as_ref().filter(|_| origin.kind().plans_and_applies() && !is_requested) {
-        Some(run) => record_unconfirmed(step, &stop_notice(run)).await,
-        None => Ok(()),
-    }
-}
-
-pub(crate) fn stop_notice(run: &RunId) -> String {
-    format!("Run {run} was stopped, and this plan may include the changes that it has left")
+    step.change_origin(|origin| origin.hold.clone_from(&hold)).await
 }
 
 /// Checks again which earlier stages lack the run's commit, because one may have rolled back while the run was planning.

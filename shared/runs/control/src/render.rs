@@ -16,7 +16,9 @@ use backends::RunError;
 use early_approval::FinalPlan;
 use engine_model::saved_plan::{PlanVerifier, SavedPlan, UnverifiedPlan};
 use ownership::Ownership;
+use run_model::hold::{Hold, HoldReason};
 use run_model::kind::RunKind;
+use run_model::ledger::Ledger;
 use run_model::origin::OriginError;
 use run_model::reference::{Answer, Invocation, Mode, PlanReference, RunReference};
 use run_model::run::lifecycle::{self, Event, PlanResult};
@@ -32,6 +34,7 @@ use run_store::rendering::Rendering;
 use run_store::{artifact, keys};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use values::address::ResourceMode;
 use vcs::host::RepositoryHosts;
 use views::PlanView;
 use views::run_report::{Message, StepReport};
@@ -99,7 +102,15 @@ async fn render_signed(
     usage::after_plan(step).await?;
     let masks = Masks::load(artifacts, &reference.artifact.key).await?;
     let deployment = &environment.deployment().await?;
-    let ledger = step.states.enter_in_ledger(&step.state).await?;
+    let mut ledger = step.states.enter_in_ledger(&step.state).await?;
+    if ledger.predecessor.is_some() && has_no_objects(plan) {
+        let hold_renamed = |ledger: &mut Ledger| {
+            if let Some(reason) = ledger.predecessor.clone().map(HoldReason::Renamed) {
+                ledger.place(Hold { reason, since: None, head: None });
+            }
+        };
+        ledger = step.states.change_ledger(&step.state, hold_renamed).await?.0;
+    }
     // Check again whether this run is a rollback, because another run may have applied a newer commit since this one was fetched.
     let rollback = ledger.open_run(&step.run.run).and_then(|open| {
         let commit = open
@@ -109,7 +120,7 @@ async fn render_signed(
         open.rollback.as_deref().or_else(|| ledger.undone_by(commit?)).map(str::to_owned)
     });
     origin::record_rollback(step, rollback).await?;
-    origin::hold_after_stop(step, &ledger).await?;
+    origin::record_hold(step, &ledger).await?;
     if step.state.kind().plans_and_applies() {
         Box::pin(origin::check_stages_again(step, deployment)).await?;
     }
@@ -133,12 +144,12 @@ async fn render_signed(
     {
         let (plan, authorship) =
             (RenderedPlan { saved: plan, masked: &masked.plan }, authorship.as_ref());
-        let plan = FinalPlan { plan, reference: &reference, authorship, ledger: &ledger };
+        let plan = FinalPlan { plan, reference: &reference, authorship };
         needs_approval =
             !Box::pin(early_approval::approves(step, deployment, &early, &plan)).await?;
     }
-    // Reviews and automatic reverts cannot approve a run whose commit an earlier stage has not applied. Only a person can.
-    if needs_approval && !step.origin()?.needs_override() {
+    // Only a person who sees the warning can approve a run that is held, or whose commit an earlier stage has not applied.
+    if needs_approval && step.origin()?.hold.is_none() && !step.origin()?.needs_override() {
         if let Some(contributions) = &contributions {
             needs_approval =
                 !review::approves(step, hosts, contributions, plan, &masks, &reference).await?;
@@ -156,6 +167,10 @@ async fn render_signed(
     let needs_approval = record(step, rendering).await?.needs_approval;
     let run = RunReference { plan: Some(reference), ..step.run.clone() };
     Ok(if needs_approval { Answer::ApprovalRequired { run } } else { Answer::Success { run } })
+}
+
+fn has_no_objects(plan: &SavedPlan) -> bool {
+    plan.plan.prior.instances.keys().all(|address| address.resource.mode != ResourceMode::Managed)
 }
 
 async fn render_preview(step: &mut Step<'_>, response: &Value) -> Result<Answer, StepError> {

@@ -14,5 +14,9 @@ pub const SUPERSEDED: &str = "superseded";
 pub const TOO_LONG: &str = "too_long";
 /// The code of a run for which CodeBuild has refused to start a build.
 pub const BUILD_QUOTA: &str = "build_quota";
+/// The code of a run whose step has failed transiently for as long as the state machine retries it.
+pub const UNAVAILABLE: &str = "Unavailable";
+/// The code of a run whose commit the host did not provide.
+pub const SOURCE: &str = "source";
 /// The code of a run whose execution ended before the run did.
 pub const ABANDONED: &str = "abandoned";

@@ -24,7 +24,7 @@ pub fn obstacle(state: &Run) -> Option<String> {
     Some(match stage {
         Some(stage) => format!("Waiting for run {run} of {estate}, in the earlier stage {stage}."),
         None if upstream.estate == state.estate => {
-            format!("Waiting for run {run}, which is applying this estate.")
+            format!("Waiting for run {run}, which applies this estate first.")
         }
         None => format!("Waiting for run {run} of the upstream estate {estate}."),
     })

@@ -16,6 +16,11 @@ pub fn derived_id(parts: &[&str]) -> RunId {
     RunId::from_stored(hex::encode(&hash.finalize()[..16]))
 }
 
+/// The ID of the run that the deployment starts in the place of one that has ended.
+pub fn repetition_of(run: &RunId) -> RunId {
+    derived_id(&["again", run.as_str()])
+}
+
 /// The run ID for a commit. A repeated or replayed delivery gets the same one.
 pub fn run_of(
     commit: &Commit,

@@ -1,12 +1,15 @@
-//! The ledger of an estate: which commit is applied, which are not, who wrote those, and which runs are in flight.
+//! The ledger of an estate: which commit is applied, which are not, who wrote those, which runs are in flight, and whether
+//! the estate is held.
 
+use crate::hold::{Hold, HoldReason, Predecessor};
 use engine_model::environment::identifiers::RunId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 /// The most unapplied changes that are listed. Older ones are combined, and keep their authors.
 const MOST_CHANGES: usize = 200;
-const MOST_REVERTED: usize = 20;
+/// The most outcomes that are kept besides those of unapplied changes.
+const MOST_OUTCOMES: usize = 50;
 
 /// The facts about an estate that outlast its runs. Commits are named by their full hashes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,18 +22,16 @@ pub struct Ledger {
     pub planned: Option<String>,
     /// The last commit that was applied in full.
     pub applied: Option<Applied>,
-    /// The last commit whose run ended without success.
-    pub failed: Option<String>,
-    /// The last run that a person has stopped, until the estate is applied in full. It may be an upstream run that has
-    /// blocked this estate.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub stopped: Option<RunId>,
-    /// When the run in `stopped` was recorded as stopped, in seconds since the epoch.
+    pub hold: Option<Hold>,
+    /// Until its first commit is applied, the estate whose place this one seems to take. A plan from empty records then places a hold.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub stopped_at: Option<i64>,
-    /// The last commits that were rejected or failed, and that a later commit has reverted.
+    pub predecessor: Option<Predecessor>,
+    /// What became of recent commits, each listed once, in the order in which their runs ended.
+    pub outcomes: Vec<(String, CommitOutcome)>,
+    /// The runs that a failure of the host has ended. The next check of the branch repeats them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub reverted: Vec<String>,
+    pub interrupted: Vec<Interrupted>,
     /// The changes since the applied commit, oldest first.
     pub unapplied: Vec<Change>,
     /// The runs in flight that may apply, oldest first.
@@ -53,9 +54,24 @@ pub struct Change {
     pub source: ChangeSource,
     /// The logins and addresses of those who wrote or pushed it. The authors of a commit's pull request replace them.
     pub authors: BTreeSet<String>,
-    /// Why it was not applied, if a run has ended without applying it.
+    /// How its commit reached the branch. Only estates with an earlier stage record this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub setback: Option<Setback>,
+    pub landing: Option<Landing>,
+}
+
+/// The smallest move of a branch that has added a commit: to the commit itself, or to the merge of its pull request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Landing {
+    pub before: String,
+    pub after: String,
+}
+
+/// A run that has ended for a reason that lies with the host, and not with its commit.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Interrupted {
+    pub run: RunId,
+    /// Whether the ledger had already decided that the run plans.
+    pub was_admitted: bool,
 }
 
 /// The source of a change.
@@ -70,16 +86,26 @@ pub enum ChangeSource {
     Other,
 }
 
-/// Why a change was not applied.
+/// What became of a commit in one estate. A commit that runs have only skipped has no outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Setback {
+pub enum CommitOutcome {
+    /// Its run was cancelled or has failed before the ledger could decide about it.
+    Unplanned,
+    /// Its run has changed nothing, for a reason other than a person's decision.
+    Failed,
     /// A person rejected or cancelled its run.
     Refused,
     /// Its apply failed, so a part of it may be in place.
     PartlyApplied,
+    /// Its plan had no changes.
+    Unchanged,
+    /// All its changes were made.
+    Applied,
     /// It was applied, and a rollback has undone it.
     Undone,
+    /// An earlier release has recorded that it was reverted before it was applied.
+    Reverted,
 }
 
 /// How much of its configuration a run applies.
@@ -115,32 +141,22 @@ pub struct OpenRun {
     /// applied.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub rewinds: bool,
-    /// Whether the run needs an approval because no push is known to have changed the estate. Otherwise an unrelated push could
-    /// create a destroyed estate again, or undo a rollback.
+    /// The head of the branch when the run was added, if the commits up to it may affect the estate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub behind: Option<String>,
+    /// Whether a person has requested it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub unconfirmed: bool,
-    /// The newer run that makes this one obsolete. This one then ends, unless it is already approved.
+    pub is_requested: bool,
+    /// The run that makes this one obsolete. This one then ends, unless it is already approved.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub superseded_by: Option<RunId>,
-    /// The newer commit that was applied while this run was in flight. If the run waits for approval, it becomes a rollback. If it
-    /// has not got that far, it is superseded.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub overtaken_by: Option<Applied>,
 }
 
-/// How a run has ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ending {
-    /// All its changes were made.
-    Applied,
-    /// Its plan had no changes.
-    Unchanged,
-    /// It was superseded, or its commit needed no run.
-    Skipped,
-    /// It has changed nothing, for a reason other than a person's decision.
-    Failed,
-    /// Its changes were refused, partly applied or undone.
-    SetBack(Setback),
+impl CommitOutcome {
+    /// Whether the commit has counted as applied, by a run of its own.
+    pub fn is_success(self) -> bool {
+        matches!(self, CommitOutcome::Applied | CommitOutcome::Unchanged)
+    }
 }
 
 impl Scope {
@@ -151,9 +167,8 @@ impl Scope {
 }
 
 impl Change {
-    /// A new change that no run has failed to apply yet.
     pub fn new(run: &RunId, source: ChangeSource, authors: BTreeSet<String>) -> Change {
-        Change { run: run.clone(), source, authors, setback: None }
+        Change { run: run.clone(), source, authors, landing: None }
     }
 
     /// Its commit, if it is one.
@@ -179,9 +194,9 @@ impl OpenRun {
             rollback: None,
             undoes: Vec::new(),
             rewinds: false,
-            unconfirmed: false,
+            behind: None,
+            is_requested: false,
             superseded_by: None,
-            overtaken_by: None,
         }
     }
 }
@@ -213,10 +228,68 @@ impl Ledger {
         later.filter(|it| matches!(it.source, ChangeSource::Commit(_))).filter_map(Change::commit)
     }
 
-    /// Requires approval for the estate's next runs, because a person has stopped a run.
-    pub fn hold(&mut self, stopped: &RunId, now: i64) {
-        if self.stopped.as_ref() != Some(stopped) {
-            (self.stopped, self.stopped_at) = (Some(stopped.clone()), Some(now));
+    pub fn outcome(&self, commit: &str) -> Option<CommitOutcome> {
+        self.outcomes.iter().find(|(known, _)| known == commit).map(|(_, outcome)| *outcome)
+    }
+
+    /// The outcome of a change's commit.
+    pub fn outcome_of(&self, change: &Change) -> Option<CommitOutcome> {
+        self.outcome(change.commit()?)
+    }
+
+    /// The unapplied commits with this outcome, oldest first.
+    pub fn unapplied_with(&self, outcome: CommitOutcome) -> impl Iterator<Item = &str> {
+        let commits = self.unapplied.iter().filter_map(Change::commit);
+        commits.filter(move |commit| self.outcome(commit) == Some(outcome))
+    }
+
+    /// Records the outcome of a commit, unless the one that it has says more about the infrastructure or about a person's decision.
+    pub fn record(&mut self, commit: &str, outcome: CommitOutcome) {
+        use CommitOutcome::{Applied, Failed, PartlyApplied, Refused, Unchanged, Unplanned};
+        let is_in_place = self.position(commit).is_none() || self.applied_commit() == Some(commit);
+        let outcome = match (self.outcome(commit), outcome) {
+            (Some(Applied), Unchanged) => Applied,
+            (Some(Applied | Unchanged), Failed | Refused | PartlyApplied) if is_in_place => return,
+            (Some(PartlyApplied), Refused) | (Some(_), Unplanned) => return,
+            (Some(known), Failed) if known != Unplanned => return,
+            _ => outcome,
+        };
+        let mut outcomes = std::mem::take(&mut self.outcomes);
+        outcomes.retain(|(known, _)| known != commit);
+        outcomes.push((commit.to_owned(), outcome));
+        let recent = outcomes.split_off(outcomes.len().saturating_sub(MOST_OUTCOMES));
+        outcomes.retain(|(old, _)| self.position(old).is_some());
+        self.outcomes = [outcomes, recent].concat();
+    }
+
+    /// Holds the estate, unless it has a hold that is harder to lift.
+    pub fn place(&mut self, hold: Hold) {
+        let stays =
+            |old: &Hold| old.reason == hold.reason || old.reason.rank() > hold.reason.rank();
+        if !self.hold.as_ref().is_some_and(stays) {
+            self.hold = Some(hold);
+        }
+    }
+
+    /// Holds the estate because a person has stopped a run.
+    pub fn hold_after_stop(&mut self, stopped: &RunId, now: i64) {
+        let reason = HoldReason::Stopped { run: stopped.clone() };
+        self.place(Hold { reason, since: Some(now), head: None });
+    }
+
+    /// Lifts the hold because this run of the whole estate has succeeded. A rollback stands while the run is behind the branch.
+    pub fn lift(&mut self, run: &RunId) {
+        let Some(open) = self.open_run(run).filter(|open| open.scope.is_full()) else { return };
+        let is_behind = open.behind.is_some();
+        self.hold
+            .take_if(|hold| !is_behind || !matches!(hold.reason, HoldReason::RolledBack { .. }));
+    }
+
+    /// Notes a run for the next check of the branch.
+    pub fn interrupt(&mut self, run: &RunId) {
+        if self.interrupted.iter().all(|known| known.run != *run) {
+            let was_admitted = self.open_run(run).is_some();
+            self.interrupted.push(Interrupted { run: run.clone(), was_admitted });
         }
     }
 
@@ -225,15 +298,10 @@ impl Ledger {
     pub fn undone_by(&self, commit: &str) -> Option<&str> {
         let position = self.position(commit);
         let later = &self.unapplied[position.map_or(0, |position| position + 1)..];
-        let started = later.iter().rfind(|it| it.setback == Some(Setback::PartlyApplied));
+        let started =
+            later.iter().rfind(|it| self.outcome_of(it) == Some(CommitOutcome::PartlyApplied));
         let applied = self.applied_commit().filter(|it| position.is_none() && *it != commit);
         applied.or(started.and_then(Change::commit))
-    }
-
-    /// The last commit other than `commit` whose apply has failed halfway.
-    pub(crate) fn partly_applied_besides(&self, commit: &str) -> Option<&str> {
-        let started = self.unapplied.iter().filter(|it| it.setback == Some(Setback::PartlyApplied));
-        started.filter_map(Change::commit).rfind(|other| *other != commit)
     }
 
     /// Adds a run, unless it is listed.
@@ -264,6 +332,7 @@ impl Ledger {
         };
         let Some(known) = self.unapplied.iter_mut().find(is_same) else { return false };
         known.authors.extend(change.authors.iter().cloned());
+        known.landing = known.landing.take().or_else(|| change.landing.clone());
         if matches!(change.source, ChangeSource::Commit(_)) {
             known.source.clone_from(&change.source);
         }
@@ -280,83 +349,84 @@ impl Ledger {
         self.add(change);
     }
 
-    /// Records the end of a run. Repeating it changes nothing.
-    pub fn close(&mut self, run: &RunId, ending: Ending) {
+    /// Records the end of a run. It has no `outcome` if it was skipped or interrupted. Repeating this changes nothing.
+    pub fn close(&mut self, run: &RunId, outcome: Option<CommitOutcome>, now: i64) {
         let Some(position) = self.runs.iter().position(|open| open.run == *run) else { return };
         let run = self.runs.remove(position);
-        match (ending, run.scope) {
-            (Ending::Applied | Ending::Unchanged, Scope::Destroy) => {
+        let Some(outcome) = outcome else { return };
+        match (run.scope, outcome.is_success(), &run.commit) {
+            (Scope::Destroy, true, _) => {
                 self.applied = None;
-                // After a destroy, only a later change may create the estate again.
                 if run.commit.is_some() && run.commit == self.head {
-                    self.planned = run.commit;
+                    self.planned.clone_from(&run.commit);
+                }
+                let head = run.behind.or(run.commit).or_else(|| self.head.clone());
+                self.place(Hold { reason: HoldReason::Destroyed, since: Some(now), head });
+            }
+            (Scope::Partial | Scope::Destroy, ..) | (_, false, None) => {}
+            (_, true, None) => self.settle_upload(&run),
+            (_, true, Some(commit)) => {
+                self.settle(&run, commit, outcome, position);
+                let has_undone = (run.rollback.is_some() && outcome == CommitOutcome::Applied)
+                    || self.unapplied_with(CommitOutcome::Undone).next().is_some();
+                if has_undone && run.behind.is_some() {
+                    let reason = HoldReason::RolledBack { to: commit.clone() };
+                    self.place(Hold { reason, since: Some(now), head: run.behind.clone() });
                 }
             }
-            (Ending::Skipped, _) | (_, Scope::Partial | Scope::Destroy) => {}
-            (Ending::Applied | Ending::Unchanged, _) => {
-                (self.stopped, self.stopped_at) = (None, None);
-                match &run.commit {
-                    Some(commit) => self.settle(&run, commit, ending),
-                    None => self.settle_upload(&run),
+            // The commits that arrived with the run's own share its outcome.
+            (_, false, Some(commit)) => {
+                let first = self.position(commit).map(|own| &self.unapplied[own].run);
+                let others = self.unapplied.iter().filter(|change| Some(&change.run) == first);
+                let commits = others.filter_map(Change::commit).chain([commit.as_str()]);
+                for commit in commits.map(str::to_owned).collect::<Vec<_>>() {
+                    self.record(&commit, outcome);
                 }
             }
-            (Ending::Failed, _) => self.failed = run.commit.or(self.failed.take()),
-            (Ending::SetBack(setback), _) => self.set_back(run, setback),
         }
     }
 
-    fn settle(&mut self, run: &OpenRun, commit: &str, ending: Ending) {
+    /// Makes `commit` the applied one. The first `older_runs` of the open runs were added before `run`.
+    fn settle(&mut self, run: &OpenRun, commit: &str, outcome: CommitOutcome, older_runs: usize) {
         let mut settled = Vec::new();
-        match (self.position(commit), self.applied.take()) {
+        match (self.position(commit), self.applied.clone()) {
             (Some(position), _) => settled.extend(self.unapplied.drain(..=position)),
             (None, Some(newer)) if newer.commit != commit => {
-                if ending == Ending::Unchanged {
-                    self.applied = Some(newer);
+                if outcome == CommitOutcome::Unchanged {
                     return;
                 }
                 self.restore(&run.undoes, &newer);
-                // A deliberate rollback stays until the branch changes the estate. Any other older run was applied
-                // after the newer one by accident, so the newer commit has to be planned again.
+                // An older run that is no rollback was applied after the newer one by accident, so the newer commit has to be planned
+                // again.
                 if run.rollback.is_none() {
                     self.planned = Some(commit.to_owned());
                 }
             }
             (None, _) => {}
         }
-        self.reverted.retain(|reverted| reverted != commit);
-        if ending == Ending::Unchanged {
-            self.note_reverted(&settled, commit);
-        }
         self.applied = Some(Applied { commit: commit.to_owned(), run: run.run.clone() });
+        self.predecessor = None;
+        self.record(commit, outcome);
         if self.head.as_deref() == Some(commit) {
             self.planned = Some(commit.to_owned());
         }
-        self.failed.take_if(|failed| failed == commit);
         let mut runs = std::mem::take(&mut self.runs);
-        for open in runs.iter_mut().filter(|it| it.scope.is_full()) {
+        for (index, open) in runs.iter_mut().enumerate().filter(|(_, it)| it.scope.is_full()) {
             let Some(own) = open.commit.as_deref().filter(|own| *own != commit) else { continue };
             if self.position(own).is_none() {
                 let later = settled.rsplit(|change| change.commit() == Some(own)).next();
                 open.undoes.extend_from_slice(later.unwrap_or_default());
-                if open.rollback.is_none() {
-                    open.overtaken_by.clone_from(&self.applied);
+                // A deliberate rollback goes on, unless it is older than an apply that has made its plan stale.
+                if open.rollback.is_none()
+                    || (index < older_runs && outcome == CommitOutcome::Applied)
+                {
+                    open.superseded_by.get_or_insert_with(|| run.run.clone());
                 }
             } else if open.rewinds {
                 open.rollback.get_or_insert_with(|| commit.to_owned());
             }
         }
         self.runs = runs;
-    }
-
-    fn note_reverted(&mut self, settled: &[Change], by: &str) {
-        let has_failed = |it: &&Change| {
-            it.setback == Some(Setback::Refused) || it.commit() == self.failed.as_deref()
-        };
-        let edits = settled.iter().filter(|it| matches!(it.source, ChangeSource::Commit(_)));
-        let failed = edits.filter(has_failed).filter_map(Change::commit).filter(|it| *it != by);
-        let failed: Vec<String> = failed.map(str::to_owned).collect();
-        self.reverted.extend(failed);
-        self.reverted.drain(..self.reverted.len().saturating_sub(MOST_REVERTED));
     }
 
     /// Lists the commits that a rollback has undone, up to the one that was applied, as the oldest unapplied changes.
@@ -366,10 +436,11 @@ impl Ledger {
         let is_unlisted = |change: &&Change| {
             change.commit().is_some() && later.iter().all(|it| it.commit() != change.commit())
         };
-        for change in undone.iter().chain([&last]).filter(is_unlisted) {
-            self.add(Change { setback: Some(Setback::Undone), ..change.clone() });
+        let undone: Vec<&Change> = undone.iter().chain([&last]).filter(is_unlisted).collect();
+        undone.iter().copied().chain(&later).for_each(|change| self.add(change.clone()));
+        for commit in undone.into_iter().filter_map(Change::commit) {
+            self.record(commit, CommitOutcome::Undone);
         }
-        later.into_iter().for_each(|change| self.add(change));
     }
 
     /// Records that an uploaded source archive was applied. No commit counts as applied afterwards, and unapplied commits stay
@@ -379,18 +450,6 @@ impl Ledger {
         let later = self.unapplied.split_off(self.last_of(run).map_or(0, |last| last + 1));
         self.unapplied.retain(|change| change.commit().is_some());
         self.unapplied.extend(later);
-    }
-
-    /// Records why the run's commit was not applied, also for the commits that arrived with it.
-    fn set_back(&mut self, run: OpenRun, setback: Setback) {
-        if let Some(first) = self.last_of(&run).map(|last| self.unapplied[last].run.clone()) {
-            for change in self.unapplied.iter_mut().filter(|change| change.run == first) {
-                if change.setback != Some(Setback::PartlyApplied) {
-                    change.setback = Some(setback);
-                }
-            }
-        }
-        self.failed = run.commit.or(self.failed.take());
     }
 
     pub(crate) fn position(&self, commit: &str) -> Option<usize> {

@@ -13,6 +13,7 @@ pub mod counts;
 pub mod deployment;
 pub mod earlier_commits;
 pub mod explanation;
+pub mod hold;
 pub mod host_error;
 pub mod ids;
 pub mod kind;

@@ -6,6 +6,7 @@
 use crate::artifact::ArtifactReference;
 use crate::author::Author;
 use crate::earlier_commits::EarlierCommits;
+use crate::hold::{self, Hold, HoldReason};
 use crate::kind::RunKind;
 use crate::options::RunOptions;
 use crate::order::{Cause, Rollout};
@@ -68,10 +69,10 @@ pub struct Origin {
     /// For a rollback, the newer commit whose changes it undoes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollback: Option<String>,
-    /// Whether the run needs an approval regardless of policy. It does if no push is known to have changed its estate, or if a
-    /// person stopped an earlier run.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub unconfirmed: bool,
+    /// The hold under which its plan was rendered, or that of the run that it repeats.
+    #[serde(default, alias = "unconfirmed", deserialize_with = "hold::stored_reason")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub hold: Option<HoldReason>,
     /// Whether `fetch` still has to replace the commit with the latest one of its pull request.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub wants_latest_commit: bool,
@@ -148,7 +149,7 @@ impl Origin {
             options: RunOptions::default(),
             downstream: BTreeSet::new(),
             rollback: None,
-            unconfirmed: false,
+            hold: None,
             wants_latest_commit: false,
             preview_basis: None,
             title: None,
@@ -207,13 +208,25 @@ impl Origin {
     }
 
     /// Whether the run needs an approval. Even if the estate's policy requires none, a run needs one if it has plan options, is a
-    /// rollback, is marked `unconfirmed`, or has a commit that an earlier stage lacks.
+    /// rollback, is held, or has a commit that an earlier stage lacks.
     pub fn needs_approval(&self, policy: &Approvals) -> bool {
         policy.required
             || !self.options.is_empty()
             || self.rollback.is_some()
-            || self.unconfirmed
+            || self.hold.is_some()
             || self.needs_override()
+    }
+
+    /// Whether a person has asked for this very run.
+    pub fn is_requested(&self) -> bool {
+        matches!(self.kind(), RunKind::Submitted | RunKind::SavedPlan)
+    }
+
+    /// Whether the request is itself a person's decision about a hold. The person cannot have known of a rename without seeing a plan.
+    pub fn decides(&self, hold: &Hold) -> bool {
+        self.is_requested()
+            && hold.since.is_none_or(|since| since <= self.requested)
+            && !matches!(hold.reason, HoldReason::Renamed(_))
     }
 
     /// Whether an earlier stage lacks the run's commit. Only a person's explicit override then approves it.

@@ -114,7 +114,9 @@ impl Gap {
             GapReason::Behind => format!("has not applied {commits}"),
             GapReason::RolledBack => format!("has rolled back {commits}"),
             GapReason::Reverted => {
-                format!("has never applied {commits}, which a later commit has reverted there")
+                format!(
+                    "has never applied {commits}, which a later commit may have taken back there"
+                )
             }
             GapReason::NotChecked => "was in no earlier stage when this plan was made".to_owned(),
             GapReason::NothingApplied => "has no applied commit; submit its branch once".to_owned(),

@@ -3,7 +3,9 @@
 //! The decision depends on the ledger and on the branch's history, not on the order of deliveries. A lost, late or repeated
 //! delivery therefore leads to the same applied commit.
 
-use crate::ledger::{Change, ChangeSource, Ledger, OpenRun, Scope};
+use crate::hold::{Hold, HoldReason};
+use crate::ids::repetition_of;
+use crate::ledger::{Change, ChangeSource, CommitOutcome, Ledger, OpenRun, Scope};
 use engine_model::environment::identifiers::RunId;
 
 /// The event that proposes a commit.
@@ -48,7 +50,7 @@ pub enum OnBranch {
         /// The head of the branch.
         head: String,
     },
-    /// A force push has removed it.
+    /// The branch lacks it: a force push has removed it, or the host lags behind its webhook.
     Removed,
 }
 
@@ -62,6 +64,8 @@ pub struct Proposal {
     pub scope: Scope,
     /// The event that started the run.
     pub trigger: Trigger,
+    /// Whether a person has requested the run.
+    pub is_requested: bool,
     /// The commit's position on the branch.
     pub on_branch: OnBranch,
     /// Its position relative to [`Ledger::head`].
@@ -74,6 +78,10 @@ pub struct Proposal {
     pub differs_from_planned: bool,
     /// Whether the host has listed the files that differ from [`Ledger::planned`].
     pub knows_changed_files: bool,
+    /// Whether one of those files is known to affect the estate.
+    pub surely_differs: bool,
+    /// Whether the estate's own files have changed since [`Hold::head`].
+    pub overrules_hold: bool,
     /// Whether a webhook has reported the push. Otherwise the deployment has found the commit on the branch.
     pub is_delivered: bool,
     /// False if the push of this commit changed no file that the estate uses.
@@ -99,15 +107,17 @@ pub enum Decision {
     Duplicate,
     /// Applying it would undo a later push.
     Outdated,
-    /// A force push has removed the commit.
+    /// The branch lacks the commit.
     Removed,
     /// It is unknown whether the commit is older than the applied one.
     UnknownOrder,
 }
 
-/// Whether an estate may need a run for the head of its branch. A commit that has failed or was rejected gets no second one.
+/// Whether an estate may need a run for the head of its branch. A commit that has failed or was rejected counts as planned, until the
+/// branch leaves it.
 pub fn is_due(ledger: &Ledger, head: &str) -> bool {
-    ledger.planned.as_deref() != Some(head) && ledger.failed.as_deref() != Some(head)
+    ledger.planned.as_deref() != Some(head)
+        && ledger.outcome(head) != Some(CommitOutcome::Unplanned)
 }
 
 /// Decides about a run, and records the decision in the ledger. Repeating it changes nothing.
@@ -117,11 +127,17 @@ pub fn reconcile(ledger: &mut Ledger, proposal: &Proposal) -> Decision {
     }
     let decision = decide(ledger, proposal);
     let commit = || Some(proposal.commit.clone());
+    let is_confirmed = proposal.trigger != Trigger::Push || proposal.is_known_change(ledger);
     match decision {
         Decision::Untouched if proposal.is_newest() && !proposal.differs_from_planned => {
             // The commits since the applied one have no net effect on the estate.
             if ledger.runs.is_empty() && ledger.planned.as_deref() == ledger.applied_commit() {
-                ledger.unapplied.retain(|it| it.commit().is_none() || it.setback.is_some());
+                use CommitOutcome::{PartlyApplied, Refused, Undone};
+                let stays = |it: &&Change| {
+                    it.commit().is_none()
+                        || matches!(ledger.outcome_of(it), Some(Refused | PartlyApplied | Undone))
+                };
+                ledger.unapplied = ledger.unapplied.iter().filter(stays).cloned().collect();
             }
             (ledger.head, ledger.planned) = (commit(), commit());
         }
@@ -140,8 +156,11 @@ pub fn reconcile(ledger: &mut Ledger, proposal: &Proposal) -> Decision {
             }
         }
     }
-    if decision == Decision::Plan {
-        admit(ledger, proposal);
+    match decision {
+        Decision::Plan => admit(ledger, proposal, is_confirmed),
+        // The host may only lag behind its webhook.
+        Decision::Removed => ledger.interrupt(&proposal.run),
+        _ => {}
     }
     decision
 }
@@ -178,7 +197,7 @@ fn decide(ledger: &Ledger, proposal: &Proposal) -> Decision {
     }
 }
 
-fn admit(ledger: &mut Ledger, proposal: &Proposal) {
+fn admit(ledger: &mut Ledger, proposal: &Proposal, is_confirmed: bool) {
     let Proposal { run, commit, scope, .. } = proposal;
     let mut open = OpenRun::new(run.clone(), Some(commit.clone()), *scope);
     open.rollback = match (ledger.applied_commit(), proposal.since_applied, &proposal.on_branch) {
@@ -189,17 +208,23 @@ fn admit(ledger: &mut Ledger, proposal: &Proposal) {
         (None, ..) => proposal.push_removed.clone(),
     };
     open.undoes.clone_from(&proposal.undoes);
-    open.unconfirmed = proposal.trigger == Trigger::Push && !proposal.is_known_change();
+    open.is_requested = proposal.is_requested;
+    if let OnBranch::Outdated { head } = &proposal.on_branch {
+        open.behind = Some(head.clone());
+    }
     if scope.is_full() {
         if proposal.is_newest() {
             ledger.put_last(run, commit);
             open.rewinds = matches!(proposal.since_planned, Order::Behind | Order::Diverged);
             if open.rewinds && open.rollback.is_none() {
-                open.rollback = ledger.partly_applied_besides(commit).map(str::to_owned);
+                let started = ledger.unapplied_with(CommitOutcome::PartlyApplied);
+                open.rollback = started.filter(|other| other != commit).last().map(str::to_owned);
             }
             // A run with plan options sets no commit status, so it does not replace the run that the push started.
             if proposal.is_current() && *scope == Scope::Full {
                 ledger.planned = Some(commit.clone());
+                // This run plans whatever interrupted runs were to plan. If it repeats one, its end removes that entry.
+                ledger.interrupted.retain(|it| !it.was_admitted || repetition_of(&it.run) == *run);
             }
         } else if proposal.since_applied == Order::Ahead && ledger.position(commit).is_none() {
             let is_earlier =
@@ -209,16 +234,40 @@ fn admit(ledger: &mut Ledger, proposal: &Proposal) {
         }
         open.rollback = open.rollback.or_else(|| ledger.undone_by(commit).map(str::to_owned));
     }
+    if proposal.is_current() {
+        update_hold(ledger, proposal, open.rollback.as_deref(), is_confirmed);
+    }
     if proposal.supersedes() {
-        // A run with plan options, such as a destroy, is a person's request. Only a newer commit replaces it.
+        // Only a newer commit replaces a person's run, or one with plan options.
         let is_obsolete = |older: &&mut OpenRun| {
-            older.commit.as_ref().is_some_and(|it| it != commit || older.scope == Scope::Full)
+            let is_automatic = older.scope == Scope::Full && !older.is_requested;
+            older.commit.as_ref().is_some_and(|it| it != commit || is_automatic)
         };
         for older in ledger.runs.iter_mut().filter(is_obsolete) {
             older.superseded_by.get_or_insert_with(|| run.clone());
         }
     }
     ledger.open(open);
+}
+
+/// Lifts the hold if a push has overruled it, and places one if the branch itself is in doubt.
+fn update_hold(
+    ledger: &mut Ledger,
+    proposal: &Proposal,
+    rollback: Option<&str>,
+    is_confirmed: bool,
+) {
+    let head = Some(proposal.commit.clone());
+    ledger.hold.take_if(|hold| proposal.overrules_hold && hold.reason.yields_to_push());
+    if let Some(hold) = &mut ledger.hold {
+        hold.head.clone_from(&head);
+    }
+    let reason = match rollback.filter(|_| proposal.trigger != Trigger::Request) {
+        Some(removed) => HoldReason::ForcePushed { removed: removed.to_owned() },
+        None if !is_confirmed => HoldReason::Unconfirmed,
+        None => return,
+    };
+    ledger.place(Hold { reason, since: None, head });
 }
 
 impl Proposal {
@@ -231,9 +280,17 @@ impl Proposal {
         }
     }
 
-    /// Whether the host has reported a push of the estate's files, or has listed them among the changes since its last run.
-    fn is_known_change(&self) -> bool {
-        self.knows_changed_files || self.is_delivered && self.push_affects_estate
+    /// Whether a push is known to have changed the estate since its last apply.
+    fn is_known_change(&self, ledger: &Ledger) -> bool {
+        if !self.knows_changed_files {
+            return self.is_delivered && self.push_affects_estate;
+        }
+        // While a run has not planned, or after it has failed to, it is unknown which files the estate uses.
+        let is_unfinished =
+            |last: &Change| matches!(ledger.outcome_of(last), None | Some(CommitOutcome::Failed));
+        self.surely_differs
+            || ledger.runs.iter().any(|open| open.scope == Scope::Full && open.rollback.is_none())
+            || ledger.unapplied.last().is_some_and(is_unfinished)
     }
 
     fn is_current(&self) -> bool {

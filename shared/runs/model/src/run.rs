@@ -138,7 +138,8 @@ impl Run {
     pub fn ledger_entry(&self) -> OpenRun {
         let commit = self.commit().map(|commit| commit.sha.clone());
         let rollback = self.request.rollback.clone();
-        OpenRun { rollback, ..OpenRun::new(self.id.clone(), commit, self.scope()) }
+        let is_requested = self.request.is_requested();
+        OpenRun { rollback, is_requested, ..OpenRun::new(self.id.clone(), commit, self.scope()) }
     }
 
     /// The authors that the run's own push or request names. For a run that another run caused, these are the ones in `authors`.

@@ -1,7 +1,7 @@
 //! Decisions that keep a run from applying something that no one has asked for.
 
 use engine_model::environment::identifiers::RunId;
-use run_model::ledger::{Applied, Change, ChangeSource, Ending, Ledger, Scope, Setback};
+use run_model::ledger::{Applied, Change, ChangeSource, CommitOutcome, Ledger, Scope};
 use run_model::reconcile::{Decision, OnBranch, Order, Proposal, Trigger, is_due, reconcile};
 
 fn applied_at_a() -> Ledger {
@@ -21,12 +21,15 @@ fn push(commit: &str) -> Proposal {
         commit: commit.to_owned(),
         scope: Scope::Full,
         trigger: Trigger::Push,
+        is_requested: false,
         on_branch: OnBranch::Head,
         since_head: Order::Ahead,
         since_planned: Order::Ahead,
         since_applied: Order::Ahead,
         differs_from_planned: true,
         knows_changed_files: true,
+        surely_differs: true,
+        overrules_hold: false,
         is_delivered: true,
         push_affects_estate: true,
         push_removed: None,
@@ -38,7 +41,7 @@ fn a_destroyed_estate_needs_no_run_for_the_commit_that_destroyed_it() {
     let mut ledger = applied_at_a();
     let destroy = Proposal { scope: Scope::Destroy, trigger: Trigger::Request, ..push("b") };
     reconcile(&mut ledger, &destroy);
-    ledger.close(&destroy.run, Ending::Applied);
+    ledger.close(&destroy.run, Some(CommitOutcome::Applied), 0);
     assert!(!is_due(&ledger, "b"));
 }
 
@@ -55,8 +58,20 @@ fn a_push_is_applied_unattended_only_if_it_is_known_to_change_the_estate() {
         let proposal =
             Proposal { knows_changed_files, is_delivered, push_affects_estate, ..push("b") };
         assert_eq!(reconcile(&mut ledger, &proposal), Decision::Plan);
-        assert_eq!(ledger.runs[0].unconfirmed, is_unconfirmed, "{proposal:?}");
+        assert_eq!(ledger.hold.is_some(), is_unconfirmed, "{proposal:?}");
     }
+}
+
+#[test]
+fn a_push_of_files_that_the_estate_may_use_is_held_unless_it_takes_over_a_known_change() {
+    let unrelated = Proposal { surely_differs: false, ..push("c") };
+    let mut ledger = applied_at_a();
+    reconcile(&mut ledger, &unrelated);
+    assert!(ledger.hold.is_some());
+    ledger = applied_at_a();
+    reconcile(&mut ledger, &push("b"));
+    reconcile(&mut ledger, &unrelated);
+    assert_eq!(ledger.hold, None);
 }
 
 #[test]
@@ -69,7 +84,7 @@ fn a_force_push_past_what_may_be_applied_is_a_rollback() {
     };
     let (mut ledger, failed) = (applied_at_a(), push("b"));
     reconcile(&mut ledger, &failed);
-    ledger.close(&failed.run, Ending::SetBack(Setback::PartlyApplied));
+    ledger.close(&failed.run, Some(CommitOutcome::PartlyApplied), 0);
     reconcile(&mut ledger, &Proposal { since_applied: Order::Same, ..back.clone() });
     assert_eq!(ledger.runs[0].rollback.as_deref(), Some("b"));
 

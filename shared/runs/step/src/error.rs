@@ -13,7 +13,7 @@ use engine_transaction::transaction::TransactionError;
 use modules::bundle::BundleError;
 use records::contract::ContractError;
 use records::{RefusalCause, StoreError};
-use run_model::codes::{CANCELLED, STOPPED, SUPERSEDED, TOO_LONG};
+use run_model::codes::{CANCELLED, SOURCE, STOPPED, SUPERSEDED, TOO_LONG};
 use run_model::host_error::RepositoryError;
 use run_model::options::OptionsError;
 use run_model::origin::OriginError;
@@ -95,7 +95,7 @@ pub enum StepError {
         by: Principal,
     },
     /// A newer push replaced the run.
-    #[error("the run was superseded by run {by}, for a newer push to the same branch")]
+    #[error("the run was superseded by run {by}, for a newer push or request")]
     Superseded {
         /// The run of that push.
         by: RunId,
@@ -234,7 +234,7 @@ impl StepError {
             StepError::Modules(_) => "modules",
             StepError::Tool(_) => "tools",
             StepError::Preparation(_) => "prepare",
-            StepError::Repository(_) => "source",
+            StepError::Repository(_) => SOURCE,
             StepError::Cancelled { .. } => CANCELLED,
             StepError::Stopped { .. } => STOPPED,
             StepError::Superseded { .. } => SUPERSEDED,

@@ -7,6 +7,7 @@ use crate::keys;
 use crate::rendering::Rendering;
 use crate::states::{RunStateError, RunStates};
 use engine_model::environment::identifiers::{Principal, RunId};
+use run_model::hold::{self, HoldReason};
 use run_model::reference::EstateReference;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -29,8 +30,9 @@ pub struct EarlyPlan {
     pub messages: Vec<Message>,
     /// The commit that this plan would roll back, as shown to the approver.
     pub rollback: Option<String>,
-    /// The earlier run that a person stopped, if this plan was shown with a warning about it.
-    pub stopped: Option<RunId>,
+    /// The hold that this plan was shown with.
+    #[serde(default, alias = "stopped", deserialize_with = "hold::stored_reason")]
+    pub hold: Option<HoldReason>,
 }
 
 impl Document for EarlyPlan {}
@@ -52,8 +54,9 @@ pub struct EarlyApproval {
     pub is_promoted: bool,
     /// Copied from [`EarlyPlan::rollback`].
     pub rollback: Option<String>,
-    /// Copied from [`EarlyPlan::stopped`].
-    pub stopped: Option<RunId>,
+    /// Copied from [`EarlyPlan::hold`].
+    #[serde(default, alias = "stopped", deserialize_with = "hold::stored_reason")]
+    pub hold: Option<HoldReason>,
 }
 
 impl Document for EarlyApproval {}

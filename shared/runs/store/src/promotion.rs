@@ -4,7 +4,7 @@
 use crate::states::{RunStateError, RunStates};
 use engine_model::environment::identifiers::RunId;
 use run_model::deployment::Deployment;
-use run_model::ledger::{Change, Ledger, Setback};
+use run_model::ledger::{Change, CommitOutcome, Ledger};
 use run_model::origin::Origin;
 use run_model::promotion::{Gap, GapReason, MOST_GAPS, Promotion};
 use run_model::reference::EstateReference;
@@ -140,12 +140,12 @@ impl<'a> PlannedCommits<'a> {
             Some(_) => self.run.commit().is_some_and(|commit| commit.sha == *sha),
             None => !self.later.contains(sha),
         };
-        let undone = other.unapplied.iter().filter(|it| it.setback == Some(Setback::Undone));
-        let undone = undone.filter_map(Change::commit).filter(counts).map(str::to_owned);
-        let reverted = other.reverted.iter().filter(|sha| self.included.contains(sha.as_str()));
+        let undone = other.unapplied_with(CommitOutcome::Undone).filter(counts).map(str::to_owned);
+        let reverted =
+            self.included.iter().filter(|sha| other.outcome(sha) == Some(CommitOutcome::Reverted));
         [
             (GapReason::RolledBack, undone.collect()),
-            (GapReason::Reverted, reverted.cloned().collect()),
+            (GapReason::Reverted, reverted.map(|sha| (*sha).to_owned()).collect()),
         ]
         .into_iter()
         .find(|(_, commits): &(GapReason, Vec<String>)| !commits.is_empty())

@@ -398,9 +398,11 @@ async fn a_run_that_turns_out_to_be_untouched_is_followed_by_one_that_plans() {
 #[tokio::test]
 async fn a_destroyed_estate_is_not_created_again_automatically() {
     let world = World::new(PAIR).await;
-    world
-        .end(&world.submit("service", "c1", json!({"destroy": true})).await, Status::Applied, &[])
-        .await;
+    let destroy = world.submit("service", "c1", json!({"destroy": true})).await;
+    world.check(&destroy).await;
+    let run = world.states.read_run(&destroy.estate, &destroy.run).await.unwrap();
+    world.states.close_in_ledger(&run, Status::Applied, None).await.unwrap();
+    world.end(&destroy, Status::Applied, &[]).await;
     world.end(&world.admitted("network", "c2").await, Status::Applied, &["vpc"]).await;
     world.started("c2", []).await;
 }

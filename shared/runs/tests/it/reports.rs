@@ -12,6 +12,7 @@ mod merging;
 mod pipelines;
 mod pushes;
 mod ranges;
+mod released_holds;
 mod rig;
 
 use async_trait::async_trait;

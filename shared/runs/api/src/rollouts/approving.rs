@@ -149,7 +149,7 @@ impl Api<'_> {
             has_own_permission: own_entry.is_some_and(|it| it.may(Action::Approve, &run.estate.0)),
             is_promoted: run.request.promotion.is_some(),
             rollback: plan.rollback,
-            stopped: plan.stopped,
+            hold: plan.hold,
         }
     }
 }

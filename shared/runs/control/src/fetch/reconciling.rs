@@ -4,10 +4,10 @@
 use super::changes::{History, known};
 use crate::origin;
 use run_model::author::Author;
-use run_model::codes::{SUPERSEDED, UNTOUCHED};
+use run_model::codes::{SOURCE, SUPERSEDED, UNTOUCHED};
 use run_model::earlier_commits::EarlierCommits;
 use run_model::kind::RunKind;
-use run_model::ledger::{Change, ChangeSource, Ledger};
+use run_model::ledger::{Change, ChangeSource, Landing, Ledger};
 use run_model::order::Reason;
 use run_model::reconcile::{Decision, OnBranch, Order, Proposal, Trigger, reconcile};
 use run_model::reference::Answer;
@@ -17,6 +17,7 @@ use run_step::error::StepError;
 use run_step::output::StepOutput;
 use run_step::step::Step;
 use run_store::ledger::branch::Branch;
+use run_store::ledger::used_paths::{self, Impact};
 use run_store::states::RunStateError;
 use values::remedy::Remedy;
 use vcs::commits::RangeCommit;
@@ -46,11 +47,6 @@ pub(super) async fn admit(
             let included = open.map_or(&[][..], |open| ledger.included(open));
             origin::record_earlier_commits(step, EarlierCommits::of(included, &commit.sha)).await?;
             origin::record_rollback(step, open.and_then(|open| open.rollback.clone())).await?;
-            if open.is_some_and(|open| open.unconfirmed) {
-                let reason =
-                    "It is not known whether a push has changed this estate since its last run";
-                origin::record_unconfirmed(step, reason).await?;
-            }
             return Ok(None);
         }
         Decision::Untouched => {
@@ -66,11 +62,14 @@ pub(super) async fn admit(
                  it. {if_needed}"
             ),
         ),
-        Decision::Removed => {
-            (SUPERSEDED, format!("A force push removed this commit from the branch. {if_needed}"))
-        }
+        Decision::Removed => (
+            SUPERSEDED,
+            "The branch does not contain this commit. Either a force push removed it, or the host lags behind its webhook; in \
+             that case a new run starts when it has caught up."
+                .to_owned(),
+        ),
         Decision::UnknownOrder => (
-            "source",
+            SOURCE,
             format!(
                 "The host cannot compare this commit with the applied commit {}, so applying it \
                  might undo later changes. Apply the branch instead: {again}",
@@ -99,8 +98,8 @@ async fn decide(
         let proposal = proposal(&history, &read).await?;
         record_last_edit(&history, &read, &proposal).await?;
         let decide = |ledger: &mut Ledger| {
-            let is_unchanged = (&ledger.head, &ledger.planned, &ledger.applied)
-                == (&read.head, &read.planned, &read.applied);
+            let is_unchanged = (&ledger.head, &ledger.planned, &ledger.applied, &ledger.hold)
+                == (&read.head, &read.planned, &read.applied, &read.hold);
             is_unchanged.then(|| reconcile(ledger, &proposal))
         };
         if let (ledger, Some(decision)) = step.states.change_ledger(&step.state, decide).await? {
@@ -127,6 +126,7 @@ async fn proposal(history: &History<'_>, ledger: &Ledger) -> Result<Proposal, St
         commit: commit.to_owned(),
         scope: run.scope(),
         trigger: trigger(run),
+        is_requested: run.request.is_requested(),
         on_branch: OnBranch::Current,
         since_head: order(since(ledger.head.as_deref()).await?.as_ref()),
         since_planned: order(planned.as_ref()),
@@ -134,6 +134,9 @@ async fn proposal(history: &History<'_>, ledger: &Ledger) -> Result<Proposal, St
         differs_from_planned: plans_every_push || history.affects(planned.as_ref()).await?,
         push_affects_estate: plans_every_push || history.affects(push.as_ref()).await?,
         knows_changed_files: planned.as_ref().is_some_and(|range| range.paths.is_some()),
+        surely_differs: plans_every_push
+            || history.impact(planned.as_ref()).await? == Impact::Affected,
+        overrules_hold: false,
         is_delivered: is_delivery,
         push_removed: run.previous_commit().filter(|_| is_forced).map(str::to_owned),
         changes: Vec::new(),
@@ -144,6 +147,14 @@ async fn proposal(history: &History<'_>, ledger: &Ledger) -> Result<Proposal, St
     // every estate, and the unaffected ones should need only the cached comparisons above.
     if proposal.differs_from_planned || proposal.trigger != Trigger::Push {
         proposal.on_branch = on_branch(history).await?;
+        if let Some(hold) = &ledger.hold {
+            let since_hold = since(hold.head.as_deref()).await?;
+            // If the host cannot list the files since the hold, a push that was reported after it still counts.
+            let is_later = is_delivery && hold.since.is_none_or(|at| at < run.request.requested);
+            let listed = since_hold.filter(|range| range.paths.is_some());
+            let range = listed.as_ref().or(push.as_ref().filter(|_| is_later));
+            proposal.overrules_hold = adds_own_change(history, range).await?;
+        }
         let unapplied = since(ledger.applied_commit()).await?;
         proposal.since_applied = order(unapplied.as_ref());
         let added = unapplied.and_then(|range| range.added).unwrap_or_default();
@@ -163,7 +174,62 @@ async fn proposal(history: &History<'_>, ledger: &Ledger) -> Result<Proposal, St
         true => proposal.changes.extend(delivered(run, commit, push)),
         false => proposal.changes.extend(run.input_change()),
     }
+    if let Some(before) =
+        run.previous_commit().filter(|_| is_delivery && proposal.differs_from_planned)
+    {
+        note_landings(history, before, commit, &mut proposal.changes).await?;
+    }
     Ok(proposal)
+}
+
+/// Whether a range moves the branch forward, and changes a file that is known to be the estate's.
+async fn adds_own_change(
+    history: &History<'_>,
+    range: Option<&CommitRange>,
+) -> Result<bool, StepError> {
+    let forward = range.filter(|range| range.order == CommitOrder::Ahead);
+    let Some(files) = forward.and_then(|range| range.paths.as_ref()) else { return Ok(false) };
+    let (Step { states, run, .. }, paths) = (history.step, &history.settings.paths);
+    Ok(!used_paths::own_files(states, &run.estate, paths, files).await?.is_empty())
+}
+
+fn has_earlier_stage(history: &History<'_>) -> bool {
+    history.deployment.stages.position(&history.step.run.estate).is_some_and(|stage| stage > 0)
+}
+
+/// Records in `changes` how the branch got their commits on its way from `base` to `head`, if the estate has an earlier stage.
+async fn note_landings(
+    history: &History<'_>,
+    base: &str,
+    head: &str,
+    changes: &mut [Change],
+) -> Result<(), StepError> {
+    if changes.is_empty() || !has_earlier_stage(history) {
+        return Ok(());
+    }
+    let range = history.range(base, head).await?;
+    let mut is_forced = order(range.as_ref()) == Order::Diverged;
+    let added = range.and_then(|range| range.added).unwrap_or_default();
+    let mut commits: Vec<&str> = added.iter().map(|it| &*it.sha).filter(|it| *it != head).collect();
+    commits.push(head);
+    let (mut before, mut first) = (base, 0);
+    for (index, &after) in commits.iter().enumerate().rev().take(MOST_COMMITS).rev() {
+        // A commit of a merged branch that lacks `before` lands with its merge.
+        let lands = std::mem::take(&mut is_forced)
+            || after == head
+            || order(history.range(before, after).await?.as_ref()) == Order::Ahead;
+        if lands {
+            let landed = &commits[first..=index];
+            let landing = Landing { before: before.to_owned(), after: after.to_owned() };
+            for change in
+                changes.iter_mut().filter(|it| it.commit().is_some_and(|it| landed.contains(&it)))
+            {
+                change.landing = Some(landing.clone());
+            }
+            (before, first) = (after, index + 1);
+        }
+    }
+    Ok(())
 }
 
 /// Records which commit last changed the estate's files, if that is earlier than the run's commit. The run is then reported on that
@@ -275,12 +341,14 @@ async fn undelivered(
     let History { step, commit, deployment, .. } = history;
     let branch = Branch::of(commit);
     let base = match &ledger.head {
-        _ if !branch.is_followed(deployment) => None,
+        _ if !branch.is_followed(deployment) && !has_earlier_stage(history) => None,
         Some(head) => Some(head.clone()),
         None => step.states.branch_progress(&branch).await?.map(|progress| progress.first),
     };
     let Some(base) = base else { return Ok(Vec::new()) };
-    changes_between(history, &base, until).await
+    let mut changes = changes_between(history, &base, until).await?;
+    note_landings(history, &base, until, &mut changes).await?;
+    Ok(changes)
 }
 
 /// The commits after `base` and up to `until` that affect the estate, with their authors.

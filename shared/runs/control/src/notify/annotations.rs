@@ -29,6 +29,7 @@ pub(crate) fn postscript(state: &Run, api: Option<&str>) -> String {
     let obstacle = remedy::with(audience(state, api), || obstacle(state));
     let lines = for_approver
         .chain(rollback_warning(state))
+        .chain(hold_warning(state))
         .chain(destroy_warning(state))
         .chain(stage_warning(state))
         .chain(obstacle);
@@ -43,7 +44,7 @@ pub(crate) fn annotate(report: &mut RunReport, state: &Run, api: Option<&str>) {
     let rollback = state.request.rollback.as_ref().map(|undone| Fact::code("Rollback of", undone));
     report.facts.splice(0..0, rollback.into_iter().chain(options).chain(cause));
     let obstacle = remedy::with(audience(state, api), || obstacle(state));
-    if let Some(text) = stage_warning(state) {
+    for text in hold_warning(state).into_iter().chain(stage_warning(state)) {
         // Mark the warning as an error while the run waits for approval, because errors are shown above the plan, where an approver sees
         // them.
         report
@@ -86,6 +87,11 @@ pub(crate) fn rollback_warning(state: &Run) -> Option<String> {
             "Warning: this is a rollback. The run's commit does not contain commit {undone}, so its plan may undo changes that were applied. A rollback always needs an approval."
         )
     })
+}
+
+fn hold_warning(state: &Run) -> Option<String> {
+    let warning = state.origin()?.hold.as_ref()?.warning();
+    state.progress.plan.is_some().then_some(warning)
 }
 
 fn stage_warning(state: &Run) -> Option<String> {

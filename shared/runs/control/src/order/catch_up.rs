@@ -1,4 +1,4 @@
-//! Starts the runs of pushes whose webhooks were lost, or have not arrived yet.
+//! Starts the runs of pushes whose webhooks were lost or have not arrived yet, and repeats those that a failure of the host has ended.
 //!
 //! These runs get the same IDs as the webhooks would give them, so a late webhook starts no duplicate. The fetch step then treats them
 //! like the runs of any other push.
@@ -10,19 +10,20 @@ use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::author::Author;
 use run_model::host_error::RepositoryError;
-use run_model::ids::run_of;
+use run_model::ids::{repetition_of, run_of};
+use run_model::ledger::{Interrupted, Ledger};
 use run_model::order::Rollout;
 use run_model::reconcile::is_due;
 use run_model::reference::{EstateReference, Mode};
 use run_model::run::{Run, StoredRun};
 use run_model::source::{Commit, RunSource};
-use run_model::state::NewRun;
+use run_model::state::{BEGINS_WITHIN, NewRun};
 use run_step::error::StepError;
 use run_store::ledger::branch::Branch;
 use run_store::ledger::used_paths;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use vcs::range::CommitRange;
+use vcs::range::{CommitOrder, CommitRange};
 use vcs::repository::{RefKind, Repositories, Repository};
 
 /// The payload with which the state machine asks the `report` Lambda function to look for pushes that have not started their runs.
@@ -50,22 +51,107 @@ impl<'a> Coordinator<'a> {
         Coordinator { repositories: Some(repositories), ..self }
     }
 
-    /// Looks for pushes whose webhooks were missed, and starts runs for the estates that they affect. For a branch that has not been
-    /// seen before, it only records the head.
+    /// Starts the runs that the heads of the branches still need. For a branch that has not
+    /// been seen before, it only records the head.
     ///
     /// # Errors
     /// If a git host or the store fails. The other branches are still handled, and repeating the call finishes the work.
     pub async fn reconcile(&self, invocation: ReconcileInvocation) -> Result<(), StepError> {
         let mut branches = Branch::all_followed(&self.deployment);
         branches.retain(|it| invocation.reconcile.branch.as_ref().is_none_or(|only| only == it));
-        let work: Vec<_> = branches.iter().map(|it| self.catch_up(it, BTreeMap::new())).collect();
+        let work: Vec<_> = branches.iter().map(|it| self.check_branch(it)).collect();
         let results: Vec<_> = iter(work).buffer_unordered(PARALLELISM).collect().await;
         results.into_iter().collect()
     }
 
+    async fn check_branch(&self, branch: &Branch) -> Result<(), StepError> {
+        let Some(repositories) = self.repositories else { return Ok(()) };
+        let repository = repositories.open(&branch.repository).await?;
+        // Read the branch's record first. In the other order, it could name a commit that is newer than the head.
+        let seen = self.seen(branch).await?;
+        let head = head(&*repository, branch).await?;
+        let estates = self.deployment.following(&branch.repository, &branch.name).into_iter();
+        let estates: Vec<EstateReference> =
+            estates.filter_map(|(name, _)| name.to_owned().try_into().ok()).collect();
+        let ledgers = self.states.ledgers(&estates).await?;
+        let mut repetitions = Vec::new();
+        for (estate, ledger) in &ledgers {
+            repetitions.extend(ledger.interrupted.iter().map(|it| self.repeat(estate, it, &head)));
+        }
+        let begun: Vec<_> = iter(repetitions).buffered(PARALLELISM).try_collect().await?;
+        self.start_together(begun).await?;
+        self.catch_up(&*repository, seen, &head, BTreeMap::new()).await
+    }
+
+    /// Creates the run that repeats an interrupted one, once the branch contains its commit.
+    async fn repeat(
+        &self,
+        estate: &EstateReference,
+        interrupted: &Interrupted,
+        head: &Commit,
+    ) -> Result<Option<StoredRun>, StepError> {
+        let Some(state) = self.find(estate, &interrupted.run).await? else { return Ok(None) };
+        let earlier = self.states.verify(state).await?;
+        let mut request = earlier.request.clone();
+        if !earlier.status().is_final() {
+            return Ok(None);
+        }
+        let forget = |ledger: &mut Ledger| ledger.interrupted.retain(|it| it != interrupted);
+        // A person's run is not repeated in their name, but it may have taken the place of a push's run.
+        if let Some(commit) = earlier.commit().filter(|_| request.is_requested()) {
+            (request.source, request.author) =
+                (RunSource::Commit(commit.clone()), Author::Schedule);
+        }
+        if let RunSource::Commit(commit) = &request.source {
+            let order =
+                self.compare(&head.repository, &commit.sha, &head.sha).await?.map(|it| it.order);
+            if !matches!(order, Some(CommitOrder::Identical | CommitOrder::Ahead)) {
+                // No host lags this long, so a force push has removed the commit.
+                if self.now() - request.requested > BEGINS_WITHIN {
+                    self.states.change_ledger(&earlier, forget).await?;
+                }
+                return Ok(None);
+            }
+        }
+        let mut origin = self.states.new_origin(&NewRun {
+            run: repetition_of(&earlier.id),
+            estate: estate.clone(),
+            mode: Mode::Deploy,
+            source: request.source,
+            // The ledger counts the commit of an admitted run as planned, and would take its push for a duplicate.
+            before: request.before.filter(|_| !interrupted.was_admitted),
+            author: request.author,
+            authors: request.authors,
+            bundle: None,
+            plan: None,
+        });
+        (origin.cause, origin.title) = (request.cause, request.title);
+        (origin.hold, origin.rollback) = (request.hold, request.rollback);
+        let (repetition, _) = self.states.begin_run(origin).await?;
+        if repetition.status().is_final() {
+            self.states.change_ledger(&earlier, forget).await?;
+        }
+        Ok(Some(repetition))
+    }
+
+    async fn start_together(&self, begun: Vec<Option<StoredRun>>) -> Result<(), StepError> {
+        let begun: Vec<StoredRun> = begun.into_iter().flatten().collect();
+        enlist(&self.states, &begun).await?;
+        let starts: Vec<_> = begun.iter().map(|state| self.execute(state)).collect();
+        Ok(iter(starts).buffer_unordered(PARALLELISM).try_collect::<()>().await?)
+    }
+
+    async fn seen(&self, branch: &Branch) -> Result<Option<String>, StepError> {
+        Ok(self.states.branch_progress(branch).await?.map(|progress| progress.seen))
+    }
+
     /// After a run has ended, checks whether its branch has newer commits that affect the estate, and makes sure that the branch's head
     /// has a run. Returns the rollout of the head if the estate has a run in it.
-    pub(super) async fn catch_up_after(&self, ended: &Run) -> Result<Option<Rollout>, StepError> {
+    pub(super) async fn catch_up_after(
+        &self,
+        ended: &Run,
+        ledger: &Ledger,
+    ) -> Result<Option<Rollout>, StepError> {
         let Some((repositories, commit)) = self.repositories.zip(ended.commit()) else {
             return Ok(None);
         };
@@ -76,7 +162,6 @@ impl<'a> Coordinator<'a> {
         let Some(settings) = settings.filter(|_| branch.is_followed(&self.deployment)) else {
             return Ok(None);
         };
-        let ledger = self.states.stored_ledger(estate).await?.unwrap_or_default();
         // The branch's head is compared with the estate's last planned commit. If there is none, use the ended run's commit, but only if
         // that run came from a push: a person who submits an older commit does not want the head to be planned too.
         let is_push = matches!(ended.request.source, RunSource::Commit(_));
@@ -84,8 +169,15 @@ impl<'a> Coordinator<'a> {
             return Ok(None);
         };
         let repository = repositories.open(&branch.repository).await?;
+        let seen = self.seen(&branch).await?;
         let head = head(&*repository, &branch).await?;
-        if head.sha == *base || !is_due(&ledger, &head.sha) {
+        if head.sha == *base && seen.as_ref().is_some_and(|seen| seen != base) && !is_push {
+            // No webhook has reported this head. If the branch returned to the last one that did, no check would notice.
+            self.catch_up(&*repository, seen, &head, BTreeMap::new()).await?;
+            return Ok(None);
+        }
+        // If a push's own run has not planned the head, the host has failed. The next check of the branch tries again.
+        if head.sha == *base || (is_push && head.sha == commit.sha) || !is_due(ledger, &head.sha) {
             return Ok(None);
         }
         if let Some(files) = changed_files(&*repository, base, &head.sha).await?
@@ -93,24 +185,23 @@ impl<'a> Coordinator<'a> {
         {
             return Ok(None);
         }
-        self.catch_up(&branch, [(estate.clone(), base.clone())].into()).await?;
+        self.catch_up(&*repository, seen, &head, [(estate.clone(), base.clone())].into()).await?;
         let rollout = Rollout::of_commit(&head);
         Ok(Entry::read(&self.states, &rollout, estate).await?.map(|_| rollout))
     }
 
-    /// Starts runs of a branch's head for the estates that are affected by pushes whose webhooks have not arrived, and for the estates
+    /// Starts runs of a branch's head for the estates that are affected by the pushes since the commit `seen`, and for the estates
     /// in `behind`. That maps each estate to the commit that its new run treats as the previous one.
     async fn catch_up(
         &self,
-        branch: &Branch,
+        repository: &dyn Repository,
+        seen: Option<String>,
+        head: &Commit,
         mut behind: BTreeMap<EstateReference, String>,
     ) -> Result<(), StepError> {
-        let Some(repositories) = self.repositories else { return Ok(()) };
-        let repository = repositories.open(&branch.repository).await?;
-        let seen = self.states.branch_progress(branch).await?.map(|progress| progress.seen);
-        let head = head(&*repository, branch).await?;
+        let branch = &Branch::of(head);
         if let Some(seen) = seen.as_ref().filter(|seen| **seen != head.sha) {
-            let files = changed_files(&*repository, seen, &head.sha).await?;
+            let files = changed_files(repository, seen, &head.sha).await?;
             let (states, deployment) = (&self.states, &self.deployment);
             let touched =
                 used_paths::touched_estates(states, deployment, branch, files.as_deref()).await;
@@ -124,19 +215,15 @@ impl<'a> Coordinator<'a> {
         }
         ledgers.retain(|_, ledger| ledger.applied_commit() != Some(&head.sha));
         let estates = ledgers.into_keys().map(|estate| (estate, None)).collect();
-        let commit = (&head, Mode::Deploy);
+        let commit = (head, Mode::Deploy);
         if let Some(update) =
             expect_estates(&self.states, &self.deployment, commit, estates).await?
         {
             update.start(self.executions).await?;
         }
         let begun: Vec<_> =
-            behind.iter().map(|(estate, before)| self.begin_at(estate, before, &head)).collect();
-        let begun: Vec<_> = iter(begun).buffered(PARALLELISM).try_collect().await?;
-        let begun: Vec<StoredRun> = begun.into_iter().flatten().collect();
-        enlist(&self.states, &begun).await?;
-        let starts: Vec<_> = begun.iter().map(|state| self.execute(state)).collect();
-        iter(starts).buffer_unordered(PARALLELISM).try_collect::<()>().await?;
+            behind.iter().map(|(estate, before)| self.begin_at(estate, before, head)).collect();
+        self.start_together(iter(begun).buffered(PARALLELISM).try_collect().await?).await?;
         let before = seen.as_deref().unwrap_or(&head.sha);
         self.states.advance_branch(branch, Some(before), &head.sha).await?;
         Ok(())

@@ -7,7 +7,8 @@ use run_model::used_outputs::UsedOutputs;
 use run_store::document::Document;
 use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value;
 use std::collections::BTreeSet;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -16,13 +17,14 @@ pub(super) struct EstateRecord {
     /// The outputs of other estates that this estate's configuration used in its last run. A change to one of them plans the estate
     /// again.
     pub(super) uses: UsedOutputs,
-    pub(super) hold: Option<Hold>,
+    #[serde(rename = "hold", deserialize_with = "stored_obstacle")]
+    pub(super) obstacle: Option<Obstacle>,
 }
 
-/// Why an estate has not applied the head of its branch. It is replaced when a full run of that branch is allowed to plan.
+/// Which other estates keep an estate from applying the head of its branch. It is replaced when a full run of that branch is allowed to plan.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Hold {
+pub(super) enum Obstacle {
     /// The estate's last run is waiting for upstream runs of these rollouts. A newer run of the estate includes that run's changes, so
     /// it has to wait for the same upstream runs.
     Waiting(BTreeSet<Rollout>),
@@ -31,8 +33,11 @@ pub(super) enum Hold {
     /// The estate's last run can be approved only by overriding the order of stages, because `estate`, which is in an earlier stage, has
     /// not applied that run's commit.
     AheadOf { estate: EstateReference, run: RunId },
-    /// The estate was destroyed on request, and an automatic run would create it again.
-    Destroyed,
+}
+
+/// Earlier releases also stored `"destroyed"`, which has become a hold in the ledger.
+fn stored_obstacle<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Obstacle>, D::Error> {
+    Ok(Obstacle::deserialize(Value::deserialize(from)?).ok())
 }
 
 impl Document for EstateRecord {}

@@ -3,23 +3,24 @@
 //! The ID of each new run is derived from the run that causes it, so a retry starts nothing twice. A new run's source and authors come
 //! from the trusted `Origin` records and the deployment's settings, never from a `StoredRun`, which providers could forge.
 
-use super::estate_record::{EstateRecord, HeldEstate, Hold};
+use super::estate_record::{EstateRecord, HeldEstate, Obstacle};
 use super::graph::Graph;
 use super::rollout::{Ending, Entry, Phase, Waiter};
 use super::{Coordinator, PARALLELISM};
-use crate::effects::unless_woken;
+use crate::effects::{self, unless_woken};
 use engine_model::environment::identifiers::RunId;
 use engine_model::verdict::RejectCode;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::author::Author;
 use run_model::codes::{STOPPED, UNTOUCHED};
+use run_model::hold::HoldReason;
 use run_model::ids::derived_id;
 use run_model::kind::RunKind;
-use run_model::ledger::Ledger;
+use run_model::ledger::{Ledger, Scope};
 use run_model::order::{Cause, Reason, Rollout, UpstreamRun};
 use run_model::origin::Origin;
 use run_model::reference::{EstateReference, Mode};
-use run_model::run::lifecycle::may_be_superseded;
+use run_model::run::lifecycle::{self, may_be_superseded};
 use run_model::run::{Run, StoredRun};
 use run_model::source::{Revision, RevisionName, RunSource};
 use run_model::state::NewRun;
@@ -88,19 +89,14 @@ impl Coordinator<'_> {
         }
         let ledger = self.states.ledger(&ended.state).await?;
         self.end_obsolete(estate, &ledger).await?;
-        let follows_branch = ended.state.scope().is_full()
-            && ended.state.request.rollback.is_none()
-            && !is_untouched(&ended.state);
+        self.end_duplicates(&ended, &ledger).await?;
+        let follows_branch = ended.state.scope().is_full() && !is_untouched(&ended.state);
         // Ignore a failure to check the branch for newer commits, because downstream runs must not wait for the git host. The next
         // comparison of branches with their estates starts any missing run.
         let caught_up = match follows_branch {
-            true => Box::pin(self.catch_up_after(&ended.state)).await.unwrap_or_default(),
+            true => Box::pin(self.catch_up_after(&ended.state, &ledger)).await.unwrap_or_default(),
             false => None,
         };
-        if ended.state.request.options.destroys_estate() && ended.state.status().is_success() {
-            EstateRecord::change(&self.states, estate, |it| it.hold = Some(Hold::Destroyed))
-                .await?;
-        }
         let mut started = self.plan_downstream(&ended, &graph).await?;
         started.extend(self.plan_again(&ended, &ledger).await?);
         let successor = self.successor(&ended.state, &ledger, caught_up).await?;
@@ -114,6 +110,29 @@ impl Coordinator<'_> {
         let waiters = Waiter::all_of(&self.states, run).await?;
         let wakes: Vec<_> = waiters.iter().map(|waiter| self.wake(waiter)).collect();
         iter(wakes).buffer_unordered(PARALLELISM).try_collect().await
+    }
+
+    /// Supersedes the older runs of a commit that was just applied, if they wait for an approval. The others will find nothing to do.
+    async fn end_duplicates(&self, ended: &Ended, ledger: &Ledger) -> Result<(), StepError> {
+        let (state, own) = (&ended.state, ended.state.ledger_entry());
+        if !ended.is_complete() || own.scope != Scope::Full || own.commit.is_none() {
+            return Ok(());
+        }
+        let same =
+            ledger.runs.iter().filter(|it| it.scope == Scope::Full && it.commit == own.commit);
+        let event = lifecycle::Event::SupersededBy(state.id.clone());
+        for other in self.states.runs_in_flight(&state.estate, same).await? {
+            let is_older = other.unverified_request().requested < state.request.requested;
+            // A plan that was made after the apply is still valid.
+            if is_older
+                && other.status() == Status::WaitingForApproval
+                && other.progress.updated <= state.progress.updated
+            {
+                let effect = self.states.stop_unless_ended(&other, &event).await?;
+                effects::perform(self.executions, effect).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Updates the dependency graph with the estates whose remote state the ended run has read, and returns the graph. The old list is
@@ -160,13 +179,14 @@ impl Coordinator<'_> {
             // dependency with `depends_on`, any changed output counts.
             false => graph.depends_on(estate, upstream) && !changed.is_empty(),
         };
-        let mut cause = match &record.hold {
-            Some(Hold::Destroyed) => return Ok(None),
+        let mut cause = match &record.obstacle {
             _ if uses_changed => ended.cause(Reason::OutputsChanged),
-            Some(Hold::BlockedBy(by)) if by == upstream && ended.is_complete() => {
+            Some(Obstacle::BlockedBy(by)) if by == upstream && ended.is_complete() => {
                 ended.cause(Reason::Unblocked)
             }
-            Some(Hold::AheadOf { estate: by, run }) if by == upstream && ended.is_complete() => {
+            Some(Obstacle::AheadOf { estate: by, run })
+                if by == upstream && ended.is_complete() =>
+            {
                 // This estate's run was planned before the earlier stage had applied its commit, so approving it needs an override. That
                 // stage has now succeeded, so replace the run, unless a person has already approved, declined or cancelled it.
                 let is_undecided =
@@ -179,6 +199,10 @@ impl Coordinator<'_> {
             _ => return Ok(None),
         };
         if !cause.chain.insert(estate.clone()) || self.branch_of(estate).is_none() {
+            return Ok(None);
+        }
+        let hold = self.states.stored_ledger(estate).await?.and_then(|ledger| ledger.hold);
+        if hold.is_some_and(|hold| hold.reason == HoldReason::Destroyed) {
             return Ok(None);
         }
         let (run, now) = (follow_up_id(estate, &cause), self.now());
@@ -280,6 +304,7 @@ impl Coordinator<'_> {
         let mut again = self.new_origin(run, &state.estate, source, origin).await?;
         (again.options, again.cause) = (origin.options.clone(), Some(ended.cause(Reason::Stale)));
         again.trigger = origin.trigger;
+        (again.hold, again.rollback) = (origin.hold.clone(), origin.rollback.clone());
         let (again, _) = self.states.begin_run(again).await?;
         let replace = |entry: &mut Option<Entry>| {
             if let Some(entry) = entry.as_mut().filter(|entry| entry.run == state.id) {

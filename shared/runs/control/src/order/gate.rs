@@ -1,6 +1,6 @@
 //! Decides whether a run may start planning, has to wait for the runs of upstream estates, or is blocked because one of them failed.
 
-use super::estate_record::{EstateRecord, HeldEstate, Hold};
+use super::estate_record::{EstateRecord, HeldEstate, Obstacle};
 use super::graph::Graph;
 use super::rollout::{Ending, Entry, MOST_ROLLOUTS, Phase, Waiter, own_rollouts};
 use super::stage_gate::StageVerdict;
@@ -11,7 +11,7 @@ use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::author::Author;
 use run_model::codes::{BLOCKED, STOPPED};
 use run_model::kind::RunKind;
-use run_model::ledger::Ledger;
+use run_model::ledger::{Ledger, OpenRun, Scope};
 use run_model::order::{Blocker, Reason, Rollout, UpstreamRun};
 use run_model::progress::RunProgress;
 use run_model::reference::EstateReference;
@@ -106,12 +106,12 @@ impl Coordinator<'_> {
                 self.admit(&state, &graph, behind).await
             }
             Verdict::Wait(upstream) if self.now() - state.request.requested < LONGEST_WAIT => {
-                let hold = Hold::Waiting(candidate.rollouts.clone());
+                let obstacle = Obstacle::Waiting(candidate.rollouts.clone());
                 let wait = |progress: &mut RunProgress| {
                     (progress.waiting_for, progress.held_by_stage) =
                         (Some(upstream.clone()), stage.clone());
                 };
-                self.record(&state, Some(hold), wait).await?;
+                self.record(&state, Some(obstacle), wait).await?;
                 Ok(OrderAnswer::Waiting)
             }
             Verdict::Wait(UpstreamRun { estate, run, .. }) => {
@@ -151,15 +151,23 @@ impl Coordinator<'_> {
     }
 
     /// Finds another run of the estate that is approved and has not ended, which this run must wait for. Otherwise, if this run's commit
-    /// reverts that run's changes, its plan could be made before they are applied and find nothing to do.
+    /// reverts that run's changes, its plan could be made before they are applied and find nothing to do. A run for changed outputs also
+    /// waits for a person's run of its commit, whose plan it would make stale.
     async fn earlier_apply(
         &self,
         state: &Run,
         ledger: &Ledger,
     ) -> Result<Option<UpstreamRun>, RunStateError> {
         let is_requested = state.request.cause.is_none() && state.kind() != RunKind::Push;
+        let yields =
+            state.request.cause.as_ref().is_some_and(|it| it.reason == Reason::OutputsChanged);
+        let commit = state.ledger_entry().commit;
+        let goes_first = |open: &OpenRun| {
+            yields && open.is_requested && open.scope == Scope::Full && open.commit == commit
+        };
         let is_applying = |other: &StoredRun| {
-            matches!(other.status(), Status::Approved | Status::Validated | Status::Applying)
+            (matches!(other.status(), Status::Approved | Status::Validated | Status::Applying)
+                || ledger.open_run(&other.id).is_some_and(goes_first))
                 && !other.is_stopped()
                 && self.now() - other.progress.updated < SILENT_APPLY
         };
@@ -211,8 +219,8 @@ impl Coordinator<'_> {
     ) -> Result<Candidate<'s>, RunStateError> {
         let own = own_rollouts(state);
         let mut rollouts = own.clone();
-        if let Some(Hold::Waiting(older)) =
-            EstateRecord::read(&self.states, &state.estate).await?.hold
+        if let Some(Obstacle::Waiting(older)) =
+            EstateRecord::read(&self.states, &state.estate).await?.obstacle
         {
             rollouts.extend(older.into_iter().take(MOST_ROLLOUTS));
         }
@@ -289,8 +297,8 @@ impl Coordinator<'_> {
         if let Some(behind) = &behind {
             HeldEstate::register(&self.states, behind, (&state.estate, &state.id)).await?;
         }
-        let hold = behind.map(|estate| Hold::AheadOf { estate, run: state.id.clone() });
-        self.record(state, hold, |progress| progress.awaited = Some(awaited.clone())).await?;
+        let obstacle = behind.map(|estate| Obstacle::AheadOf { estate, run: state.id.clone() });
+        self.record(state, obstacle, |progress| progress.awaited = Some(awaited.clone())).await?;
         Ok(OrderAnswer::Success)
     }
 
@@ -302,7 +310,9 @@ impl Coordinator<'_> {
     ) -> Result<OrderAnswer, StepError> {
         if blocker.code.as_deref() == Some(STOPPED) {
             let now = self.now();
-            self.states.change_ledger(state, |ledger| ledger.hold(&blocker.run, now)).await?;
+            self.states
+                .change_ledger(state, |ledger| ledger.hold_after_stop(&blocker.run, now))
+                .await?;
         }
         if stage.is_some() {
             HeldEstate::register(&self.states, &blocker.estate, (&state.estate, &state.id)).await?;
@@ -310,7 +320,7 @@ impl Coordinator<'_> {
         let block = |progress: &mut RunProgress| {
             (progress.blocked_by, progress.held_by_stage) = (Some(blocker.clone()), stage.clone());
         };
-        self.record(state, Some(Hold::BlockedBy(blocker.estate.clone())), block).await?;
+        self.record(state, Some(Obstacle::BlockedBy(blocker.estate.clone())), block).await?;
         Ok(OrderAnswer::Failed { code: BLOCKED.to_owned() })
     }
 
@@ -318,11 +328,11 @@ impl Coordinator<'_> {
     async fn record(
         &self,
         state: &Run,
-        hold: Option<Hold>,
+        obstacle: Option<Obstacle>,
         change: impl Fn(&mut RunProgress) + Send + Sync,
     ) -> Result<(), RunStateError> {
         let record = |record: &mut EstateRecord| {
-            (record.uses, record.hold) = (state.progress.uses.clone(), hold.clone());
+            (record.uses, record.obstacle) = (state.progress.uses.clone(), obstacle.clone());
         };
         EstateRecord::change(&self.states, &state.estate, record).await?;
         let change = |state: &mut StoredRun| {

@@ -8,12 +8,14 @@
 //! The `report` function does all this, because it runs no providers. Every action can be repeated or interrupted.
 
 mod catch_up;
+mod comparisons;
 mod estate_record;
 mod follow_up;
 mod gate;
 mod graph;
 mod repair;
 mod rollout;
+mod skipped;
 mod stage_gaps;
 mod stage_gate;
 mod starting;
@@ -176,14 +178,18 @@ impl<'a> Coordinator<'a> {
         effects::perform(self.executions, lifecycle::start(state)).await
     }
 
-    /// Marks the runs that the estate's ledger shows to be obsolete as superseded. Those that are waiting are woken, so that their
-    /// executions end.
+    /// Marks the runs that the estate's ledger shows to be obsolete as superseded, and cancels those under the estate's old name. Those
+    /// that are waiting are woken, so that their executions end.
     async fn end_obsolete(
         &self,
         estate: &EstateReference,
         ledger: &Ledger,
     ) -> Result<(), StepError> {
-        for effect in self.states.supersede_obsolete(estate, ledger).await? {
+        let mut effects = self.states.supersede_obsolete(estate, ledger).await?;
+        if let Some(name) = ledger.predecessor.as_ref().and_then(|it| it.name.clone()) {
+            effects.extend(self.states.cancel_runs_of_removed(&self.deployment, vec![name]).await?);
+        }
+        for effect in effects {
             effects::perform(self.executions, Some(effect)).await?;
         }
         Ok(())

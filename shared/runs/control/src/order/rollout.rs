@@ -109,18 +109,32 @@ impl Entry {
 
 /// Registers the runs of a push in their rollout. Call it before any of them starts, so that each finds its upstream runs.
 pub async fn enlist(states: &RunStates, runs: &[StoredRun]) -> Result<(), RunStateError> {
-    let mut writes = Vec::new();
-    for state in runs.iter().filter(|it| {
+    let is_new = |it: &&StoredRun| {
         it.unverified_request().kind().plans_and_applies() && it.status() == Status::Requested
-    }) {
-        let key = entry_key(&state.unverified_request().rollout(), &state.estate)?;
-        writes.push(put_once(
-            states,
-            key,
-            Entry::pending(&state.id, state.unverified_request().requested),
-        ));
-    }
+    };
+    let writes: Vec<_> =
+        runs.iter().filter(is_new).map(|state| enlist_one(states, state)).collect();
     iter(writes).buffer_unordered(PARALLELISM).try_collect().await
+}
+
+async fn enlist_one(states: &RunStates, state: &StoredRun) -> Result<(), RunStateError> {
+    let (rollout, requested) =
+        (state.unverified_request().rollout(), state.unverified_request().requested);
+    if put_once(states, entry_key(&rollout, &state.estate)?, Entry::pending(&state.id, requested))
+        .await?
+    {
+        return Ok(());
+    }
+    // The commit has had a run before. Downstream runs must not take that one's end for this one's.
+    let replace = |entry: &mut Option<Entry>| {
+        let is_earlier = |it: &&mut Entry| {
+            it.run != state.id && it.ending().is_some_and(|end| end.at <= requested)
+        };
+        if let Some(entry) = entry.as_mut().filter(is_earlier) {
+            entry.pass_to(&state.id, requested);
+        }
+    };
+    Entry::change(states, &rollout, &state.estate, replace).await.map(drop)
 }
 
 /// A run that waits for another one.
@@ -139,7 +153,7 @@ impl Waiter {
         upstream: &RunId,
     ) -> Result<(), RunStateError> {
         let key = keys::waiting_run(upstream, &self.run)?;
-        put_once(states, key, self).await
+        put_once(states, key, self).await.map(drop)
     }
 
     pub(super) async fn all_of(
@@ -155,11 +169,17 @@ fn entry_key(rollout: &Rollout, estate: &EstateReference) -> Result<Key, StoreEr
     keys::rollout_entry(rollout.id().as_str(), estate)
 }
 
-async fn put_once(states: &RunStates, key: Key, body: impl Serialize) -> Result<(), RunStateError> {
+/// Returns false if the record exists.
+async fn put_once(
+    states: &RunStates,
+    key: Key,
+    body: impl Serialize,
+) -> Result<bool, RunStateError> {
     // Strings and numbers always have a JSON form.
     let body = serde_json::to_vec(&body).unwrap_or_default();
     match states.store().put_if_absent(&key, body.into()).await {
-        Ok(_) | Err(StoreError::Conflict { .. }) => Ok(()),
+        Ok(_) => Ok(true),
+        Err(StoreError::Conflict { .. }) => Ok(false),
         Err(error) => Err(error.into()),
     }
 }

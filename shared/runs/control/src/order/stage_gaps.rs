@@ -3,9 +3,8 @@
 //! An estate counts as having applied a commit if its last applied commit is that one or a later one, or if none of its files differ
 //! between the two. The git host has to be asked for this, because an estate's ledger does not know commits whose runs have not started.
 
+use super::Coordinator;
 use records::{Key, StoreError};
-use run_model::deployment::Deployment;
-use run_model::host_error::RepositoryError;
 use run_model::ids::derived_id;
 use run_model::ledger::{Change, Ledger};
 use run_model::promotion::{Gap, GapReason};
@@ -16,11 +15,10 @@ use run_store::document::{Document, IfDamaged};
 use run_store::keys;
 use run_store::ledger::branch::Branch;
 use run_store::ledger::used_paths::touched_estates;
-use run_store::states::{RunStateError, RunStates};
+use run_store::states::RunStateError;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use vcs::range::{CommitOrder, CommitRange};
-use vcs::repository::Repositories;
+use vcs::range::CommitOrder;
 
 /// A cache that saves requests to the git host. For each estate of a branch, it holds the newest commit up to which the estate's files
 /// are known to be unchanged since its last apply. Most estates share that commit, so one comparison with a new commit serves them all.
@@ -51,19 +49,15 @@ struct Comparison {
 /// Finds the estates of earlier rollout stages that have not applied a commit. Caches the git host's comparisons, so each is
 /// requested once.
 pub(super) struct GapFinder<'a> {
-    states: &'a RunStates,
-    deployment: &'a Deployment,
-    repositories: Option<&'a dyn Repositories>,
+    coordinator: &'a Coordinator<'a>,
     /// The run's commit. `None` if the run's configuration was uploaded instead of fetched from git.
     commit: Option<&'a Commit>,
     comparisons: BTreeMap<String, Option<Comparison>>,
 }
 
 impl<'a> GapFinder<'a> {
-    pub(super) fn new(coordinator: &'a super::Coordinator<'_>, commit: Option<&'a Commit>) -> Self {
-        let super::Coordinator { states, deployment, repositories, .. } = coordinator;
-        let (repositories, comparisons) = (*repositories, BTreeMap::new());
-        GapFinder { states, deployment, repositories, commit, comparisons }
+    pub(super) fn new(coordinator: &'a Coordinator<'a>, commit: Option<&'a Commit>) -> Self {
+        GapFinder { coordinator, commit, comparisons: BTreeMap::new() }
     }
 
     /// The estates among `ledgers` that have not applied the run's commit, those of the earliest stage first.
@@ -71,7 +65,8 @@ impl<'a> GapFinder<'a> {
         &mut self,
         ledgers: &BTreeMap<EstateReference, Ledger>,
     ) -> Result<Vec<Gap>, StepError> {
-        let stages = &self.deployment.stages;
+        let Coordinator { states, deployment, .. } = self.coordinator;
+        let stages = &deployment.stages;
         let gap = |estate: &EstateReference, reason, commits| {
             Gap::new(estate.clone(), stages.name_of(estate), reason, commits)
         };
@@ -79,7 +74,7 @@ impl<'a> GapFinder<'a> {
             return Ok(ledgers.keys().map(|it| gap(it, GapReason::Upload, Vec::new())).collect());
         };
         let key = key(commit).map_err(RunStateError::from)?;
-        let known: Checkpoints = self.states.document(&key).await?.unwrap_or_default();
+        let known: Checkpoints = states.document(&key).await?.unwrap_or_default();
         let (mut gaps, mut advanced) = (Vec::new(), BTreeMap::new());
         for (estate, ledger) in ledgers {
             let Some(applied) = ledger.applied_commit() else {
@@ -113,7 +108,7 @@ impl<'a> GapFinder<'a> {
             let advance = |stored: &mut Option<Checkpoints>| {
                 stored.get_or_insert_default().0.extend(advanced.clone());
             };
-            self.states.change_document(&key, advance).await?;
+            states.change_document(&key, advance).await?;
         }
         gaps.sort_by_key(|gap| stages.position(&gap.estate));
         Ok(gaps)
@@ -133,24 +128,13 @@ impl<'a> GapFinder<'a> {
     }
 
     async fn request(&self, base: &str, commit: &Commit) -> Result<Option<Comparison>, StepError> {
-        if base == commit.sha {
-            let (added, touched) = (Some(Vec::new()), BTreeSet::new());
-            return Ok(Some(Comparison {
-                order: CommitOrder::Identical,
-                added,
-                touched,
-                has_files: true,
-            }));
-        }
-        let Some(repositories) = self.repositories else { return Ok(None) };
-        let repository = repositories.open(&commit.repository).await?;
-        let range = match CommitRange::between(&*repository, base, &commit.sha).await {
-            Ok(range) => range,
-            Err(error) if error.is_retryable() => return Err(RepositoryError::from(error).into()),
-            Err(_) => return Ok(None),
+        let Some(range) = self.coordinator.compare(&commit.repository, base, &commit.sha).await?
+        else {
+            return Ok(None);
         };
+        let Coordinator { states, deployment, .. } = self.coordinator;
         let (branch, files) = (Branch::of(commit), range.paths.as_deref());
-        let touched = touched_estates(self.states, self.deployment, &branch, files).await;
+        let touched = touched_estates(states, deployment, &branch, files).await;
         Ok(Some(Comparison {
             order: range.order,
             added: range.added.map(|added| added.into_iter().map(|it| it.sha).collect()),

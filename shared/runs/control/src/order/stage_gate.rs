@@ -55,7 +55,7 @@ impl Coordinator<'_> {
         }
         let ledgers = self.states.ledgers(&earlier).await?;
         let gaps = GapFinder::new(self, run.commit()).gaps(&ledgers).await?;
-        self.promotion(gaps, &ledgers).await.map(Some)
+        self.promotion(run, ledger, gaps, &ledgers).await.map(Some)
     }
 
     /// Decides whether the earlier stages let the run plan, make it wait or block it. Their runs can start and end while they are
@@ -123,18 +123,26 @@ impl Coordinator<'_> {
             if previous.replace(reading.clone()) == Some(reading) {
                 return Ok(match failure {
                     Some((blocker, _)) => StageVerdict::Block(blocker),
-                    None => StageVerdict::Pass(Some(self.promotion(gaps, &ledgers).await?)),
+                    None => {
+                        StageVerdict::Pass(Some(self.promotion(run, ledger, gaps, &ledgers).await?))
+                    }
                 });
             }
         }
         Err(RunStateError::Contended { run: run.id.clone() }.into())
     }
 
+    /// Adds the estates that have skipped a commit of the run to `gaps`, those that are behind.
     async fn promotion(
         &self,
+        run: &Run,
+        own: &Ledger,
         mut gaps: Vec<Gap>,
         ledgers: &BTreeMap<EstateReference, Ledger>,
     ) -> Result<Promotion, StepError> {
+        let behind: BTreeSet<_> = gaps.iter().map(|gap| gap.estate.clone()).collect();
+        let others = ledgers.iter().filter(|(estate, _)| !behind.contains(*estate)).collect();
+        gaps.extend(Box::pin(self.skipped_commits(run, own, &others)).await?);
         add_titles(&self.states, &mut gaps, ledgers).await?;
         let mut promotion = Promotion::default();
         promotion.add(gaps);

@@ -3,7 +3,6 @@
 use super::note_paragraphs;
 use crate::review::{RenderedPlan, early};
 use run_model::deployment::{Action, Deployment};
-use run_model::ledger::Ledger;
 use run_model::person::Authorship;
 use run_model::reference::PlanReference;
 use run_step::error::StepError;
@@ -16,7 +15,6 @@ pub(super) struct FinalPlan<'a> {
     pub(super) plan: RenderedPlan<'a>,
     pub(super) reference: &'a PlanReference,
     pub(super) authorship: Option<&'a Authorship>,
-    pub(super) ledger: &'a Ledger,
 }
 
 /// Approves the final plan if a person approved the same changes while the run waited for other estates, and that approval is still
@@ -78,10 +76,7 @@ async fn objection(
         (origin.needs_override(), "an earlier stage has not applied the commit"),
         (is_promoted_late, "it was given before the earlier stages had applied the commit"),
         (origin.rollback != early.rollback, "the run has become a rollback since"),
-        (
-            plan.ledger.stopped.is_some() && plan.ledger.stopped != early.stopped,
-            "a run was stopped since",
-        ),
+        (origin.hold.is_some() && origin.hold != early.hold, "the estate was put on hold since"),
         (early.has_own_permission && !may_approve, "they may no longer approve this estate"),
         (is_author, "they may be an author of its changes"),
     ];

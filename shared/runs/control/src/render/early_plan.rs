@@ -2,10 +2,11 @@
 
 use super::{rendering, review};
 use crate::notify::annotations::rollback_warning;
-use crate::origin::stop_notice;
+use crate::origin::hold_of;
 use crate::review::{RenderedPlan, early};
 use crate::usage;
 use engine_model::verdict::Outcome;
+use run_model::hold::HoldReason;
 use run_model::reference::{Answer, Invocation, Mode, RunReference};
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
@@ -49,9 +50,12 @@ pub(crate) async fn is_wanted(
     // Do not plan early while waiting for an apply of the same estate, which would make the plan stale.
     let waits = state.progress.waiting_for.as_ref().is_some_and(|other| other.estate != *estate);
     let may_apply = deployment.estate(&estate.0).is_ok_and(|settings| !settings.read_only);
-    let needs_person = origin.needs_approval(deployment.approvals(&estate.0));
-    let is_useful = waits && may_apply && needs_person && origin.options.is_empty();
-    Ok(is_useful && states.early_plan(estate, run).await?.is_none())
+    if !(waits && may_apply && origin.options.is_empty()) {
+        return Ok(false);
+    }
+    let needs_person = origin.needs_approval(deployment.approvals(&estate.0))
+        || hold_of(origin, &states.ledger(&state).await?).is_some();
+    Ok(needs_person && states.early_plan(estate, run).await?.is_none())
 }
 
 /// Stores the plan that a run made while waiting for other estates, or the reason why it made none. The run keeps waiting either way.
@@ -105,8 +109,9 @@ async fn render_result(
     let mut rendering = rendering(step, plan, masks).await?;
     let (mut digest, mut problem) = (None, None);
     let ledger = step.states.ledger(&step.state).await?;
-    let stop = ledger.stopped.as_ref().map(|run| format!("Warning: {}.", stop_notice(run)));
-    let warnings = rollback_warning(&step.state).into_iter().chain(stop);
+    let hold = hold_of(step.origin()?, &ledger);
+    let warnings =
+        rollback_warning(&step.state).into_iter().chain(hold.as_ref().map(HoldReason::warning));
     let messages = warnings.map(|text| Message { error: false, text }).chain(messages).collect();
     if rendering.has_changes {
         let policy = hosts.deployment.approvals(&step.run.estate.0);
@@ -119,8 +124,8 @@ async fn render_result(
         digest = early::remember(&step.states, step.origin()?, plan, random).await?;
         problem = digest.is_none().then(|| UNCOVERED.to_owned());
     }
-    let (rollback, stopped) = (step.state.request.rollback.clone(), ledger.stopped);
-    Ok(EarlyPlan { rendering: Some(rendering), digest, problem, messages, rollback, stopped })
+    let rollback = step.state.request.rollback.clone();
+    Ok(EarlyPlan { rendering: Some(rendering), digest, problem, messages, rollback, hold })
 }
 
 /// The errors, warnings and policy violations in a step's report, limited in number and length so that they fit into one stored record.

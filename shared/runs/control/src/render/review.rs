@@ -38,8 +38,7 @@ pub(super) async fn contributions(
     ledger: &Ledger,
     policy: &Approvals,
 ) -> Result<Contributions, StepError> {
-    let changes = ledger.included(&step.state.ledger_entry());
-    let mut contributions = Contributions::of(hosts, &step.state, changes).await;
+    let mut contributions = Contributions::of(hosts, &step.state, ledger).await;
     if policy.author_may_approve {
         return Ok(contributions);
     }

@@ -20,7 +20,7 @@ pub(super) async fn record(
         let state = states.read_run(&run.estate, &run.run).await?;
         if state.origin().is_some() {
             let status = lifecycle::reported_status(&state, outcome, code.as_deref());
-            states.close_in_ledger(&state, status).await?;
+            states.close_in_ledger(&state, status, code.as_deref()).await?;
         }
     }
     let event = Event::Reported { outcome, code, task_token };

@@ -3,7 +3,7 @@
 use crate::notify::{can_write, review_rules};
 use run_model::host_error::{HostError, RepositoryError};
 use run_model::kind::RunKind;
-use run_model::ledger::{Change, ChangeSource, Setback};
+use run_model::ledger::{ChangeSource, CommitOutcome, Ledger};
 use run_model::person::Authorship;
 use run_model::run::Run;
 use run_model::source::Commit;
@@ -53,12 +53,13 @@ pub(crate) struct Contributions {
 }
 
 impl Contributions {
-    /// Looks up the pull requests of `changes`. A commit whose pull request cannot be read keeps its own authors and its pusher.
+    /// Looks up the pull requests of a run's unapplied changes. A commit whose pull request cannot be read keeps its own authors and its pusher.
     pub(crate) async fn of(
         hosts: Option<&RepositoryHosts>,
         run: &Run,
-        changes: &[Change],
+        ledger: &Ledger,
     ) -> Contributions {
+        let changes = ledger.included(&run.ledger_entry());
         let mut found = Contributions::default();
         if let Some((hosts, commit)) = hosts.zip(run.commit()) {
             match open(hosts, run, commit).await {
@@ -75,8 +76,8 @@ impl Contributions {
                 commit,
                 arrival: Arrival::Direct,
                 authors: change.authors.clone(),
-                is_refused: change.setback == Some(Setback::Refused),
-                is_undone: change.setback == Some(Setback::Undone),
+                is_refused: ledger.outcome_of(change) == Some(CommitOutcome::Refused),
+                is_undone: ledger.outcome_of(change) == Some(CommitOutcome::Undone),
             };
             let is_relevant = matches!(change.source, ChangeSource::Commit(_));
             if is_relevant && age < MOST_LOOKUPS && found.unread_authors.is_none() {

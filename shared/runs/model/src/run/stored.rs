@@ -2,6 +2,7 @@
 
 use super::{AnyRequest, Run};
 use crate::counts::PlanCounts;
+use crate::hold::HoldReason;
 use crate::order::RunOrder;
 use crate::origin::Origin;
 use crate::progress::RunProgress;
@@ -87,7 +88,7 @@ impl From<RunState> for StoredRun {
             trigger: order.trigger,
             downstream: order.downstream.clone(),
             rollback: order.rollback,
-            unconfirmed: true,
+            hold: Some(HoldReason::Unconfirmed),
             preview_basis: order.preview_basis,
             title: order.title,
             stopped_by: state.stopped_by,

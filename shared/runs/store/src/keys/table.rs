@@ -152,18 +152,22 @@ table! {
         fn pull_request(id: &str) -> Key = "~ledger/pulls/{id}.json";
     }
     "runs/~ledger/caches/*" write [api report] {
-        fn ledgers_cache() -> Key = "~ledger/caches/ledgers.json";
+        fn ledgers_cache() -> Key = "~ledger/caches/ledgers-2.json";
         fn standings_cache() -> Key = "~ledger/caches/estates.json";
         fn used_paths_cache() -> Key = "~ledger/caches/paths.json";
     }
 
     "runs/~order/*" write [report] {
-        fn estate_order(estate: &Estate) -> Key = "~order/estates/{estate}.json";
         fn held_estates(by: &Estate) -> String = "~order/held/{by}/";
         fn held_estate(by: &Estate, estate: &Estate) -> Key = "~order/held/{by}/{estate}.json";
         fn waiting_runs(upstream: &RunId) -> String = "~order/waiting/{upstream}/";
         fn waiting_run(upstream: &RunId, run: &RunId) -> Key = "~order/waiting/{upstream}/{run}.json";
         fn stage_checkpoint(branch: &str) -> Key = "~order/checkpoints/{branch}.json";
+        fn comparison(id: &str) -> Key = "~order/comparisons/{id}.json";
+    }
+    // Earlier releases recorded here that an estate was destroyed, and `fetch` may be the first to upgrade its ledger.
+    "runs/~order/estates/*" read [fetch] {
+        fn estate_order(estate: &Estate) -> Key = "~order/estates/{estate}.json";
     }
     "runs/~order/graph" read [fetch] write [fetch] {
         fn dependency_graph() -> Key = "~order/graph";

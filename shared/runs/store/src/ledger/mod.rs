@@ -6,6 +6,8 @@ pub mod branch;
 mod ending;
 mod last_edit;
 mod pull_request;
+mod released;
+mod removed;
 pub mod standing;
 mod upgrade;
 pub mod used_paths;
@@ -13,23 +15,22 @@ pub mod used_paths;
 use crate::cache::{self, Source};
 use crate::keys;
 use crate::states::{RunStateError, RunStates, retry_for_run};
-use ending::ending;
-use engine_model::environment::identifiers::RunId;
+use engine_model::record_format::key::{Decoded, decode};
 use records::Version;
-use run_model::ledger::{Ending, Ledger, OpenRun};
+use run_model::ledger::{Ledger, OpenRun};
 use run_model::reference::EstateReference;
 use run_model::run::lifecycle::{self, Effect, Event};
 use run_model::run::{Run, StoredRun};
-use run_model::source::RunSource;
 use run_model::status::Status;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use std::collections::BTreeMap;
 
-const FORMAT: u32 = 1;
+const FORMAT: u32 = 2;
 /// The most compare-and-swap attempts for one change.
 const ATTEMPTS: u32 = 32;
 
-#[derive(Serialize, Deserialize)]
+#[derive(PartialEq, Serialize, Deserialize)]
 struct Stored {
     format: u32,
     #[serde(flatten)]
@@ -42,7 +43,7 @@ impl RunStates {
         &self,
         estate: &EstateReference,
     ) -> Result<Option<Ledger>, RunStateError> {
-        Ok(self.read_ledger(estate).await?.map(|(ledger, _)| ledger))
+        Ok(self.read_ledger(estate).await?.map(|(stored, _)| stored.ledger))
     }
 
     /// The ledgers of many estates, with a few requests. An estate that has none gets an empty one.
@@ -57,6 +58,17 @@ impl RunStates {
         let source =
             Source { cache: keys::ledgers_cache()?, prefix: keys::ledgers(), key: keys::ledger };
         cache::read_all(self, source, estates, read).await
+    }
+
+    /// The estates that have a ledger, including those that the deployment no longer has. Costs one listing.
+    pub async fn estates_with_ledgers(&self) -> Result<Vec<EstateReference>, RunStateError> {
+        let prefix = keys::ledgers();
+        let estate = |key: &str| match decode(key.strip_prefix(&prefix)?.strip_suffix(".json")?)? {
+            Decoded::Text(name) => EstateReference::try_from(name).ok(),
+            _ => None,
+        };
+        let entries = self.store().list(&prefix).await?;
+        Ok(entries.iter().filter_map(|entry| estate(entry.key.as_str())).collect())
     }
 
     /// The ledger of a run's estate. If there is none yet, it is derived from the runs of an earlier release.
@@ -77,12 +89,15 @@ impl RunStates {
         let attempt = || async {
             let (before, version) = match self.read_ledger(&run.estate).await? {
                 Some(found) => found,
-                None => (self.ledger_from_runs(run).await?, Version::absent()),
+                None => (
+                    Stored { format: 0, ledger: self.ledger_from_runs(run).await? },
+                    Version::absent(),
+                ),
             };
-            let mut stored = Stored { format: FORMAT, ledger: before.clone() };
+            let mut stored = Stored { format: FORMAT, ledger: before.ledger.clone() };
             let result = change(&mut stored.ledger);
-            if stored.ledger == before && !version.is_absent() {
-                return Ok((before, result));
+            if stored == before {
+                return Ok((stored.ledger, result));
             }
             // Strings and numbers always have a JSON form.
             let body = serde_json::to_vec(&stored).unwrap_or_default();
@@ -103,35 +118,17 @@ impl RunStates {
         Ok(self.change_ledger(run, enter).await?.0)
     }
 
-    /// Records how a run has ended. `status` must come from the state machine, because providers can write the run's state.
-    pub async fn close_in_ledger(&self, run: &Run, status: Status) -> Result<(), RunStateError> {
-        let (ending, now) = (ending(run, status), self.clock().seconds());
-        // If a push's run failed or was cancelled before `fetch` added it to the ledger, add it now: later plans still include its
-        // commit.
-        let is_unfetched_push = run.request.archive.is_none()
-            && run.kind().plans_and_applies()
-            && matches!(run.request.source, RunSource::Commit(_))
-            && matches!(ending, Ending::Failed | Ending::SetBack(_));
-        let close = |ledger: &mut Ledger| {
-            let is_known = ledger.open_run(&run.id).is_some()
-                || ledger.unapplied.iter().any(|change| change.run == run.id);
-            if is_unfetched_push && !is_known {
-                run.input_change().into_iter().for_each(|change| ledger.add(change));
-                ledger.open(run.ledger_entry());
-            }
-            if run.request.stopped_by.is_some()
-                && !status.is_success()
-                && ledger.open_run(&run.id).is_some()
-            {
-                ledger.hold(&run.id, now);
-            }
-            // The run may have become a rollback after it was added to the ledger, so copy that fact from its `Origin`.
-            for open in ledger.runs.iter_mut().filter(|open| open.run == run.id) {
-                open.rollback.clone_from(&run.request.rollback);
-            }
-            ledger.close(&run.id, ending);
-        };
-        self.change_ledger(run, close).await.map(drop)
+    /// Records how a run has ended. `status` and `code` must come from the state machine, because providers can write the run's state.
+    pub async fn close_in_ledger(
+        &self,
+        run: &Run,
+        status: Status,
+        code: Option<&str>,
+    ) -> Result<(), RunStateError> {
+        let now = self.clock().seconds();
+        self.change_ledger(run, |ledger| ending::record(ledger, run, (status, code), now))
+            .await
+            .map(drop)
     }
 
     /// The states of the runs in a ledger that have not ended, oldest first.
@@ -152,74 +149,60 @@ impl RunStates {
         Ok(states)
     }
 
-    /// Stops the obsolete runs of a ledger, except those that are already approved, or labels them as rollbacks. Returns the
-    /// effects that wake the stopped runs that wait.
+    /// Stops the obsolete runs of a ledger, except those that are already approved. Returns the effects that wake those that wait.
     pub async fn supersede_obsolete(
         &self,
         estate: &EstateReference,
         ledger: &Ledger,
     ) -> Result<Vec<Effect>, RunStateError> {
         let mut effects = Vec::new();
-        let obsolete =
-            ledger.runs.iter().filter(|it| it.superseded_by.is_some() || it.overtaken_by.is_some());
+        let obsolete = ledger.runs.iter().filter(|it| it.superseded_by.is_some());
         for state in self.runs_in_flight(estate, obsolete).await? {
-            let Some(open) = ledger.open_run(&state.id) else { continue };
-            let by = match (&open.superseded_by, &open.overtaken_by) {
-                (None, Some(newer)) if state.status() == Status::WaitingForApproval => {
-                    self.label_rollback(estate, &state.id, &newer.commit).await?;
-                    continue;
-                }
-                (None, newer) => newer.as_ref().map(|newer| newer.run.clone()),
-                (by, _) => by.clone(),
-            };
+            let by = ledger.open_run(&state.id).and_then(|open| open.superseded_by.clone());
             let Some(event) = by.map(Event::SupersededBy) else { continue };
             // Most of these runs were stopped by an earlier call, and need no write.
-            let transition = match lifecycle::may_be_superseded(&state) {
-                false => lifecycle::handle(state, &event),
-                true => match self.handle(estate, &state.id, &event).await {
-                    Err(RunStateError::Ended { .. }) => continue,
-                    handled => handled?,
-                },
-            };
-            effects.extend(transition.effect);
+            effects.extend(match lifecycle::may_be_superseded(&state) {
+                false => lifecycle::handle(state, &event).effect,
+                true => self.stop_unless_ended(&state, &event).await?,
+            });
         }
         Ok(effects)
     }
 
-    async fn label_rollback(
+    /// Cancels or supersedes a run. Returns the effect that wakes it, if it waits.
+    pub async fn stop_unless_ended(
         &self,
-        estate: &EstateReference,
-        run: &RunId,
-        undone: &str,
-    ) -> Result<(), RunStateError> {
-        let undone = Some(undone.to_owned());
-        let labelled = async {
-            self.change_origin(estate, run, |origin| origin.rollback.clone_from(&undone)).await?;
-            self.change_run(estate, run, |state| {
-                state.request_copy_mut().rollback.clone_from(&undone)
-            })
-            .await
-        };
-        match labelled.await {
-            Err(RunStateError::Ended { .. } | RunStateError::Absent { .. }) => Ok(()),
-            labelled => labelled.map(drop),
+        state: &StoredRun,
+        event: &Event,
+    ) -> Result<Option<Effect>, RunStateError> {
+        match self.handle(&state.estate, &state.id, event).await {
+            Err(RunStateError::Ended { .. }) => Ok(None),
+            handled => Ok(handled?.effect),
         }
     }
 
+    /// Reads a ledger, with the format in which it is stored.
     async fn read_ledger(
         &self,
         estate: &EstateReference,
-    ) -> Result<Option<(Ledger, Version)>, RunStateError> {
+    ) -> Result<Option<(Stored, Version)>, RunStateError> {
         let key = keys::ledger(estate)?;
-        match self.read_json::<Stored>(&key).await? {
-            None => Ok(None),
-            Some((Stored { format: FORMAT, ledger }, version)) => Ok(Some((ledger, version))),
-            Some((Stored { format, .. }, _)) => Err(RunStateError::Unreadable {
-                key: key.to_string(),
-                problem: format!(
-                    "unsupported format {format} (this version reads format {FORMAT})"
-                ),
-            }),
+        let Some((body, version)) = self.read_json::<Value>(&key).await? else { return Ok(None) };
+        let unreadable = |problem| RunStateError::Unreadable { key: key.to_string(), problem };
+        let damaged = |error: serde_json::Error| unreadable(error.to_string());
+        let mut stored = Stored::deserialize(&body).map_err(damaged)?;
+        match stored.format {
+            FORMAT => {}
+            released::FORMAT => {
+                let flags = released::Flags::deserialize(&body).map_err(damaged)?;
+                Box::pin(self.upgrade_flags(estate, &mut stored.ledger, flags)).await?;
+            }
+            other => {
+                let problem =
+                    format!("unsupported format {other} (this version reads up to {FORMAT})");
+                return Err(unreadable(problem));
+            }
         }
+        Ok(Some((stored, version)))
     }
 }

@@ -1,6 +1,6 @@
 //! Derives the ledger's records from the runs of releases that had none. No other decision searches old runs.
 
-use super::ending::ending;
+use super::ending;
 use crate::states::{RunStateError, RunStates};
 use futures::future::try_join_all;
 use run_model::codes::UNTOUCHED;
@@ -41,7 +41,7 @@ impl RunStates {
                 pushed.clone_from(&ledger.planned);
             }
             if run.status().is_final() {
-                ledger.close(&run.id, ending(&run, run.status()));
+                ending::record(&mut ledger, &run, (run.status(), None), run.progress.updated);
             }
         }
         // Use the last pushed commit, even if a person submitted a later run. That run may have been a rollback, and an unrelated push
@@ -76,7 +76,7 @@ impl RunStates {
 
 /// Adds a run to the ledger without asking the host. If the run plans, its commit is assumed to be the newest.
 pub(super) fn enter(ledger: &mut Ledger, run: &Run) {
-    let entry = run.ledger_entry();
+    let mut entry = run.ledger_entry();
     if run.kind().plans_and_applies() {
         let change = match &run.request.source {
             RunSource::Commit(commit) if run.request.cause.is_none() => {
@@ -92,5 +92,9 @@ pub(super) fn enter(ledger: &mut Ledger, run: &Run) {
             (ledger.head, ledger.planned) = (entry.commit.clone(), entry.commit.clone());
         }
     }
+    let is_behind = entry.commit.is_none()
+        || entry.rollback.is_some()
+        || ledger.later_commits(&entry).next().is_some();
+    entry.behind = ledger.head.clone().filter(|_| is_behind && ledger.head != entry.commit);
     ledger.open(entry);
 }

@@ -57,7 +57,7 @@ impl Rig {
     }
 
     /// Begins a run of a commit of `network` that no push has started.
-    async fn submit(&self, digit: char, cause: Option<Cause>) -> RunReference {
+    pub(super) async fn submit(&self, digit: char, cause: Option<Cause>) -> RunReference {
         let (repository, branch) = (GITHUB.to_owned(), "main".to_owned());
         let states = self.scene.environment.run_states().await.unwrap();
         let mut origin = states.new_origin(&NewRun {

@@ -38,6 +38,7 @@ fn a_failure_of_the_host_is_tried_again_by_the_next_check() {
             let before = team.head();
             let push = team.push("ada", "ada", team.changing(&[OPEN], input));
             team.deliver(push);
+            let run = team.machine.at(&Stage::Fetch).pop().unwrap();
             match input {
                 3 => team.host.lock().downtime = Some(Downtime::ServerError),
                 4 => team.host.lock().lagging_head = Some(before),
@@ -49,9 +50,12 @@ fn a_failure_of_the_host_is_tried_again_by_the_next_check() {
                     team.host.lock().downtime = Some(Downtime::RateLimit);
                 }
             }
-            team.work();
+            while team.machine.at(&Stage::FollowUp) != [run.clone()] {
+                assert!(team.step());
+            }
             assert_ne!(team.inputs(OPEN)[0], input);
             team.host.lock().downtime = None;
+            team.work();
             team.host.lock().lagging_head = None;
             team.clock.advance(60 * 60);
             team.schedule();

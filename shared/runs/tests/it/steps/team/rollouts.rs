@@ -213,7 +213,7 @@ fn an_early_approval_does_not_continue_an_apply_that_was_stopped_later() {
         team.work();
         assert_eq!(team.first_inputs(), [4, 2, 2]);
         let text = team.text(&team.only_waiting());
-        assert!(text.contains("a run was stopped since"), "{text}");
+        assert!(text.contains("the estate was put on hold since"), "{text}");
     });
 }
 
@@ -320,15 +320,16 @@ fn a_targeted_run_needs_an_override_too() {
 fn a_later_stage_continues_by_itself_when_the_earlier_one_is_fixed() {
     scenario(TWO_STAGES, |team| {
         for (input, waits_for_override) in [(3, false), (5, true)] {
-            let mut tree = team.changing(&[OPEN], input);
+            let (mut tree, before) = (team.changing(&[OPEN], input), team.inputs(OPEN)[0]);
             tree[GUARDED][0] = BROKEN;
             team.push_own("ada", tree);
             if waits_for_override {
                 team.push_own("ada", team.with(OPEN, 1, 6));
             }
             assert_eq!(team.waiting().len(), usize::from(waits_for_override));
-            team.change("ada", &[GUARDED], input);
-            assert_ne!(team.inputs(OPEN)[0], input);
+            // A fix of the same file for the earlier stage alone would need an override.
+            team.change("ada", &[GUARDED, OPEN], input + 10);
+            assert_eq!(team.inputs(OPEN)[0], before);
             assert!(team.approve(&team.waiting_of(GUARDED), APPROVER));
             team.work();
             assert_eq!((team.waiting(), team.inputs(OPEN)), (vec![], team.tree()[OPEN]));
