@@ -12,6 +12,7 @@ use run_model::run::lifecycle::Event;
 use run_model::run::{AnyRequest, Run};
 use run_model::status::Status;
 use run_store::approval::{self, ApprovalError, Decision};
+use run_store::joint_approval::{self, Approver};
 use run_store::promotion::{self, Checked};
 use run_store::states::RunStateError;
 use serde::Deserialize;
@@ -107,11 +108,11 @@ impl Api<'_> {
     ) -> Option<String> {
         let principal = self.permitted(request, Action::Approve, &state.estate).ok();
         let principal = principal.filter(|_| state.status() == Status::WaitingForApproval)?;
-        match approval::check_author(&self.states, &self.deployment, state, principal).await {
+        match joint_approval::check(&self.states, &self.deployment, state, principal).await {
             Err(
                 error @ (ApprovalError::OwnChange { .. } | ApprovalError::UnmappedApprover { .. }),
             ) => Some(error.to_string()),
-            Ok(()) | Err(_) => None,
+            Ok(_) | Err(_) => None,
         }
     }
 
@@ -129,11 +130,26 @@ impl Api<'_> {
         let state = self.states.read_with_rendering(&estate, &RunId::from_stored(run)).await?;
         let (states, deployment) = (&self.states, &self.deployment);
         let digest = &body.plan_digest;
-        let plan = approval::check(states, deployment, &state, decision, principal, digest).await?;
+        let plan = approval::waiting_plan(&state, digest)?;
+        let mut approver = Approver::Alone;
         if decision == Decision::Approved {
+            approver = joint_approval::check(states, deployment, &state, principal).await?;
             self.check_stages(&state, body.overrides).await?;
         }
-        match approval::record(states, &estate, &state.id, plan, decision, principal).await {
+        let recorded = match approver {
+            Approver::Alone => {
+                approval::record(states, &estate, &state.id, plan, decision, principal).await
+            }
+            Approver::Jointly => {
+                let partner = joint_approval::join(states, deployment, &state, digest, principal).await?;
+                let partner = partner.ok_or_else(|| ApiError::NeedsSecondApproval {
+                    principal: principal.to_string(),
+                    run: run.to_owned(),
+                })?;
+                approval::record_joint(states, &state, plan, [partner, principal.clone()]).await
+            }
+        };
+        match recorded {
             // The first decision counts. The run is still waiting, so the first request was interrupted before it
             // resumed the execution. This request completes it.
             Err(ApprovalError::Decided(before))

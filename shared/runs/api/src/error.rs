@@ -186,6 +186,12 @@ pub enum ApiError {
         "run {run} started before the deployment was updated, so its apply cannot be stopped; wait for it to finish"
     )]
     NotStoppable { run: String },
+    /// The first of the two approvals that a plan needs if every approver is an author.
+    #[error(
+        "{principal} is an author of this change, as is every other approver, so it needs two of them; this approval is \
+         recorded, and another approver must now run `plumb approve {run}`"
+    )]
+    NeedsSecondApproval { principal: String, run: String },
     /// The run's request cannot be repeated.
     #[error("run {run} cannot be retried: {why}")]
     NotRetryable {
@@ -239,6 +245,7 @@ impl ApiError {
             ApiError::Nobody | ApiError::Webhook(WebhookError::Unauthentic(_)) => 401,
             ApiError::ForeignPage
             | ApiError::NoTrialGrant
+            | ApiError::NeedsSecondApproval { .. }
             | ApiError::Forbidden { .. }
             | ApiError::ForbiddenEverywhere { .. }
             | ApiError::Webhook(WebhookError::Unknown) => 403,

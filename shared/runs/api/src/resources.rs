@@ -105,6 +105,14 @@ impl Api<'_> {
         change.on_deployment = true;
         change.earlier_commits = origin.earlier_commits.hashes;
         change.authors = &origin.authors | &origin.earlier_commits.authors;
+        if let Some(address) = origin.commit_author {
+            let person = self.deployment.person([address.as_str()]);
+            let requester = self.deployment.git_logins(&origin.author.principal());
+            let mut named = change.authors.iter().map(String::as_str).chain(requester);
+            if !named.any(|login| person.has_login(login)) {
+                change.authors.insert(address);
+            }
+        }
         if let Author::Login(login) = &origin.author {
             change.authors.remove(login);
         }

@@ -1,11 +1,12 @@
-//! Retries a run: starts a new one with the same source and options, as if the caller had submitted them.
+//! Retries a run: starts a new one with the same source and options. The caller needs the permissions to submit them, but
+//! does not become an author.
 
 use super::error::ApiError;
 use super::run_request::estate_of_body;
 use super::starting::begun;
 use super::{Api, ApiRequest, ApiResponse};
 use engine_model::environment::identifiers::{Principal, RunId};
-use run_model::author::Author;
+use run_model::author::{Author, Retried};
 use run_model::deployment::Action;
 use run_model::ids::derived_id;
 use run_model::kind::RunKind;
@@ -57,10 +58,14 @@ impl Api<'_> {
         }
         let run = self.id_of_retry(&estate, &state.id).await?;
         let mut origin = self.new_origin(run, estate, mode, source, principal);
+        if mode == Mode::Deploy {
+            let (requester, rollback) = (earlier.requester().cloned(), earlier.rollback.clone());
+            origin.retried = Some(Retried { requester, pushed_by: earlier.pushed_by(), rollback });
+        }
         if mode != Mode::Drift {
             (origin.options, origin.hold) = (earlier.options, earlier.hold);
         }
-        // The ledger has the authors of a push, and knows if the pusher has only merged.
+        // Those of a push are in `retried`, because they count only if its commit came from no pull request.
         if state.kind() != RunKind::Push {
             origin.authors = earlier.authors;
         }
@@ -83,7 +88,7 @@ impl Api<'_> {
         let principal = self.permitted(request, Action::Plan, estate)?;
         let mode = if state.kind() == RunKind::Preview { Mode::Plan } else { Mode::Deploy };
         let actions = self.permitted_options(request, estate, mode, &state.request.options)?;
-        // Without this, the person who requested the original options could approve their retry.
+        // The person who chose the options could approve a retry by someone else that has become a rollback.
         if mode == Mode::Deploy
             && !state.request.options.is_empty()
             && matches!(&state.request.author, Author::Principal(it) if it != principal)
@@ -93,7 +98,7 @@ impl Api<'_> {
         let source = match (&state.request.source, state.commit()) {
             (RunSource::Bundle(_), _) => {
                 self.permitted(request, Action::Upload, estate)?;
-                // Without this, the uploader could approve their own code through another person's retry.
+                // An upload is on no branch, so only its uploader knows whether it is still wanted.
                 if !matches!(&state.request.author, Author::Principal(it) if it == principal) {
                     return Err(refusal(
                         state,

@@ -2,6 +2,7 @@
 
 use engine_model::environment::identifiers::Principal;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// Who pushed the change or requested the run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -13,6 +14,17 @@ pub enum Author {
     Principal(Principal),
     /// A schedule.
     Schedule,
+}
+
+/// What a retry keeps of the run that it repeats, so that retrying makes nobody an author.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Retried {
+    /// Who requested that run. `None` for a push.
+    pub requester: Option<Principal>,
+    /// For a push, its pusher and the authors of its commits.
+    pub pushed_by: BTreeSet<String>,
+    /// The commit that it would have rolled back.
+    pub rollback: Option<String>,
 }
 
 impl Author {

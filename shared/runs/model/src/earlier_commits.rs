@@ -12,13 +12,13 @@ const MOST: usize = 10;
 pub struct EarlierCommits {
     /// The hashes of the latest ones, newest first.
     pub hashes: Vec<String>,
-    /// The logins of everyone who wrote or pushed one of the earlier commits. If a commit has no login, its email addresses are
+    /// The logins of everyone who wrote or pushed one of the commits, the run's own included. If a commit has no login, its email addresses are
     /// used.
     pub authors: BTreeSet<String>,
 }
 
 impl EarlierCommits {
-    /// Collects the commits in `included` other than `own`, the run's commit. `included` lists the changes in the run's plan, oldest
+    /// Collects the commits in `included`. `own` is the run's commit. `included` lists the changes in the run's plan, oldest
     /// first.
     pub fn of(included: &[Change], own: &str) -> EarlierCommits {
         let mut earlier = EarlierCommits::default();
@@ -26,16 +26,16 @@ impl EarlierCommits {
             let ChangeSource::Commit(sha) = source else { continue };
             if sha != own {
                 earlier.hashes.push(sha.clone());
-                let has_login = authors.iter().any(|it| !it.contains('@'));
-                let named = authors.iter().filter(|it| !has_login || !it.contains('@'));
-                earlier.authors.extend(named.cloned());
             }
+            let has_login = authors.iter().any(|it| !it.contains('@'));
+            let named = authors.iter().filter(|it| !has_login || !it.contains('@'));
+            earlier.authors.extend(named.cloned());
         }
         earlier.hashes.truncate(MOST);
         earlier
     }
 
     pub fn is_empty(&self) -> bool {
-        self.hashes.is_empty()
+        self.hashes.is_empty() && self.authors.is_empty()
     }
 }

@@ -4,7 +4,7 @@
 //! A run that started before origins existed has none.
 
 use crate::artifact::ArtifactReference;
-use crate::author::Author;
+use crate::author::{Author, Retried};
 use crate::earlier_commits::EarlierCommits;
 use crate::hold::{self, Hold, HoldReason};
 use crate::kind::RunKind;
@@ -41,6 +41,12 @@ pub struct Origin {
     pub author: Author,
     /// The authors of the pushed commits.
     pub authors: BTreeSet<String>,
+    /// Set if the run is a retry, or follows from one. `author` is then the person who retried.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retried: Option<Retried>,
+    /// The address of the commit's author, if no webhook has described the commit. It is only for display.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commit_author: Option<String>,
     /// The other unapplied commits that its plan includes.
     #[serde(default, skip_serializing_if = "EarlierCommits::is_empty")]
     pub earlier_commits: EarlierCommits,
@@ -137,6 +143,8 @@ impl Origin {
             before: new.before.clone(),
             author: new.author.clone(),
             authors: new.authors.clone(),
+            retried: None,
+            commit_author: None,
             earlier_commits: EarlierCommits::default(),
             requested,
             plan: new.plan.clone(),
@@ -188,6 +196,29 @@ impl Origin {
     /// The logins or addresses of those who pushed or wrote its commits.
     pub fn logins(&self) -> impl Iterator<Item = &str> {
         self.author.login().into_iter().chain(self.authors.iter().map(String::as_str))
+    }
+
+    /// The run that this one merely repeats. A retry that rolls back more than that run is a request of its own.
+    pub fn repeats(&self) -> Option<&Retried> {
+        self.retried.as_ref().filter(|it| self.rollback.is_none() || self.rollback == it.rollback)
+    }
+
+    /// The principal who chose what the run does, and so counts as an author of its plan.
+    pub fn requester(&self) -> Option<&Principal> {
+        match (self.repeats(), &self.author) {
+            (Some(retried), _) => retried.requester.as_ref(),
+            (None, Author::Principal(principal)) => Some(principal),
+            (None, Author::Login(_) | Author::Schedule) => None,
+        }
+    }
+
+    /// The pusher and the authors of the push that the run is for, or that it retries.
+    pub fn pushed_by(&self) -> BTreeSet<String> {
+        match (self.kind(), &self.retried) {
+            (RunKind::Push, _) => self.logins().map(str::to_owned).collect(),
+            (RunKind::Submitted, Some(retried)) => retried.pushed_by.clone(),
+            _ => BTreeSet::new(),
+        }
     }
 
     /// The origin of a new run that applies a plan which this origin's run made.

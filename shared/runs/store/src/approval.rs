@@ -13,7 +13,6 @@ use project_settings::Approvals;
 use records::StoreError;
 use run_model::author::Author;
 use run_model::deployment::Deployment;
-use run_model::kind::RunKind;
 use run_model::origin::Origin;
 use run_model::person::Authorship;
 use run_model::reference::{EstateReference, PlanReference};
@@ -52,6 +51,9 @@ pub struct Approval {
     /// The reviews that gave the approval, if it was not given directly.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reviews: Vec<ApprovingReview>,
+    /// The other approver of a [joint approval](crate::joint_approval).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    partner: Option<Principal>,
 }
 
 /// A pull request's review that approved a plan's changes, or some of them.
@@ -90,11 +92,15 @@ impl Approval {
             principal: by,
             decided: now,
             reviews: Vec::new(),
+            partner: None,
         }
     }
 
     /// The approver as the journal names them, with each review.
     pub fn approver(&self) -> Principal {
+        if let Some(partner) = &self.partner {
+            return Principal::from_stored(format!("{partner}, {}", self.principal));
+        }
         if self.reviews.is_empty() {
             return self.principal.clone();
         }
@@ -185,6 +191,18 @@ pub async fn check<'s>(
     principal: &Principal,
     plan_digest: &str,
 ) -> Result<&'s PlanReference, ApprovalError> {
+    let plan = waiting_plan(state, plan_digest)?;
+    if decision == Decision::Approved {
+        check_author(states, deployment, state, principal).await?;
+    }
+    Ok(plan)
+}
+
+/// The run's plan, if it has this digest and waits for approval.
+pub fn waiting_plan<'s>(
+    state: &'s Run,
+    plan_digest: &str,
+) -> Result<&'s PlanReference, ApprovalError> {
     let run = &state.id;
     let not_waiting = || ApprovalError::NotWaiting { run: run.clone(), status: state.status() };
     let plan = state.progress.plan.as_ref().ok_or_else(not_waiting)?;
@@ -197,9 +215,6 @@ pub async fn check<'s>(
             named: plan_digest.to_owned(),
             actual: plan.plan_digest.clone(),
         });
-    }
-    if decision == Decision::Approved {
-        check_author(states, deployment, state, principal).await?;
     }
     Ok(plan)
 }
@@ -221,7 +236,7 @@ pub async fn check_author(
     let approver = deployment.person(deployment.git_logins(principal));
     let authors = authors(states, state).await?;
     let mut needs_login = !authors.is_empty();
-    if let Author::Principal(requester) = &state.request.author {
+    if let Some(requester) = state.request.requester() {
         let logins = deployment.git_logins(requester);
         if requester == principal || logins.iter().any(|login| approver.has_login(login)) {
             return Err(own(requester.as_str()));
@@ -260,8 +275,8 @@ pub async fn authors_with(
             ..Authorship::default()
         }
     });
-    if state.kind() == RunKind::Push && !is_merged {
-        logins.extend(state.request.logins().map(str::to_owned));
+    if !is_merged {
+        logins.extend(state.request.pushed_by());
     }
     // If a push's webhook arrives after its commit was already seen, the pusher is recorded only in the ledger or in the `Origin` of
     // that commit's run. Check both.
@@ -297,6 +312,17 @@ pub async fn record(
 ) -> Result<Approval, ApprovalError> {
     let now = states.clock().seconds();
     store(states, estate, Approval::new(run, plan, decision, principal.clone(), now)).await
+}
+
+/// Records the approval of two people who may only approve together.
+pub async fn record_joint(
+    states: &RunStates,
+    run: &Run,
+    plan: &PlanReference,
+    [first, second]: [Principal; 2],
+) -> Result<Approval, ApprovalError> {
+    let approval = Approval::new(&run.id, plan, Decision::Approved, second, states.clock().seconds());
+    store(states, &run.estate, Approval { partner: Some(first), ..approval }).await
 }
 
 /// Records an approval by reviews, in the name of the first reviewer.

@@ -14,6 +14,7 @@ pub mod drift;
 pub mod early_plan;
 pub mod events;
 pub mod inventory;
+pub mod joint_approval;
 pub mod journal;
 pub mod keys;
 pub mod ledger;

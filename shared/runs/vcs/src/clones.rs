@@ -1,6 +1,6 @@
 //! Reads commits from local git clones.
 
-use crate::commits::RangeCommit;
+use crate::commits::{Description, RangeCommit};
 use crate::repository::{Additions, Comparison, RefKind, Repositories, Repository};
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -121,10 +121,13 @@ impl Repository for LocalClone {
         Ok(Additions { comparison, commits, contains_base: false })
     }
 
-    async fn message(&self, sha: &str) -> Result<String, HostError> {
+    async fn describe(&self, sha: &str) -> Result<Description, HostError> {
         let log =
-            ["log", "-1", "--no-show-signature", "--format=%B", "--end-of-options", sha, "--"];
-        Ok(String::from_utf8_lossy(&self.git(&log, LISTING).await?).into_owned())
+            ["log", "-1", "--no-show-signature", "--format=%ae%n%B", "--end-of-options", sha, "--"];
+        let output = self.git(&log, LISTING).await?;
+        let output = String::from_utf8_lossy(&output);
+        let (author, message) = output.split_once('\n').unwrap_or_default();
+        Ok(Description { message: message.to_owned(), author: author.to_owned() })
     }
 
     async fn tree(&self, sha: &str) -> Result<Option<Vec<TreeEntry>>, HostError> {

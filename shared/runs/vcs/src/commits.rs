@@ -10,6 +10,29 @@ const CO_AUTHOR: &str = "co-authored-by";
 pub(crate) struct CommitMessage {
     #[serde(default)]
     pub(crate) message: String,
+    /// At GitHub.
+    author: Option<Signature>,
+    /// At GitLab.
+    author_email: Option<String>,
+}
+
+#[derive(Deserialize)]
+struct Signature {
+    email: Option<String>,
+}
+
+/// A commit's message, and the address of its author. Each is empty if the repository does not serve it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Description {
+    pub message: String,
+    pub author: String,
+}
+
+impl From<CommitMessage> for Description {
+    fn from(CommitMessage { message, author, author_email }: CommitMessage) -> Description {
+        let author = author.and_then(|by| by.email).or(author_email).unwrap_or_default();
+        Description { message, author }
+    }
 }
 
 /// A commit of a range.

@@ -1,6 +1,6 @@
 //! Read access to git repositories for `fetch`, and the rules for which commits a request may name.
 
-use crate::commits::RangeCommit;
+use crate::commits::{Description, RangeCommit};
 use async_trait::async_trait;
 use bytes::Bytes;
 use modules::bundle::TreeEntry;
@@ -52,12 +52,12 @@ pub trait Repository: Send + Sync {
         Ok(Additions { comparison, commits, contains_base: false })
     }
 
-    /// The message of a commit. It is empty if the repository does not serve messages.
+    /// The message and the author of a commit.
     ///
     /// # Errors
     /// If the request fails.
-    async fn message(&self, _sha: &str) -> Result<String, HostError> {
-        Ok(String::new())
+    async fn describe(&self, _sha: &str) -> Result<Description, HostError> {
+        Ok(Description::default())
     }
 
     /// The latest commit of a pull request. `None` if it comes from a fork, or the repository has no pull requests.

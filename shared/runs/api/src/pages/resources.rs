@@ -5,6 +5,7 @@ use super::rows::{Label, commit_links, short_name};
 use crate::error::ApiError;
 use crate::responses::{ResourceChange, ResourceDetails, ResourceNames};
 use crate::{Api, ApiRequest, ApiResponse};
+use run_model::author::Author;
 use run_model::source::Commit;
 use run_store::catalog::{MASK, Query};
 use serde_json::Value as Json;
@@ -98,13 +99,19 @@ impl Api<'_> {
         }
         links.extend(event.run.filter(|_| on_deployment).map(|it| Link::run("Run", estate, &it)));
         let person = |it: String| short_name(it.strip_prefix("git:").unwrap_or(&it)).to_owned();
+        let mut commit_authors: Vec<String> = change.authors.into_iter().collect();
+        let mut author = event.principal.map(person);
+        // The schedule has only found a push whose webhook was lost.
+        if author.as_deref() == Some(Author::Schedule.principal().as_str()) && !is_found && !commit_authors.is_empty() {
+            author = Some(std::mem::take(&mut commit_authors).join(", "));
+        }
         HistoryRow {
             time: event.time,
             kind: event.kind.label(),
             attributes: event.attributes,
-            author: event.principal.map(person),
+            author,
             approver: change.approved_by.map(person),
-            commit_authors: change.authors.into_iter().collect(),
+            commit_authors,
             is_found,
             links,
         }

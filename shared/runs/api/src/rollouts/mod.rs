@@ -17,6 +17,7 @@ use run_model::status::Status;
 use run_store::approval;
 use run_store::early_plan::{EarlyApproval, EarlyPlan};
 use run_store::states::RunStateError;
+use run_store::joint_approval;
 use run_store::tally::{Phase, Tally, TallyId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -199,8 +200,8 @@ impl Api<'_> {
             let principal = self.permitted(request, Action::Approve, &run.estate)?;
             match is_waiting {
                 true => {
-                    Ok(approval::check_author(&self.states, &self.deployment, run, principal)
-                        .await?)
+                    joint_approval::check(&self.states, &self.deployment, run, principal).await?;
+                    Ok(())
                 }
                 false => self.check_early_approver(run, principal).await,
             }

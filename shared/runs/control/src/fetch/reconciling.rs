@@ -323,12 +323,16 @@ fn delivered(run: &Run, head: &str, push: Option<CommitRange>) -> Vec<Change> {
         commits.push(RangeCommit { sha: head.to_owned(), authors: [].into(), is_merge: false });
     }
     commits.sort_by_key(|commit| commit.sha == head);
-    let listed = commits.split_off(commits.len().saturating_sub(MOST_COMMITS));
-    let others = commits.into_iter().flat_map(|commit| commit.authors);
-    let others = (listed.len() == MOST_COMMITS).then(|| (ChangeSource::Other, others.collect()));
-    let listed = listed.into_iter().map(|it| (ChangeSource::Commit(it.sha), it.authors));
-    let change = |(source, authors)| Change::new(&run.id, source, &authors | &run.named_authors());
-    others.into_iter().chain(listed).map(change).collect()
+    // The older commits share one change, whose pull request cannot be looked up. So it names neither the pusher nor the author of a
+    // merge commit, who may only have merged.
+    let newest = commits.split_off(commits.len().saturating_sub(MOST_COMMITS));
+    let (merges, others): (Vec<_>, Vec<_>) = commits.into_iter().partition(|it| it.is_merge);
+    let others = (!others.is_empty()).then(|| {
+        Change::new(&run.id, ChangeSource::Other, others.into_iter().flat_map(|it| it.authors).collect())
+    });
+    let pushed = run.named_authors();
+    let change = |it: RangeCommit| Change::new(&run.id, ChangeSource::Commit(it.sha), &it.authors | &pushed);
+    others.into_iter().chain(merges.into_iter().chain(newest).map(change)).collect()
 }
 
 /// The commits up to `until` that affect the estate and that no run has seen, because their webhook was lost or is

@@ -1,4 +1,4 @@
-//! Looks up the title of a run's commit (the first line of its message), if no webhook has supplied it.
+//! Looks up the title of a run's commit (the first line of its message) and its author, if no webhook has supplied them.
 
 use super::cache;
 use run_model::host_error::RepositoryError;
@@ -10,8 +10,8 @@ use run_step::output::StepOutput;
 use run_step::step::Step;
 use vcs::repository::Repository;
 
-/// Stores the commit's title, unless the run already has one. It goes into the run's `Origin` (the trusted record of its request), and
-/// into the run state, from which lists of runs are built.
+/// Stores the commit's title and author, unless the run already has a title. They go into the run's `Origin` (the trusted record of its
+/// request), and the title also into the run state, from which lists of runs are built.
 pub(super) async fn record(
     step: &mut Step<'_>,
     repository: &dyn Repository,
@@ -20,21 +20,30 @@ pub(super) async fn record(
     if step.origin()?.title.is_some() {
         return Ok(());
     }
-    let Some(title) = look_up(step, repository, commit).await else { return Ok(()) };
+    let Some((title, author)) = look_up(step, repository, commit).await else { return Ok(()) };
     step.note(StepOutput::default(), |state| state.request_copy_mut().title = Some(title.clone()))
         .await?;
-    let name = |origin: &mut Origin| origin.title = Some(title.clone());
+    let name = |origin: &mut Origin| {
+        origin.title = Some(title.clone());
+        origin.commit_author = author.as_ref().map(Title::to_string);
+    };
     step.change_origin(name).await
 }
 
-/// Asks the host for the commit's title. The runs of all estates share one cached response. A failure only leaves the run without a
-/// title.
-async fn look_up(step: &Step<'_>, repository: &dyn Repository, commit: &Commit) -> Option<Title> {
+/// Asks the host for the commit's title and its author's address, which is shortened and cleaned like a title. The runs of all
+/// estates share one cached response. A failure only leaves the run without them.
+async fn look_up(
+    step: &Step<'_>,
+    repository: &dyn Repository,
+    commit: &Commit,
+) -> Option<(Title, Option<Title>)> {
     let download = async {
-        let message = repository.message(&commit.sha).await.map_err(RepositoryError::from)?;
-        Ok(Title::of(&message).map(|title| title.to_string()).unwrap_or_default().into())
+        let found = repository.describe(&commit.sha).await.map_err(RepositoryError::from)?;
+        let found = Title::of(&found.message).map(|title| (title, Title::of(&found.author)));
+        // Strings always have a JSON form.
+        Ok(serde_json::to_vec(&found).unwrap_or_default().into())
     };
-    let name = format!("{} title", commit.repository);
-    let title = cache::get_or_download(step, &name, &[&commit.sha], download).await.ok()?;
-    Title::of(&String::from_utf8_lossy(&title))
+    let name = format!("{} description", commit.repository);
+    let found = cache::get_or_download(step, &name, &[&commit.sha], download).await.ok()?;
+    serde_json::from_slice(&found).ok()
 }

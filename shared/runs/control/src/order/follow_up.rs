@@ -248,7 +248,7 @@ impl Coordinator<'_> {
         if cause.reason == Reason::Unblocked
             && self.deployment.earlier_estates(estate).contains(&upstream.estate)
         {
-            (origin.author, origin.authors) = (Author::Schedule, BTreeSet::new());
+            (origin.author, origin.authors, origin.retried) = (Author::Schedule, BTreeSet::new(), None);
         }
         origin.cause = Some(cause);
         Ok(Some(self.states.begin_run(origin).await?.0))
@@ -266,7 +266,7 @@ impl Coordinator<'_> {
             let state = state.verify(Some(cause.clone()));
             authors = approval::authors(&self.states, &state).await?;
         }
-        Ok(self.states.new_origin(&NewRun {
+        let mut origin = self.states.new_origin(&NewRun {
             run,
             estate: estate.clone(),
             mode: Mode::Deploy,
@@ -276,7 +276,9 @@ impl Coordinator<'_> {
             authors,
             bundle: None,
             plan: None,
-        }))
+        });
+        origin.retried = cause.repeats().cloned();
+        Ok(origin)
     }
 
     /// Starts one more run of the same source with the same options, if the ended run's plan was refused as stale.

@@ -67,9 +67,9 @@ impl Contributions {
                 Err(error) => found.unread_authors = Some(error),
             }
         }
-        let mut merges = BTreeMap::new();
+        let (mut merges, mut lookups) = (BTreeMap::new(), 0);
         // Go from newest to oldest, so that the first commit seen of each pull request is the one that its merge produced.
-        for (age, change) in changes.iter().rev().enumerate() {
+        for change in changes.iter().rev() {
             let commit = run.commit().zip(change.commit());
             let commit = commit.map(|(own, sha)| Commit { sha: sha.to_owned(), ..own.clone() });
             let mut contribution = Contribution {
@@ -80,7 +80,11 @@ impl Contributions {
                 is_undone: ledger.outcome_of(change) == Some(CommitOutcome::Undone),
             };
             let is_relevant = matches!(change.source, ChangeSource::Commit(_));
-            if is_relevant && age < MOST_LOOKUPS && found.unread_authors.is_none() {
+            if let Some(request) = change.commit().and_then(|sha| found.listed_by(sha)) {
+                contribution.arrival = Arrival::PartOfMerge(request.number);
+                contribution.authors.clone_from(&request.authors);
+            } else if is_relevant && lookups < MOST_LOOKUPS && found.unread_authors.is_none() {
+                lookups += 1;
                 found.unread_authors =
                     found.look_up(run, &mut contribution, &mut merges).await.err();
             }
@@ -95,6 +99,14 @@ impl Contributions {
         }
         found.list.reverse();
         found
+    }
+
+    /// The merged pull request that lists a commit, among those that were already found.
+    fn listed_by(&self, sha: &str) -> Option<&MergedPullRequest> {
+        self.list.iter().find_map(|it| match &it.arrival {
+            Arrival::Merge(request) if request.commits.contains(sha) => Some(&**request),
+            _ => None,
+        })
     }
 
     async fn look_up(

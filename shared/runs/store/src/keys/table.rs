@@ -96,6 +96,8 @@ table! {
     "runs/~*/state" deny_write [plan validate apply] {}
     "runs/*/approval" read [apply] write [api report] {
         fn approval(estate: &Estate, run: &RunId) -> Key = "{estate}/{run}/approval";
+        /// The authors who have approved a plan that needs two of them.
+        fn joint_approval(estate: &Estate, run: &RunId) -> Key = "{estate}/{run}/joint/approval";
         /// An approval that is given while the run waits for other estates.
         fn early_approval(estate: &Estate, run: &RunId) -> Key = "{estate}/{run}/early/approval";
     }

@@ -68,6 +68,14 @@ async fn retrying_a_push_makes_nobody_an_author() {
 }
 
 #[tokio::test]
+async fn a_pusher_cannot_approve_the_retry_of_a_run_that_was_never_fetched() {
+    let scene = scene().await;
+    let retry = scene.retried_by_ada(&scene.push_by(&["ada"]).await).await;
+    assert_eq!(scene.approval_by(ADA, &retry).await.status, 403);
+    assert_eq!(scene.approval_by(GRACE, &retry).await.status, 202);
+}
+
+#[tokio::test]
 async fn a_retry_keeps_the_requester_of_a_submitted_run_from_approving() {
     let scene = scene().await;
     let retry = scene.retried_by_ada(&started(&scene).await).await;

@@ -3,7 +3,7 @@
 use super::api::Api;
 use super::reviews::{MergedPullRequest, github};
 use super::{RepositoryHost, github_compare, github_tree, pull_request_head, test_merge};
-use crate::commits::CommitMessage;
+use crate::commits::{CommitMessage, Description};
 use crate::repository::{Additions, CommitState, Comparison, RefKind, Repository, TestMerge};
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -144,9 +144,9 @@ impl Repository for GitHub {
         Ok(additions)
     }
 
-    async fn message(&self, sha: &str) -> Result<String, HostError> {
+    async fn describe(&self, sha: &str) -> Result<Description, HostError> {
         let path = format!("{}/git/commits/{}", self.repository, percent_encoded(sha));
-        Ok(self.api.get::<CommitMessage>(&path).await?.message)
+        Ok(self.api.get::<CommitMessage>(&path).await?.into())
     }
 
     async fn pull_request_head(&self, number: u64) -> Result<Option<String>, HostError> {

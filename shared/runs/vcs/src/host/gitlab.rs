@@ -4,7 +4,7 @@ use super::access::{self, AccessGap};
 use super::api::{Api, MAX_RESPONSE_BYTES};
 use super::reviews::{MergedPullRequest, gitlab};
 use super::{RepositoryHost, pull_request_head, test_merge};
-use crate::commits::{CommitMessage, RangeCommit};
+use crate::commits::{CommitMessage, Description, RangeCommit};
 use crate::repository::{Additions, CommitState, Comparison, RefKind, Repository, TestMerge};
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -142,9 +142,9 @@ impl Repository for GitLab {
         Ok(Additions { comparison, commits, contains_base: false })
     }
 
-    async fn message(&self, sha: &str) -> Result<String, HostError> {
+    async fn describe(&self, sha: &str) -> Result<Description, HostError> {
         let path = format!("{}/repository/commits/{}", self.project, percent_encoded(sha));
-        Ok(self.api.get::<CommitMessage>(&path).await?.message)
+        Ok(self.api.get::<CommitMessage>(&path).await?.into())
     }
 
     async fn pull_request_head(&self, number: u64) -> Result<Option<String>, HostError> {

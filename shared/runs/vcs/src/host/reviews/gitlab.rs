@@ -65,7 +65,7 @@ struct Note {
 struct Work {
     request: MergeRequest,
     authors: BTreeSet<String>,
-    hashes: Vec<String>,
+    hashes: BTreeSet<String>,
     notes: Vec<Note>,
 }
 
@@ -112,9 +112,8 @@ pub(crate) async fn read(
     };
     let merged = required_time(api, request.merged_at.as_deref())?;
     Ok(Merge {
-        request: MergedPullRequest { number, head: request.sha, merged, authors, reviews, comment },
+        request: MergedPullRequest { number, head: request.sha, merged, authors, commits: hashes, reviews, comment },
         result: request.merge_commit_sha.or(request.squash_commit_sha),
-        commits: hashes,
     })
 }
 

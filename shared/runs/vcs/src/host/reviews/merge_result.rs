@@ -8,14 +8,12 @@ use crate::repository::RefKind;
 use run_model::host_error::HostError;
 use run_model::source::Commit;
 
-/// A merged pull request, and the host's record of its commits.
+/// A merged pull request, and the host's record of its result.
 pub(crate) struct Merge {
     pub(super) request: MergedPullRequest,
     /// The commit that the branch moved to. GitHub omits it from API version 2026-03-10 on. GitLab omits it for a fast-forward
     /// merge without a squash, although a merge train then rebases the commits.
     pub(super) result: Option<String>,
-    /// The commits of its source branch.
-    pub(super) commits: Vec<String>,
 }
 
 impl Merge {
@@ -28,7 +26,7 @@ impl Merge {
         let is_result = match &self.result {
             Some(result) => *result == commit.sha,
             None if self.request.head == commit.sha => true,
-            None if self.commits.contains(&commit.sha) => false,
+            None if self.request.commits.contains(&commit.sha) => false,
             None => is_last_of(self.request.number, commit, host).await?,
         };
         Ok(is_result.then_some(self.request))

@@ -1,6 +1,8 @@
 //! Merged pull requests and their reviews, as the hosts' APIs report them.
 
+mod clean_merge;
 pub(crate) mod github;
+mod github_authors;
 pub(crate) mod gitlab;
 mod merge_result;
 mod note_edits;
@@ -26,7 +28,10 @@ pub struct MergedPullRequest {
     /// When it was merged.
     pub merged: Timestamp,
     /// The logins and addresses of the person who opened it, and of the authors, co-authors and committers of its commits.
+    /// At GitHub, a merge from the base branch counts only if it changes something.
     pub authors: BTreeSet<String>,
+    /// The hashes of the commits of its source branch.
+    pub commits: BTreeSet<String>,
     /// The comment that starts with the requested marker. For an estate's marker, the comment of all estates if there is one.
     pub comment: Option<PostedComment>,
     /// Each reviewer's latest verdict.

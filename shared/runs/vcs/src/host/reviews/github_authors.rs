@@ -1,0 +1,194 @@
+//! The commits of a pull request at GitHub, and the people who have changed something in it.
+
+use super::{MOST_PAGES, PAGE, clean_merge, list_all, too_long};
+use crate::commits::co_authors;
+use crate::host::api::Api;
+use crate::host::github_compare;
+use run_model::host_error::HostError;
+use serde::Deserialize;
+use std::collections::BTreeSet;
+
+/// The account that commits, and signs, what people do on GitHub's pages.
+const GITHUB: &str = "web-flow";
+/// The most merge commits of one pull request that are examined, with four requests each. Any others count as changes.
+const MOST_MERGES: usize = 20;
+
+#[derive(Deserialize)]
+pub(super) struct PullRequest {
+    user: Option<User>,
+    pub(super) head: Identified,
+    base: Option<Base>,
+    pub(super) merged_at: Option<String>,
+    /// After a merge, a squash or a rebase: the commit that the base branch moved to.
+    pub(super) merge_commit_sha: Option<String>,
+    commits: usize,
+}
+
+#[derive(Deserialize)]
+pub(super) struct Identified {
+    pub(super) sha: String,
+}
+
+#[derive(Deserialize)]
+struct Base {
+    sha: Option<String>,
+}
+
+#[derive(Deserialize)]
+pub(super) struct User {
+    pub(super) login: Option<String>,
+}
+
+#[derive(Deserialize)]
+struct Compared {
+    #[serde(default)]
+    commits: Vec<ListedCommit>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct ListedCommit {
+    sha: String,
+    author: Option<User>,
+    committer: Option<User>,
+    commit: GitCommit,
+    parents: Vec<Parent>,
+}
+
+#[derive(Deserialize)]
+struct Parent {
+    #[serde(default)]
+    sha: String,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct GitCommit {
+    author: Option<Signature>,
+    committer: Option<Signature>,
+    message: String,
+    verification: Option<Verification>,
+}
+
+#[derive(Deserialize)]
+struct Signature {
+    email: Option<String>,
+}
+
+#[derive(Deserialize)]
+struct Verification {
+    verified: bool,
+}
+
+/// A pull request, its authors and the hashes of its commits.
+pub(super) struct Work {
+    pub(super) request: PullRequest,
+    pub(super) authors: BTreeSet<String>,
+    pub(super) hashes: BTreeSet<String>,
+}
+
+impl Work {
+    /// Reads a pull request of `/repos/OWNER/NAME`.
+    pub(super) async fn read(api: &Api, repository: &str, number: u64) -> Result<Work, HostError> {
+        let path = format!("{repository}/pulls/{number}");
+        let request: PullRequest = api.get(&path).await?;
+        let commits = commits(api, repository, &path, &request).await?;
+        let hashes: BTreeSet<String> = commits.iter().map(|commit| commit.sha.clone()).collect();
+        // A parent that the pull request does not list is on the base branch.
+        let merges_base = |commit: &ListedCommit| {
+            commit.merged().is_some_and(|parents| parents.iter().any(|it| !hashes.contains(*it)))
+        };
+        let (mut merges, others): (Vec<_>, Vec<_>) = commits.into_iter().partition(merges_base);
+        merges.extend(merge_by_hand(api, repository, &request).await?);
+        let mut authors: BTreeSet<String> = others.iter().flat_map(ListedCommit::people).collect();
+        authors.extend(login(request.user.as_ref()).map(str::to_owned));
+        let mut budget = MOST_MERGES;
+        for merge in &merges {
+            if let Some(parents) = merge.merged().filter(|_| budget > 0 && !merge.is_by(&authors)) {
+                budget -= 1;
+                if clean_merge::is_clean(api, repository, &merge.sha, parents).await? {
+                    continue;
+                }
+            }
+            authors.extend(merge.people());
+        }
+        Ok(Work { request, authors, hashes })
+    }
+}
+
+impl ListedCommit {
+    /// The parents of a merge commit.
+    fn merged(&self) -> Option<[&str; 2]> {
+        let [first, second] = &self.parents[..] else { return None };
+        Some([first.sha.as_str(), second.sha.as_str()])
+    }
+
+    /// The logins and addresses of its author, co-authors and committer.
+    fn people(&self) -> Vec<String> {
+        let logins = [&self.author, &self.committer].map(|user| login(user.as_ref()));
+        let addresses =
+            [&self.commit.author, &self.commit.committer].map(|by| by.as_ref()?.email.as_deref());
+        let names = logins.into_iter().chain(addresses).flatten().map(str::to_owned);
+        names.chain(co_authors(&self.commit.message)).collect()
+    }
+
+    /// Whether its author and committer are known to be among `logins`.
+    fn is_by(&self, logins: &BTreeSet<String>) -> bool {
+        let is_among = |user: Option<&User>| login(user).is_some_and(|it| logins.contains(it));
+        is_among(self.author.as_ref()) && (self.is_by_github() || is_among(self.committer.as_ref()))
+    }
+
+    /// Anyone can name GitHub as the committer, but only GitHub can sign such a commit.
+    fn is_by_github(&self) -> bool {
+        login(self.committer.as_ref()) == Some(GITHUB)
+            && self.commit.verification.as_ref().is_some_and(|it| it.verified)
+    }
+}
+
+fn login(user: Option<&User>) -> Option<&str> {
+    user?.login.as_deref()
+}
+
+/// All commits of the pull request at `path`. Its own list ends after 250, and a comparison does not.
+async fn commits(
+    api: &Api,
+    repository: &str,
+    path: &str,
+    request: &PullRequest,
+) -> Result<Vec<ListedCommit>, HostError> {
+    let listed: Vec<ListedCommit> = list_all(api, &format!("{path}/commits")).await?;
+    if listed.len() >= request.commits {
+        return Ok(listed);
+    }
+    let base = request.base.as_ref().and_then(|base| base.sha.as_deref());
+    let base = base.filter(|_| request.commits <= MOST_PAGES * PAGE);
+    let base = base.ok_or_else(|| too_long(api, path))?;
+    let (comparison, mut all) = (github_compare::path(repository, base, &request.head.sha), Vec::new());
+    // One commit too many shows that the comparison is not that of the pull request.
+    for page in 1..=request.commits / PAGE + 1 {
+        let Compared { commits } =
+            api.get(&format!("{comparison}?per_page={PAGE}&page={page}")).await?;
+        all.extend(commits);
+    }
+    if all.len() == request.commits { Ok(all) } else { Err(too_long(api, path)) }
+}
+
+/// The commit that merged a pull request into its branch, if a person has made and pushed it. GitHub's own never resolves a
+/// conflict.
+async fn merge_by_hand(
+    api: &Api,
+    repository: &str,
+    request: &PullRequest,
+) -> Result<Option<ListedCommit>, HostError> {
+    let head = &request.head.sha;
+    let Some(result) = request.merge_commit_sha.as_ref().filter(|result| *result != head) else {
+        return Ok(None);
+    };
+    let commits = match api.get(&github_compare::path(repository, head, result)).await {
+        Ok(Compared { commits }) => commits,
+        Err(error) if error.is_retryable() => return Err(error),
+        Err(_) => Vec::new(),
+    };
+    let result = commits.into_iter().find(|commit| commit.sha == *result);
+    Ok(result.filter(|commit| commit.parents.len() > 1 && !commit.is_by_github()))
+}
