@@ -16,6 +16,7 @@ mod renames;
 mod requested_variables;
 mod selection;
 mod submodules;
+mod three_way;
 mod title;
 pub mod tool_installation;
 
@@ -112,10 +113,10 @@ async fn work(
         step.note(output, |state| state.progress.code = Some(UNTOUCHED.to_owned())).await?;
         return Ok(Answer::NothingToDo { run: step.run.clone() });
     }
-    let sha = Box::pin(merging::commit_to_plan(step, &*repository, &commit)).await?;
+    let (files, sha) = Box::pin(merging::files_to_plan(step, &*repository, &commit)).await?;
     let planned = Commit { sha, ..commit.clone() };
     let checkout =
-        Box::pin(checkout::of_commit(step, repositories, repository.clone(), &planned)).await?;
+        Box::pin(checkout::of_commit(step, repositories, repository.clone(), &planned, files)).await?;
     Box::pin(title::record(step, &*repository, &commit)).await?;
     make_bundle(step, network, checkout, Some((&*repository, &commit))).await
 }

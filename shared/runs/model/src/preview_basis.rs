@@ -10,8 +10,16 @@ const SHORT_HASH: usize = 7;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PreviewBasis {
-    /// The host's commit that merges the pull request's head into `base`, the head of the branch.
-    Merged { commit: String, base: String },
+    /// The pull request's head, merged into `base`, the head of the branch.
+    Merged {
+        /// The host's merge commit.
+        commit: String,
+        base: String,
+        /// The earlier commit of the branch that the host has merged into, if its merge is outdated. The branch's changes from
+        /// there to `base` are added.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        outdated_base: Option<String>,
+    },
     /// The pull request's own head, which lacks `behind` commits of the branch if that is known.
     Head { behind: Option<usize>, reason: NotMerged },
 }

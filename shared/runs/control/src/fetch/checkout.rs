@@ -28,7 +28,7 @@ const NAMED: usize = 20;
 #[derive(Default)]
 pub(super) struct Checkout {
     pub(super) files: BundleFiles,
-    /// The commit's links. `files` has copies of their targets.
+    /// The commit's links. `files` has copies of their targets. A change of a submodule's links is a change of the whole submodule.
     pub(super) links: Links,
     /// Lines for the run's output.
     pub(super) notes: Vec<String>,
@@ -39,17 +39,19 @@ pub(super) struct Checkout {
 /// A repository whose commit exceeds the limits.
 pub(super) struct Oversized(String);
 
+/// Completes `files`, those of `commit`, with its submodules, and leaves out what the estate cannot get.
 pub(super) async fn of_commit(
     step: &Step<'_>,
     repositories: &dyn Repositories,
     repository: Arc<dyn Repository>,
     commit: &Commit,
+    (files, links): (BundleFiles, Links),
 ) -> Result<Checkout, StepError> {
     let deployment = step.environment.deployment().await?;
     let settings = deployment.repositories.get(&commit.repository).cloned().unwrap_or_default();
     let (hosts, source) = ((repositories, &deployment), (repository, commit));
-    let CommitTree { mut files, links, origins, refused } =
-        submodules::download(step, hosts, source, &settings.submodules).await?;
+    let CommitTree { mut files, origins, refused } =
+        submodules::download(step, hosts, source, files, &settings.submodules).await?;
     let mut notes: Vec<_> = refused.iter().take(NAMED).map(|it| how_to_allow(it, commit)).collect();
     let is_too_large = !files.outlined_commits().is_empty()
         || (origins.len() > 1 && files.check_size(Bounds::default()).is_err());

@@ -1,18 +1,23 @@
-//! Chooses the commit to plan for a pull request: the test merge into the target branch if the git host offers one, otherwise the head.
+//! Chooses the files to plan for a pull request: the test merge into the target branch if the git host offers one, otherwise the head.
+//!
+//! GitHub repeats a test merge when the pull request changes, but only every twelve hours when the branch does. Planning an outdated one
+//! would show the branch's later changes being undone, so those are added here.
 //!
 //! The run still names the pull request's head as its commit, because commit statuses, comments and reviews belong to the head.
 
-use super::cache;
 use super::changes::{History, known};
+use super::{cache, download, three_way};
 use crate::notify::review_rules;
+use modules::bundle::BundleFiles;
 use run_model::kind::RunKind;
 use run_model::origin::Origin;
 use run_model::preview_basis::{NotMerged, PreviewBasis};
 use run_model::source::Commit;
+use run_model::used_paths::Links;
 use run_step::error::StepError;
 use run_step::step::Step;
 use std::time::Duration;
-use vcs::range::CommitOrder;
+use vcs::range::{CommitOrder, CommitRange};
 use vcs::repository::{RefKind, Repository, TestMerge};
 
 /// The pause, in seconds, before each request for a pull request's test merge commit. GitHub computes that commit in the background, so
@@ -21,13 +26,13 @@ const PAUSES: [u64; 4] = [0, 1, 2, 4];
 /// Runs that are requested within the same period of this many seconds share one lookup of a pull request's test merge commit.
 const SHARED_FOR: i64 = 60;
 
-/// The hash of the commit whose files the run plans: a pull request's test merge if one is used, otherwise `commit` itself. The choice
-/// is stored, so that a retry of the step plans the same files.
-pub(super) async fn commit_to_plan(
+/// The files that the run plans, and the hash of the commit that they come from: a pull request's test merge if one is used, otherwise
+/// `commit` itself. The choice is stored, so that a retry of the step plans the same files.
+pub(super) async fn files_to_plan(
     step: &mut Step<'_>,
     repository: &dyn Repository,
     commit: &Commit,
-) -> Result<String, StepError> {
+) -> Result<((BundleFiles, Links), String), StepError> {
     if let Some(number) = commit.pull_request.filter(|_| step.state.kind() == RunKind::Preview)
         && step.origin()?.preview_basis.is_none()
         && let Some(basis) = choose(&History::new(step, repository, commit).await?, number).await?
@@ -37,10 +42,53 @@ pub(super) async fn commit_to_plan(
         };
         step.change_origin(record).await?;
     }
-    Ok(match &step.origin()?.preview_basis {
-        Some(PreviewBasis::Merged { commit: merge, .. }) => merge.clone(),
-        Some(PreviewBasis::Head { .. }) | None => commit.sha.clone(),
-    })
+    let (sha, update) = match step.origin()?.preview_basis.clone() {
+        Some(PreviewBasis::Merged { commit, base, outdated_base }) => {
+            (commit, outdated_base.map(|outdated| [outdated, base]))
+        }
+        Some(PreviewBasis::Head { .. }) | None => (commit.sha.clone(), None),
+    };
+    let files = download::commit_files(step, repository, &commit.repository, &sha).await?;
+    let Some(update) = update else { return Ok((files, sha)) };
+    if let Some(updated) = updated(step, repository, commit, files, &update).await? {
+        return Ok((updated, sha));
+    }
+    let [_, base] = &update;
+    let range = History::new(step, repository, commit).await?.range(base, &commit.sha).await?;
+    let head = PreviewBasis::Head { behind: behind(range), reason: NotMerged::NotOffered };
+    step.change_origin(|origin| origin.preview_basis = Some(head.clone())).await?;
+    let files = download::commit_files(step, repository, &commit.repository, &commit.sha).await?;
+    Ok((files, commit.sha.clone()))
+}
+
+/// The files of an outdated test merge, with the branch's changes between two commits. `None` if they conflict, or a commit is too
+/// large to have all its content.
+async fn updated(
+    step: &Step<'_>,
+    repository: &dyn Repository,
+    commit: &Commit,
+    (merged, mut links): (BundleFiles, Links),
+    [outdated, base]: &[String; 2],
+) -> Result<Option<(BundleFiles, Links)>, StepError> {
+    let is_whole = |files: &BundleFiles| files.outlined_commits().is_empty();
+    if !is_whole(&merged) {
+        return Ok(None);
+    }
+    let (before, old_links) = download::commit_files(step, repository, &commit.repository, outdated).await?;
+    let (after, new_links) = download::commit_files(step, repository, &commit.repository, base).await?;
+    let is_complete = is_whole(&before) && is_whole(&after);
+    let files = is_complete.then(|| three_way::merge(&before, [&merged, &after])).flatten();
+    links.0.extend(new_links.0.into_iter().filter(|(link, to)| old_links.0.get(link) != Some(to)));
+    Ok(files.map(|files| (files, links)))
+}
+
+fn contains_base(range: &CommitRange) -> bool {
+    matches!(range.order, CommitOrder::Identical | CommitOrder::Ahead)
+}
+
+/// How many commits of its base a range's head lacks.
+fn behind(range: Option<CommitRange>) -> Option<usize> {
+    range?.removed.map(|commits| commits.len())
 }
 
 /// Chooses whether to plan the pull request's head or the result of merging it. `None` if the pull request already contains the head of
@@ -51,19 +99,16 @@ async fn choose(history: &History<'_>, number: u64) -> Result<Option<PreviewBasi
         return Ok(Some(PreviewBasis::Head { behind: None, reason: NotMerged::NotOffered }));
     };
     let behind = match history.range(&base, head).await? {
-        Some(range) if matches!(range.order, CommitOrder::Identical | CommitOrder::Ahead) => {
+        Some(range) if contains_base(&range) => {
             return Ok(None);
         }
-        range => range.and_then(|range| range.removed).map(|commits| commits.len()),
+        range => behind(range),
     };
     let merge = match review_would_cover_more(history, &base).await? {
         true => Err(NotMerged::UnappliedCommits),
         false => shared_merge(history, number, &base).await?,
     };
-    Ok(Some(match merge {
-        Ok(commit) => PreviewBasis::Merged { commit, base },
-        Err(reason) => PreviewBasis::Head { behind, reason },
-    }))
+    Ok(Some(merge.unwrap_or_else(|reason| PreviewBasis::Head { behind, reason })))
 }
 
 /// Whether a plan of the pull request merged into `base` would include changes of the target branch that are not applied yet. A review
@@ -89,10 +134,10 @@ async fn shared_merge(
     history: &History<'_>,
     number: u64,
     base: &str,
-) -> Result<Result<String, NotMerged>, StepError> {
+) -> Result<Result<PreviewBasis, NotMerged>, StepError> {
     let History { step, commit, .. } = history;
     let name = format!(
-        "{} merge {number} {}",
+        "{} test merge {number} {}",
         commit.repository,
         step.state.request.requested / SHARED_FOR
     );
@@ -104,22 +149,29 @@ async fn shared_merge(
     Ok(serde_json::from_slice(&encoded).unwrap_or(Err(NotMerged::NotOffered)))
 }
 
-/// Asks the git host for the pull request's test merge commit, and waits briefly until it merges exactly `base` and the run's commit.
-/// The inner error says why there is no such commit.
+/// Asks the git host for the pull request's test merge commit, and waits briefly until it merges the run's commit into `base` or
+/// one of its ancestors. The inner error says why there is no such commit.
 async fn merge(
     history: &History<'_>,
     number: u64,
     base: &str,
-) -> Result<Result<String, NotMerged>, StepError> {
+) -> Result<Result<PreviewBasis, NotMerged>, StepError> {
     for pause in PAUSES {
         if pause > 0 {
             history.step.environment.clock.sleep(Duration::from_secs(pause)).await;
         }
         match known(history.repository.test_merge(number).await)? {
-            Some(TestMerge::Commit { sha, parents }) if parents == [base, &history.commit.sha] => {
-                return Ok(Ok(sha));
+            Some(TestMerge::Commit { sha, parents }) => {
+                if let [into, head] = &parents[..]
+                    && *head == history.commit.sha
+                    && history.range(into, base).await?.is_some_and(|it| contains_base(&it))
+                {
+                    let outdated_base = (into != base).then(|| into.clone());
+                    let base = base.to_owned();
+                    return Ok(Ok(PreviewBasis::Merged { commit: sha, base, outdated_base }));
+                }
             }
-            Some(TestMerge::Commit { .. } | TestMerge::Pending) => {}
+            Some(TestMerge::Pending) => {}
             Some(TestMerge::Conflict) => return Ok(Err(NotMerged::Conflict)),
             Some(TestMerge::Unavailable) | None => break,
         }

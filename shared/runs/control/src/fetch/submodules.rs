@@ -1,11 +1,10 @@
-//! Downloads a commit together with those of its git submodules whose repositories `deployment.toml` allows.
+//! Downloads those of a commit's git submodules whose repositories `deployment.toml` allows.
 
 use super::download;
 use modules::bundle::{BundleError, BundleFiles, Mount};
 use run_model::deployment::Deployment;
 use run_model::host_error::{HostError, HostErrorKind, RepositoryError};
 use run_model::source::{Commit, RevisionName};
-use run_model::used_paths::Links;
 use run_step::error::StepError;
 use run_step::step::Step;
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,22 +29,19 @@ pub(super) struct Origin {
 /// are placeholders.
 pub(super) struct CommitTree {
     pub(super) files: BundleFiles,
-    /// The links of the commit itself. A change of a submodule's links is a change of the whole submodule.
-    pub(super) links: Links,
     pub(super) origins: Vec<Origin>,
     /// The repositories of the submodules that the deployment does not allow.
     pub(super) refused: BTreeSet<String>,
 }
 
-/// Downloads a commit, and every submodule whose repository is among `allowed`. The others stay placeholders.
+/// Adds every submodule to the `files` of a commit if its repository is among `allowed`. The others stay placeholders.
 pub(super) async fn download(
     step: &Step<'_>,
     (repositories, deployment): (&dyn Repositories, &Deployment),
     (repository, commit): (Arc<dyn Repository>, &Commit),
+    files: BundleFiles,
     allowed: &[String],
 ) -> Result<CommitTree, StepError> {
-    let (files, links) =
-        download::commit_files(step, &*repository, &commit.repository, &commit.sha).await?;
     let root = Origin { repository, name: commit.repository.clone(), sha: commit.sha.clone() };
     let mut bytes = content_size(&files);
     // These lists are filled breadth first, so a submodule always comes after the repository that contains it. The final loop relies on
@@ -89,7 +85,7 @@ pub(super) async fn download(
         let (parents, children) = commits.split_at_mut(*child);
         parents[*parent].mount(mount, &children[0])?;
     }
-    Ok(CommitTree { files: commits.swap_remove(0), links, origins, refused })
+    Ok(CommitTree { files: commits.swap_remove(0), origins, refused })
 }
 
 fn content_size(files: &BundleFiles) -> u64 {

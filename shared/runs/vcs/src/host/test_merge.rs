@@ -39,8 +39,8 @@ struct GitLabCommit {
     parent_ids: Vec<String>,
 }
 
-/// Reading the pull request makes GitHub update its merge ref. The ref is used because later API versions have no
-/// `merge_commit_sha`.
+/// GitHub does not update its merge ref on request, so it may lack the branch's latest commits. The ref is used because later API
+/// versions have no `merge_commit_sha`.
 pub(super) async fn at_github(
     api: &Api,
     repository: &str,
