@@ -2,6 +2,7 @@
 
 use super::access::{self, AccessGap};
 use super::api::{Api, MAX_RESPONSE_BYTES};
+use super::gitlab_status::Status;
 use super::reviews::{MergedPullRequest, gitlab};
 use super::{RepositoryHost, pull_request_head, test_merge};
 use crate::commits::{CommitMessage, Description, RangeCommit};
@@ -13,7 +14,7 @@ use http::{HeaderMap, HeaderName, Method, StatusCode};
 use modules::bundle::TreeEntry;
 use project_settings::secrets::Secret;
 use providers::https::Https;
-use run_model::host_error::{HostError, HostErrorKind};
+use run_model::host_error::HostError;
 use run_model::source::Commit;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
@@ -25,10 +26,6 @@ use values::quote::percent_encoded;
 
 /// The most pages of a tree that are read, at 100 entries each.
 const TREE_PAGES: usize = 1_000;
-/// GitLab's error for setting a pending status twice.
-const ALREADY_PENDING: &str = "Cannot transition status via :enqueue";
-const STATUS_ROLE: &str =
-    "On a protected branch, it needs a role that may merge there: by default, Maintainer";
 
 /// A project at GitLab.
 pub struct GitLab {
@@ -193,34 +190,8 @@ impl RepositoryHost for GitLab {
         description: &str,
         link: Option<&str>,
     ) -> Result<(), HostError> {
-        let state = match state {
-            CommitState::Pending => "pending",
-            CommitState::Success => "success",
-            CommitState::Failure => "failed",
-        };
-        let path = format!("{}/statuses/{}", self.project, percent_encoded(&commit.sha));
-        let mut body = json!({"state": state, "name": context, "description": description});
-        if let Some(link) = link {
-            body["target_url"] = json!(link);
-        }
-        let response = self
-            .api
-            .exchange(&Method::POST, &path, body.to_string().into(), MAX_RESPONSE_BYTES)
-            .await?;
-        let status = response.status();
-        let message = String::from_utf8_lossy(response.body());
-        if status == StatusCode::BAD_REQUEST && message.contains(ALREADY_PENDING) {
-            return Ok(());
-        }
-        let written = self.api.successful(&Method::POST, &path, response).map(drop);
-        written.map_err(|error| match status {
-            StatusCode::FORBIDDEN if error.kind == HostErrorKind::Forbidden => {
-                HostError { problem: format!("{}. {STATUS_ROLE}", error.problem), ..error }
-            }
-            // GitLab locks a commit while it updates one of its statuses.
-            StatusCode::CONFLICT => HostError { kind: HostErrorKind::Transient, ..error },
-            _ => error,
-        })
+        let (api, project) = (&self.api, &*self.project);
+        Status { api, project, commit, name: context, state, description, link }.set().await
     }
 
     async fn pull_request_of(&self, commit: &Commit) -> Result<Option<u64>, HostError> {

@@ -8,6 +8,7 @@ mod github_app;
 mod github_compare;
 mod github_tree;
 mod gitlab;
+mod gitlab_status;
 mod merge_lookup;
 mod pull_request_head;
 mod rate_limit;
