@@ -31,22 +31,24 @@ impl Api<'_> {
     pub(super) async fn github(&self, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
         let delivery = Delivery { headers: &request.headers, body: &request.body };
         let webhook = GitHubWebhook::read(delivery)?;
-        let secret = self.webhook_secret(webhook.repository()).await?;
-        self.handle_event(webhook.verify(&secret)?).await
+        let (repository, secret) = self.webhook_secret(webhook.repository()).await?;
+        self.handle_event(webhook.of_repository(repository).verify(&secret)?).await
     }
 
     pub(super) async fn gitlab(&self, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
         let delivery = Delivery { headers: &request.headers, body: &request.body };
         let webhook = GitLabWebhook::read(delivery)?;
-        let secret = self.webhook_secret(webhook.repository()).await?;
-        self.handle_event(webhook.verify(&secret)?).await
+        let (repository, secret) = self.webhook_secret(webhook.repository()).await?;
+        self.handle_event(webhook.of_repository(repository).verify(&secret)?).await
     }
 
-    async fn webhook_secret(&self, repository: &str) -> Result<Secret, ApiError> {
+    /// A repository's name as the settings spell it, and the secret of its webhook.
+    async fn webhook_secret(&self, repository: &str) -> Result<(&str, Secret), ApiError> {
+        let repository = self.deployment.repository_name(repository).ok_or(WebhookError::Unknown)?;
         let table = self.deployment.repositories.get(repository).ok_or(WebhookError::Unknown)?;
         let name = table.webhook_secret.as_ref();
         let name = name.ok_or(WebhookError::Unauthentic("the repository has no webhook_secret"))?;
-        Ok(self.secrets.read(name).await?)
+        Ok((repository, self.secrets.read(name).await?))
     }
 
     async fn handle_event(&self, event: Event) -> Result<ApiResponse, ApiError> {

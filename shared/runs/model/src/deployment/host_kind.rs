@@ -17,7 +17,7 @@ impl HostKind {
     /// The kind of a repository's host, by its name.
     pub fn of(repository: &str) -> HostKind {
         let host = repository.split('/').next().unwrap_or_default();
-        match host.split('.').any(|label| label == "gitlab") {
+        match host.split('.').any(|label| label.eq_ignore_ascii_case("gitlab")) {
             true => HostKind::GitLab,
             false => HostKind::GitHub,
         }

@@ -17,6 +17,7 @@ pub mod principal;
 mod principals;
 mod programs;
 mod provider_source;
+mod repository_names;
 mod schedule;
 mod stages;
 pub(crate) mod trial;
@@ -233,6 +234,7 @@ impl Deployment {
         // Parse the original text if nothing was expanded, because only then do errors have line numbers.
         let parsed = if expanded == written { toml::from_str(text) } else { expanded.try_into() };
         let mut deployment: Deployment = parsed.map_err(DeploymentError::Invalid)?;
+        deployment.respell_repositories();
         deployment.require_own_approvals();
         deployment.check()?;
         Ok(deployment)

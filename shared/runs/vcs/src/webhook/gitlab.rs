@@ -147,6 +147,12 @@ impl<'a> GitLabWebhook<'a> {
         &self.repository
     }
 
+    /// Gives the event another spelling of its repository's name.
+    #[must_use]
+    pub fn of_repository(self, name: &str) -> Self {
+        Self { repository: name.to_owned(), ..self }
+    }
+
     /// Verifies the token in constant time, and returns the event.
     ///
     /// # Errors
