@@ -57,8 +57,10 @@ impl Api<'_> {
             Event::Command(comment) => return self.command(&comment).await,
             Event::Nothing(why) => return Ok(nothing(why)),
         };
-        self.states.record_pull_request(&trigger.commit).await?;
-        Ok(delivered(self.start_runs(&trigger.into()).await?))
+        let repetition =
+            self.states.record_pull_request(&trigger.commit, trigger.before.as_deref()).await?;
+        let request = RunsRequest { repetition, ..trigger.into() };
+        Ok(delivered(self.start_runs(&request).await?))
     }
 
     /// Starts the runs of a webhook, and completes interrupted work on their estates. `None` if there are so many that an execution

@@ -7,6 +7,7 @@ mod definition_files;
 mod dependencies;
 mod download;
 mod gaps;
+mod late_delivery;
 mod merging;
 pub mod module_installation;
 mod named_paths;
@@ -92,6 +93,9 @@ async fn work(
         }
         RunSource::Commit(commit) => {
             let repository = repositories.open(&commit.repository).await?;
+            if let Some(end) = Box::pin(late_delivery::supersede(step, &*repository, &commit)).await? {
+                return Ok(end);
+            }
             let commit = origin::follow_pull_request(step, &*repository, commit).await?;
             (repository, commit)
         }

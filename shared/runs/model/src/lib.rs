@@ -26,6 +26,7 @@ pub mod person;
 pub mod preview_basis;
 pub mod progress;
 pub mod promotion;
+pub mod pushes;
 pub mod reconcile;
 pub mod reference;
 mod released;

@@ -86,10 +86,15 @@ class BothHosts:
         self.server.comment(pull, "app", "-> 33")
         self.assertEqual(self.deliver(late), {"superseded"})
         # A push and the force push that takes it back, in the wrong order.
-        late = self.push_to(pull, self.host.commit(change(44), head, "ada"))
+        undone = self.host.commit(change(44), head, "ada")
+        late = self.push_to(pull, undone)
         self.deliver(self.push_to(pull, head))
         self.assertEqual(self.deliver(late), {"superseded"})
         self.assertIn("-> 33", pull.comments[0]["body"])
+        # That push happens again, after another commit has come and gone.
+        for sha in (self.host.commit(change(55), head, "ada"), head, undone):
+            self.deliver(self.push_to(pull, sha))
+        self.server.comment(pull, "app", "-> 44")
 
     def test_a_host_that_lags_behind_its_delivery_does_not_hide_the_head(self):
         pull = self.server.open(change(1))

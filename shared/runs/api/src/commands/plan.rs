@@ -57,6 +57,7 @@ impl Api<'_> {
                 // This plan is never applied, so it needs no authors.
                 authors: BTreeSet::new(),
                 title: comment.title.clone(),
+                repetition: 0,
                 comment: Some(PlanComment { id: comment.id, estates: estates.clone() }),
             };
             begun = self.start_runs(&request).await?;

@@ -60,11 +60,12 @@ pub(super) struct Section {
 
 impl Section {
     /// Builds an estate's section of the pull request comment from a run's report. `None` if the run has no commit, is a plan outside a
-    /// pull request, or is for a push that does not affect the estate.
+    /// pull request or of an outdated commit, or is for a push that does not affect the estate.
     pub(super) fn of(report: &Report, state: &Run) -> Option<Section> {
         let (commit, is_preview) = (report.commit.clone()?, report.mode == Mode::Plan);
         let is_untouched = report.code.as_deref() == Some(UNTOUCHED) && report.status.is_success();
-        if (is_preview && commit.pull_request.is_none()) || (!is_preview && is_untouched) {
+        let is_current = commit.pull_request.is_some() && report.status != Status::Superseded;
+        if (is_preview && !is_current) || (!is_preview && is_untouched) {
             return None;
         }
         let basis = preview_basis(state);

@@ -51,6 +51,8 @@ pub struct RunsRequest {
     pub authors: BTreeSet<String>,
     pub title: Option<Title>,
     pub comment: Option<PlanComment>,
+    /// How often the same push to a pull request was undone before, by a force push.
+    pub repetition: usize,
 }
 
 impl Document for RunsRequest {}
@@ -77,7 +79,7 @@ impl From<Trigger> for RunsRequest {
     fn from(
         Trigger { commit, files, login, authors, mode, before, title }: Trigger,
     ) -> RunsRequest {
-        RunsRequest { commit, mode, before, files, login, authors, title, comment: None }
+        RunsRequest { commit, mode, before, files, login, authors, title, comment: None, repetition: 0 }
     }
 }
 
@@ -86,7 +88,13 @@ impl RunsRequest {
     pub fn run_of(&self, estate: &EstateReference) -> RunId {
         let RunsRequest { commit, mode, before, .. } = self;
         match &self.comment {
-            None => run_of(commit, estate, *mode, before.as_deref()),
+            None => {
+                let first = run_of(commit, estate, *mode, before.as_deref());
+                match self.repetition {
+                    0 => first,
+                    repetition => derived_id(&[first.as_str(), &repetition.to_string()]),
+                }
+            }
             Some(PlanComment { id, .. }) => {
                 let (id, mode) = (id.to_string(), mode.to_string());
                 derived_id(&[&commit.repository, "comment", &id, estate.0.as_str(), &mode])

@@ -149,6 +149,8 @@ table! {
     }
     "runs/~ledger/branches/*" read [fetch] write [api report] {
         fn branch_progress(id: &str) -> Key = "~ledger/branches/{id}.json";
+        /// The pushes to a pull request's branch.
+        fn pushes(id: &str) -> Key = "~ledger/branches/pulls/{id}.json";
     }
     "runs/~ledger/pulls/*" write [api] {
         fn pull_request(id: &str) -> Key = "~ledger/pulls/{id}.json";

@@ -1,31 +1,49 @@
-//! The last commit that a webhook has named for each pull request. Pull requests from forks have no record.
+//! The commits that webhooks have named for each pull request. Pull requests from forks have no record.
 
 use crate::document::Document;
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
-use records::{Key, StoreError};
+use engine_model::environment::identifiers::RunId;
 use run_model::ids::derived_id;
+use run_model::pushes::Pushes;
 use run_model::source::Commit;
 
 impl Document for Commit {}
 
-fn key_of(repository: &str, number: u64) -> Result<Key, StoreError> {
-    keys::pull_request(derived_id(&[repository, &number.to_string()]).as_str())
+impl Document for Pushes {}
+
+fn id_of(repository: &str, number: u64) -> RunId {
+    derived_id(&[repository, &number.to_string()])
 }
 
 impl RunStates {
-    /// Records a commit, if it belongs to a pull request.
-    pub async fn record_pull_request(&self, commit: &Commit) -> Result<(), RunStateError> {
-        let Some(number) = commit.pull_request else { return Ok(()) };
+    /// Records a commit and the one that it has replaced, if they belong to a pull request. Returns how often the same push has
+    /// happened before.
+    pub async fn record_pull_request(
+        &self,
+        commit: &Commit,
+        before: Option<&str>,
+    ) -> Result<usize, RunStateError> {
+        let Some(number) = commit.pull_request else { return Ok(0) };
+        let id = id_of(&commit.repository, number);
+        let add = |pushes: &mut Option<Pushes>| pushes.get_or_insert_default().add(before, &commit.sha);
+        let pushes = self.change_document(&keys::pushes(id.as_str())?, add).await?;
         let record = |known: &mut Option<Commit>| *known = Some(commit.clone());
-        self.change_document(&key_of(&commit.repository, number)?, record).await.map(drop)
+        self.change_document(&keys::pull_request(id.as_str())?, record).await?;
+        Ok(pushes.unwrap_or_default().repetition())
     }
 
+    /// The commit of a pull request's last delivery.
     pub async fn pull_request(
         &self,
         repository: &str,
         number: u64,
     ) -> Result<Option<Commit>, RunStateError> {
-        self.document(&key_of(repository, number)?).await
+        self.document(&keys::pull_request(id_of(repository, number).as_str())?).await
+    }
+
+    pub async fn pushes(&self, repository: &str, number: u64) -> Result<Pushes, RunStateError> {
+        let key = keys::pushes(id_of(repository, number).as_str())?;
+        Ok(self.document(&key).await?.unwrap_or_default())
     }
 }

@@ -11,6 +11,7 @@ use engine_model::environment::identifiers::RunId;
 use records::{Key, StoreError};
 use run_model::artifact::digest;
 use run_model::deployment::HostKind;
+use run_model::pushes::Pushes;
 use run_model::reference::Mode;
 use run_store::document::Document;
 use run_store::keys;
@@ -39,6 +40,13 @@ struct StoredSection {
 }
 
 impl Document for StoredSection {}
+
+impl StoredSection {
+    /// Newer sections rank higher. Within one second, the order of the pull request's deliveries decides.
+    fn rank(&self, pushes: &Pushes) -> (i64, Option<usize>) {
+        (self.position.requested, pushes.position(&self.section.commit.sha))
+    }
+}
 
 /// What is remembered about the last posted version of a pull request's comment.
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -84,6 +92,14 @@ impl PullRequest<'_> {
         keys::comment_text(&self.subject(), &digest(text.trim().as_bytes()))
     }
 
+    /// The pushes by which the sections of previews are ranked.
+    async fn pushes(&self, is_preview: bool) -> Result<Pushes, RunStateError> {
+        match is_preview {
+            true => self.states.pushes(self.repository, self.number).await,
+            false => Ok(Pushes::default()),
+        }
+    }
+
     /// Stores an estate's section of the pull request comment, unless a newer run of that estate has already stored one.
     pub(super) async fn add(
         &self,
@@ -92,10 +108,14 @@ impl PullRequest<'_> {
     ) -> Result<(), RunStateError> {
         let kind = section_kind(section.is_preview);
         let key = keys::comment_section(&self.subject(), kind, &section.estate)?;
+        let pushes = self.pushes(section.is_preview).await?;
+        let new = StoredSection { position: position.clone(), section: section.clone() };
+        let is_newer = |old: &StoredSection| {
+            position.is_before(&old.position) || new.rank(&pushes) < old.rank(&pushes)
+        };
         let replace = |stored: &mut Option<StoredSection>| {
-            if stored.as_ref().is_none_or(|it| !position.is_before(&it.position)) {
-                let (position, section) = (position.clone(), section.clone());
-                *stored = Some(StoredSection { position, section });
+            if !stored.as_ref().is_some_and(is_newer) {
+                *stored = Some(new.clone());
             }
         };
         self.states.change_document(&key, replace).await.map(drop)
@@ -131,11 +151,12 @@ impl PullRequest<'_> {
     async fn sections(
         &self,
         is_preview: bool,
-    ) -> Result<Option<(Section, Vec<Section>)>, StoreError> {
+    ) -> Result<Option<(Section, Vec<Section>)>, RunStateError> {
         let records = self.states.store().get_all(&self.sections_prefix(is_preview)).await?;
         let stored = records.iter().filter_map(|(_, it)| serde_json::from_slice(&it.body).ok());
         let stored: Vec<StoredSection> = stored.collect();
-        let Some(newest) = stored.iter().max_by_key(|it| it.position.requested) else {
+        let pushes = self.pushes(is_preview).await?;
+        let Some(newest) = stored.iter().max_by_key(|it| it.rank(&pushes)) else {
             return Ok(None);
         };
         let newest = newest.section.clone();
