@@ -4,7 +4,7 @@ use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
-use crate::serve::{HttpServer, LocalFunctions, Log, Responder, Slots, Steps, scan_on_schedule};
+use crate::serve::{CHECK_OF_BRANCHES, HttpServer, Job, LocalFunctions, Log, Responder, Scheduler, Slots, Steps};
 use crate::session::Session;
 use crate::signals::Signals;
 use crate::working_directory::STORE;
@@ -116,7 +116,7 @@ async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         log.line(&format!("Interrupted runs resumed: {resumed}"));
     }
     finish(&environment, &workflow, &local, &log).await;
-    let scheduled = schedules(session, &local, &settings, &environment, &workflow, &log)?;
+    let scheduled = schedules(&local, &settings, &environment, &workflow, &log)?;
     let (stop, stopping) = watch::channel(false);
     let responder = Arc::new(Responder {
         environment,
@@ -325,9 +325,9 @@ fn environments(
     }
 }
 
-/// Starts drift scans on each estate's schedule, until the result is dropped. `deployment.toml` takes precedence over `plumb.toml`.
+/// Checks the branches every five minutes and starts drift scans on each estate's schedule, until the result is dropped.
+/// `deployment.toml` takes precedence over `plumb.toml`.
 fn schedules(
-    session: &Session,
     local: &LocalDeployment,
     settings: &Deployment,
     environment: &Arc<FunctionEnvironment>,
@@ -352,17 +352,17 @@ fn schedules(
         }
         together.entry(text).or_insert_with(|| (schedule, Vec::new())).1.push(name.clone());
     }
+    let scheduler = Scheduler {
+        environment: environment.clone(),
+        executions: Arc::new(workflow.clone()),
+        secrets: Arc::new(local.secrets()),
+        log: log.clone(),
+    };
+    let check = Schedule::parse(CHECK_OF_BRANCHES).map_err(|error| Failure::of("Invalid schedule", &error))?;
     let mut scheduled = JoinSet::new();
+    scheduled.spawn(scheduler.clone().repeat(Job::CheckBranches, check));
     for (schedule, estates) in together.into_values() {
-        scheduled.spawn(scan_on_schedule(
-            estates,
-            schedule,
-            environment.clone(),
-            Arc::new(workflow.clone()),
-            Arc::new(local.secrets()),
-            session.clock.clone(),
-            log.clone(),
-        ));
+        scheduled.spawn(scheduler.clone().repeat(Job::ScanForDrift(estates), schedule));
     }
     Ok(scheduled)
 }

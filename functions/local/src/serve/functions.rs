@@ -37,6 +37,10 @@ const INVOCATION: Duration = Duration::from_secs(15 * 60);
 /// The time limit of a step on the long runner, the same as in CodeBuild.
 const LONG_INVOCATION: Duration = Duration::from_secs(36 * 60 * 60);
 
+/// The function whose invocations have the long runner's time limit. With Lambda's, its lease would last until that limit instead of being
+/// renewed, and a crash would block the estate for as long.
+const APPLY: &str = "ApplyFunction";
+
 /// The label that replaces the estate's name in log lines about a drift scan.
 const DRIFT: &str = "drift";
 /// The label for log lines about delivering a stored message to a repository host.
@@ -105,11 +109,14 @@ impl Resources for LocalFunctions {
                     None if is_render(&payload) => "render",
                     None if payload["early"] == true => "plan early",
                     None if is_window(&payload) => "collect events",
-                    None if is_reconcile(&payload) => "look for undelivered pushes",
                     None if is_webhook(&payload) => "start the affected estates",
                     None => word(&function),
                 };
-                self.log.of_run(&estate, &run, step);
+                // Branches are checked every five minutes, so only failures of that are logged.
+                if !is_reconcile(&payload) {
+                    self.log.of_run(&estate, &run, step);
+                }
+                let time = if function == APPLY { time + LONG_INVOCATION } else { time };
                 let answer =
                     tokio::time::timeout(time, self.invoked(slot, function, payload)).await;
                 match answer.map_err(|_| TaskError::late())?? {
@@ -228,13 +235,14 @@ impl Steps {
         }))
     }
 
-    /// An invocation that starts now, with the time limit that it would have in a stack.
+    /// An invocation that starts now, with the time limit that it would have in a stack, except for [`APPLY`].
     fn runner(&self, function: &str) -> Runner {
         let now = self.clock.now();
         let after = |time: Duration| Deadline::at(now.saturating_add(time).unwrap_or(now));
+        let limit = if function == APPLY { LONG_INVOCATION } else { INVOCATION };
         match function.ends_with("LongRunner") {
             true => Runner::new(Compute::ServeLong, now, after(LONG_INVOCATION)),
-            false => Runner::new(Compute::Serve, now, after(INVOCATION))
+            false => Runner::new(Compute::Serve, now, after(limit))
                 .with_long_runner(LONG_INVOCATION),
         }
     }

@@ -1,14 +1,14 @@
 //! `plumb serve`: the API, the functions and the state machine in one process.
 
 mod authorization;
-mod drift;
 mod functions;
 mod http;
 mod log;
+mod schedules;
 mod slots;
 
-pub(crate) use drift::scan_on_schedule;
 pub(crate) use functions::{LocalFunctions, Steps};
 pub(crate) use http::{HttpServer, Responder};
 pub(crate) use log::Log;
+pub(crate) use schedules::{CHECK_OF_BRANCHES, Job, Scheduler};
 pub(crate) use slots::Slots;

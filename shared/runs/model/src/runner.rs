@@ -46,7 +46,7 @@ pub enum Compute {
         /// The id of the build.
         build: String,
     },
-    /// `plumb serve`, with Lambda's time limit.
+    /// `plumb serve`.
     Serve,
     /// The long runner of `plumb serve`.
     ServeLong,
