@@ -4,7 +4,9 @@ use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
-use crate::serve::{CHECK_OF_BRANCHES, HttpServer, Job, LocalFunctions, Log, Responder, Scheduler, Slots, Steps};
+use crate::serve::{
+    CHECK_OF_BRANCHES, HttpServer, Job, LocalFunctions, Log, Responder, Scheduler, Slots, Steps,
+};
 use crate::session::Session;
 use crate::signals::Signals;
 use crate::working_directory::STORE;
@@ -358,7 +360,8 @@ fn schedules(
         secrets: Arc::new(local.secrets()),
         log: log.clone(),
     };
-    let check = Schedule::parse(CHECK_OF_BRANCHES).map_err(|error| Failure::of("Invalid schedule", &error))?;
+    let check = Schedule::parse(CHECK_OF_BRANCHES)
+        .map_err(|error| Failure::of("Invalid schedule", &error))?;
     let mut scheduled = JoinSet::new();
     scheduled.spawn(scheduler.clone().repeat(Job::CheckBranches, check));
     for (schedule, estates) in together.into_values() {

@@ -242,8 +242,9 @@ impl Steps {
         let limit = if function == APPLY { LONG_INVOCATION } else { INVOCATION };
         match function.ends_with("LongRunner") {
             true => Runner::new(Compute::ServeLong, now, after(LONG_INVOCATION)),
-            false => Runner::new(Compute::Serve, now, after(limit))
-                .with_long_runner(LONG_INVOCATION),
+            false => {
+                Runner::new(Compute::Serve, now, after(limit)).with_long_runner(LONG_INVOCATION)
+            }
         }
     }
 

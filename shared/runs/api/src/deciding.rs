@@ -141,7 +141,8 @@ impl Api<'_> {
                 approval::record(states, &estate, &state.id, plan, decision, principal).await
             }
             Approver::Jointly => {
-                let partner = joint_approval::join(states, deployment, &state, digest, principal).await?;
+                let partner =
+                    joint_approval::join(states, deployment, &state, digest, principal).await?;
                 let partner = partner.ok_or_else(|| ApiError::NeedsSecondApproval {
                     principal: principal.to_string(),
                     run: run.to_owned(),

@@ -44,7 +44,8 @@ impl Api<'_> {
 
     /// A repository's name as the settings spell it, and the secret of its webhook.
     async fn webhook_secret(&self, repository: &str) -> Result<(&str, Secret), ApiError> {
-        let repository = self.deployment.repository_name(repository).ok_or(WebhookError::Unknown)?;
+        let repository =
+            self.deployment.repository_name(repository).ok_or(WebhookError::Unknown)?;
         let table = self.deployment.repositories.get(repository).ok_or(WebhookError::Unknown)?;
         let name = table.webhook_secret.as_ref();
         let name = name.ok_or(WebhookError::Unauthentic("the repository has no webhook_secret"))?;

@@ -93,7 +93,9 @@ async fn work(
         }
         RunSource::Commit(commit) => {
             let repository = repositories.open(&commit.repository).await?;
-            if let Some(end) = Box::pin(late_delivery::supersede(step, &*repository, &commit)).await? {
+            if let Some(end) =
+                Box::pin(late_delivery::supersede(step, &*repository, &commit)).await?
+            {
                 return Ok(end);
             }
             let commit = origin::follow_pull_request(step, &*repository, commit).await?;
@@ -120,7 +122,8 @@ async fn work(
     let (files, sha) = Box::pin(merging::files_to_plan(step, &*repository, &commit)).await?;
     let planned = Commit { sha, ..commit.clone() };
     let checkout =
-        Box::pin(checkout::of_commit(step, repositories, repository.clone(), &planned, files)).await?;
+        Box::pin(checkout::of_commit(step, repositories, repository.clone(), &planned, files))
+            .await?;
     Box::pin(title::record(step, &*repository, &commit)).await?;
     make_bundle(step, network, checkout, Some((&*repository, &commit))).await
 }

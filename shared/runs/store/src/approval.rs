@@ -321,7 +321,8 @@ pub async fn record_joint(
     plan: &PlanReference,
     [first, second]: [Principal; 2],
 ) -> Result<Approval, ApprovalError> {
-    let approval = Approval::new(&run.id, plan, Decision::Approved, second, states.clock().seconds());
+    let approval =
+        Approval::new(&run.id, plan, Decision::Approved, second, states.clock().seconds());
     store(states, &run.estate, Approval { partner: Some(first), ..approval }).await
 }
 

@@ -102,7 +102,10 @@ impl Api<'_> {
         let mut commit_authors: Vec<String> = change.authors.into_iter().collect();
         let mut author = event.principal.map(person);
         // The schedule has only found a push whose webhook was lost.
-        if author.as_deref() == Some(Author::Schedule.principal().as_str()) && !is_found && !commit_authors.is_empty() {
+        if author.as_deref() == Some(Author::Schedule.principal().as_str())
+            && !is_found
+            && !commit_authors.is_empty()
+        {
             author = Some(std::mem::take(&mut commit_authors).join(", "));
         }
         HistoryRow {

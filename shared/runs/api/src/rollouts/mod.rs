@@ -16,8 +16,8 @@ use run_model::source::{Commit, RevisionName};
 use run_model::status::Status;
 use run_store::approval;
 use run_store::early_plan::{EarlyApproval, EarlyPlan};
-use run_store::states::RunStateError;
 use run_store::joint_approval;
+use run_store::states::RunStateError;
 use run_store::tally::{Phase, Tally, TallyId};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -74,8 +74,10 @@ async fn updated(
     if !is_whole(&merged) {
         return Ok(None);
     }
-    let (before, old_links) = download::commit_files(step, repository, &commit.repository, outdated).await?;
-    let (after, new_links) = download::commit_files(step, repository, &commit.repository, base).await?;
+    let (before, old_links) =
+        download::commit_files(step, repository, &commit.repository, outdated).await?;
+    let (after, new_links) =
+        download::commit_files(step, repository, &commit.repository, base).await?;
     let is_complete = is_whole(&before) && is_whole(&after);
     let files = is_complete.then(|| three_way::merge(&before, [&merged, &after])).flatten();
     links.0.extend(new_links.0.into_iter().filter(|(link, to)| old_links.0.get(link) != Some(to)));

@@ -328,10 +328,15 @@ fn delivered(run: &Run, head: &str, push: Option<CommitRange>) -> Vec<Change> {
     let newest = commits.split_off(commits.len().saturating_sub(MOST_COMMITS));
     let (merges, others): (Vec<_>, Vec<_>) = commits.into_iter().partition(|it| it.is_merge);
     let others = (!others.is_empty()).then(|| {
-        Change::new(&run.id, ChangeSource::Other, others.into_iter().flat_map(|it| it.authors).collect())
+        Change::new(
+            &run.id,
+            ChangeSource::Other,
+            others.into_iter().flat_map(|it| it.authors).collect(),
+        )
     });
     let pushed = run.named_authors();
-    let change = |it: RangeCommit| Change::new(&run.id, ChangeSource::Commit(it.sha), &it.authors | &pushed);
+    let change =
+        |it: RangeCommit| Change::new(&run.id, ChangeSource::Commit(it.sha), &it.authors | &pushed);
     others.into_iter().chain(merges.into_iter().chain(newest).map(change)).collect()
 }
 

@@ -18,7 +18,8 @@ struct Edit<'a> {
 
 /// The files of `ancestor` with the changes of both `sides`. `None` if those conflict.
 pub(super) fn merge(ancestor: &BundleFiles, sides: [&BundleFiles; 2]) -> Option<BundleFiles> {
-    let paths: BTreeSet<&str> = sides.iter().flat_map(|it| it.iter()).map(|(path, _)| path).collect();
+    let paths: BTreeSet<&str> =
+        sides.iter().flat_map(|it| it.iter()).map(|(path, _)| path).collect();
     let mut merged = BundleFiles::default();
     for path in paths {
         let (old, [ours, theirs]) = (ancestor.get(path), sides.map(|it| it.get(path)));
@@ -59,7 +60,10 @@ fn merge_lines<'a>(old: &'a [&'a [u8]], sides: [&'a [&'a [u8]]; 2]) -> Option<By
         // Count the lines instead of reading an operation's indexes, which are exact only on the side where it has lines.
         let (mut in_old, mut in_new) = (0, 0);
         operations.into_iter().filter_map(move |operation: DiffOp| {
-            let (old, added) = (in_old..in_old + operation.old_range().len(), in_new..in_new + operation.new_range().len());
+            let (old, added) = (
+                in_old..in_old + operation.old_range().len(),
+                in_new..in_new + operation.new_range().len(),
+            );
             (in_old, in_new) = (old.end, added.end);
             (operation.tag() != DiffTag::Equal).then(|| Edit { old, new: &new[added] })
         })

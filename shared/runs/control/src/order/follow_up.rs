@@ -248,7 +248,8 @@ impl Coordinator<'_> {
         if cause.reason == Reason::Unblocked
             && self.deployment.earlier_estates(estate).contains(&upstream.estate)
         {
-            (origin.author, origin.authors, origin.retried) = (Author::Schedule, BTreeSet::new(), None);
+            (origin.author, origin.authors, origin.retried) =
+                (Author::Schedule, BTreeSet::new(), None);
         }
         origin.cause = Some(cause);
         Ok(Some(self.states.begin_run(origin).await?.0))

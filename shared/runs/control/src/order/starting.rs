@@ -79,7 +79,17 @@ impl From<Trigger> for RunsRequest {
     fn from(
         Trigger { commit, files, login, authors, mode, before, title }: Trigger,
     ) -> RunsRequest {
-        RunsRequest { commit, mode, before, files, login, authors, title, comment: None, repetition: 0 }
+        RunsRequest {
+            commit,
+            mode,
+            before,
+            files,
+            login,
+            authors,
+            title,
+            comment: None,
+            repetition: 0,
+        }
     }
 }
 

@@ -26,7 +26,8 @@ impl RunStates {
     ) -> Result<usize, RunStateError> {
         let Some(number) = commit.pull_request else { return Ok(0) };
         let id = id_of(&commit.repository, number);
-        let add = |pushes: &mut Option<Pushes>| pushes.get_or_insert_default().add(before, &commit.sha);
+        let add =
+            |pushes: &mut Option<Pushes>| pushes.get_or_insert_default().add(before, &commit.sha);
         let pushes = self.change_document(&keys::pushes(id.as_str())?, add).await?;
         let record = |known: &mut Option<Commit>| *known = Some(commit.clone());
         self.change_document(&keys::pull_request(id.as_str())?, record).await?;

@@ -54,7 +54,9 @@ impl Status<'_> {
         let newest = pipelines.iter().filter(|it| it.reference == own).map(|it| it.id).max();
         match self.post(newest).await {
             // The pipeline is archived, or of a kind that takes no statuses.
-            Err(error) if newest.is_some() && error.kind == HostErrorKind::Absent => self.post(None).await?,
+            Err(error) if newest.is_some() && error.kind == HostErrorKind::Absent => {
+                self.post(None).await?
+            }
             posted => posted?,
         }
         if self.state == CommitState::Pending || pipelines.len() < 2 {

@@ -50,12 +50,13 @@ pub(super) async fn is_clean(
     }
     let [by_first, by_second, from_second, from_first] = &all[..] else { return Ok(false) };
     // If only one parent has changed a path, the merge must not differ from that parent.
-    let is_explained = |path: &String| match (by_first.contains_key(path), by_second.contains_key(path)) {
-        (true, true) => is_combined(path, [by_first, by_second, from_second]) == Some(true),
-        (true, false) => !from_first.contains_key(path),
-        (false, true) => !from_second.contains_key(path),
-        (false, false) => false,
-    };
+    let is_explained =
+        |path: &String| match (by_first.contains_key(path), by_second.contains_key(path)) {
+            (true, true) => is_combined(path, [by_first, by_second, from_second]) == Some(true),
+            (true, false) => !from_first.contains_key(path),
+            (false, true) => !from_second.contains_key(path),
+            (false, false) => false,
+        };
     Ok(from_first.keys().chain(from_second.keys()).all(is_explained))
 }
 

@@ -112,7 +112,15 @@ pub(crate) async fn read(
     };
     let merged = required_time(api, request.merged_at.as_deref())?;
     Ok(Merge {
-        request: MergedPullRequest { number, head: request.sha, merged, authors, commits: hashes, reviews, comment },
+        request: MergedPullRequest {
+            number,
+            head: request.sha,
+            merged,
+            authors,
+            commits: hashes,
+            reviews,
+            comment,
+        },
         result: request.merge_commit_sha.or(request.squash_commit_sha),
     })
 }
