@@ -5,6 +5,7 @@
 
 use run_model::codes::SUPERSEDED;
 use run_model::kind::RunKind;
+use run_model::ledger::Ledger;
 use run_model::reference::{Mode, Outcome, RunReference};
 use run_model::run::Run;
 use run_model::source::Commit;
@@ -52,6 +53,28 @@ pub(crate) async fn after_preview(step: &Step<'_>, reported: PlanUsage) -> Resul
 /// Adds what the run's plan or early plan has used.
 pub(crate) async fn after_plan(step: &Step<'_>) -> Result<(), StepError> {
     add_plan(step.environment, &step.states, &step.state, false).await
+}
+
+/// Judges again the pushes that got a run while it was unknown which files the estate uses. Call it after [`after_plan`].
+pub(crate) async fn drop_unrelated(
+    step: &Step<'_>,
+    mut ledger: Ledger,
+) -> Result<Ledger, StepError> {
+    let Step { states, state: run, .. } = step;
+    let mut doubtful = ledger.unapplied.clone();
+    doubtful.retain(|change| !change.doubtful_files.is_empty());
+    if doubtful.is_empty() {
+        return Ok(ledger);
+    }
+    let deployment = step.environment.deployment().await?;
+    let settings = step.settings(&deployment)?;
+    for change in doubtful {
+        if !used_paths::touches(states, &run.estate, settings, &change.doubtful_files).await? {
+            ledger =
+                states.change_ledger(run, |ledger| ledger.mark_unrelated(&change.run)).await?.0;
+        }
+    }
+    Ok(ledger)
 }
 
 /// Call it before the run is closed in the ledger, so that whoever sees its final status also finds this record up to date.

@@ -57,6 +57,9 @@ pub struct Change {
     /// How its commit reached the branch. Only estates with an earlier stage record this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub landing: Option<Landing>,
+    /// If it was unknown whether the commits that `run` has listed affect the estate, the last of them has their files.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub doubtful_files: Vec<String>,
 }
 
 /// The smallest move of a branch that has added a commit: to the commit itself, or to the merge of its pull request.
@@ -82,6 +85,8 @@ pub enum ChangeSource {
     Commit(String),
     /// A commit that a run has planned, although it is not known to affect the estate. It has no authors.
     Planned(String),
+    /// A commit that has turned out not to affect the estate. It has no authors, and pushing it has made no one an author.
+    Unrelated(String),
     /// An upload, an upstream estate's outputs, or commits that are not listed.
     Other,
 }
@@ -168,13 +173,15 @@ impl Scope {
 
 impl Change {
     pub fn new(run: &RunId, source: ChangeSource, authors: BTreeSet<String>) -> Change {
-        Change { run: run.clone(), source, authors, landing: None }
+        Change { run: run.clone(), source, authors, landing: None, doubtful_files: Vec::new() }
     }
 
     /// Its commit, if it is one.
     pub fn commit(&self) -> Option<&str> {
         match &self.source {
-            ChangeSource::Commit(commit) | ChangeSource::Planned(commit) => Some(commit),
+            ChangeSource::Commit(commit)
+            | ChangeSource::Planned(commit)
+            | ChangeSource::Unrelated(commit) => Some(commit),
             ChangeSource::Other => None,
         }
     }
@@ -331,12 +338,24 @@ impl Ledger {
                 && (known.commit().is_some() || known.run == change.run)
         };
         let Some(known) = self.unapplied.iter_mut().find(is_same) else { return false };
+        if matches!(known.source, ChangeSource::Unrelated(_)) {
+            return true;
+        }
         known.authors.extend(change.authors.iter().cloned());
         known.landing = known.landing.take().or_else(|| change.landing.clone());
         if matches!(change.source, ChangeSource::Commit(_)) {
             known.source.clone_from(&change.source);
         }
         true
+    }
+
+    /// Records that the commits that a run has listed do not affect the estate.
+    pub fn mark_unrelated(&mut self, run: &RunId) {
+        for change in self.unapplied.iter_mut().filter(|change| change.run == *run) {
+            if let Some(commit) = change.commit().map(str::to_owned) {
+                *change = Change::new(run, ChangeSource::Unrelated(commit), BTreeSet::new());
+            }
+        }
     }
 
     /// Makes a commit the last change, so that applying it also counts as applying all the others.

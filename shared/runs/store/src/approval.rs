@@ -13,6 +13,7 @@ use project_settings::Approvals;
 use records::StoreError;
 use run_model::author::Author;
 use run_model::deployment::Deployment;
+use run_model::ledger::{Change, ChangeSource};
 use run_model::origin::Origin;
 use run_model::person::Authorship;
 use run_model::reference::{EstateReference, PlanReference};
@@ -275,7 +276,10 @@ pub async fn authors_with(
             ..Authorship::default()
         }
     });
-    if !is_merged {
+    let unrelated = |change: &Change| matches!(change.source, ChangeSource::Unrelated(_));
+    let is_unrelated =
+        included.iter().any(|it| unrelated(it) && it.commit() == entry.commit.as_deref());
+    if !is_merged && !is_unrelated {
         logins.extend(state.request.pushed_by());
     }
     // If a push's webhook arrives after its commit was already seen, the pusher is recorded only in the ledger or in the `Origin` of
@@ -283,7 +287,7 @@ pub async fn authors_with(
     let direct =
         included.iter().filter(|it| it.commit().is_some_and(|it| !merged_commits.contains(it)));
     let mut runs = BTreeSet::new();
-    for change in direct {
+    for change in direct.filter(|it| !unrelated(it)) {
         logins.extend(change.authors.iter().cloned());
         runs.extend(Some(&change.run).filter(|run| **run != state.id));
     }

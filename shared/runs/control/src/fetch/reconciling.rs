@@ -27,6 +27,8 @@ use views::product::shell_word;
 
 /// The most commits of one range whose authors are looked up one by one.
 const MOST_COMMITS: usize = 30;
+/// The most files that the ledger keeps of a push whose effect on the estate is unknown. A larger push counts as a change of it.
+const MOST_DOUBTFUL: usize = 100;
 /// The most attempts to collect a commit's facts and update the ledger, if other runs keep changing the ledger meanwhile.
 const ATTEMPTS: u32 = 8;
 
@@ -179,6 +181,13 @@ async fn proposal(history: &History<'_>, ledger: &Ledger) -> Result<Proposal, St
     {
         note_landings(history, before, commit, &mut proposal.changes).await?;
     }
+    let doubtful = planned.and_then(|range| range.paths).filter(|it| it.len() <= MOST_DOUBTFUL);
+    let last = proposal.changes.iter_mut().rfind(|it| it.commit().is_some());
+    if let Some((last, files)) =
+        last.zip(doubtful).filter(|_| proposal.differs_from_planned && !proposal.surely_differs)
+    {
+        last.doubtful_files = files;
+    }
     Ok(proposal)
 }
 
@@ -243,6 +252,16 @@ async fn record_last_edit(
     let (Step { states, state: run, .. }, commit) = (history.step, history.commit);
     if history.settings.paths.is_empty() {
         return Ok(());
+    }
+    // A push that is not known to affect the estate takes over the work of the last one that did.
+    if let Some(base) = ledger.planned.as_deref().filter(|_| proposal.since_planned == Order::Ahead)
+        && ledger.runs.iter().any(|open| open.commit.as_deref() == Some(base))
+        && proposal.changes.iter().any(|change| !change.doubtful_files.is_empty())
+    {
+        let (estate, base) =
+            (run.estate.0.as_str(), Commit { sha: base.to_owned(), ..commit.clone() });
+        let edit = states.last_edit(estate, &base).await?;
+        return Ok(states.record_last_edit(estate, commit, &edit.sha).await?);
     }
     let edit = match (&run.request.cause, ledger.planned.as_deref().or(run.previous_commit())) {
         (_, Some(base)) if proposal.differs_from_planned => last_edit(history, base).await?,

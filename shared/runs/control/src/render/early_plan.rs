@@ -65,6 +65,7 @@ pub(crate) async fn render_early(
     hosts: &RepositoryHosts,
 ) -> Result<Answer, StepError> {
     step(environment, Invocation { run }, async |step| {
+        usage::after_plan(step).await?;
         let plan = match response["result"].as_str() {
             None => without_plan(UNFINISHED.to_owned()),
             Some(digest) => match Box::pin(render_result(step, digest, hosts)).await {
@@ -73,7 +74,6 @@ pub(crate) async fn render_early(
                 Err(error) => without_plan(format!("Its early plan cannot be used: {error}.")),
             },
         };
-        usage::after_plan(step).await?;
         step.states.record_early_plan(&step.run.estate, &step.run.run, &plan).await?;
         Ok(Answer::Success { run: step.run.clone() })
     })
@@ -109,6 +109,7 @@ async fn render_result(
     let mut rendering = rendering(step, plan, masks).await?;
     let (mut digest, mut problem) = (None, None);
     let ledger = step.states.ledger(&step.state).await?;
+    let ledger = usage::drop_unrelated(step, ledger).await?;
     let hold = hold_of(step.origin()?, &ledger);
     let warnings =
         rollback_warning(&step.state).into_iter().chain(hold.as_ref().map(HoldReason::warning));

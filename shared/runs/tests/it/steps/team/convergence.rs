@@ -116,3 +116,19 @@ fn applying_a_commit_ends_the_older_waiting_runs_and_releases_the_next_stage() {
         }
     });
 }
+
+#[test]
+fn an_unrelated_push_that_replaces_a_run_before_it_has_planned_makes_no_one_an_author() {
+    rollouts::scenario(Stages::default(), |team| {
+        let push = team.push("ada", "ada", team.changing(&[GUARDED], 3));
+        team.deliver(push);
+        team.step();
+        team.slow = Some(team.machine.at(&Stage::Check).pop().unwrap().run.to_string());
+        team.change("bob", &[OPEN], 3);
+        team.slow = None;
+        team.work();
+        let run = team.only_waiting();
+        assert!(!team.approve(&run, "ada"));
+        assert!(team.approve(&run, "bob"));
+    });
+}

@@ -324,7 +324,8 @@ fn a_later_stage_continues_by_itself_when_the_earlier_one_is_fixed() {
             tree[GUARDED][0] = BROKEN;
             team.push_own("ada", tree);
             if waits_for_override {
-                team.push_own("ada", team.with(OPEN, 1, 6));
+                team.submit(PLANNER, OPEN, json!({"ref": "main"}));
+                team.work();
             }
             assert_eq!(team.waiting().len(), usize::from(waits_for_override));
             // A fix of the same file for the earlier stage alone would need an override.
@@ -349,7 +350,10 @@ fn a_stage_waits_for_an_earlier_commit_but_not_for_a_later_one() {
         team.deliver(push);
         team.step();
         team.slow = Some(team.machine.at(&Stage::Check).pop().unwrap().run.to_string());
-        team.change("ada", &[GUARDED], 5);
+        // A delivery would also replace the run of `open`, whose files are unknown until it has planned.
+        team.push("ada", "ada", team.changing(&[GUARDED], 5));
+        team.submit(PLANNER, GUARDED, json!({"ref": "main"}));
+        team.work();
         team.slow = None;
         team.work();
         assert_eq!(team.first_inputs(), [3, 2, 5]);
