@@ -110,7 +110,7 @@ def push(scene, lock, configuration, estate=ESTATE):
         "plumb.toml": "".join(f'[estates.{name}]\ndirectory = "{name}"\n' for name in scene.estates),
         f"{estate}/main.tf": configuration,
         f"{estate}/.terraform.lock.hcl": lock,
-    })
+    }, scene.branch(estate))
     status, found = scene.push(estate, sha)
     assert status == 202, (status, found)
     return found["runs"][0]

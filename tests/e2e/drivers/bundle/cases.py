@@ -121,13 +121,13 @@ def forks(scene, estate):
 
 def used_module(scene, estate):
     """A push changes nothing but a module, which the estate's paths do not name."""
-    scene.github.commit({"modules/used/main.tf": ""})
+    scene.github.commit({"modules/used/main.tf": ""}, estate)
     run, _ = scene.pushed(estate, 'module "used" {\n  source = "../modules/used"\n}\n')
     scene.wait(estate, run, "nothing_to_do")
-    sha = scene.github.commit({"modules/unused/main.tf": ""})
-    assert scene.push("modules/unused", sha)[1]["runs"] == []
-    sha = scene.github.commit({"modules/used/main.tf": 'resource "terraform_data" "a" {}\n'})
-    [run] = scene.push("modules/used", sha)[1]["runs"]
+    sha = scene.github.commit({"modules/unused/main.tf": ""}, estate)
+    assert scene.push("modules/unused", sha, branch=estate)[1]["runs"] == []
+    sha = scene.github.commit({"modules/used/main.tf": 'resource "terraform_data" "a" {}\n'}, estate)
+    [run] = scene.push("modules/used", sha, branch=estate)[1]["runs"]
     scene.wait(estate, scene.approve(scene.wait(estate, run, "waiting_for_approval")), "applied")
     return "a push to a module plans the estate that uses it, and no other"
 
@@ -315,7 +315,7 @@ def policies(scene, estate):
     assert rejected["code"] == "policy" and OBJECTION in rejected["text"], rejected
     assert scene.reported(sha, estate, "failure").startswith("Rejected (policy)")
     assert "WaitForApproval" not in scene.cloud.visited(run), scene.cloud.visited(run)
-    assert "plan_digest" not in rejected and not scene.cloud.objects(f"artifacts/{estate}/plans/"), "the plan is not kept"
+    assert "plan_digest" not in rejected and not scene.stored_plans(estate), "the plan is not kept"
     status, found = scene.decide(estate, run, "0" * 64)
     assert status == 409, (status, found)
     previewed = scene.wait(estate, scene.submitted(estate, sha), "rejected")

@@ -95,7 +95,7 @@ def given(scene, estate):
                        aws_access_key_id=key, aws_secret_access_key=secret, aws_session_token=session)
     assert sts.get_caller_identity()["Arn"].endswith(f"assumed-role/writer/plumbline-{failed['run']}")
 
-    stored = scene.cloud.objects(f"artifacts/{estate}/plans/")
+    stored = scene.stored_plans(estate)
     masks = [stored.pop(key) for key in list(stored) if key.endswith(".masks")]
     plans = [plan_contents(plan) for plan in stored.values()]
     assert len(plans) == 2 and all(b"database" in plan for plan in plans)

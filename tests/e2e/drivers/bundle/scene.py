@@ -80,9 +80,6 @@ class Scene:
         """What an administrator does after the first deployment, with times that a test can wait for."""
         put = self.cloud.s3.put_object
         put(Bucket=self.cloud.bucket, Key="settings/deployment.toml", Body=self.deployment().encode())
-        # Until its modules are known, every push plans an estate. This is how an earlier release has recorded that there are none.
-        for name in self.estates:
-            put(Bucket=self.cloud.bucket, Key=f"runs/{name}/paths", Body=json.dumps({name: 0}).encode(), IfNoneMatch="*")
         policy = self.folder / "policy"
         policy.write_text(POLICY)
         policy.chmod(0o755)
@@ -125,7 +122,8 @@ class Scene:
 
     def deployment(self):
         usual = 'repository = "github.com/acme/infra"\n'
-        estates = "".join(f'\n[estates.{name}]\n{"" if "repository" in more else usual}paths = ["{name}"]\n{more}'
+        estates = "".join(f'\n[estates.{name}]\n{"" if "repository" in more else usual}paths = ["{name}"]\n'
+                          + ("" if "branch = " in more else f'branch = "{self.branch(name)}"\n') + more
                           + ("" if "durations" in more else FAST)
                           for name, more in self.estates.items())
         # Functions run on this machine, without the layer that brings the program of a policy.
@@ -164,14 +162,19 @@ webhook = {{ url = "http://127.0.0.1:{self.github.port}/told", secret = "notific
     def world(self, estate):
         return self.folder / "worlds" / estate
 
-    def commit(self, estate, configuration, branch="main"):
+    def branch(self, estate):
+        """Estates share no branch unless they name it, because any push plans an estate whose last run has not planned."""
+        named = re.search(r'branch = "(.*)"', self.estates[estate])
+        return named[1] if named else "main" if len(self.estates) == 1 else estate
+
+    def commit(self, estate, configuration, branch=None):
         """A commit that gives an estate this configuration."""
         plumb = "".join(f'[estates.{name}]\ndirectory = "{name}"\n' for name in self.estates)
         return self.github.commit({
             "plumb.toml": plumb,
             f"{estate}/main.tf": HEADER % self.world(estate) + configuration,
             f"{estate}/.terraform.lock.hcl": self.lock,
-        }, branch)
+        }, branch or self.branch(estate))
 
     def deliver(self, event, body, secret=WEBHOOK_SECRET):
         body = json.dumps(body).encode()
@@ -179,7 +182,8 @@ webhook = {{ url = "http://127.0.0.1:{self.github.port}/told", secret = "notific
         headers = {"x-github-event": event, "x-hub-signature-256": f"sha256={mac}", "content-type": "application/json"}
         return self.cloud.ask("POST", "/webhooks/github", body, headers)
 
-    def push(self, folder, sha, secret=WEBHOOK_SECRET, repository="acme/infra", branch="main", also=()):
+    def push(self, folder, sha, secret=WEBHOOK_SECRET, repository="acme/infra", branch=None, also=()):
+        branch = branch or self.branch(folder)
         return self.deliver("push", {
             "ref": f"refs/heads/{branch}", "before": "0" * 40, "after": sha, "forced": False, "sender": {"login": "ada"},
             "commits": [{"id": sha, "added": [], "modified": [f"{name}/main.tf" for name in (folder, *also)], "removed": [],
@@ -207,10 +211,8 @@ webhook = {{ url = "http://127.0.0.1:{self.github.port}/told", secret = "notific
 
     def pushed(self, estate, configuration):
         """Commits and pushes to the estate's branch; the run that begins, and the commit."""
-        named = re.search(r'branch = "(.*)"', self.estates[estate])
-        branch = named[1] if named else "main"
-        sha = self.commit(estate, configuration, branch)
-        status, found = self.push(estate, sha, branch=branch)
+        sha = self.commit(estate, configuration)
+        status, found = self.push(estate, sha)
         assert status == 202 and len(found["runs"]) == 1, (status, found)
         return found["runs"][0], sha
 
@@ -284,6 +286,11 @@ webhook = {{ url = "http://127.0.0.1:{self.github.port}/told", secret = "notific
         """From a push to an applied change."""
         waiting, sha = self.planned(estate, configuration)
         return self.wait(estate, self.approve(waiting), "applied"), sha
+
+    def stored_plans(self, estate):
+        """The estate's saved plans and their masks by key, without the lists of files that plans have used."""
+        folder = f"artifacts/{estate}/plans/"
+        return {key: body for key, body in self.cloud.objects(folder).items() if not key.startswith(f"{folder}usage/")}
 
     def status_of(self, sha, estate):
         """The last state of a commit, as the host shows it, and its description."""
