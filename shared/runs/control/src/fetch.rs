@@ -112,7 +112,8 @@ async fn work(
         if let Some(end) = Box::pin(reconciling::admit(step, &*repository, &commit)).await? {
             return Ok(end);
         }
-        usage::expect_plan(step, &commit).await?;
+        let since = |base| changes::doubtful_since(step, &*repository, &commit, base);
+        Box::pin(usage::expect_plan(step, &commit, since)).await?;
     } else if changes::is_unrelated_proposal(step, &*repository, &commit).await? {
         let why = "The pull request does not change any files that this estate uses.";
         let output = StepOutput::default().line(why);

@@ -15,16 +15,30 @@ use run_step::error::StepError;
 use run_step::step::Step;
 use run_store::artifact::ArtifactError;
 use run_store::keys;
-use run_store::ledger::used_paths::{self, Usage};
+use run_store::ledger::used_paths::{self, Replaced, Usage};
 use run_store::states::RunStates;
 
 /// Makes the estate's files unknown until the run has planned, if the ledger has admitted it for the branch's newest commit.
-pub(crate) async fn expect_plan(step: &Step<'_>, commit: &Commit) -> Result<(), StepError> {
+/// `changes_since` lists the files that differ from another commit, if none of them is known to affect the estate.
+pub(crate) async fn expect_plan<F>(
+    step: &Step<'_>,
+    commit: &Commit,
+    changes_since: impl FnOnce(String) -> F,
+) -> Result<(), StepError>
+where
+    F: Future<Output = Result<Option<Vec<String>>, StepError>>,
+{
     let Step { states, state: run, .. } = step;
-    if run.scope().is_full() && states.ledger(run).await?.head.as_ref() == Some(&commit.sha) {
-        used_paths::change(states, &run.estate, |usage| usage.expect_plan(&commit.sha)).await?;
+    if !run.scope().is_full() || states.ledger(run).await?.head.as_ref() != Some(&commit.sha) {
+        return Ok(());
     }
-    Ok(())
+    let (known, mut since) = (used_paths::read(states, &run.estate).await?, None);
+    if let Some(unplanned) = known.unplanned().filter(|it| *it != commit.sha) {
+        let changed = changes_since(unplanned.to_owned()).await?;
+        since = changed.map(|changed| Replaced { commit: unplanned.to_owned(), changed });
+    }
+    let expect = |usage: &mut Usage| usage.expect_plan(&commit.sha, since.as_ref());
+    Ok(used_paths::change(states, &run.estate, expect).await?)
 }
 
 pub(crate) async fn after_fetch(
@@ -92,7 +106,8 @@ pub(crate) async fn at_end(
     if run.request.archive.is_none() {
         // The fetch of a push may have failed before it could expect a plan.
         if run.kind() == RunKind::Push && outcome == Outcome::Failed && code != Some(SUPERSEDED) {
-            used_paths::change(states, &run.estate, |usage| usage.expect_plan(&commit.sha)).await?;
+            used_paths::change(states, &run.estate, |usage| usage.expect_plan(&commit.sha, None))
+                .await?;
         }
         return Ok(());
     }

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 pub(crate) async fn record(states: &RunStates, estate: &str, commit: &str, paths: &[&str]) {
     let planned = |usage: &mut Usage| {
         let paths = paths.iter().map(PathBuf::from).collect();
-        usage.expect_plan(commit);
+        usage.expect_plan(commit, None);
         usage.add(commit, PlanUsage { paths, is_complete: true });
     };
     let estate = EstateReference::try_from(estate.to_owned()).unwrap();

@@ -129,6 +129,19 @@ pub(super) async fn is_unrelated_proposal(
     Ok(impact.await? == Impact::Unaffected)
 }
 
+/// The files that differ between `base` and the run's commit, if the git host lists them and none is known to affect the estate.
+pub(super) async fn doubtful_since(
+    step: &Step<'_>,
+    repository: &dyn Repository,
+    commit: &Commit,
+    base: String,
+) -> Result<Option<Vec<String>>, StepError> {
+    let history = History::new(step, repository, commit).await?;
+    let range = history.range(&base, &commit.sha).await?;
+    let is_doubtful = history.impact(range.as_ref()).await? == Impact::Unknown;
+    Ok(range.and_then(|range| range.paths).filter(|_| is_doubtful))
+}
+
 /// Turns a permanent error of the git host into `None`, meaning "unknown". A transient error stays an error, so that the step is
 /// retried.
 pub(super) fn known<T>(response: Result<T, HostError>) -> Result<Option<T>, StepError> {

@@ -20,6 +20,9 @@ use std::collections::BTreeMap;
 use std::mem::take;
 use std::path::{Path, PathBuf};
 
+/// The most changed files that are kept for [`Replaced`] commits.
+const MOST_CHANGED: usize = 1_000;
+
 /// Whether a change affects an estate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Impact {
@@ -46,6 +49,17 @@ struct Newest {
     commit: String,
     paths: UsedPaths,
     is_complete: bool,
+    /// The commits that it has replaced before they were planned, oldest first. The plan of one also holds for this commit, if
+    /// nothing that it uses has changed since. Otherwise an estate would stay unknown while pushes come faster than it plans.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    replaced: Vec<Replaced>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Replaced {
+    pub commit: String,
+    /// The files that differ in the commit that has replaced it. None is under the estate's `paths`.
+    pub changed: Vec<String>,
 }
 
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
@@ -76,22 +90,48 @@ impl From<Stored> for Usage {
 }
 
 impl Usage {
-    /// Makes this commit the newest. What the estate uses is then unknown, until the commit has been planned.
-    pub fn expect_plan(&mut self, commit: &str) {
-        if self.newest.as_ref().is_none_or(|newest| newest.commit != commit) {
-            let (commit, paths) = (commit.to_owned(), UsedPaths::default());
-            let replaced = self.newest.replace(Newest { commit, paths, is_complete: false });
-            self.earlier.merge(replaced.map(|it| it.paths).unwrap_or_default());
-            self.previews = None;
+    /// The newest commit, if it has yet to be planned.
+    pub fn unplanned(&self) -> Option<&str> {
+        self.newest.as_ref().filter(|newest| !newest.is_complete).map(|newest| &*newest.commit)
+    }
+
+    /// Makes this commit the newest. What the estate uses is then unknown, until the commit has been planned. `since` compares it
+    /// with [`Usage::unplanned`].
+    pub fn expect_plan(&mut self, commit: &str, since: Option<&Replaced>) {
+        if self.newest.as_ref().is_some_and(|newest| newest.commit == commit) {
+            return;
         }
+        let since = since.filter(|since| self.unplanned() == Some(&since.commit));
+        let mut replaced = Vec::new();
+        if let Some(previous) = self.newest.take() {
+            self.earlier.merge(previous.paths);
+            replaced.extend(
+                since.map(|it| [previous.replaced, vec![it.clone()]].concat()).unwrap_or_default(),
+            );
+        }
+        while replaced.iter().map(|it| 1 + it.changed.len()).sum::<usize>() > MOST_CHANGED {
+            replaced.remove(0);
+        }
+        let (commit, paths) = (commit.to_owned(), UsedPaths::default());
+        self.newest = Some(Newest { commit, paths, is_complete: false, replaced });
+        self.previews = None;
     }
 
     /// Adds what a commit of the branch has used.
     pub fn add(&mut self, commit: &str, PlanUsage { paths, is_complete }: PlanUsage) {
-        match self.newest.as_mut().filter(|newest| newest.commit == commit) {
+        let holds_for = |newest: &&mut Newest| {
+            let mut since = newest.replaced.iter().skip_while(|it| it.commit != commit).peekable();
+            newest.commit == commit
+                || (is_complete
+                    && since.peek().is_some()
+                    && !since.any(|it| paths.has_any(&ChangedPaths::of(&it.changed))))
+        };
+        match self.newest.as_mut().filter(holds_for) {
             Some(newest) => {
                 newest.paths.merge(paths);
-                newest.is_complete |= is_complete;
+                if is_complete {
+                    (newest.is_complete, newest.replaced) = (true, Vec::new());
+                }
             }
             None => self.earlier.merge(paths),
         }
@@ -293,7 +333,8 @@ async fn read_many(
     cache::read_some(states, source, estates, read).await
 }
 
-async fn read(states: &RunStates, estate: &EstateReference) -> Result<Usage, RunStateError> {
+/// What is known about an estate. Costs at most two reads.
+pub async fn read(states: &RunStates, estate: &EstateReference) -> Result<Usage, RunStateError> {
     let stored: Option<Stored> = match states.document(&keys::used_paths(estate)?).await? {
         Some(stored) => Some(stored),
         None => states.document(&keys::legacy_used_paths(estate)?).await?,

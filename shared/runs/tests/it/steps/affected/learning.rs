@@ -1,7 +1,8 @@
 //! An estate is unaffected only if its plans have shown that.
 
 use super::service::{NAME, Service};
-use run_model::reference::EstateReference;
+use crate::steps::success;
+use run_model::reference::{EstateReference, Outcome};
 use run_store::keys;
 use run_store::ledger::used_paths::own_files;
 
@@ -143,6 +144,25 @@ async fn every_push_starts_a_run_until_the_newest_run_has_planned() {
     service.fetch(&run).await.unwrap();
     let response = service.deliver_push(&[("people/members", "grace")]).await;
     assert_eq!(response["runs"].as_array().unwrap().len(), 1);
+}
+
+#[tokio::test]
+async fn the_plan_of_a_replaced_run_counts_unless_its_files_have_changed_since() {
+    for (pushed, is_known) in [("README.md", true), ("people/members", false)] {
+        let service = applied(READS_NOTHING, &[]).await;
+        let fetch_last = async || {
+            let run = serde_json::from_value(service.pending().pop().unwrap()["run"].take());
+            success(service.fetch(&run.unwrap()).await.unwrap())
+        };
+        service.deliver_push(&[(MAIN, READS_MEMBERS)]).await;
+        let replaced = fetch_last().await;
+        service.scene.plan(&replaced).await;
+        service.deliver_push(&[(pushed, "grace")]).await;
+        fetch_last().await;
+        service.scene.report(&replaced, Outcome::Superseded, None).await;
+        let response = service.deliver_push(&[("docs/index.md", "Words")]).await;
+        assert_eq!(response["runs"].as_array().unwrap().is_empty(), is_known, "{pushed}");
+    }
 }
 
 #[tokio::test]
