@@ -134,22 +134,25 @@ def used_module(scene, estate):
 
 def stale(scene, estate):
     """While a plan waits, another one is applied to the same records."""
-    older, sha = scene.planned(estate, ONE % 1)
+    older, _ = scene.planned(estate, ONE % 1)
     # Asked for by a person, it does not supersede what was pushed.
     other = scene.commit(estate, ONE % 2)
     body = {"estate": estate, "commit": other, "apply": True}
     status, found = scene.cloud.ask("POST", "/runs", body, keys=scene.keys["ada"])
     assert status == 202, (status, found)
     newer = scene.wait(estate, found["run"], "waiting_for_approval")
-    scene.wait(estate, scene.approve(newer), "applied")
-    until("the rollback label", lambda: scene.look(estate, older["run"]).get("rollback_of") == other)
-    scene.approve(older)
-    rejected = scene.wait(estate, older["run"], "rejected")
+    scene.wait(estate, scene.approve(older), "applied")
+    rejected = scene.wait(estate, scene.approve(newer), "rejected")
     assert rejected["code"] == "stale", rejected
-    assert "test_thing.one" in rejected["text"] and newer["run"] in rejected["text"], rejected["text"]
-    description = scene.reported(sha, estate, "failure")
-    assert description.startswith("Rejected (stale)"), description
-    assert scene.things(estate)["one"][1]["size"] == 2, "the refused plan has changed nothing"
+    assert "test_thing.one" in rejected["text"] and older["run"] in rejected["text"], rejected["text"]
+
+    # The run that plans the commit again soon replaces this status.
+    def is_reported():
+        statuses = [status for context in scene.github.statuses_of(other).values() for status in context]
+        return any(state == "failure" and text.startswith("Rejected (stale)") for state, text in statuses)
+
+    until(f"{estate}: the status of the stale plan", is_reported)
+    assert scene.things(estate)["one"][1]["size"] == 1, "the refused plan has changed nothing"
     return "a plan whose records moved while it waited is rejected as stale, naming the record and the run"
 
 
