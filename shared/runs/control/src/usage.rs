@@ -106,7 +106,7 @@ pub(crate) async fn at_end(
     if run.request.archive.is_none() {
         // The fetch of a push may have failed before it could expect a plan.
         if run.kind() == RunKind::Push && outcome == Outcome::Failed && code != Some(SUPERSEDED) {
-            used_paths::change(states, &run.estate, |usage| usage.expect_plan(&commit.sha, None))
+            used_paths::change(states, &run.estate, |usage| usage.note_failed_fetch(&commit.sha))
                 .await?;
         }
         return Ok(());

@@ -80,6 +80,8 @@ pub struct Proposal {
     pub knows_changed_files: bool,
     /// Whether one of those files is known to affect the estate.
     pub surely_differs: bool,
+    /// Whether the push gets a run only because an earlier release has recorded too few of the estate's files.
+    pub only_learns_files: bool,
     /// Whether the estate's own files have changed since [`Hold::head`].
     pub overrules_hold: bool,
     /// Whether a webhook has reported the push. Otherwise the deployment has found the commit on the branch.
@@ -282,6 +284,9 @@ impl Proposal {
 
     /// Whether a push is known to have changed the estate since its last apply.
     fn is_known_change(&self, ledger: &Ledger) -> bool {
+        if self.only_learns_files {
+            return false;
+        }
         if !self.knows_changed_files {
             return self.is_delivered && self.push_affects_estate;
         }

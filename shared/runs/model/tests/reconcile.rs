@@ -29,6 +29,7 @@ fn push(commit: &str) -> Proposal {
         differs_from_planned: true,
         knows_changed_files: true,
         surely_differs: true,
+        only_learns_files: false,
         overrules_hold: false,
         is_delivered: true,
         push_affects_estate: true,

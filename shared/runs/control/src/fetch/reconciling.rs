@@ -138,6 +138,7 @@ async fn proposal(history: &History<'_>, ledger: &Ledger) -> Result<Proposal, St
         knows_changed_files: planned.as_ref().is_some_and(|range| range.paths.is_some()),
         surely_differs: plans_every_push
             || history.impact(planned.as_ref()).await? == Impact::Affected,
+        only_learns_files: only_learns_files(history, [planned.as_ref(), push.as_ref()]).await?,
         overrules_hold: false,
         is_delivered: is_delivery,
         push_removed: run.previous_commit().filter(|_| is_forced).map(str::to_owned),
@@ -189,6 +190,18 @@ async fn proposal(history: &History<'_>, ledger: &Ledger) -> Result<Proposal, St
         last.doubtful_files = files;
     }
     Ok(proposal)
+}
+
+/// Whether the first of these ranges whose files are listed misses all that an earlier release has recorded for the estate.
+async fn only_learns_files(
+    history: &History<'_>,
+    ranges: [Option<&CommitRange>; 2],
+) -> Result<bool, StepError> {
+    let Step { states, run, .. } = history.step;
+    let listed = ranges.into_iter().flatten().find(|range| range.paths.is_some());
+    Ok(listed.is_some()
+        && history.impact(listed).await? == Impact::Unknown
+        && used_paths::read(states, &run.estate).await?.is_inherited())
 }
 
 /// Whether a range moves the branch forward, and changes a file that is known to be the estate's.

@@ -95,6 +95,19 @@ impl Usage {
         self.newest.as_ref().filter(|newest| !newest.is_complete).map(|newest| &*newest.commit)
     }
 
+    /// Whether it has paths, but no commit that they belong to. That is how an earlier release has left it.
+    pub fn is_inherited(&self) -> bool {
+        self.newest.is_none() && self.earlier != UsedPaths::default()
+    }
+
+    /// Makes it unknown what the estate uses, because this commit could not be fetched.
+    pub fn note_failed_fetch(&mut self, commit: &str) {
+        match self.is_inherited() {
+            true => self.previews = None,
+            false => self.expect_plan(commit, None),
+        }
+    }
+
     /// Makes this commit the newest. What the estate uses is then unknown, until the commit has been planned. `since` compares it
     /// with [`Usage::unplanned`].
     pub fn expect_plan(&mut self, commit: &str, since: Option<&Replaced>) {

@@ -186,3 +186,37 @@ async fn the_paths_of_an_earlier_release_are_not_taken_for_complete() {
         assert!(!service.starts("README.md").await);
     }
 }
+
+/// Replaces the estate's paths by those that release 5fbe3a42 stores, and pushes a file that the estate does not use.
+async fn assert_first_push_after_upgrade_is_held(mut service: Service) {
+    let estate = EstateReference::try_from("app".to_owned()).unwrap();
+    let (key, stored) = (keys::used_paths(&estate).unwrap(), r#"{"app":11,"plumb.toml":11}"#);
+    let store = service.scene.runs_store().await;
+    let version = store.get(&key).await.unwrap().unwrap().version;
+    store.put_if_version(&key, stored.into(), &version).await.unwrap();
+    let states = service.scene.environment.run_states().await.unwrap();
+    let before = states.stored_ledger(&estate).await.unwrap().unwrap();
+    assert_eq!(service.push(&[("README.md", "Words")]).await.planned, ["app"]);
+    let after = states.stored_ledger(&estate).await.unwrap().unwrap();
+    assert_eq!(after.applied_commit(), before.applied_commit());
+    assert!(after.hold.is_some());
+}
+
+#[tokio::test]
+async fn the_upgrade_does_not_apply_an_estate_whose_last_run_is_too_old_to_compare() {
+    let service = applied(READS_MEMBERS, &[]).await;
+    let names: Vec<String> = (0..300).map(|number| format!("docs/{number}")).collect();
+    let mut changes: Vec<(&str, &str)> = names.iter().map(|name| (name.as_str(), "")).collect();
+    changes.push(("people/members", "grace"));
+    service.advance(&changes);
+    assert_first_push_after_upgrade_is_held(service).await;
+}
+
+#[tokio::test]
+async fn the_upgrade_does_not_apply_a_commit_that_has_failed() {
+    let mut service = applied(READS_NOTHING, &[]).await;
+    let main = r#"resource "terraform_data" "a" { input = tonumber(file("../people/members")) }"#;
+    service.push(&[(MAIN, main)]).await;
+    service.advance(&[("people/members", "1")]);
+    assert_first_push_after_upgrade_is_held(service).await;
+}
