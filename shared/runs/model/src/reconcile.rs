@@ -293,9 +293,12 @@ impl Proposal {
         // While a run has not planned, or after it has failed to, it is unknown which files the estate uses.
         let is_unfinished =
             |last: &Change| matches!(ledger.outcome_of(last), None | Some(CommitOutcome::Failed));
+        // A later push may be listed only because its fetch has failed, whatever it has changed.
+        let mut commits = ledger.unapplied.iter().filter(|it| it.commit().is_some());
+        let last_planned = commits.rfind(|it| it.commit() == ledger.planned.as_deref());
         self.surely_differs
             || ledger.runs.iter().any(|open| open.scope == Scope::Full && open.rollback.is_none())
-            || ledger.unapplied.last().is_some_and(is_unfinished)
+            || last_planned.is_some_and(is_unfinished)
     }
 
     fn is_current(&self) -> bool {

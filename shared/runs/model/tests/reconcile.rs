@@ -76,6 +76,16 @@ fn a_push_of_files_that_the_estate_may_use_is_held_unless_it_takes_over_a_known_
 }
 
 #[test]
+fn an_unrelated_push_is_held_if_it_is_repeated_after_an_outage() {
+    let unrelated = Proposal { surely_differs: false, ..push("b") };
+    let mut ledger = applied_at_a();
+    // The end of its first run has listed it.
+    ledger.add(unrelated.changes[0].clone());
+    reconcile(&mut ledger, &unrelated);
+    assert!(ledger.hold.is_some());
+}
+
+#[test]
 fn a_force_push_past_what_may_be_applied_is_a_rollback() {
     let back = Proposal {
         since_head: Order::Behind,
