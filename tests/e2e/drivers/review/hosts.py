@@ -151,6 +151,16 @@ class OnGitHub(BothHosts, unittest.TestCase):
         ends = re.findall(r"\d+", (self.server.root / "leases").read_text())
         self.assertLessEqual(max(map(int, ends)), time.time() + 60)
 
+    def test_an_estate_whose_directory_has_moved_before_its_first_run_is_held(self):
+        self.server.merge(self.host.open(change(1), "ada"))
+        self.assertEqual(self.server.approve(self.server.result("app", self.host.main), "grace"), "applied")
+        self.server.merge(self.host.open({"plumb.toml": PROJECT.replace("app", "web")} | change(1, "web"), "ada"))
+        self.server.result("app", self.host.main)
+        self.server.estates = ["web", "other"]
+        self.server.configure(by_review="false")
+        self.server.api("/runs", {"estate": "web", "ref": "main", "apply": True}, "ada")
+        self.assertIn("the estate app", " ".join(self.server.result("web", self.host.main)["text"].split()))
+
     def test_a_channel_hears_of_a_waiting_run_and_of_drift_that_comes_and_goes(self):
         titles, routes = [], self.host.routes
         self.host.routes = lambda query, body: routes(query, body) | {"POST /slack": lambda: titles.append(body["text"])}
