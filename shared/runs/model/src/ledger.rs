@@ -146,7 +146,7 @@ pub struct OpenRun {
     /// applied.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub rewinds: bool,
-    /// The head of the branch when the run was added, if the commits up to it may affect the estate.
+    /// The newest known head of the branch, if the commits up to it may affect the estate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub behind: Option<String>,
     /// Whether a person has requested it.
@@ -388,9 +388,8 @@ impl Ledger {
                 self.settle(&run, commit, outcome, position);
                 let has_undone = (run.rollback.is_some() && outcome == CommitOutcome::Applied)
                     || self.unapplied_with(CommitOutcome::Undone).next().is_some();
-                if has_undone && run.behind.is_some() {
-                    let reason = HoldReason::RolledBack { to: commit.clone() };
-                    self.place(Hold { reason, since: Some(now), head: run.behind.clone() });
+                if has_undone {
+                    self.hold_if_behind(&run, commit, now);
                 }
             }
             // The commits that arrived with the run's own share its outcome.
@@ -401,7 +400,18 @@ impl Ledger {
                 for commit in commits.map(str::to_owned).collect::<Vec<_>>() {
                     self.record(&commit, outcome);
                 }
+                if run.rollback.is_some() && outcome == CommitOutcome::PartlyApplied {
+                    self.hold_if_behind(&run, commit, now);
+                }
             }
+        }
+    }
+
+    /// Holds the estate after a run has undone changes, unless the branch has lost them too.
+    fn hold_if_behind(&mut self, run: &OpenRun, commit: &str, now: i64) {
+        if run.behind.is_some() {
+            let reason = HoldReason::RolledBack { to: commit.to_owned() };
+            self.place(Hold { reason, since: Some(now), head: run.behind.clone() });
         }
     }
 

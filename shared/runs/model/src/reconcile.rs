@@ -264,7 +264,15 @@ fn update_hold(
     if let Some(hold) = &mut ledger.hold {
         hold.head.clone_from(&head);
     }
-    let reason = match rollback.filter(|_| proposal.trigger != Trigger::Request) {
+    // A hold that a run in flight places is later than this commit.
+    for open in
+        ledger.runs.iter_mut().filter(|it| it.behind.is_some() || it.scope == Scope::Destroy)
+    {
+        open.behind = head.clone().filter(|_| open.commit != head);
+    }
+    // A host that cannot compare the commit with the applied one may only lag. Each run asks it again.
+    let is_uncompared = ledger.applied.is_some() && proposal.since_applied == Order::Unknown;
+    let reason = match rollback.filter(|_| proposal.trigger != Trigger::Request && !is_uncompared) {
         Some(removed) => HoldReason::ForcePushed { removed: removed.to_owned() },
         None if !is_confirmed => HoldReason::Unconfirmed,
         None => return,

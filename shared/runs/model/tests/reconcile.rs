@@ -112,3 +112,30 @@ fn a_change_that_is_reverted_before_it_is_planned_leaves_the_estate_current() {
     reconcile(&mut ledger, &Proposal { differs_from_planned: false, ..push("c") });
     assert_eq!(ledger.behind(), 0);
 }
+
+#[test]
+fn a_rollback_holds_the_estate_against_all_earlier_pushes_even_if_it_fails_halfway() {
+    for outcome in [CommitOutcome::Applied, CommitOutcome::PartlyApplied] {
+        let mut ledger = applied_at_a();
+        let rollback = Proposal {
+            trigger: Trigger::Request,
+            on_branch: OnBranch::Outdated { head: "a".to_owned() },
+            since_head: Order::Behind,
+            since_planned: Order::Behind,
+            since_applied: Order::Behind,
+            changes: Vec::new(),
+            ..push("older")
+        };
+        reconcile(&mut ledger, &rollback);
+        reconcile(&mut ledger, &push("b"));
+        ledger.close(&rollback.run, Some(outcome), 0);
+        assert_eq!(ledger.hold.and_then(|hold| hold.head).as_deref(), Some("b"));
+    }
+}
+
+#[test]
+fn a_commit_that_the_host_cannot_compare_counts_as_a_rollback_but_leaves_no_hold() {
+    let mut ledger = applied_at_a();
+    reconcile(&mut ledger, &Proposal { since_applied: Order::Unknown, ..push("b") });
+    assert_eq!((ledger.runs[0].rollback.as_deref(), &ledger.hold), (Some("a"), &None));
+}

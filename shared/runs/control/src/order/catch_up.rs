@@ -76,7 +76,8 @@ impl<'a> Coordinator<'a> {
         let ledgers = self.states.ledgers(&estates).await?;
         let mut repetitions = Vec::new();
         for (estate, ledger) in &ledgers {
-            repetitions.extend(ledger.interrupted.iter().map(|it| self.repeat(estate, it, &head)));
+            repetitions
+                .extend(ledger.interrupted.iter().map(|it| self.repeat(estate, ledger, it, &head)));
         }
         let begun: Vec<_> = iter(repetitions).buffered(PARALLELISM).try_collect().await?;
         self.start_together(begun).await?;
@@ -87,6 +88,7 @@ impl<'a> Coordinator<'a> {
     async fn repeat(
         &self,
         estate: &EstateReference,
+        ledger: &Ledger,
         interrupted: &Interrupted,
         head: &Commit,
     ) -> Result<Option<StoredRun>, StepError> {
@@ -126,7 +128,10 @@ impl<'a> Coordinator<'a> {
             plan: None,
         });
         (origin.cause, origin.title) = (request.cause, request.title);
-        (origin.hold, origin.rollback) = (request.hold, request.rollback);
+        origin.hold = request.hold;
+        // `fetch` compares with the applied commit again, which the host may have failed to do.
+        origin.rollback =
+            request.rollback.filter(|it| ledger.applied_commit() != Some(it.as_str()));
         let (repetition, _) = self.states.begin_run(origin).await?;
         if repetition.status().is_final() {
             self.states.change_ledger(&earlier, forget).await?;
