@@ -64,8 +64,6 @@ pub struct EstateRecorder {
     outputs: Mutex<BTreeMap<Arc<str>, OutputState>>,
     /// The estate's header as [`Recorder::records_now`] last read it.
     header: Mutex<Option<EstateHeader>>,
-    /// The transactions that were under way when `found` was read.
-    under_way: Vec<PlanId>,
     journal: Mutex<Journal>,
 }
 
@@ -133,7 +131,6 @@ impl EstateRecorder {
             slots: Mutex::new(reading.records.iter().map(slot).collect()),
             outputs: Mutex::new(reading.state.outputs.clone()),
             header: Mutex::default(),
-            under_way: reading.header.iter().flat_map(|it| &it.under_way).cloned().collect(),
             journal: Mutex::default(),
             estate,
             written_by,
@@ -279,7 +276,7 @@ impl EstateRecorder {
             _ => &slot.version,
         };
         // A new version would keep the other transaction from recording its result.
-        if yields && state.version.is_some() && self.is_held_by_other(&slot) {
+        if yields && state.version.is_some() && self.is_held_by_other(&slot).await {
             return Ok(());
         }
         if slot.stray.is_some() {
@@ -325,11 +322,12 @@ impl EstateRecorder {
         }
     }
 
-    /// Whether another transaction that was under way has yet to write the record.
-    fn is_held_by_other(&self, slot: &Slot) -> bool {
+    /// Whether another transaction has yet to write the record.
+    async fn is_held_by_other(&self, slot: &Slot) -> bool {
         let claim = slot.carried.as_ref().and_then(|facts| facts.claim.as_ref());
         let open = claim.filter(|it| it.transaction != self.plan && it.state != ClaimState::Done);
-        open.is_some_and(|claim| self.under_way.contains(&claim.transaction))
+        let Some(claim) = open else { return false };
+        !self.has_ended(claim).await
     }
 
     /// Whether a data source's record is missing, or holds neither an object nor a live claim. Plans treat it as absent, whatever its
@@ -341,6 +339,11 @@ impl EstateRecorder {
         let Some(claim) = slot.carried.as_ref().and_then(|facts| facts.claim.as_ref()) else {
             return true;
         };
+        self.has_ended(claim).await
+    }
+
+    /// Reads the header again, because the claim's transaction may have begun while the records were being read.
+    async fn has_ended(&self, claim: &Claim) -> bool {
         matches!(self.estate.read_header().await, Ok(Some(header)) if !header.under_way.contains(&claim.transaction))
     }
 
