@@ -18,12 +18,15 @@ pub fn complete(
 ) {
     let plan = &saved.plan;
     let recorded = reading.header.as_ref().map(EstateHeader::output_definitions);
+    let under_way = reading.header.as_ref().map(|it| it.under_way.as_slice()).unwrap_or_default();
     for (name, definition) in recorded.unwrap_or_default() {
         // A null output has a definition but no record, so its removal is not among the changes.
         let is_removed =
             !plan.is_partial() && !configuration.root.module.outputs.contains_key(&*name);
         if is_removed || assumptions.outputs.contains_key(&name) {
-            assumptions.outputs.entry(name).or_default().recorded = Some(definition.digest);
+            let assumed = assumptions.outputs.entry(name).or_default();
+            assumed.is_pending = under_way.contains(&definition.transaction);
+            assumed.recorded = Some(definition.digest);
         }
     }
     let new = Vec::from_iter(saved.new_instances());

@@ -54,7 +54,7 @@ pub(super) async fn write(
         }
         own = collect(walk, &evaluate(walk, Moved::default()).await, ending).unwrap_or(own);
     }
-    match derive_and_write(walk, &own, ending).await {
+    match derive_and_write(walk, &own, ending, parents).await {
         Ok(outputs) => Some(outputs),
         Err(e) => {
             walk.context.report([Diagnostic::error(e.summary, e.detail)]);
@@ -67,6 +67,7 @@ async fn derive_and_write(
     walk: &Arc<ApplyWalk>,
     own: &Outputs,
     ending: Ending,
+    parents: &[(ResourceInstance, Value)],
 ) -> Result<Outputs, RecordError> {
     for _ in 0..ROUNDS {
         let now = walk.recorder.records_now().await?;
@@ -76,7 +77,7 @@ async fn derive_and_write(
             false => Some(evaluate(walk, moved).await),
         };
         let Merged { outputs, unwritten, outdated } =
-            merge(walk, own, derived.as_ref(), &now.state, ending);
+            merge(walk, own, derived.as_ref(), &now.state, ending, parents);
         match walk.recorder.write_outputs(&unwritten, &outputs).await? {
             OutputsWritten::OthersWereFirst => {}
             // Another run may have written an instance during this write.
@@ -113,6 +114,7 @@ fn merge(
     derived: Option<&Working>,
     now: &State,
     ending: Ending,
+    parents: &[(ResourceInstance, Value)],
 ) -> Merged {
     let previous = &walk.plan.previous.outputs;
     let definitions = walk.recorder.output_definitions();
@@ -120,7 +122,7 @@ fn merge(
     let latest = derived.and_then(|working| collect(walk, working, ending));
     let affected = OnceCell::new();
     let is_affected =
-        |name: &Arc<str>| affected.get_or_init(|| affected_outputs(walk)).contains(name);
+        |name: &Arc<str>| affected.get_or_init(|| affected_outputs(walk, parents)).contains(name);
     let mut merged = Merged::default();
     let names = own.keys().chain(previous.keys()).chain(latest.iter().flat_map(Outputs::keys));
     for name in BTreeSet::from_iter(names) {
@@ -133,17 +135,21 @@ fn merge(
         let is_evaluated = [&walk.context.working].into_iter().chain(derived).all(|working| {
             working.named(&ModuleInstance::root(), Named::Output(name.clone())).is_some()
         });
-        let value = match &latest {
-            Some(latest) if is_evaluated && (is_shown || is_affected(name)) => latest.get(name),
-            _ => own.get(name),
-        };
         let definition = assumptions.and_then(|it| it.outputs.get(&**name));
         let is_ours = |it: &OutputDefinition| it.planned.as_ref() == definitions.get(&**name);
+        // A replaced definition does not fit the latest records. For example, it would miss the instances of a renamed resource.
+        let is_derived = is_evaluated && definition.is_none_or(is_ours);
+        let value = match &latest {
+            Some(latest) if is_derived && (is_shown || is_affected(name)) => latest.get(name),
+            _ => own.get(name),
+        };
         let writes = match definition {
             None => is_untouched,
             // This is the change that the plan showed, whoever has the definition.
             Some(it) if is_untouched => is_ours(it) || is_shown && it.planned.is_some(),
-            Some(it) => is_ours(it) && (it.is_changed() || is_evaluated && is_fresh()),
+            // The record has the value of a definition whose result the plan has not seen.
+            Some(it) if it.is_changed() && it.is_pending => false,
+            Some(it) => is_ours(it) && (it.is_changed() && is_shown || is_evaluated && is_fresh()),
         };
         let kept = record.map(|record| &record.value);
         if !writes && is_shown && kept.is_some() && kept != value {
@@ -157,12 +163,13 @@ fn merge(
     merged
 }
 
-/// The root outputs that refer to a resource that the plan changes.
-fn affected_outputs(walk: &ApplyWalk) -> BTreeSet<Arc<str>> {
+/// The root outputs that refer to a resource that the plan changes, directly or as a side effect.
+fn affected_outputs(walk: &ApplyWalk, parents: &[(ResourceInstance, Value)]) -> BTreeSet<Arc<str>> {
     let (configuration, mut graph) = (&*walk.context.configuration, Graph::new());
     ConfigurationEdges { configuration, graph: &mut graph }.add_named_values();
     let changes = walk.plan.changes.resources.iter().filter(|change| is_change(change));
-    let changed = changes.filter_map(|change| graph.id(&Vertex::Resource(change.address.config())));
+    let changed = changes.map(|change| &change.address).chain(parents.iter().map(|(at, _)| at));
+    let changed = changed.filter_map(|address| graph.id(&Vertex::Resource(address.config())));
     let affected = graph.depending(changed.collect());
     let outputs =
         graph.ids().filter(|id| affected[id.index()]).filter_map(|id| match graph.vertex(id) {

@@ -48,7 +48,7 @@ pub(super) fn of_outputs(context: &EvalContext, plan: &Plan) -> BTreeMap<String,
             let digest = Digest::of(header, [definitions.digester.digest(&value)]);
             digest.0[..16].iter().fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
         });
-        (name.to_string(), OutputDefinition { recorded: None, planned })
+        (name.to_string(), OutputDefinition { planned, ..OutputDefinition::default() })
     });
     outputs.collect()
 }

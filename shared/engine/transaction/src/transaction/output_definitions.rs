@@ -61,7 +61,9 @@ impl<'a> Redefinitions<'a> {
             return Decision::Keep;
         }
         let is_as_planned = match &definition.recorded {
-            Some(recorded) => now == Some(recorded),
+            Some(recorded) => {
+                now == Some(recorded) && (!definition.is_pending || changes && shown == found)
+            }
             // The first apply after a migration or an upgrade adds the definitions, and need not have changed any.
             None => shown == found && (now.is_none() || changes && found.is_some()),
         };
@@ -99,7 +101,9 @@ impl<'a> Redefinitions<'a> {
             if let Decision::Replace = self.decide(name, definition, recorded.get(name)) {
                 match definition.planned.clone() {
                     Some(digest) => {
-                        recorded.insert(name.clone(), RecordedDefinition { digest, by: by.into() })
+                        let (transaction, by) = (self.plan.id.clone(), by.to_owned());
+                        recorded
+                            .insert(name.clone(), RecordedDefinition { digest, transaction, by })
                     }
                     None => recorded.remove(name),
                 };

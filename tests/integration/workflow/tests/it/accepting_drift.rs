@@ -151,6 +151,19 @@ fn side_effects_on_a_parent_are_recorded_with_its_outputs() {
 }
 
 #[test]
+fn side_effects_reach_an_output_that_another_plan_has_changed() {
+    let both =
+        "output \"both\" { value = [test_thing.server.zone, terraform_data.release.input] }\n";
+    let with = |number: u32| server("") + &release(number) + both;
+    let estate = applied(&with(1));
+    estate.configure(&(with(1) + ATTACHMENT));
+    estate.succeed(&["plan", "-out=plan.bin"]);
+    apply(&estate, &with(2));
+    estate.succeed(&["apply", "plan.bin"]);
+    assert_eq!(estate.succeed(&["output", "-json", "both"]).json(), json!(["zone-b", 2]));
+}
+
+#[test]
 fn a_failed_apply_records_its_side_effects() {
     let estate = applied(&server(""));
     let failing = "resource \"test_thing\" \"bad\" {\nname = \"bad\"\nfail_on = \"create\"\n}\n";

@@ -89,6 +89,58 @@ fn a_plan_that_is_still_applying_has_the_outputs_that_it_redefines() {
 }
 
 #[test]
+fn a_plan_made_during_an_apply_does_not_undo_its_outputs() {
+    let with = |x: u32, y: u32, value: &str| {
+        thing("x", "x", &format!("size = {x}"))
+            + &thing("y", "y", &format!("size = {y}"))
+            + &output(value)
+    };
+    let estate = Estate::new(&with(1, 1, "1"));
+    estate.succeed(APPLY);
+    plan(&estate, &with(2, 1, "3"), "new");
+    let held = estate.world().hold("x").unwrap();
+    let new = estate.start(&["apply", "new"]);
+    eventually("the update has begun", || estate.position("update", "x", "started").is_some());
+    for (name, configuration) in [("old", with(1, 1, "2")), ("unrelated", with(1, 2, "1"))] {
+        estate.configure(&configuration);
+        estate.succeed(&["plan", "-refresh=false", &format!("-out={name}")]);
+    }
+    drop(held);
+    assert!(Ran::of(new).status.success());
+    estate.run(&["apply", "old"]).assert_failed(&["(stale)", "output.o"]);
+    estate.succeed(&["apply", "unrelated"]);
+    assert_eq!(recorded_output(&estate), json!(3));
+}
+
+#[test]
+fn a_redefinition_that_showed_no_change_keeps_a_newer_value() {
+    let with = |x: u32, y: u32, value: &str| {
+        thing("x", "x", &format!("size = {x}"))
+            + &thing("y", "y", &format!("size = {y}"))
+            + &output(value)
+    };
+    let (plain, rewritten) = ("test_thing.x.size", "try(test_thing.x.size, 0)");
+    let estate = planned(&with(1, 1, plain), &with(1, 2, rewritten), &with(2, 1, plain));
+    estate.succeed(&["apply", "new"]);
+    estate.succeed(&["apply", "old"]);
+    assert_eq!(recorded_output(&estate), json!(2));
+}
+
+#[test]
+fn an_output_keeps_the_instances_that_another_plan_has_renamed() {
+    let with = |label: &str, size: u32| {
+        thing(label, "x", "count = 1")
+            + &thing("y", "y", &format!("size = {size}"))
+            + &output(&format!("[test_thing.{label}[*].name, test_thing.y.size]"))
+    };
+    let renamed = with("b", 1) + &moved("test_thing.a", "test_thing.b");
+    let estate = planned(&with("a", 1), &with("a", 2), &renamed);
+    estate.succeed(&["apply", "new"]);
+    estate.succeed(&["apply", "old"]);
+    assert_eq!(recorded_output(&estate), json!([["x"], 2]));
+}
+
+#[test]
 fn a_change_behind_a_redefined_output_applies_and_leaves_it_alone() {
     let with = |size: u32, text: &str| {
         thing("x", "x", &format!("size = {size}"))

@@ -40,6 +40,8 @@ impl<T: Serialize + DeserializeOwned> Note<T> {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordedDefinition {
     pub digest: String,
+    /// That plan's transaction. It writes the output's value only when it ends.
+    pub transaction: PlanId,
     /// The run that applied that plan and who started it, for messages.
     pub by: String,
 }

@@ -23,6 +23,8 @@ pub struct OutputDefinition {
     pub recorded: Option<String>,
     /// As the plan's configuration has it. `None` if the plan removes the output.
     pub planned: Option<String>,
+    /// Whether the transaction that set `recorded` was still under way, so that the plan may have seen an earlier definition's value.
+    pub is_pending: bool,
 }
 
 impl OutputDefinition {
