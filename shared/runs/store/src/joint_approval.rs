@@ -20,9 +20,16 @@ pub enum Approver {
     Jointly,
 }
 
-/// The digest of the plan that each author has approved, by principal.
+/// The approval of each author, by principal.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
-struct Votes(BTreeMap<String, String>);
+struct Votes(BTreeMap<String, Vote>);
+
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+struct Vote {
+    plan_digest: String,
+    /// The principal's git logins. Those from its token are known only during its own request.
+    logins: Vec<String>,
+}
 
 impl Document for Votes {}
 
@@ -42,13 +49,18 @@ pub async fn check(
     logins.extend(requester.map(str::to_owned));
     let authors = deployment.person(logins.iter().map(String::as_str));
     let caller = deployment.person(deployment.git_logins(principal));
+    let tokens_have_logins =
+        deployment.login.as_ref().is_some_and(|login| !login.git_login_claims.is_empty());
     let mut has_partner = false;
     for (name, table) in &deployment.principals {
-        if !table.may(Action::Approve, &run.estate.0) {
+        let is_group = deployment.is_group(name);
+        // A principal that cannot have a git login cannot approve a commit either.
+        let is_unmapped = table.git_logins.is_empty() && !is_group && !tokens_have_logins;
+        if is_unmapped || !table.may(Action::Approve, &run.estate.0) {
             continue;
         }
         // The members of a group are unknown, so one of them may be able to approve alone.
-        if deployment.is_group(name) || !table.git_logins.iter().any(|it| authors.has_login(it)) {
+        if is_group || !table.git_logins.iter().any(|it| authors.has_login(it)) {
             return Err(refusal);
         }
         has_partner |= !table.git_logins.iter().any(|it| caller.has_login(it));
@@ -65,17 +77,22 @@ pub async fn join(
     plan_digest: &str,
     principal: &Principal,
 ) -> Result<Option<Principal>, ApprovalError> {
+    let logins = deployment.git_logins(principal);
+    let own = Vote {
+        plan_digest: plan_digest.to_owned(),
+        logins: logins.iter().copied().map(str::to_owned).collect(),
+    };
     let vote = |votes: &mut Option<Votes>| {
-        votes.get_or_insert_default().0.insert(principal.to_string(), plan_digest.to_owned());
+        votes.get_or_insert_default().0.insert(principal.to_string(), own.clone());
     };
     let votes = states.change_document(&keys::joint_approval(&run.estate, &run.id)?, vote).await?;
-    let caller = deployment.person(deployment.git_logins(principal));
-    let is_partner = |other: &Principal| {
-        let logins = deployment.git_logins(other);
-        deployment.permits(other, Action::Approve, &run.estate.0)
-            && !logins.is_empty()
-            && !logins.iter().any(|login| caller.has_login(login))
+    let caller = deployment.person(logins);
+    let partner = |(name, vote): (String, Vote)| {
+        let other = Principal::from_stored(name);
+        let is_partner = vote.plan_digest == plan_digest
+            && deployment.permits(&other, Action::Approve, &run.estate.0)
+            && !vote.logins.iter().any(|login| caller.has_login(login));
+        is_partner.then_some(other)
     };
-    let votes = votes.unwrap_or_default().0.into_iter().filter(|(_, digest)| digest == plan_digest);
-    Ok(votes.map(|(name, _)| Principal::from_stored(name)).find(is_partner))
+    Ok(votes.unwrap_or_default().0.into_iter().find_map(partner))
 }

@@ -120,3 +120,14 @@ async fn authors_cannot_approve_together_if_someone_else_can() {
     }
     assert_eq!(scene.approval_by("lin", &run).await.status, 202);
 }
+
+#[tokio::test]
+async fn an_approver_without_logins_does_not_keep_two_authors_from_finishing() {
+    let scene = scene().await;
+    scene.add_approver("robot", &[]).await;
+    let run = scene.push_by(&["ada", "grace"]).await;
+    scene.wait(&run, "network").await;
+    for (who, status) in [("robot", 403), (ADA, 403), ("robot", 403), (GRACE, 202)] {
+        assert_eq!(scene.approval_by(who, &run).await.status, status, "{who}");
+    }
+}
