@@ -98,7 +98,31 @@ impl Contributions {
             }
         }
         found.list.reverse();
+        if run.kind() == RunKind::Push
+            && !merges.is_empty()
+            && changes.last().is_some_and(|own| matches!(own.source, ChangeSource::Planned(_)))
+        {
+            // After a failure, the person who merged may count as an author, which is the safe side.
+            let _ = found.find_own_merge(run, &merges).await;
+        }
         found
+    }
+
+    /// If the schedule has found a merge before its webhook, the ledger lists the pull request's commits, but not the merge commit as
+    /// a change. The webhook then names its pusher, who has only merged.
+    async fn find_own_merge(
+        &mut self,
+        run: &Run,
+        merges: &BTreeMap<u64, BTreeSet<String>>,
+    ) -> Result<(), HostError> {
+        let own = self.list.last_mut().filter(|it| it.commit.as_ref() == run.commit());
+        if let (Some(own), Some(host), Some(commit)) = (own, &self.host, run.commit())
+            && let Some(number) = host.pull_request_of(commit).await?
+            && merges.contains_key(&number)
+        {
+            own.arrival = Arrival::PartOfMerge(number);
+        }
+        Ok(())
     }
 
     /// The merged pull request that lists a commit, among those that were already found.

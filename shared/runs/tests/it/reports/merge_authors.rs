@@ -97,10 +97,13 @@ async fn merging_a_pull_request_makes_an_author_only_if_the_merge_was_edited_by_
     let merge = commit(&sha('c'), "grace", &['b', 'a']);
     let mut forged = signed(merge.clone());
     forged["commit"]["verification"]["verified"] = json!(false);
+    let mut on_enterprise_server = merge.clone();
+    on_enterprise_server["commit"]["committer"] = json!({"name": "GitHub Enterprise"});
     let (clean, edited): (Files<'_>, Files<'_>) = (&[], &[("x.tf", "")]);
     for (merge, from_ada, expected) in [
         (&merge, clean, false),
         (&signed(merge.clone()), edited, false),
+        (&on_enterprise_server, edited, false),
         (&merge, edited, true),
         (&forged, edited, true),
     ] {
@@ -129,5 +132,16 @@ async fn the_authors_of_more_than_250_commits_are_listed() {
         let path = format!("compare/{}...{}?per_page=100&page={page}", sha('b'), sha('a'));
         host.json(&path, &json!({"commits": listed}));
     }
+    assert!(is_author(host, "bob").await);
+}
+
+#[tokio::test]
+async fn a_comparison_adds_to_the_authors_that_a_pull_request_lists_even_without_pages() {
+    let host = with_pull_request(260);
+    let listed = Vec::from_iter((0..250).map(|it| commit(&it.to_string(), "bob", &['0'])));
+    host.json("pulls/7/commits?per_page=100&page=1", &json!(listed));
+    let compared = Vec::from_iter((0..260).map(|it| json!({"sha": it.to_string()})));
+    let path = format!("compare/{}...{}?per_page=100&page=1", sha('b'), sha('a'));
+    host.json(&path, &json!({"commits": compared}));
     assert!(is_author(host, "bob").await);
 }

@@ -10,6 +10,8 @@ use std::collections::BTreeSet;
 
 /// The account that commits, and signs, what people do on GitHub's pages.
 const GITHUB: &str = "web-flow";
+/// The committer's name on an Enterprise server, which may have no such account and signs only if it is set up to.
+const ENTERPRISE_SERVER: &str = "GitHub Enterprise";
 /// The most merge commits of one pull request that are examined, with four requests each. Any others count as changes.
 const MOST_MERGES: usize = 20;
 
@@ -72,6 +74,7 @@ struct GitCommit {
 
 #[derive(Deserialize)]
 struct Signature {
+    name: Option<String>,
     email: Option<String>,
 }
 
@@ -138,6 +141,10 @@ impl ListedCommit {
         is_among(self.author.as_ref()) && (self.is_by_github() || is_among(self.committer.as_ref()))
     }
 
+    fn names_enterprise_server(&self) -> bool {
+        self.commit.committer.as_ref().and_then(|by| by.name.as_deref()) == Some(ENTERPRISE_SERVER)
+    }
+
     /// Anyone can name GitHub as the committer, but only GitHub can sign such a commit.
     fn is_by_github(&self) -> bool {
         login(self.committer.as_ref()) == Some(GITHUB)
@@ -156,7 +163,7 @@ async fn commits(
     path: &str,
     request: &PullRequest,
 ) -> Result<Vec<ListedCommit>, HostError> {
-    let listed: Vec<ListedCommit> = list_all(api, &format!("{path}/commits")).await?;
+    let mut listed: Vec<ListedCommit> = list_all(api, &format!("{path}/commits")).await?;
     if listed.len() >= request.commits {
         return Ok(listed);
     }
@@ -169,9 +176,19 @@ async fn commits(
     for page in 1..=request.commits / PAGE + 1 {
         let Compared { commits } =
             api.get(&format!("{comparison}?per_page={PAGE}&page={page}")).await?;
+        let is_last = commits.len() != PAGE;
         all.extend(commits);
+        if is_last {
+            break;
+        }
     }
-    if all.len() == request.commits { Ok(all) } else { Err(too_long(api, path)) }
+    if all.len() != request.commits {
+        return Err(too_long(api, path));
+    }
+    // The comparison only adds to the pull request's own list, so that it can hide no author.
+    let known: BTreeSet<String> = listed.iter().map(|commit| commit.sha.clone()).collect();
+    listed.extend(all.into_iter().filter(|commit| !known.contains(&commit.sha)));
+    Ok(listed)
 }
 
 /// The commit that merged a pull request into its branch, if a person has made and pushed it. GitHub's own never resolves a
@@ -191,5 +208,5 @@ async fn merge_by_hand(
         Err(_) => Vec::new(),
     };
     let result = commits.into_iter().find(|commit| commit.sha == *result);
-    Ok(result.filter(|commit| commit.parents.len() > 1 && !commit.is_by_github()))
+    Ok(result.filter(|commit| commit.parents.len() > 1 && !commit.is_by_github() && !commit.names_enterprise_server()))
 }

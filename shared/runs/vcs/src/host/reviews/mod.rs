@@ -92,7 +92,8 @@ async fn list_all<T: DeserializeOwned>(api: &Api, path: &str) -> Result<Vec<T>, 
     let mut all = Vec::new();
     for page in 1..=MOST_PAGES {
         let items: Vec<T> = api.get(&format!("{path}?per_page={PAGE}&page={page}")).await?;
-        let is_last = items.len() < PAGE;
+        // More than a page means that the server has not divided the list.
+        let is_last = items.len() != PAGE;
         all.extend(items);
         if is_last {
             return Ok(all);
