@@ -8,6 +8,7 @@ use modules::bundle::TreeEntry;
 use run_model::deployment::Deployment;
 use run_model::host_error::{HostError, HostErrorKind, RepositoryError};
 use std::ffi::OsString;
+use std::path::Path;
 use std::process::Stdio;
 use std::sync::Arc;
 use tokio::io::AsyncReadExt;
@@ -44,6 +45,20 @@ impl Repositories for Clones<'_> {
             environment: self.environment.clone(),
         }))
     }
+}
+
+/// Describes a commit from the clone that contains `folder`. `environment` is what git inherits.
+///
+/// # Errors
+/// If there is no such clone, or it lacks the commit.
+pub async fn describe(
+    folder: &Path,
+    mut environment: Vec<(OsString, OsString)>,
+    sha: &str,
+) -> Result<Description, HostError> {
+    // A partial clone would ask its remote for a commit that it lacks.
+    environment.push(("GIT_NO_LAZY_FETCH".into(), "1".into()));
+    LocalClone { folder: folder.to_string_lossy().into_owned(), environment }.describe(sha).await
 }
 
 struct LocalClone {

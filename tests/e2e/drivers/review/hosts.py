@@ -2,6 +2,7 @@
 
 import itertools
 import re
+import subprocess
 import sys
 import tempfile
 import time
@@ -139,6 +140,43 @@ class OnGitHub(BothHosts, unittest.TestCase):
         issue = {"number": pull.number, "state": "closed" if pull.merged_at else "open", "pull_request": {}}
         comment |= {"body": text, "user": {"login": login, "type": "User"}}
         return self.host.delivery("issue_comment", {"action": "created", "issue": issue, "comment": comment})
+
+    def merge_while_stopped(self, merge):
+        """Calls `merge` without a delivery, and returns the run that the restarted server makes up for it."""
+        self.server.merge(self.host.open(change(1, "other"), "ada"))
+        self.server.result("other", self.host.main)
+        self.server.__exit__()
+        merge()
+        self.server.__enter__()
+        return self.server.result("app", self.host.main)
+
+    def test_a_delivery_after_the_check_of_branches_does_not_make_the_merger_an_author(self):
+        def merge():
+            pull = self.host.open(change(1), "ada")
+            # Like a merge commit, the last commit changes nothing that the one before it has not.
+            pull.commits.append(self.host.commit({}, pull.head, "ada"))
+            self.host.rebase(pull)
+
+        run = self.merge_while_stopped(merge)
+        self.server.send(*self.host.push_event(self.host.main, "grace", self.host.history(self.host.main)[2]))
+        self.assertEqual(self.server.approve(run, "grace"), "applied")
+
+    def test_history_takes_an_author_that_the_host_does_not_name_from_the_clone(self):
+        def git(*arguments):
+            command = ["git", "-c", "user.name=Bob", "-c", "user.email=bob@example.com", *arguments]
+            return subprocess.check_output(command, cwd=self.server.root, env=self.server.environment, text=True).strip()
+
+        def push():
+            git("init", "--quiet")
+            git("commit", "--quiet", "--allow-empty", "--message=Resize")
+            sha = git("rev-parse", "HEAD")
+            self.host.commits[sha] = self.host.commits[self.host.commit(change(1), self.host.main, "ada")]
+            self.host.main = sha
+
+        self.assertEqual(self.server.approve(self.merge_while_stopped(push), "grace"), "applied")
+        path = "/estates/app/resource?address=terraform_data.a"
+        change_of_run = self.server.until("the history", lambda: [it for it in self.server.api(path)["history"] if it["on_deployment"]])[0]
+        self.assertIn("bob@example.com", change_of_run["authors"])
 
     def test_a_crash_can_block_an_apply_only_for_the_configured_lease(self):
         # The provisioner records the lease of its own transaction. Without an estimate, it would move to the long runner.

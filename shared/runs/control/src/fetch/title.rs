@@ -8,6 +8,7 @@ use run_model::title::Title;
 use run_step::error::StepError;
 use run_step::output::StepOutput;
 use run_step::step::Step;
+use vcs::clones;
 use vcs::repository::Repository;
 
 /// Stores the commit's title and author, unless the run already has a title. They go into the run's `Origin` (the trusted record of its
@@ -31,14 +32,20 @@ pub(super) async fn record(
 }
 
 /// Asks the host for the commit's title and its author's address, which is shortened and cleaned like a title. The runs of all
-/// estates share one cached response. A failure only leaves the run without them.
+/// estates share one cached response. If the host fails, `plumb serve` looks in its own clone, where the hash names the same commit. A
+/// failure only leaves the run without them.
 async fn look_up(
     step: &Step<'_>,
     repository: &dyn Repository,
     commit: &Commit,
 ) -> Option<(Title, Option<Title>)> {
     let download = async {
-        let found = repository.describe(&commit.sha).await.map_err(RepositoryError::from)?;
+        let mut found = repository.describe(&commit.sha).await;
+        if let Some(local) = step.environment.local.as_ref().filter(|_| found.is_err()) {
+            let environment = step.environment.inherited.clone();
+            found = clones::describe(&local.folder, environment, &commit.sha).await;
+        }
+        let found = found.map_err(RepositoryError::from)?;
         let found = Title::of(&found.message).map(|title| (title, Title::of(&found.author)));
         // Strings always have a JSON form.
         Ok(serde_json::to_vec(&found).unwrap_or_default().into())

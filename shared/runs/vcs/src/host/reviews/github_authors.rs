@@ -208,5 +208,7 @@ async fn merge_by_hand(
         Err(_) => Vec::new(),
     };
     let result = commits.into_iter().find(|commit| commit.sha == *result);
-    Ok(result.filter(|commit| commit.parents.len() > 1 && !commit.is_by_github() && !commit.names_enterprise_server()))
+    Ok(result.filter(|commit| {
+        commit.parents.len() > 1 && !commit.is_by_github() && !commit.names_enterprise_server()
+    }))
 }
