@@ -4,6 +4,7 @@ use super::acceptance::Accepted;
 use super::configured::Configured;
 use super::own::OwnExplanations;
 use super::snapshot::{Addition, Snapshot, attribute_of};
+use super::suspects::is_kept;
 use super::unaccepted::{add_accepted, add_unaccepted, by_instance};
 use async_trait::async_trait;
 use engine_apply::applying::drift_log::{DriftLog, ObjectChange, decode_record};
@@ -28,12 +29,14 @@ pub(crate) struct EstateDriftLog {
     estate: Estate,
     plan: Arc<Plan>,
     configured: Configured,
+    /// The positions in the plan of the changes of current objects.
+    changes: BTreeMap<ResourceInstance, usize>,
     accepted: Accepted,
     /// The addresses that were listed when the invocation began.
     listed: BTreeSet<String>,
     explanations: OnceLock<OwnExplanations>,
-    /// The estate's record, as this log last read or wrote it.
-    header: Mutex<EstateHeader>,
+    /// The estate's record as this log last read or wrote it, and the list in it.
+    stored: Mutex<(EstateHeader, UnacceptedDrift)>,
 }
 
 /// An addition to an object, with the object before it.
@@ -50,14 +53,19 @@ impl EstateDriftLog {
         saved: &SavedPlan,
         plan: Arc<Plan>,
     ) -> EstateDriftLog {
+        let changes = plan.changes.resources.iter().enumerate();
+        let changes = changes.filter(|(_, it)| it.deposed.is_none() && it.action != Action::NoOp);
+        let changes = changes.map(|(index, it)| (it.address.clone(), index)).collect();
+        let drift = header.unaccepted_drift();
         EstateDriftLog {
             estate: estate.clone(),
             plan,
+            changes,
             configured: Configured::of(&saved.bundle),
             accepted: Accepted::by(saved),
-            listed: header.unaccepted_drift().objects.into_keys().collect(),
+            listed: drift.objects.keys().cloned().collect(),
             explanations: OnceLock::new(),
-            header: Mutex::new(header.clone()),
+            stored: Mutex::new((header.clone(), drift)),
         }
     }
 
@@ -75,17 +83,15 @@ impl EstateDriftLog {
         let read = plan.refreshed.keys().filter(|_| plan.mode == PlanMode::Destroy);
         let drifted = plan.drift.iter().map(|change| &change.address);
         let addresses: BTreeSet<_> = listed.keys().chain(drifted).chain(read).collect();
-        let deleted = plan.changes.resources.iter().filter(|change| change.deposed.is_none());
-        let deleted = deleted.filter(|change| change.action == Action::Delete);
-        let deleted: BTreeSet<_> = deleted.map(|change| &change.address).collect();
         let drift: BTreeMap<_, _> = plan.drift.iter().map(|it| (&it.address, &it.before)).collect();
-        let changes = addresses.difference(&deleted);
+        // This includes the objects that the plan deletes, because a delete may fail or never start.
+        let changes = addresses.into_iter();
         let changes = changes.filter_map(|at| self.as_planned(at, drift.get(at).copied(), &state));
         let changes: Vec<_> = changes.collect();
         let unaccepted = changes.iter().filter(|change| !self.accepted.names(&change.address));
         let found = self.unexplained(unaccepted);
 
-        *self.header.lock().await = header.clone();
+        self.stored.lock().await.0 = header.clone();
         self.write(|drift, now| {
             let mut objects = by_instance(std::mem::take(drift), &state, &plan.moves);
             // Another transaction may have listed values that it has not written to the records yet.
@@ -133,7 +139,7 @@ impl EstateDriftLog {
     /// Removes the values that the plan accepts or finds configured, and with `is_alone` those that are gone.
     fn remove_resolved(&self, object: &mut ObjectDrift, change: &ObjectChange, is_alone: bool) {
         let (recorded, real) = snapshots(change);
-        let unset = real.unset(self.configured.attributes(&change.address).unwrap_or_default());
+        let unset = real.unset(&self.as_configured(&change.address));
         object.values.retain_mut(|value| {
             let Ok(path) = value.path.to_path() else { return false };
             let (in_record, in_object) = (recorded.digests(&path), real.digests(&path));
@@ -168,19 +174,23 @@ impl EstateDriftLog {
         })
     }
 
-    /// The additions to attributes that are not known to be configured.
-    fn additions<'a>(&self, change: &'a ObjectChange) -> (Found<'a>, Snapshot<'a>) {
-        let (address, (old, new)) = (&change.address, snapshots(change));
-        let unset = new.unset(self.configured.attributes(address).unwrap_or_default());
-        let additions = unset.iter().flat_map(|name| new.additions(&old, name)).collect();
-        (Found { address, old, additions }, new)
+    /// The attributes that the configuration is known to set or ignore.
+    fn configured(&self, address: &ResourceInstance) -> &[Arc<str>] {
+        self.configured.attributes(address).unwrap_or_default()
+    }
+
+    /// Those of them that the plan does not change. The others keep their outside values if the call fails.
+    fn as_configured(&self, address: &ResourceInstance) -> Vec<Arc<str>> {
+        let change = self.changes.get(address).and_then(|at| self.plan.changes.resources.get(*at));
+        let configured = self.configured(address).iter();
+        configured.filter(|name| change.is_none_or(|it| is_kept(it, name))).cloned().collect()
     }
 
     /// The additions that no resource of this estate accounts for.
     fn unexplained<'a>(&self, changes: impl Iterator<Item = &'a ObjectChange>) -> Vec<Found<'a>> {
         let changes = changes.filter(|change| change.before != change.after);
         let found = changes.map(|change| {
-            let (mut found, new) = self.additions(change);
+            let (mut found, new) = additions(change, &self.as_configured(&change.address));
             for Addition { path, added, .. } in &mut found.additions {
                 if new.part(path).is_some() {
                     let explained =
@@ -197,15 +207,20 @@ impl EstateDriftLog {
         &self,
         change: impl Fn(&mut UnacceptedDrift, &EstateHeader) + Send + Sync,
     ) -> Result<(), EstateError> {
-        let mut header = self.header.lock().await;
-        *header = self.estate.change_unaccepted_drift(&header, change).await?;
+        let mut stored = self.stored.lock().await;
+        let header = self.estate.change_unaccepted_drift(&stored.0, change).await?;
+        let drift = header.unaccepted_drift();
+        *stored = (header, drift);
         Ok(())
     }
 
     async fn list(&self, found: &[Found<'_>], how: Add) -> Result<(), RecordError> {
-        if found.iter().flat_map(|it| &it.additions).all(|it| it.added.is_empty()) {
+        // Even a write that changes nothing copies the whole list, which would be quadratic if many objects have drifted.
+        let stored = self.stored.lock().await;
+        if is_listed(&stored.1, found) {
             return Ok(());
         }
+        drop(stored);
         self.write(|drift, _| add(drift, found, how)).await.map_err(|error| RecordError {
             summary: "Outside changes could not be recorded".into(),
             detail: format!(
@@ -213,6 +228,24 @@ impl EstateDriftLog {
             ),
         })
     }
+}
+
+/// The additions to all attributes but the `skipped` ones.
+fn additions<'a>(change: &'a ObjectChange, skipped: &[Arc<str>]) -> (Found<'a>, Snapshot<'a>) {
+    let (address, (old, new)) = (&change.address, snapshots(change));
+    let additions = new.unset(skipped).iter().flat_map(|name| new.additions(&old, name)).collect();
+    (Found { address, old, additions }, new)
+}
+
+/// Whether the list has all of these values, as accepted or not.
+fn is_listed(drift: &UnacceptedDrift, found: &[Found<'_>]) -> bool {
+    found.iter().all(|Found { address, additions, .. }| {
+        let object = drift.objects.get(&address.to_string());
+        additions.iter().flat_map(|addition| &addition.added).all(|digest| {
+            let mut values = object.into_iter().flat_map(|it| &it.values);
+            values.any(|it| it.unaccepted.contains(digest) || it.accepted.contains(digest))
+        })
+    })
 }
 
 type Add = fn(&mut ObjectDrift, &Snapshot<'_>, &Addition);
@@ -245,7 +278,7 @@ impl DriftLog for EstateDriftLog {
     ) -> Result<(), RecordError> {
         let own = OwnExplanations::of_records(&self.plan, &[&self.plan.prior, records], &|_| true);
         let found = changes.iter().map(|change| {
-            let (mut found, new) = self.additions(change);
+            let (mut found, new) = additions(change, self.configured(&change.address));
             found.additions.retain(|addition| new.part(&addition.path).is_some());
             for Addition { path, added, replaced } in &mut found.additions {
                 let explained = own.explained_entries(&new, path, &change.provider);
@@ -261,7 +294,7 @@ impl DriftLog for EstateDriftLog {
 
     async fn left_unrecorded(&self, changes: &[ObjectChange]) -> Result<(), RecordError> {
         let found = changes.iter().map(|change| {
-            let (mut found, new) = self.additions(change);
+            let (mut found, new) = additions(change, self.configured(&change.address));
             // Records explain the others.
             found.additions.retain(|addition| new.part(&addition.path).is_none());
             found

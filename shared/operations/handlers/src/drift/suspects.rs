@@ -78,7 +78,7 @@ pub async fn suspects(
 }
 
 /// Whether a planned change leaves an attribute as it is, or lets the provider read it again.
-fn is_kept(change: &ResourceInstanceChange, attribute: &str) -> bool {
+pub(super) fn is_kept(change: &ResourceInstanceChange, attribute: &str) -> bool {
     let [before, after] = [&change.before, &change.after].map(|it| it.attribute(attribute));
     change.action == Action::NoOp
         || before.zip(after).is_some_and(|(before, after)| {
