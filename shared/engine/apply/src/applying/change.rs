@@ -241,6 +241,10 @@ impl Target {
                     return self.call(change, &config, plan, token, &call).await;
                 };
                 let child = Box::pin(parents.before_call(&self.walk, change, Some(&config))).await;
+                // The reads may have used up the call's time, or been ended by a stop.
+                if !(self.walk.may_begin() && self.admit(&call)) {
+                    return false;
+                }
                 let done = self.call(change, &config, plan, token, &call).await;
                 parents.after_call(child);
                 done

@@ -130,6 +130,10 @@ async fn delete(
         return deletion.call(&*provider, schema, recorded, *object, &call).await;
     };
     let child = Box::pin(parents.before_call(walk, change, None)).await;
+    // The reads may have used up the call's time, or been ended by a stop.
+    if !(walk.may_begin() && admit()) {
+        return false;
+    }
     let deleted = deletion.call(&*provider, schema, recorded, *object, &call).await;
     parents.after_call(child);
     deleted

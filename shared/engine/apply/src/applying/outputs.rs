@@ -49,10 +49,7 @@ pub(super) async fn write(
 ) -> Option<Outputs> {
     let mut own = collect(walk, &walk.context.working, ending)?;
     if !parents.is_empty() && ending == Ending::Done && !walk.context.diagnostics.has_errors() {
-        for (address, value) in parents {
-            walk.context.working.set_instance(address, value.clone());
-        }
-        own = collect(walk, &evaluate(walk, Moved::default()).await, ending).unwrap_or(own);
+        add_side_effects(walk, parents, &mut own).await;
     }
     match derive_and_write(walk, &own, ending, parents).await {
         Ok(outputs) => Some(outputs),
@@ -60,6 +57,29 @@ pub(super) async fn write(
             walk.context.report([Diagnostic::error(e.summary, e.detail)]);
             Some(own)
         }
+    }
+}
+
+/// Evaluates the outputs with the new values of parents. An output that fails with those keeps its value, and the next plan reports why.
+async fn add_side_effects(
+    walk: &Arc<ApplyWalk>,
+    parents: &[(ResourceInstance, Value)],
+    outputs: &mut Outputs,
+) {
+    if walk.plan.mode == PlanMode::Destroy {
+        return;
+    }
+    for (address, value) in parents {
+        walk.context.working.set_instance(address, value.clone());
+    }
+    let again = evaluate(walk, Moved::default()).await;
+    for name in walk.plan.changes.outputs.keys() {
+        let value = again.named(&ModuleInstance::root(), Named::Output(name.clone()));
+        let Some(value) = value.filter(Value::is_wholly_known) else { continue };
+        match value.is_null() {
+            true => outputs.remove(name),
+            false => outputs.insert(name.clone(), value),
+        };
     }
 }
 

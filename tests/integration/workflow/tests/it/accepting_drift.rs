@@ -103,6 +103,24 @@ fn a_recorded_change_can_be_undone_or_configured() {
 }
 
 #[test]
+fn a_failed_attempt_to_remove_a_change_does_not_accept_it() {
+    let undeletable = server("fail_on = \"delete\"");
+    let drifted = applied(&undeletable);
+    drifted.drift("server", "zone", json!("zone-z"));
+    for (attempt, command) in [
+        (String::new(), "apply"),
+        (undeletable.clone(), "destroy"),
+        (server("zone = \"zone-a\"\nfail_on = \"update\""), "apply"),
+    ] {
+        let estate = drifted.copy();
+        estate.configure(&attempt);
+        assert_eq!(estate.run(&[command, "-auto-approve"]).status.code(), Some(1));
+        estate.configure(&undeletable);
+        assert!(findings(&estate).contains(&"changed zone".into()), "{command} {attempt}");
+    }
+}
+
+#[test]
 fn a_change_after_the_plan_is_not_accepted_by_its_apply() {
     let settled = applied(&(server("") + &children(1)));
     // An update of the object, a new child, and a deleted child.
@@ -161,6 +179,13 @@ fn side_effects_reach_an_output_that_another_plan_has_changed() {
     apply(&estate, &with(2));
     estate.succeed(&["apply", "plan.bin"]);
     assert_eq!(estate.succeed(&["output", "-json", "both"]).json(), json!(["zone-b", 2]));
+}
+
+#[test]
+fn an_output_that_fails_with_a_side_effect_keeps_its_value() {
+    let output = "output \"rack\" { value = { zone-a = \"r1\" }[test_thing.server.zone] }\n";
+    let estate = applied(&(server("") + ATTACHMENT + output));
+    assert_eq!(estate.succeed(&["output", "-raw", "rack"]).stdout, "r1");
 }
 
 #[test]

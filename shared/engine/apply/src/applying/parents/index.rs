@@ -32,8 +32,8 @@ impl Child {
     pub(super) fn new(change: &ResourceInstanceChange, arguments: &[Value]) -> Child {
         let arguments: Vec<_> = arguments.iter().map(Value::unmark_deep).collect();
         let members = arguments.iter().filter_map(Value::as_map).flatten();
-        // The legacy SDK declares every `id` as an argument.
-        let members = members.filter(|(name, _)| &***name != "id");
+        // The legacy SDK declares every `id` as an argument, and a shared `region` would make every dependency a parent.
+        let members = members.filter(|(name, _)| !["id", "region"].contains(&&***name));
         let mut open: Vec<Value> = members.map(|(_, value)| value.clone()).collect();
         let mut strings = BTreeSet::new();
         while let Some(value) = open.pop() {
@@ -59,7 +59,8 @@ pub(super) struct Index {
     dependencies: HashSet<ConfigResource>,
     /// For each of those, the instance that has a string. `None` if several have it.
     by_value: HashMap<Scope, HashMap<String, Option<ResourceInstance>>>,
-    by_identifier: HashMap<String, BTreeSet<ResourceInstance>>,
+    /// For each ID or ARN, the instance of each type that has it. `None` if several have it, as permissions may share a statement ID.
+    by_identifier: HashMap<String, BTreeMap<String, Option<ResourceInstance>>>,
     /// By the child's type and the shared value.
     implicit: HashMap<(&'static str, String), ResourceInstance>,
     /// The provider and the dependencies of each object.
@@ -86,7 +87,10 @@ impl Index {
             serde_json::from_str(&object.attributes).unwrap_or_default();
         let string = |name: &str| attributes.get(name)?.as_str().filter(|it| !it.is_empty());
         for identifier in IDENTIFIERS.into_iter().filter_map(string) {
-            self.by_identifier.entry(identifier.into()).or_default().insert(address.clone());
+            let holders = self.by_identifier.entry(identifier.into()).or_default();
+            let ty = address.resource.ty.to_string();
+            let holder = holders.entry(ty).or_insert_with(|| Some(address.clone()));
+            holder.take_if(|holder| holder != address);
         }
         for (child, parent, shared) in IMPLICIT {
             if let Some(value) = string(shared).filter(|_| parent == &*address.resource.ty) {
@@ -126,8 +130,8 @@ impl Index {
             let named = dependencies.iter().filter_map(|known| known.get(string)?.as_ref());
             let mut named: Vec<_> = named.filter(is_parent).collect();
             if named.is_empty() {
-                named
-                    .extend(self.by_identifier.get(string).into_iter().flatten().filter(is_parent));
+                let holders = self.by_identifier.get(string).into_iter().flat_map(BTreeMap::values);
+                named.extend(holders.flatten().filter(is_parent));
             }
             named.extend(implicit.and_then(|(ty, ..)| self.implicit.get(&(*ty, string.clone()))));
             parents.extend(named.into_iter().cloned());

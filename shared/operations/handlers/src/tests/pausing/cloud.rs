@@ -38,6 +38,8 @@ pub(super) struct World {
     pub(super) meanwhile: Option<Box<dyn FnOnce() + Send>>,
     /// The ids of the objects that were read.
     pub(super) read: Vec<String>,
+    /// A number of calls, and how many seconds the first read after them takes.
+    pub(super) slow_read: Option<(usize, i64)>,
     /// Every read waits for this.
     pub(super) read_barrier: Option<Arc<Barrier>>,
     pub(super) refuses_passwords: bool,
@@ -143,6 +145,10 @@ impl Provider for Running {
         let (mut world, id) = (self.0.world.lock().unwrap(), text(&request.current, "id").unwrap());
 
         world.read.push(id.clone());
+        let calls = world.calls;
+        if let Some((_, seconds)) = world.slow_read.take_if(|(after, _)| *after == calls) {
+            self.0.clock.advance(seconds);
+        }
         let children = world.things.values().filter(|it| it.get("parent") == Some(&id)).count();
         let state = match world.things.contains_key(&id) || world.disk.contains_key(&id) {
             true => {

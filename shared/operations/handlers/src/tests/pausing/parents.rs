@@ -2,6 +2,7 @@
 
 use super::{PAST_THE_FIRST_THIRD, Scene, chain, errors};
 use crate::drift::suspects;
+use engine_model::environment::stop::Stop;
 use engine_model::saved_plan::UnverifiedPlan;
 
 #[tokio::test]
@@ -16,4 +17,26 @@ async fn a_parent_has_no_drift_after_a_pause() {
     let check = check.contents_for_showing();
     assert!(check.plan.drift.is_empty(), "{:?}", check.plan.drift);
     assert!(suspects(&scene.context, check).await.unwrap().is_empty());
+}
+
+#[tokio::test]
+async fn a_call_waits_for_the_next_invocation_if_reading_its_parent_has_used_its_time() {
+    let mut scene = Scene { estimate: 300, ..Scene::new(10) };
+    scene.apply(&chain(1, "")).await;
+    let added = r#"
+        resource "cloud_thing" "first" { name = "first" }
+        resource "cloud_thing" "child" {
+          name       = "child"
+          parent     = cloud_thing.t0.id
+          depends_on = [cloud_thing.first]
+        }
+    "#;
+    let plan = scene.plan(&(chain(1, "") + added)).await;
+    scene.world().slow_read = Some((2, 620));
+    assert!(scene.invoke(&plan, 1).await.is_to_be_continued());
+    assert_eq!(scene.world().changed, ["t0/", "first/"]);
+
+    scene.context.stop = Stop::new();
+    assert_eq!(errors(&scene.invoke(&plan, 1).await), "");
+    assert_eq!(scene.world().changed, ["t0/", "first/", "child/"]);
 }
