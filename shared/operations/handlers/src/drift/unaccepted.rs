@@ -185,3 +185,55 @@ fn replaced(whole: &Value, steps: &[PathStep], part: &Value) -> Value {
         false => child.clone(),
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use engine_model::record_format::key::EstateName;
+    use engine_transaction::estate::Estate;
+    use records::{Key, MemoryStore, RecordStore};
+    use std::sync::Arc;
+    use test_environment::{Counter, SetClock};
+
+    /// Records of release 5fbe3a42. Port 443 of the group is managed. Port 22 was opened outside, and an apply has recorded it.
+    const RELEASED: [(&str, &str); 2] = [
+        ("default/estate", include_str!("../../fixtures/unaccepted-5fbe3a42/estate.json")),
+        (
+            "default/r/i/aws_5fsecurity_5fgroup.web",
+            include_str!("../../fixtures/unaccepted-5fbe3a42/group.json"),
+        ),
+    ];
+
+    async fn unaccepted_rules(estate: &Estate) -> Vec<String> {
+        let reading = estate.read().await.unwrap();
+        let drift = reading.header.as_ref().unwrap().unaccepted_drift();
+        let listed = by_instance(drift, &reading.state, &MovedInstances::new());
+        let address: ResourceInstance = "aws_security_group.web".parse().unwrap();
+        let values = values_of(listed.get(&address), "ingress");
+        let group = record(&reading.state, &address).unwrap();
+        let rules = parts_of("aws_security_group").flat_map(|part| part.entries(&group));
+        let rules =
+            rules.filter(|rule| values.iter().any(|(_, it)| it.unaccepted.contains(&rule.digest)));
+        rules.map(|rule| rule.key).collect()
+    }
+
+    #[tokio::test]
+    async fn a_rule_that_a_release_has_listed_stays_unaccepted() {
+        let store = Arc::new(MemoryStore::new());
+        for (key, body) in RELEASED {
+            store.put_if_absent(&Key::new(key).unwrap(), body.into()).await.unwrap();
+        }
+        let (name, clock) = (EstateName::new("default").unwrap(), Arc::new(SetClock::at(0)));
+        let estate = Estate::open(store, "", name, clock, Arc::new(Counter::default())).unwrap();
+        assert_eq!(unaccepted_rules(&estate).await, ["ingress tcp 22 22 0.0.0.0/0"]);
+
+        let reading = estate.read().await.unwrap();
+        let (header, state) = (reading.header.as_ref().unwrap(), &reading.state);
+        let migrated = estate.change_unaccepted_drift(header, |drift, _| {
+            let objects = by_instance(std::mem::take(drift), state, &MovedInstances::new());
+            drift.objects = objects.into_iter().map(|(at, it)| (at.to_string(), it)).collect();
+        });
+        assert!(migrated.await.unwrap().unaccepted_drift().released.is_empty());
+        assert_eq!(unaccepted_rules(&estate).await, ["ingress tcp 22 22 0.0.0.0/0"]);
+    }
+}
