@@ -3,6 +3,7 @@
 use super::ApplyWalk;
 use super::adoption::{Objection, PlannedObject};
 use super::lookup::{Lookup, Search};
+use super::settling::Settling;
 use super::target::{FinalPlan, Target};
 use engine_evaluate::change_rules::{
     assert_object_compatible, assert_write_only_null, without_unknowns, without_write_only,
@@ -248,13 +249,21 @@ impl Target {
     ) {
         let settling = self.settling(change);
         let planned = PlannedObject::new(&plan.config, &plan.planned);
-        match self.walk.answer(self.walk.creates.left_by(&settling, claim, &planned)).await {
-            Some(listed) if !listed.candidates.is_empty() => {
-                self.doubt(claim, listed.candidates).await;
+        let left = self.walk.answer(self.walk.creates.left_by(&settling, claim, &planned)).await;
+        let is_complete = left.as_ref().map(|left| left.is_complete);
+        if let Some(left) = left.filter(|left| !left.objects.is_empty()) {
+            // Another run may have recorded such an object in the meantime.
+            let now = self.walk.recorder.records_now().await.ok();
+            let prior = now.as_ref().map_or(settling.prior, |now| &*now.state);
+            let candidates = Settling { prior, ..settling }.unrecorded(claim, &planned, left.objects);
+            if !candidates.is_empty() {
+                return self.doubt(claim, candidates).await;
             }
-            Some(listed) if listed.is_complete => self.restore(true).await,
-            Some(_) if !self.walk.has_cancelled() => {
-                let detail = unchecked("The provider did not list all objects of this type");
+        }
+        match is_complete {
+            Some(true) => self.restore(true).await,
+            Some(false) if !self.walk.has_cancelled() => {
+                let detail = unchecked("The provider did not list and read all objects of this type");
                 self.fail("A failed create could not be checked", detail);
                 self.restore(true).await;
             }

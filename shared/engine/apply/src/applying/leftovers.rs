@@ -4,13 +4,14 @@
 //! listed before its first such create. After a failure, only an object that is new since then, and that no other create of this
 //! apply has returned, can be the create's.
 
-use super::adoption::{Listed, PlannedObject};
+use super::adoption::{CreationTime, PlannedObject};
 use super::lookup::{aws, text};
 use super::settling::Settling;
 use engine_model::environment::stop::StopLevel;
 use engine_model::hashing::{HashMap, HashSet};
 use engine_model::record_format::body::Claim;
 use providers::{ApplyResourceResponse, ListedObject};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 use tokio::sync::{Mutex as AsyncMutex, OnceCell, OwnedMutexGuard};
@@ -20,6 +21,16 @@ use values::address::ProviderConfigAddress;
 /// How many identities are listed, and for how long. The first listing delays every create of its type.
 const MAX_IDENTITIES: i64 = 10_000;
 const MAX_IDENTITIES_TIME: Duration = Duration::from_secs(15);
+
+/// How long the new objects are read after a failure.
+const MAX_READING_TIME: Duration = Duration::from_secs(30);
+
+/// The new objects that a failed create may have made.
+pub(super) struct Leftovers {
+    pub(super) objects: Vec<Value>,
+    /// Whether every new object of the type was examined.
+    pub(super) is_complete: bool,
+}
 
 /// The creates of one walk, by resource type.
 #[derive(Default)]
@@ -39,7 +50,8 @@ type Scope = (ProviderConfigAddress, Option<String>);
 
 #[derive(Default)]
 struct Identities {
-    listed: HashSet<String>,
+    /// The identities, by their JSON text.
+    listed: BTreeMap<String, Value>,
     is_complete: bool,
 }
 
@@ -98,41 +110,52 @@ impl Creates {
         settling: &Settling<'_>,
         claim: &Claim,
         planned: &PlannedObject,
-    ) -> Listed {
+    ) -> Leftovers {
         let ty = &settling.address.resource.ty;
         let before = self.before(settling, &planned.config).await;
         let Identities { listed: mut new, is_complete } =
             identities(settling, &planned.config).await;
         let is_returned = |key: &String| self.with(ty, |own| own.returned.contains(key));
-        new.retain(|identity| !before.listed.contains(identity) && !is_returned(identity));
+        new.retain(|identity, _| !before.listed.contains_key(identity) && !is_returned(identity));
         if !new.is_empty() {
             let others: Vec<_> =
                 self.with(ty, |own| own.in_flight.iter().filter_map(Weak::upgrade).collect());
             for other in others {
                 drop(other.lock().await);
             }
-            new.retain(|identity| !is_returned(identity));
+            new.retain(|identity, _| !is_returned(identity));
         }
-        if new.is_empty() {
-            return Listed { candidates: Vec::new(), is_complete };
-        }
-        let is_new = |listed: &ListedObject| {
-            let id = listed.object.as_ref().and_then(|object| text(object, "id"));
-            listed.identity.as_ref().and_then(identity_text).is_some_and(|it| new.contains(&it))
-                && !id.is_some_and(|id| is_returned(&id))
-        };
         // A complete listing proves that an object is new, whatever the clocks say.
         let not_before = claim.started.filter(|_| !before.is_complete);
-        let similar = settling.list_similar(claim, planned, not_before, is_new).await;
-        Listed { is_complete: is_complete && similar.is_complete, ..similar }
+        let (mut objects, mut has_all) = (Vec::new(), true);
+        let read_all = async {
+            for identity in new.into_values() {
+                let read = settling.read_listed(identity).await;
+                has_all &= read.is_ok();
+                let Ok(Some(found)) = read else { continue };
+                let value = found.value.unmark_deep();
+                let is_another = text(&value, "id").is_some_and(|id| is_returned(&id))
+                    || CreationTime::of(settling.schema, &value).precedes(not_before);
+                if !is_another && settling.may_be_begun(&found, planned).await {
+                    objects.push(value);
+                }
+            }
+        };
+        let has_ended = tokio::select! {
+            biased;
+            () = Box::pin(read_all) => true,
+            () = settling.context.environment.clock.sleep(MAX_READING_TIME) => false,
+        };
+        Leftovers { objects, is_complete: is_complete && has_ended && has_all }
     }
 }
 
 async fn identities(settling: &Settling<'_>, config: &Value) -> Identities {
-    let (mut listed, mut has_all) = (HashSet::default(), true);
-    let take = |object: ListedObject| match object.identity.as_ref().and_then(identity_text) {
-        Some(identity) => listed.extend([identity]),
-        None => has_all = false,
+    let (mut listed, mut has_all) = (BTreeMap::new(), true);
+    let take = |object: ListedObject| {
+        let keyed = object.identity.and_then(|it| Some((identity_text(&it)?, it)));
+        has_all &= keyed.is_some();
+        listed.extend(keyed);
     };
     let is_complete = settling.list(config, false, MAX_IDENTITIES, MAX_IDENTITIES_TIME, take).await;
     Identities { listed, is_complete: is_complete && has_all }

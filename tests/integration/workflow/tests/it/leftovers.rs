@@ -66,6 +66,38 @@ fn a_refused_create_does_not_suspect_the_object_of_another_create_in_flight() {
     assert!(estate.in_doubt().is_empty() && estate.recorded().contains("test_thing.a"));
 }
 
+/// Whether a refused create is in doubt if another run creates an object with these arguments after the first listing.
+fn is_in_doubt_beside(arguments: &str, is_recorded: bool) -> bool {
+    let gate = "resource \"test_thing\" \"first\" {\n  name = \"first\"\n  provisioner \"local-exec\" {\n    \
+        command = \"while [ ! -e go ]; do sleep 0.05; done\"\n  }\n}\n";
+    let refused = "fail_on = \"create\"\n  size = 2\n  kind = \"x\"\n  tags = { team = \"x\" }\n  \
+        depends_on = [test_thing.first]";
+    let estate = Estate::new(&format!("{gate}{}{}", thing("a", refused), thing("b", arguments)));
+    let only = |target: &'static str| [APPLY, &[target]].concat();
+    let child = estate.command(&only("-target=test_thing.a")).envs(LISTING).spawn().unwrap();
+    eventually("the type was listed", || !estate.names().is_empty());
+    let other = estate.run(&only("-target=test_thing.b"));
+    let removed = (!is_recorded).then(|| estate.run(&["state", "rm", "test_thing.b"]));
+    estate.write("go", "");
+    Ran::of(child).assert_failed(&["refuses to create"]);
+    for ran in [Some(other), removed].into_iter().flatten() {
+        assert!(ran.status.success(), "{}", ran.said());
+    }
+    !estate.in_doubt().is_empty()
+}
+
+#[test]
+fn a_refused_create_does_not_suspect_what_another_run_has_recorded() {
+    assert!(!is_in_doubt_beside("size = 2", true));
+}
+
+#[test]
+fn a_new_object_fits_a_failed_create_unless_a_label_or_a_fixed_argument_differs() {
+    assert!(is_in_doubt_beside("size = 1", false));
+    assert!(!is_in_doubt_beside("kind = \"y\"", false));
+    assert!(!is_in_doubt_beside("tags = { team = \"y\" }", false));
+}
+
 #[test]
 fn creates_that_succeed_share_one_listing() {
     let estate = Estate::new(&thing("a", "count = 12"));

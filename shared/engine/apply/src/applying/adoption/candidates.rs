@@ -12,8 +12,8 @@ use engine_model::record_format::body::{Candidate, Claim};
 use providers::{ListRequest, ListedObject};
 use std::ops::ControlFlow;
 use std::time::Duration;
-use values::Value;
 use values::address::ResourceInstance;
+use values::{Path, Value};
 
 /// How many objects are examined, and for how long. A provider may read each one.
 const MAX_LISTED: i64 = 1000;
@@ -21,12 +21,8 @@ const MAX_LISTING_TIME: Duration = Duration::from_secs(30);
 
 const MAX_SHOWN: usize = 5;
 
-/// The result of looking for candidates.
-pub(crate) struct Listed {
-    pub(crate) candidates: Vec<Candidate>,
-    /// Whether every object of the type was examined.
-    pub(crate) is_complete: bool,
-}
+/// Arguments that tell objects apart although they can be updated. A create sends them with its first request, or leaves them empty.
+const LABELS: [&str; 5] = ["description", "display_name", "labels", "name", "tags"];
 
 impl Settling<'_> {
     /// The configuration that lists all objects of the type, if the provider can do that without arguments.
@@ -69,36 +65,62 @@ impl Settling<'_> {
         has_ended && !has_failed && count < limit
     }
 
-    /// The candidates of an unanswered create. A listing that fails shows fewer.
+    /// The candidates of an unanswered create, closest first. A listing that fails shows fewer.
     pub(crate) async fn list_candidates(&self, create: &UnansweredCreate<'_>) -> Vec<Candidate> {
         let planned = create.planned.filter(|_| create.claim.can_be_looked_up());
         let Some(planned) = planned else { return Vec::new() };
-        self.list_similar(create.claim, planned, create.started(), |_| true).await.candidates
+        let (mut similar, started) = (Vec::new(), create.started());
+        let take = |listed: ListedObject| {
+            let is_new = |o: &Value| !CreationTime::of(self.schema, o).precedes(started);
+            let object = listed.object.filter(is_new);
+            similar.extend(object.and_then(|o| Some((missing_arguments(&o, planned)?, o))));
+        };
+        self.list(&planned.config, true, MAX_LISTED, MAX_LISTING_TIME, take).await;
+        similar.sort_by_key(|(missing, _)| *missing);
+        let objects = similar.into_iter().map(|(_, object)| object).collect();
+        self.unrecorded(create.claim, planned, objects)
     }
 
-    /// The wanted, unrecorded objects that do not contradict the configuration, closest first. Those that report a creation time
-    /// before `started` are left out.
-    pub(crate) async fn list_similar(
+    /// Whether a new object may be what a create left after its first request. The provider sets many arguments by later requests, so
+    /// only a label, or an argument that no update can change, rules the object out.
+    pub(crate) async fn may_be_begun(&self, found: &Object, create: &PlannedObject) -> bool {
+        let value = found.value.unmark_deep();
+        if let (Some(prefix), Some(name)) = (text(&create.config, "name_prefix"), text(&value, "name"))
+            && !name.starts_with(&prefix)
+        {
+            return false;
+        }
+        let mut differing = Vec::new();
+        for (name, configured) in create.config.as_map().into_iter().flatten() {
+            if let (Some(own), Some(planned)) = (value.attribute(name), create.planned.attribute(name))
+                && !is_blank(configured)
+                && !planned.is_null()
+                && contradicts(&own, &planned)
+            {
+                if LABELS.contains(&&**name) {
+                    return false;
+                }
+                differing.push(Path::attribute(name.clone()));
+            }
+        }
+        if differing.is_empty() {
+            return true;
+        }
+        let found = Object { value, ..found.clone() };
+        let Ok(update) = self.plan_update(&found, &create.config).await else { return false };
+        !update.requires_replace.iter().any(|path| differing.iter().any(|it| path.starts_with(it)))
+    }
+
+    /// The first of these objects that no instance records, as candidates.
+    pub(crate) fn unrecorded(
         &self,
         claim: &Claim,
         planned: &PlannedObject,
-        started: Option<i64>,
-        is_wanted: impl Fn(&ListedObject) -> bool + Send + Sync,
-    ) -> Listed {
-        let (mut similar, mut has_all) = (Vec::new(), true);
-        let take = |listed: ListedObject| {
-            if is_wanted(&listed) {
-                has_all &= listed.object.is_some();
-                let is_new = |o: &Value| !CreationTime::of(self.schema, o).precedes(started);
-                let object = listed.object.filter(is_new);
-                similar.extend(object.and_then(|o| Some((missing_arguments(&o, planned)?, o))));
-            }
-        };
-        let has_ended = self.list(&planned.config, true, MAX_LISTED, MAX_LISTING_TIME, take).await;
+        objects: Vec<Value>,
+    ) -> Vec<Candidate> {
         let region = text(&planned.config, aws::REGION);
-        similar.sort_by_key(|(missing, _)| *missing);
         let recorded = self.recorded_ids();
-        let unrecorded = similar.into_iter().filter_map(|(_, object)| {
+        let unrecorded = objects.into_iter().filter_map(|object| {
             let id = text(&object, "id");
             if id.as_ref().is_some_and(|id| recorded.contains(id)) {
                 return None;
@@ -107,8 +129,7 @@ impl Settling<'_> {
             Some(Found { object, id: id.map(|id| in_region(id, region.as_ref())) })
         });
         let candidate = |found: Found| Objection::HasNoKey.against(found.shown_id(claim));
-        let candidates = unrecorded.take(MAX_SHOWN).map(candidate).collect();
-        Listed { candidates, is_complete: has_ended && has_all }
+        unrecorded.take(MAX_SHOWN).map(candidate).collect()
     }
 
     fn recorded_ids(&self) -> engine_model::hashing::HashSet<String> {

@@ -12,7 +12,6 @@ mod planned_object;
 mod unreadable;
 mod write_only;
 
-pub(super) use candidates::Listed;
 pub(super) use comparison::contradicts;
 pub(super) use creation_time::CreationTime;
 pub(super) use finishing::{Finishing, Unfinished};

@@ -287,6 +287,14 @@ impl Settling<'_> {
         Lookup::Found(Box::new(Found { object, id }))
     }
 
+    /// Reads the object that a listing has identified.
+    pub(super) async fn read_listed(&self, identity: Value) -> Result<Option<Object>, CallFailure> {
+        match self.import("", Some(identity)).await? {
+            Some(imported) => self.read_quietly(&imported).await,
+            None => Ok(None),
+        }
+    }
+
     async fn import_by(&self, locator: &Locator) -> Result<Option<Object>, CallFailure> {
         match locator {
             Locator::ImportId(id) => self.import(id, None).await,
