@@ -80,7 +80,7 @@ fn credentials_are_no_part_of_a_destination() {
 }
 
 #[test]
-fn a_missing_object_proves_nothing_if_a_release_stored_the_claim() {
+fn only_its_own_plan_repeats_a_create_that_a_release_has_claimed() {
     let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures");
     let killed = killed(HERE);
     for fixture in ["claims-bdb9b435/applying.json", "claims-5fbe3a42/applying.json"] {
@@ -90,12 +90,14 @@ fn a_missing_object_proves_nothing_if_a_release_stored_the_claim() {
             released["claim"][field] = own["claim"][field].clone();
         }
         std::fs::write(record_file(&killed), released.to_string()).unwrap();
-        for apply in [RESUME, TAKE_OVER] {
-            let estate = killed.copy();
-            remove_object(&estate, "new");
-            estate.run_with(apply, &CLOUD).assert_failed(&["does not say where the call went"]);
-            assert_eq!((estate.in_doubt().len(), estate.started("create")), (1, 1));
-        }
+        let (taken_over, resumed) = (killed.copy(), killed.copy());
+        remove_object(&taken_over, "new");
+        taken_over.run_with(TAKE_OVER, &CLOUD).assert_failed(&["does not say where the call went"]);
+        assert_eq!((taken_over.in_doubt().len(), taken_over.started("create")), (1, 1));
+        remove_object(&resumed, "new");
+        let ran = resumed.run_with(RESUME, &CLOUD);
+        assert!(ran.status.success(), "{}", ran.said());
+        assert_eq!(resumed.names(), ["new"]);
     }
     // An object that is found, and fits the call, is still adopted.
     assert!(killed.run_with(TAKE_OVER, &CLOUD).status.success());

@@ -38,6 +38,8 @@ pub(crate) struct UnansweredCreate<'a> {
     pub(super) estimate: Estimate,
     /// `None` if the claim does not have the values, and there is no plan.
     pub(super) planned: Option<&'a PlannedObject>,
+    /// Whether the provider is configured by the plan that sent the create.
+    pub(super) is_own: bool,
 }
 
 impl UnansweredCreate<'_> {
@@ -53,7 +55,7 @@ impl UnansweredCreate<'_> {
 
     /// The outcome if the provider shows no trace of the call. That proves nothing unless it has looked where the call went.
     fn not_found(&self) -> Decision {
-        if self.claim.details().destination.is_some() {
+        if self.is_own || self.claim.details().destination.is_some() {
             return Decision::NotMade;
         }
         let reason = "its record does not say where the call went";
