@@ -41,6 +41,9 @@ const NO_PLACE: [&str; 19] = [
     "token",
 ];
 
+/// An argument whose name ends in one of these words is no credential, even if it is sensitive.
+const PLACE: [&str; 7] = ["address", "endpoint", "host", "hostname", "project", "region", "url"];
+
 /// Attributes that a provider may fill from its environment, and that say where a new object is.
 const PLANNED_PLACES: [&str; 6] =
     ["account_id", "location", "project", "region", "subscription_id", "zone"];
@@ -142,7 +145,12 @@ async fn describe(settling: &Settling<'_>) -> Described {
         digest: digest([&name]),
         name: (!is_in_secret(&name, &config, false)).then_some(name),
     };
-    destination.region = read(settling, "aws_region", &["region", "name"]).await?.map(coordinate);
+    // The data source fails for the made-up regions of services that imitate AWS.
+    let region = match text(&config, aws::REGION) {
+        Some(region) => Some(region),
+        None => read(settling, "aws_region", &["region", "name"]).await?,
+    };
+    destination.region = region.map(coordinate);
     let skips = |name| config.attribute(name).and_then(|it| it.as_bool()) == Some(true);
     // With both settings, the provider never asks STS, which the endpoint may not offer.
     if !(skips("skip_credentials_validation") && skips("skip_requesting_account_id")) {
@@ -187,12 +195,16 @@ fn is_in_secret(text: &str, value: &Value, is_below_mark: bool) -> bool {
     found
 }
 
-/// The digests of the arguments that are set and may select a place. Without a list, whatever is sensitive is a credential.
+/// The digests of the arguments that are set and may select a place. Without a list, whatever else is sensitive is a credential.
 fn arguments(config: &Value, credentials: Option<Credentials>) -> BTreeMap<String, String> {
     let is_left_out = |path: &Path, value: &Value| {
         let is_credential = match credentials {
             Some(listed) => listed.covers(&path.to_string()),
-            None => value.marks().is_sensitive(),
+            None => {
+                let name = path.to_string();
+                let is_place = name.rsplit(['.', '_']).next().is_some_and(|it| PLACE.contains(&it));
+                value.marks().is_sensitive() && !is_place
+            }
         };
         is_credential || value.marks().is_ephemeral()
     };

@@ -64,6 +64,17 @@ fn an_apply_that_would_look_elsewhere_puts_a_create_in_doubt() {
 }
 
 #[test]
+fn a_sensitive_endpoint_is_compared_and_not_shown() {
+    let arguments = |host: &str| format!("{HERE}\n endpoint = sensitive(\"https://{host}.test\")");
+    let estate = killed(&arguments("planted-1"));
+    remove_object(&estate, "new");
+    estate.configure(&with_provider(&arguments("planted-2"), THING));
+    let ran = estate.run_with(TAKE_OVER, &CLOUD);
+    ran.assert_failed(&["another value for \"endpoint\""]);
+    assert!(!ran.said().contains("planted-"), "{}", ran.said());
+}
+
+#[test]
 fn credentials_are_no_part_of_a_destination() {
     let arguments = |secret: &str| {
         format!("{HERE}\n token = \"{secret}\"\n endpoint = \"https://ada:{secret}@inner.test/v1\"")
