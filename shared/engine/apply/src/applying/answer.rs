@@ -255,7 +255,8 @@ impl Target {
             // Another run may have recorded such an object in the meantime.
             let now = self.walk.recorder.records_now().await.ok();
             let prior = now.as_ref().map_or(settling.prior, |now| &*now.state);
-            let candidates = Settling { prior, ..settling }.unrecorded(claim, &planned, left.objects);
+            let candidates =
+                Settling { prior, ..settling }.unrecorded(claim, &planned, left.objects);
             if !candidates.is_empty() {
                 return self.doubt(claim, candidates).await;
             }
@@ -263,7 +264,8 @@ impl Target {
         match is_complete {
             Some(true) => self.restore(true).await,
             Some(false) if !self.walk.has_cancelled() => {
-                let detail = unchecked("The provider did not list and read all objects of this type");
+                let detail =
+                    unchecked("The provider did not list and read all objects of this type");
                 self.fail("A failed create could not be checked", detail);
                 self.restore(true).await;
             }

@@ -19,6 +19,7 @@ use engine_evaluate::provider::diagnostics::{failed_call, in_body};
 use engine_evaluate::provider::schemas::resource_schema;
 use engine_model::durations::{CallKind, PlannedCall, has_remote_effects};
 use engine_model::environment::hooks::HookObject;
+use engine_model::environment::stop::StopCause;
 use engine_model::object::{DeposedKey, Object, ObjectStatus, StoredObject};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::record_format::body::ClaimedAction;
@@ -276,6 +277,11 @@ impl Deletion<'_> {
         };
         announced.import_identity =
             walk.details_of_change(&self.settling(provider, schema), &announced).await;
+        // An interrupt may have arrived while the call was prepared.
+        if context.stop.cause() == Some(StopCause::Interrupt) {
+            walk.leave();
+            return false;
+        }
         match walk.recorder.begin(self.address, &announced).await {
             Ok(()) => {}
             Err(CallRefused::Unrecorded(e)) => {

@@ -118,6 +118,10 @@ impl ApplyWalk {
 
     fn stopped(&self, detail: &str) -> Diagnostic {
         let why = match self.context.stop.cause() {
+            Some(StopCause::Deadline) if self.context.stop.is_handing_over() => {
+                "The server was shutting down, so the provisioner was stopped. It may have done part of its work, \
+                 and this plan does not run it again."
+            }
             Some(StopCause::Deadline) => {
                 "This attempt of the apply reached its deadline, so the provisioner was stopped. It may have done \
                  part of its work, and this plan does not run it again."

@@ -48,7 +48,12 @@ impl Takeover<'_> {
         let InFlight { claim, recorded, .. } = self.in_flight;
         let values = claim.intent().values;
         let planned = values.and_then(|values| PlannedObject::load(settling.schema, &values));
-        let create = UnansweredCreate { claim, estimate: self.estimate, planned: planned.as_ref(), is_own: false };
+        let create = UnansweredCreate {
+            claim,
+            estimate: self.estimate,
+            planned: planned.as_ref(),
+            is_own: false,
+        };
         let finishing = match settling.settle_create(&create).await {
             Decision::NotMade => return Settled::Known(Box::new(not_made(recorded, claim))).into(),
             Decision::Adopt(object) => return self.record(settling, *object).into(),

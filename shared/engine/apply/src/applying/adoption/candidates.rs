@@ -85,14 +85,16 @@ impl Settling<'_> {
     /// only a label, or an argument that no update can change, rules the object out.
     pub(crate) async fn may_be_begun(&self, found: &Object, create: &PlannedObject) -> bool {
         let value = found.value.unmark_deep();
-        if let (Some(prefix), Some(name)) = (text(&create.config, "name_prefix"), text(&value, "name"))
+        if let (Some(prefix), Some(name)) =
+            (text(&create.config, "name_prefix"), text(&value, "name"))
             && !name.starts_with(&prefix)
         {
             return false;
         }
         let mut differing = Vec::new();
         for (name, configured) in create.config.as_map().into_iter().flatten() {
-            if let (Some(own), Some(planned)) = (value.attribute(name), create.planned.attribute(name))
+            if let (Some(own), Some(planned)) =
+                (value.attribute(name), create.planned.attribute(name))
                 && !is_blank(configured)
                 && !planned.is_null()
                 && contradicts(&own, &planned)
