@@ -157,7 +157,8 @@ fn selecting_an_object_hides_only_its_secret_members() {
 fn a_recorded_mark_outlasts_applies_that_do_not_know_the_secret() {
     let uses = |password: &str, size: u32| {
         format!(
-            "resource \"terraform_data\" \"it\" {{ input = {{ password = {password}, size = {size} }} }}"
+            "resource \"terraform_data\" \"it\" {{ input = {{ password = {password}, size = {size} }} }}\n\
+             output \"it\" {{ value = {password} }}"
         )
     };
     let scene = scene(&uses("local.up.password", 1), true);

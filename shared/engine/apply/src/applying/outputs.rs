@@ -18,7 +18,7 @@ use engine_evaluate::objects::codec::mark_by_schema;
 use engine_evaluate::provider::schemas::resource_schema;
 use engine_model::applied::Ending;
 use engine_model::hashing::HashMap;
-use engine_model::object::concealment::mark_stored;
+use engine_model::object::concealment::{keep_marks, mark_stored};
 use engine_model::plan::PlanMode;
 use engine_model::plan::changes::{Action, is_change};
 use engine_model::saved_plan::inputs::OutputDefinition;
@@ -176,7 +176,11 @@ fn merge(
             merged.outdated.push(name.clone());
         }
         let result = if writes { value } else { kept };
-        merged.outputs.extend(result.map(|value| (name.clone(), value.clone())));
+        let result = result.map(|value| match kept {
+            Some(kept) if !value.deep_marks().is_secret() => keep_marks(kept, value),
+            _ => value.clone(),
+        });
+        merged.outputs.extend(result.map(|value| (name.clone(), value)));
         let unwritten = record.filter(|_| !writes || value.is_none());
         merged.unwritten.extend(unwritten.map(|record| (name.clone(), record.clone())));
     }
