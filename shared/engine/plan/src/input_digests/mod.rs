@@ -31,8 +31,8 @@ pub(crate) fn record(context: &EvalContext, plan: &Plan) {
         working_directory: &context.environment.working_directory,
         digests: &inputs.files,
     };
-    (inputs.written, inputs.named) = (written.archives(), written.of_programs());
     inputs.programs = programs::read_once(context, plan);
+    (inputs.written, inputs.named) = (written.archives(), written.of_programs(&inputs.programs));
     let outputs = definitions::of_outputs(context, plan);
     inputs.assumptions = Some(Assumptions { outputs, ..Assumptions::default() });
     *write(&recording.result) = Some(inputs);

@@ -17,8 +17,6 @@ pub(super) struct Named {
     /// The string of the result that names it.
     pub(super) place: values::Path,
     pub(super) is_secret: bool,
-    /// Whether a function has read it or a planned value names it, even if not through this result.
-    pub(super) is_used: bool,
 }
 
 pub(super) struct NamedFiles<'a> {
@@ -62,12 +60,25 @@ impl<'a> NamedFiles<'a> {
                 paths.extend(used.filter(|path| self.is_file(path)).cloned());
             }
             let is_secret = value.marks().is_secret();
-            found.extend(paths.into_iter().map(|path| {
-                let is_used = self.used.contains_key(&normal(Path::new(&path)));
-                Named { path, place: place.clone(), is_secret, is_used }
+            found.extend(paths.into_iter().map(|path| Named {
+                path,
+                place: place.clone(),
+                is_secret,
             }));
         }
         found
+    }
+
+    /// Whether a function has read this path or a planned value names it, even if not through a result.
+    pub(super) fn is_used(&self, path: &str) -> bool {
+        self.used.contains_key(&normal(Path::new(path)))
+    }
+
+    /// The path as it is in every checkout. `None` if it is absolute and outside the root module.
+    pub(super) fn in_any_checkout(&self, path: &str) -> Option<String> {
+        let path = Path::new(path);
+        let relative = path.strip_prefix(self.working_directory).unwrap_or(path);
+        relative.is_relative().then(|| relative.display().to_string())
     }
 
     /// Adds a file, or a directory with the files in it that the plan uses.
@@ -84,7 +95,7 @@ impl<'a> NamedFiles<'a> {
         to.insert(self.used.get(path).cloned().unwrap_or_else(|| path.display().to_string()));
     }
 
-    fn is_file(&self, path: &str) -> bool {
+    pub(super) fn is_file(&self, path: &str) -> bool {
         self.files.kind(Path::new(path)).is_ok_and(|kind| kind == FileKind::File)
     }
 

@@ -128,8 +128,9 @@ impl WrittenFiles<'_> {
         written.collect()
     }
 
-    /// The files that the result of each program names.
-    pub fn of_programs(&self) -> BTreeMap<String, Vec<WrittenFile>> {
+    /// The files that the result of each program names. `read_once` is [`PlanInputs::programs`](super::PlanInputs::programs). Other
+    /// programs run again for providers, and may rewrite a file that holds a token.
+    pub fn of_programs(&self, read_once: &BTreeSet<String>) -> BTreeMap<String, Vec<WrittenFile>> {
         let is_program = |at: &ResourceInstance| {
             self.configuration.resource(&at.config()).is_some_and(runs_program)
         };
@@ -143,20 +144,34 @@ impl WrittenFiles<'_> {
         let has_actions = !self.plan.changes.actions.all.is_empty();
         let written = programs.into_iter().filter_map(|(address, planned)| {
             let block = address.config();
+            let is_awaited = awaited.contains(&block);
+            if !is_awaited && !read_once.contains(&block.to_string()) {
+                return None;
+            }
             let is_needed = has_actions || needed.contains(&block);
             let read = self.plan.reads.instances.get(address);
-            // By path: whether it is secret, and whether a change uses it.
+            // By path: whether it is secret, and whether the plan is seen to use it.
             let mut paths = BTreeMap::<String, (bool, bool)>::new();
             let result = &planned.current.as_ref()?.value;
             for found in named.in_result(planned.configuration.as_ref()?, result) {
                 let is_read = read.is_some_and(|read| read.covers(&found.place));
-                let (is_secret, is_used) = paths.entry(found.path).or_default();
+                let path = match is_read || named.is_used(&found.path) {
+                    true => Some(found.path),
+                    false => named.in_any_checkout(&found.path),
+                };
+                let Some(path) = path else { continue };
+                let is_seen = is_read || named.is_used(&path);
+                let (is_secret, is_used) = paths.entry(path).or_default();
                 *is_secret |=
                     found.is_secret || read.is_some_and(|read| read.is_sensitive(&found.place));
-                *is_used |= is_needed && (is_read || found.is_used) || awaited.contains(&block);
+                *is_used |= is_seen;
             }
-            let files =
-                paths.iter().filter_map(|(path, (secret, used))| self.file(path, *secret, *used));
+            // A change may also open a file under another name, or in a provisioner's command.
+            let may_use_any = (is_awaited || read.is_some_and(|read| read.is_compared()))
+                && !paths.iter().any(|(path, (_, is_used))| *is_used && named.is_file(path));
+            let files = paths.iter().filter_map(|(path, (is_secret, is_used))| {
+                self.file(path, *is_secret, is_needed && (*is_used || may_use_any))
+            });
             Some((address.to_string(), Vec::from_iter(files))).filter(|(_, all)| !all.is_empty())
         });
         written.collect()

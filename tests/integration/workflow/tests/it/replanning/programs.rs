@@ -76,6 +76,25 @@ fn a_program_runs_again_only_if_nothing_but_providers_use_it() {
 }
 
 #[test]
+fn a_program_that_only_providers_use_may_rewrite_its_file() {
+    let provider = "provider \"test\" {\n  alias = \"second\"\n  world = \"second\"\n  token = sensitive(file(data.external.build.result))\n}\n";
+    let user = thing("user", "provider = test.second\n  name = \"user\"");
+    let estate = planned("printf x >> token; printf token", &format!("{provider}{user}"));
+    succeed(&estate, APPLY);
+    assert_ne!(content(&estate, "token"), "x");
+}
+
+#[test]
+fn an_absolute_path_that_no_change_reads_is_looked_for_in_the_checkout_that_applies() {
+    let function = thing("function", "name = \"function\"\n  depends_on = [data.external.build]");
+    let first = planned("/bin/cat source > app.zip; printf \"$(pwd -P)/app.zip\"", &function);
+    delete(&first, "app.zip");
+    let second = first.copy();
+    succeed(&second, APPLY);
+    assert_eq!(content(&second, "app.zip"), "reviewed");
+}
+
+#[test]
 fn a_setting_asks_for_the_second_read() {
     let settings = "[language]\nread_again = [\"external\"]\n";
     let estate = planned_with(settings, "/bin/cat source", &thing("function", BY_PATH));
@@ -108,6 +127,7 @@ fn a_named_file_is_checked_and_built_again_however_the_result_names_it() {
         ),
         ("printf dist", "name = \"${data.external.build.result}/app.zip\""),
         ("echo wrote dist/app.zip", literal),
+        ("printf dist/app.zip", "name = sha1(data.external.build.command)"),
     ] {
         let estate = planned(&format!("{build}; {print}"), &thing("function", arguments));
         estate.write("dist/app.zip", "other");
