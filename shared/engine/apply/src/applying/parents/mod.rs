@@ -62,6 +62,8 @@ struct State {
     created: HashSet<ResourceInstance>,
     /// The parents of children that earlier invocations changed.
     of_earlier_calls: BTreeSet<ResourceInstance>,
+    /// The provider blocks whose children from earlier invocations have been added to `ended`.
+    caught_up: HashSet<ProviderConfigAddress>,
 }
 
 /// An object as its record has it.
@@ -175,8 +177,14 @@ impl Parents {
         before.get_or_try_init(note).await.map(drop)
     }
 
-    /// Reads the parents of the calls that have ended. Call this before a provider stops or loses its credentials.
+    /// Reads the parents of the calls that have ended, also in earlier invocations. Call this before a provider stops or loses its
+    /// credentials.
     pub(super) async fn read_again(&self, walk: &ApplyWalk) {
+        self.add_earlier_calls(walk);
+        self.read_ended(walk).await;
+    }
+
+    async fn read_ended(&self, walk: &ApplyWalk) {
         let ended = std::mem::take(&mut self.state().ended);
         let mut parents = std::mem::take(&mut self.state().outdated);
         parents.extend(ended.iter().flat_map(|it| self.parents_of(walk, it)));
@@ -207,7 +215,7 @@ impl Parents {
     /// Ends an invocation that leaves work. No record is written, because the remaining changes must see the same values as
     /// without a pause.
     pub(super) async fn pause(&self, walk: &ApplyWalk) {
-        self.read_again(walk).await;
+        self.read_ended(walk).await;
         if let Some(own) = self.log_changes(walk).await {
             warn(walk, self.log.left_unrecorded(&own).await);
         }
@@ -215,7 +223,6 @@ impl Parents {
 
     /// Ends the last invocation: reads the parents of all calls, and records their changes. Returns the new values.
     pub(super) async fn commit(&self, walk: &ApplyWalk) -> Vec<(ResourceInstance, Value)> {
-        self.add_earlier_calls(walk);
         self.read_again(walk).await;
         let Some(mut own) = self.log_changes(walk).await else { return Vec::new() };
         let after = std::mem::take(&mut self.state().after);
@@ -236,7 +243,16 @@ impl Parents {
     }
 
     fn add_earlier_calls(&self, walk: &ApplyWalk) {
+        let blocks: HashSet<_> = {
+            let state = &mut *self.state();
+            let running = state.providers.iter().cloned();
+            running.filter(|block| state.caught_up.insert(block.clone())).collect()
+        };
+        if blocks.is_empty() {
+            return;
+        }
         let changes = walk.plan.changes.resources.iter();
+        let changes = changes.filter(|change| blocks.contains(&change.provider.without_key()));
         for change in changes.filter(|change| walk.members.is_begun(&change.address)) {
             let now = self.recorded_or_planned(walk, &change.address);
             let now = now.map(|it| configurable_attributes(&it.schema.block, &it.object.value));
