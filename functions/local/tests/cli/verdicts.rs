@@ -97,7 +97,7 @@ fn an_unrelated_change_leaves_a_plan_as_it_was_and_a_related_one_refuses_it() {
 }
 
 #[test]
-fn what_was_looked_at_refuses_where_it_moves() {
+fn a_plan_is_stale_only_if_a_value_that_it_read_has_changed() {
     let scene = applied(PARTS);
     scene.succeed(&["plan", "-var=left=2", "-out=left.bin"]);
     let reads = scene.succeed(&["show", "-reads", "left.bin"]).stdout;
@@ -112,6 +112,10 @@ fn what_was_looked_at_refuses_where_it_moves() {
         json!({"path": ["output", "id"], "planned": "shared", "sensitive": false})
     );
     scene.succeed(&["apply", "-auto-approve", "-var=shared=2"]);
+    assert_eq!(scene.validate("left.bin", &[]).code, 0, "the plan does not read the version");
+    let renamed = PARTS.replace(r#"id = "shared""#, r#"id = "other""#);
+    std::fs::write(scene.path().join("main.tf"), renamed).unwrap();
+    scene.succeed(&["apply", "-auto-approve", "-target=terraform_data.shared"]);
     let refused = scene.validate("left.bin", &[]);
     assert_eq!(refused.code, 3, "{}", refused.stdout);
     assert_eq!(verdict(&refused, "records")["address"], "terraform_data.shared");
