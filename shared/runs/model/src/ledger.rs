@@ -374,8 +374,10 @@ impl Ledger {
         let run = self.runs.remove(position);
         let Some(outcome) = outcome else { return };
         match (run.scope, outcome.is_success(), &run.commit) {
-            (Scope::Destroy, true, _) => {
-                self.applied = None;
+            (Scope::Destroy, is_whole, _)
+                if is_whole || outcome == CommitOutcome::PartlyApplied =>
+            {
+                self.applied.take_if(|_| is_whole);
                 if run.commit.is_some() && run.commit == self.head {
                     self.planned.clone_from(&run.commit);
                 }

@@ -139,3 +139,16 @@ fn a_commit_that_the_host_cannot_compare_counts_as_a_rollback_but_leaves_no_hold
     reconcile(&mut ledger, &Proposal { since_applied: Order::Unknown, ..push("b") });
     assert_eq!((ledger.runs[0].rollback.as_deref(), &ledger.hold), (Some("a"), &None));
 }
+
+#[test]
+fn a_destroy_that_fails_halfway_holds_the_estate() {
+    for (outcome, is_held) in
+        [(CommitOutcome::PartlyApplied, true), (CommitOutcome::Refused, false)]
+    {
+        let mut ledger = applied_at_a();
+        let destroy = Proposal { scope: Scope::Destroy, trigger: Trigger::Request, ..push("b") };
+        reconcile(&mut ledger, &destroy);
+        ledger.close(&destroy.run, Some(outcome), 0);
+        assert_eq!((ledger.applied_commit(), ledger.hold.is_some()), (Some("a"), is_held));
+    }
+}
