@@ -111,3 +111,30 @@ fn retrying_a_stage_estate_by_estate_does_not_repeat_the_next_stage_each_time() 
     let runs = team.runs("live");
     assert!(runs.len() <= 3, "{runs:#?}");
 }
+
+#[test]
+fn a_revert_in_one_stage_is_noticed_on_a_merged_branch() {
+    let stages = "[[stages]]\nname = 'staging'\nestates = ['app']\n[[stages]]\nname = 'production'\nestates = ['live']";
+    let thing = |input: &str| format!("resource \"terraform_data\" \"a\" {{ input = {input:?} }}");
+    let (closed, open, tagged) = (thing("closed"), thing("open"), thing("closed and tagged"));
+    let team = Team::new(&[("app", "", ""), ("live", "", stages)]);
+    team.push(&[("app", &closed), ("live", &closed)]);
+    team.apply("app");
+    team.apply("live");
+    team.push(&[("app", &open), ("live", &open)]);
+    team.decide(&team.waiting("app"), "reject", "declined");
+    team.run_where("live", |run| run["code"] == "blocked");
+
+    let still_open = thing("open and tagged");
+    let both = [("app", &*tagged), ("live", &*still_open)];
+    team.git(&["checkout", "-qb", "side"]);
+    team.commit(&[("app", &closed)]);
+    team.commit(&both);
+    team.git(&["checkout", "-q", "main"]);
+    team.git(&["commit", "-qm", "Something else", "--allow-empty"]);
+    team.git(&["merge", "-q", "--no-ff", "--no-commit", "side"]);
+    team.push(&both);
+    team.apply("app");
+    let run = team.waiting("live")["run"].as_str().unwrap().to_owned();
+    plumb(&team, "grace", &["approve", &run], "yes\n").assert_refused("-override");
+}

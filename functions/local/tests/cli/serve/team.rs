@@ -62,7 +62,7 @@ impl Team {
         team
     }
 
-    fn git(&self, arguments: &[&str]) -> String {
+    pub(super) fn git(&self, arguments: &[&str]) -> String {
         let mut git = Command::new("git");
         git.args([
             "-c",

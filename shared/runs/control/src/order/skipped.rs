@@ -96,6 +96,23 @@ impl History<'_> {
         Ok(range.filter(|it| matches!(it.order, CommitOrder::Ahead | CommitOrder::Identical)))
     }
 
+    /// The range to `commit` from the last of `earlier` that it contains. All of those descend from the first, and the commits of merged
+    /// branches may be interleaved in them.
+    async fn since_parent(
+        &self,
+        earlier: &[&str],
+        commit: &str,
+    ) -> Result<Option<CommitRange>, StepError> {
+        let Some((first, others)) = earlier.split_first() else { return Ok(None) };
+        let Some(since_first) = self.forward(first, commit).await? else { return Ok(None) };
+        for other in others.iter().rev() {
+            if let Some(range) = self.forward(other, commit).await? {
+                return Ok(Some(range));
+            }
+        }
+        Ok(Some(since_first))
+    }
+
     async fn files(
         &self,
         estate: &EstateReference,
@@ -150,11 +167,11 @@ impl History<'_> {
             _ => return Ok(false),
         };
         let Some(between) = between.filter(|it| it.len() <= MOST_BETWEEN) else { return Ok(false) };
-        let mut before = skipped;
+        let mut descendants = vec![skipped];
         for commit in &between {
-            // A commit of a merged branch that lacks `before` counts with its merge.
-            let Some(edit) = self.forward(before, &commit.sha).await? else { continue };
-            before = &commit.sha;
+            // A commit of a merged branch that lacks `skipped` counts with its merge.
+            let Some(edit) = self.since_parent(&descendants, &commit.sha).await? else { continue };
+            descendants.push(&commit.sha);
             if overlap(files, self.files(earlier, Some(&edit)).await?.as_deref())
                 && self.files(self.estate, Some(&edit)).await?.is_none_or(|own| own.is_empty())
             {
