@@ -104,20 +104,26 @@ async fn has_moved(
     }
     let mut commits = Vec::new();
     if let Some(applied) = ledger.applied_commit() {
-        let added =
-            history.range(applied, &history.commit.sha).await?.and_then(|range| range.added);
-        let mut commits = vec![applied.to_owned()];
-        commits.extend(added.unwrap_or_default().into_iter().map(|commit| commit.sha));
-        let newest = commits.windows(2).rev().take(MOST_SEARCHED);
-        steps.extend(newest.map(|pair| (pair[0].clone(), pair[1].clone())));
+        let range = history.range(applied, &history.commit.sha).await?;
+        let mut before = applied.to_owned();
+        for commit in range.and_then(|range| range.added).unwrap_or_default() {
+            commits.push((std::mem::replace(&mut before, commit.sha.clone()), commit.sha));
+        }
     }
-    for (before, after) in steps {
-        let files =
-            history.range(&before, &after).await?.and_then(|range| range.paths).unwrap_or_default();
-        if files.iter().any(|file| Path::new(file).starts_with(directory))
-            && !own_files(states, gone, &[], &files).await?.is_empty()
-        {
-            return Ok(true);
+    let newest = commits.split_off(commits.len().saturating_sub(MOST_SEARCHED));
+    for (steps, is_complete) in [(pushes, true), (newest, commits.is_empty())] {
+        // An edit of `plumb.toml` plans every estate, so the first that this one has not applied is taken for its removal.
+        let mut awaits_removal = is_complete && !bundle.estates.contains_key(gone.0.as_str());
+        for (before, after) in steps {
+            let range = history.range(&before, &after).await?;
+            let files = range.and_then(|range| range.paths).unwrap_or_default();
+            let removes = files.iter().any(|file| file == project_settings::FILE)
+                && std::mem::take(&mut awaits_removal);
+            if files.iter().any(|file| Path::new(file).starts_with(directory))
+                && (removes || !own_files(states, gone, &[], &files).await?.is_empty())
+            {
+                return Ok(true);
+            }
         }
     }
     Ok(false)
