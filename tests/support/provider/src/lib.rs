@@ -10,6 +10,7 @@
 //! - `TEST_PROVIDER_REQUEST_TOKENS`: supports request tokens.
 //! - `TEST_PROVIDER_NAME_IDENTITY`: identifies a `test_thing` by its name.
 //! - `TEST_PROVIDER_ENGINE_VERSION`: gives a `test_thing` the argument `engine_version`, which services are known to set.
+//! - `TEST_PROVIDER_IMPORTS_NOTHING`: returns no object and no error for the import of a missing object.
 //! - `TEST_PROVIDER_GENERATES_CONFIGURATION`: generates the configuration of a `test_thing`.
 //! - `TEST_PROVIDER_ALL_CAPABILITIES`: plans deletes, and accepts objects that are moved from other types.
 //! - `TEST_PROVIDER_READ_MS`: makes every read of a resource take this long.

@@ -413,7 +413,8 @@ async fn a_run_that_no_summary_shows_is_recovered_when_its_estate_has_its_turn()
 #[tokio::test]
 async fn a_webhook_for_a_thousand_estates_starts_one_execution_and_reads_few_records() {
     // The first push creates the branch. Only the last lists its files, but it is not known what the estates use.
-    for (before, commits) in [("0", json!([])), ("a", json!([])), ("a", json!([{"added": ["x"]}]))] {
+    for (before, commits) in [("0", json!([])), ("a", json!([])), ("a", json!([{"added": ["x"]}]))]
+    {
         let fleet = fleet(1_000).await;
         let push = json!({
             "ref": "refs/heads/main", "before": before.repeat(40), "after": "b".repeat(40),
