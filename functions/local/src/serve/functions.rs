@@ -37,7 +37,7 @@ const INVOCATION: Duration = Duration::from_secs(15 * 60);
 /// The time limit of a step on the long runner, the same as in CodeBuild.
 const LONG_INVOCATION: Duration = Duration::from_secs(36 * 60 * 60);
 
-/// The function whose invocations have the long runner's time limit. With Lambda's, its lease would last until that limit instead of being
+/// The function whose invocations have twice Lambda's time limit. With Lambda's, its lease would last until that limit instead of being
 /// renewed, and a crash would block the estate for as long.
 const APPLY: &str = "ApplyFunction";
 
@@ -116,7 +116,7 @@ impl Resources for LocalFunctions {
                 if !is_reconcile(&payload) {
                     self.log.of_run(&estate, &run, step);
                 }
-                let time = if function == APPLY { time + LONG_INVOCATION } else { time };
+                let time = if function == APPLY { time + INVOCATION } else { time };
                 let answer =
                     tokio::time::timeout(time, self.invoked(slot, function, payload)).await;
                 match answer.map_err(|_| TaskError::late())?? {
@@ -239,7 +239,7 @@ impl Steps {
     fn runner(&self, function: &str) -> Runner {
         let now = self.clock.now();
         let after = |time: Duration| Deadline::at(now.saturating_add(time).unwrap_or(now));
-        let limit = if function == APPLY { LONG_INVOCATION } else { INVOCATION };
+        let limit = if function == APPLY { INVOCATION * 2 } else { INVOCATION };
         match function.ends_with("LongRunner") {
             true => Runner::new(Compute::ServeLong, now, after(LONG_INVOCATION)),
             false => {
