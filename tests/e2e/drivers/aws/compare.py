@@ -38,6 +38,9 @@ CHOSEN = [
 # Attributes whose whole value is drawn at random by IAM, in no form that a pattern could tell from other text.
 CHOSEN_ATTRIBUTES = ("policy_id", "unique_id")
 PLACEHOLDER = re.compile(r"<(time|[a-z_]+ \d+)>")
+# The parents of other resources. An apply records its effects on them, which Terraform reports as drift in the next plan.
+# Their values are still compared, in `resource_changes`.
+PARENT = re.compile(r"aws_(iam_policy|iam_role|internet_gateway|route_table|s3_bucket|security_group)\.|.*\.deliveries$")
 
 
 class Normaliser:
@@ -98,6 +101,12 @@ def compared(plan):
     })
 
 
+def recorded_by_apply(expected, drifted):
+    """The parents that have drifted in Terraform's plan, and are not among the addresses `drifted`."""
+    return [address for address, drift in expected["resource_drift"].items()
+            if PARENT.match(address) and drift["change"]["actions"] == ["update"] and address not in drifted]
+
+
 def differences(expected, actual, path=""):
     """Each place where the two differ, as text. JSON's types count: 1, 1.0, true and "1" are four values."""
     if isinstance(expected, dict) and isinstance(actual, dict):
@@ -128,7 +137,10 @@ def main():
                 json.dump(compared(load(actual)), file, indent=1, sort_keys=True, ensure_ascii=False)
                 file.write("\n")
         case [expected, actual]:
-            found = list(differences(load(expected), compared(load(actual))))
+            expected, actual = load(expected), compared(load(actual))
+            for address in recorded_by_apply(expected, actual["resource_drift"]):
+                del expected["resource_drift"][address]
+            found = list(differences(expected, actual))
             if found:
                 sys.exit("\n".join(found))
         case _:

@@ -13,7 +13,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from compare import differences, load
+from compare import differences, load, recorded_by_apply
 
 EXPECTED = Path(__file__).parent / "expected"
 
@@ -44,6 +44,8 @@ def terraform_json(plans):
     for path in plans.glob("*.json"):
         plan = json.loads(subprocess.check_output([os.environ["PLAN_READER"]], input=path.read_bytes()))
         parts = {part: len(plan.get(part, [])) for part in ("variables", "resource_changes", "resource_drift", "output_changes")}
+        drifted = [drift["address"] for drift in plan.get("resource_drift", [])]
+        parts["resource_drift"] += len(recorded_by_apply(load(EXPECTED / path.name), drifted))
         parts |= {part: resources(plan[part]["root_module"]) for part in ("planned_values", "configuration")}
         parts["prior_state"] = resources(plan.get("prior_state", {}).get("values", {}).get("root_module", {}))
         found[path.stem] = parts
