@@ -16,7 +16,7 @@ const LONGEST_SLEEP: Duration = Duration::from_secs(10);
 /// How often branches are compared with their estates, as in a stack.
 pub(crate) const CHECK_OF_BRANCHES: &str = "rate(5 minutes)";
 
-/// What a schedule starts.
+/// The work that a schedule starts.
 pub(crate) enum Job {
     /// Starts the runs that estates lack, for example after a lost webhook or an outage of the host.
     CheckBranches,

@@ -1,4 +1,4 @@
-//! What setup and doctor make of estates that run programs, whose inputs no plan shows.
+//! How setup and doctor handle estates that run programs, whose inputs no plan shows.
 
 use super::{ada, as_ada, repository, text};
 

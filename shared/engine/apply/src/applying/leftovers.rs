@@ -38,7 +38,7 @@ pub(super) struct Creates(Mutex<HashMap<Arc<str>, CreatesOfType>>);
 
 #[derive(Default)]
 struct CreatesOfType {
-    /// What existed before the first create, by provider configuration and the resource's own region.
+    /// The objects that existed before the first create, by provider configuration and the resource's own region.
     before: HashMap<Scope, Arc<OnceCell<Arc<Identities>>>>,
     /// Each is locked until its create has responded.
     in_flight: Vec<Weak<AsyncMutex<()>>>,

@@ -165,7 +165,7 @@ fn merge(
         };
         let writes = match definition {
             None => is_untouched,
-            // This is the change that the plan showed, whoever has the definition.
+            // This is the change that the plan showed, even if another run has changed the definition.
             Some(it) if is_untouched => is_ours(it) || is_shown && it.planned.is_some(),
             // The record has the value of a definition whose result the plan has not seen.
             Some(it) if it.is_changed() && it.is_pending => false,

@@ -130,7 +130,7 @@ pub(crate) fn member_path(path: &str, name: &str) -> String {
     if is_identifier(name) { format!("{path}.{name}") } else { format!("{path}[{name:?}]") }
 }
 
-/// What is known about the credentials in a value: the provider's list, or else the part of its schema that describes the value.
+/// Identifies the credentials in a value: the provider's list, or else the part of its schema that describes the value.
 #[derive(Clone, Copy)]
 enum Shape<'a> {
     /// An object with these attributes and nested blocks, or a collection of such objects.

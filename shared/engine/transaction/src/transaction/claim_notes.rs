@@ -1,4 +1,4 @@
-//! What a plan's claims tell other transactions, beyond the action.
+//! The notes that a plan's claims carry for other transactions, besides the action.
 
 use engine_model::hashing::HashMap;
 use engine_model::plan::changes::Action;

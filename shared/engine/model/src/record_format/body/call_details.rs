@@ -18,7 +18,7 @@ pub struct CallDetails {
     pub create: Option<CreateIntent>,
 }
 
-/// What a create was to make, and how its object can be found.
+/// The planned object of a create, and how to find it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct CreateIntent {
     /// The key of the object, which no object had just before the call.

@@ -1,4 +1,4 @@
-//! What a plan assumes about the estate, beyond the records of its write set and read set.
+//! A plan's assumptions about the estate, beyond the records of its write set and read set.
 
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
