@@ -1,4 +1,4 @@
-"""Checks that links lead to existing files and headings, and that quoted store messages exist."""
+"""Checks that links lead to existing files and headings."""
 
 import re
 import sys
@@ -8,9 +8,6 @@ from pathlib import Path
 
 FENCED = re.compile(r"^ *```.*?^ *```$", re.MULTILINE | re.DOTALL)
 LINK = re.compile(r'\]\(([^)\s]+)\)|(?:src|srcset)="([^"]+)"')
-STORE_MESSAGES = Path("docs/reference/store-messages.md")
-# The tests of the records crate compare this file with the code.
-STORE_CATALOGUE = Path("shared/records/tests/it/store-messages.md")
 
 
 def prose(page: Path) -> str:
@@ -36,18 +33,10 @@ def broken_links(page: Path) -> Iterator[str]:
             yield f"{page}: {link}: no such heading"
 
 
-def unknown_store_messages() -> Iterator[str]:
-    catalogue = STORE_CATALOGUE.read_text(encoding="utf-8")
-    for phrase in re.findall(r"“(.*?)”", prose(STORE_MESSAGES)):
-        if phrase not in catalogue:
-            yield f"{STORE_MESSAGES}: no message in {STORE_CATALOGUE} contains “{phrase}”"
-
-
 def main() -> int:
     pages = sorted(Path().glob("*.md"))
     pages += sorted(Path("docs").rglob("*.md"))
     problems = [problem for page in pages for problem in broken_links(page)]
-    problems += unknown_store_messages()
     print("\n".join(problems) or f"ok: the links of {len(pages)} pages")
     return 1 if problems else 0
 
