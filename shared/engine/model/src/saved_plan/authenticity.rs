@@ -72,8 +72,11 @@ fn reject(message: impl Into<String>) -> Verdict {
     Verdict::reject(Stage::Authenticity, RejectCode::Unauthentic, message)
 }
 
+/// The earlier engines whose plans this one is tested to apply. Releases 0.1.0 to 0.1.2 all recorded the same version.
+const COMPATIBLE_ENGINES: [&str; 1] = ["0.1.0"];
+
 fn engine(plan: &SavedPlan, facts: &AuthenticityFacts<'_>) -> Option<Verdict> {
-    (*plan.engine != *facts.engine).then(|| {
+    (*plan.engine != *facts.engine && !COMPATIBLE_ENGINES.contains(&&*plan.engine)).then(|| {
         reject("the plan was made by a different version of Plumbline")
             .compared(&plan.engine, facts.engine)
             .remedy(format!("apply it with version {}, or {PLAN_AGAIN}", plan.engine))

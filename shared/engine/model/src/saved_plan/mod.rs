@@ -43,7 +43,7 @@ use values::address::{AbsoluteResource, ProviderAddress, ResourceInstance, Resou
 pub const FORMAT: u16 = 3;
 /// The default time for which a plan may be applied, in seconds.
 pub const DEFAULT_EXPIRY: i64 = 24 * 60 * 60;
-/// The version of this engine: a plan is applied by the version that made it.
+/// The version of this engine, which each plan records.
 pub const ENGINE_VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// A plan with everything that it depends on.
