@@ -76,8 +76,9 @@ pub mod environment {
 
     /// Provider packages for functions: fetched from the deployment's mirror by lock file, verified, and kept while there is room.
     pub mod provider_mirror {
+        pub use crate::released::environment::install;
         pub use run_step::environment::provider_mirror::{
-            MirrorError, PackageFolder, UnpackedChecksums, install, mirrored_versions, package_key,
+            MirrorError, PackageFolder, UnpackedChecksums, mirrored_versions, package_key,
         };
     }
 

@@ -14,6 +14,7 @@ mod lock;
 mod mirroring;
 mod openpgp;
 mod package;
+mod parts;
 mod placing;
 mod platform;
 mod settings;
@@ -38,6 +39,8 @@ pub use lock::{Locks, ProviderLock};
 pub use mirroring::write_mirror_indexes;
 pub use openpgp::{SignatureError, Signer, verify_detached};
 pub use package::{Package, PackageError, ProviderPackages};
+#[doc(hidden)]
+pub use parts::PartList;
 pub use platform::{InvalidPlatform, Platform};
 pub use settings::InvalidSettings;
 pub use source::{Network, SourceError};

@@ -10,7 +10,7 @@ use super::layout;
 use super::platform::Platform;
 use super::source::{Expected, Network, PackageLocation};
 use super::staging::Staging;
-use super::unpack::unpack;
+use super::unpack::{Unverified, unpack};
 use super::version::Version;
 use crate::https::{self, HttpsError, retrying};
 use std::collections::BTreeSet;
@@ -140,20 +140,27 @@ impl Placing<'_> {
         expected: &Expected,
         allowed: &BTreeSet<PackageHash>,
     ) -> Result<StagedPackage, InstallError> {
-        let directory = staging.path().join("package");
-        let unpacked = unpack(archive, directory.clone()).await;
-        let unpacked = unpacked.map_err(|error| self.unpack_error(error))?;
-        let hash = unpacked.files_hash.clone();
-        let mut found = vec![hash.clone(), unpacked.archive_hash.clone()];
-        found.extend_from_slice(&unpacked.other_hashes);
+        let unpacked = unpack(archive, staging.path().join("package")).await;
+        let (files, checksums) = unpacked.map_err(|error| self.unpack_error(error))?;
+        let found = checksums.all();
         if let Expected::AnyOf(announced) = expected
             && !is_among(&found, announced)
         {
-            return Err(self.wrong(unpacked.archive_hash, announced.clone()));
+            return Err(self.wrong(checksums.archive, announced.clone()));
         }
         self.check_locked(allowed, &found)?;
+        self.accept(files, checksums.files).await
+    }
+
+    /// Makes the programs of a package executable, once its files are known to have the checksum `hash`.
+    pub(super) async fn accept(
+        &self,
+        files: Unverified,
+        hash: PackageHash,
+    ) -> Result<StagedPackage, InstallError> {
+        let directory = files.directory.clone();
         self.check_program(&directory)?;
-        let executable = blocking(move || unpacked.make_executable()).await;
+        let executable = blocking(move || files.make_executable()).await;
         executable.map_err(|error| self.files(&directory, error))?;
         Ok(StagedPackage { directory, hash })
     }
@@ -219,7 +226,7 @@ impl Placing<'_> {
         InstallError::ChecksumMismatch { provider, version }
     }
 
-    fn unpack_error(&self, reason: UnpackError) -> InstallError {
+    pub(super) fn unpack_error(&self, reason: UnpackError) -> InstallError {
         let (provider, version) = self.names();
         match reason {
             UnpackError::Files(error) => self.files(&self.target(), error),

@@ -4,11 +4,13 @@ use super::archive::{ArchiveSource, PackageArchive, PackageLimits};
 use super::error::InstallError;
 use super::hash::PackageHash;
 use super::lock::ProviderLock;
-use super::placing::Placing;
+use super::parts::{self, PartList};
+use super::placing::{Placing, StagedPackage};
 use super::platform::Platform;
 use super::source::Expected;
 use super::verified::{MovedPackage, remembered_hash};
 use crate::cache::CacheStore;
+use std::fs::File;
 use std::path::PathBuf;
 use std::sync::Arc;
 use values::address::ProviderAddress;
@@ -66,6 +68,48 @@ impl StreamingInstaller {
         placing.remove_package().await?;
         let staging = placing.staging().await?;
         let package = placing.stage(&staging, archive, &Expected::Anything, &lock.hashes).await?;
+        self.finish(&placing, package).await
+    }
+
+    /// Verifies an archive against the lock, and writes its content to `to` in parts. Nothing is installed.
+    #[doc(hidden)]
+    pub async fn split(
+        &self,
+        provider: &ProviderAddress,
+        lock: &ProviderLock,
+        archive: PackageArchive<'_>,
+        to: File,
+    ) -> Result<PartList, InstallError> {
+        let placing = self.placing(provider, lock);
+        let list = parts::split(archive, to).await.map_err(|error| placing.unpack_error(error))?;
+        if list.matches(lock) { Ok(list) } else { Err(placing.lock_mismatch_error()) }
+    }
+
+    /// Like [`Self::install`], from what [`Self::split`] has written. `source` may be untrusted, but **`list` must be authentic**,
+    /// because only it ties the parts to the lock's checksums.
+    #[doc(hidden)]
+    pub async fn install_parts(
+        &self,
+        provider: &ProviderAddress,
+        lock: &ProviderLock,
+        list: &PartList,
+        source: &dyn ArchiveSource,
+    ) -> Result<PackageHash, InstallError> {
+        let placing = self.placing(provider, lock);
+        let hash = list.files_hash().filter(|_| list.matches(lock));
+        let hash = hash.ok_or_else(|| placing.lock_mismatch_error())?;
+        placing.remove_package().await?;
+        let staging = placing.staging().await?;
+        let files = parts::join(list, source, staging.path().join("package")).await;
+        let files = files.map_err(|error| placing.unpack_error(error))?;
+        self.finish(&placing, placing.accept(files, hash).await?).await
+    }
+
+    async fn finish(
+        &self,
+        placing: &Placing<'_>,
+        package: StagedPackage,
+    ) -> Result<PackageHash, InstallError> {
         let moved = MovedPackage::before_move(&package.directory, &placing.target()).await;
         placing.move_into_place(&package).await?;
         // If the checksum cannot be cached, the package is hashed again before it runs.

@@ -18,19 +18,70 @@ const EXECUTABLE: u32 = 0o111;
 /// The size in bytes from which a file is worth a second thread.
 const LARGE: u64 = 1 << 20;
 
-/// The files of an archive, which are not verified yet and therefore not executable.
-pub(super) struct Unpacked {
+/// Every checksum under which a lock file or a mirror may know one package.
+pub(super) struct Checksums {
     /// The `h1:` checksum of the unpacked directory.
-    pub(super) files_hash: PackageHash,
-    /// Other `h1:` checksums that lock files and mirrors have for the same package: that of the archive's entries, which counts
-    /// directories as Terraform does, and those that earlier versions of Plumbline computed from the declared names.
-    pub(super) other_hashes: [PackageHash; 3],
+    pub(super) files: PackageHash,
     /// The `zh:` checksum of the archive.
-    pub(super) archive_hash: PackageHash,
+    pub(super) archive: PackageHash,
+    /// Other `h1:` checksums: that of the archive's entries, which counts directories as Terraform does, and those that earlier
+    /// versions of Plumbline computed from the declared names.
+    others: [PackageHash; 3],
+}
+
+impl Checksums {
+    /// `entries` has each entry with the SHA-256 of its content.
+    pub(super) fn of(entries: &[(Destination, Vec<u8>)], archive: PackageHash) -> Checksums {
+        let hash = |name: fn(&Destination) -> Option<String>| {
+            let named = entries.iter().filter_map(|(to, digest)| Some((name(to)?, digest.clone())));
+            PackageHash::of_digests(named.collect())
+        };
+        let others = [
+            hash(|to| Some(to.name.clone())),
+            hash(|to| Some(to.declared_name.clone())),
+            hash(|to| to.file_mode.and_then(|_| enclosed_path(&to.declared_name))),
+        ];
+        Checksums { files: hash(|to| to.file_mode.map(|_| to.relative.clone())), archive, others }
+    }
+
+    pub(super) fn all(&self) -> Vec<PackageHash> {
+        [&self.files, &self.archive].into_iter().chain(&self.others).cloned().collect()
+    }
+}
+
+/// The files of a package, which are not verified yet and therefore not executable.
+pub(super) struct Unverified {
+    pub(super) directory: PathBuf,
     programs: Vec<(PathBuf, Permissions)>,
 }
 
-impl Unpacked {
+impl Unverified {
+    /// Creates the empty directory.
+    pub(super) fn create(directory: PathBuf) -> io::Result<Unverified> {
+        fs::create_dir(&directory)?;
+        Ok(Unverified { directory, programs: Vec::new() })
+    }
+
+    /// Creates a directory, or an empty file, which it returns.
+    pub(super) fn add(&mut self, destination: &Destination) -> Result<Option<File>, UnpackError> {
+        let path = self.directory.join(&destination.relative);
+        let Some(mode) = destination.file_mode else {
+            fs::create_dir_all(&path)?;
+            return Ok(None);
+        };
+        let file = create(&path, mode).map_err(|error| match error.kind() {
+            io::ErrorKind::AlreadyExists => UnpackError::Duplicate(destination.name.clone()),
+            _ => error.into(),
+        })?;
+        if mode & EXECUTABLE != 0 {
+            // The new file's permissions show which bits the umask allows.
+            let permissions = file.metadata()?.permissions();
+            file.set_permissions(Permissions::from_mode(OWNER))?;
+            self.programs.push((path, permissions));
+        }
+        Ok(Some(file))
+    }
+
     /// Gives programs the permissions that the archive has for them.
     pub(super) fn make_executable(self) -> io::Result<()> {
         self.programs.into_iter().try_for_each(|(path, mode)| fs::set_permissions(path, mode))
@@ -44,57 +95,22 @@ impl Unpacked {
 pub(super) async fn unpack(
     archive: PackageArchive<'_>,
     directory: PathBuf,
-) -> Result<Unpacked, UnpackError> {
-    let read = archive.read(move |entries, reader| write_entries(entries, reader, &directory));
-    let (Written { entries, programs }, archive_hash) = read.await?;
-    let hash = |name: fn(&Destination) -> Option<String>| {
-        let named = entries.iter().filter_map(|(to, digest)| Some((name(to)?, digest.clone())));
-        PackageHash::of_digests(named.collect())
-    };
-    let files_hash = hash(|to| to.file_mode.map(|_| to.relative.clone()));
-    let other_hashes = [
-        hash(|to| Some(to.name.clone())),
-        hash(|to| Some(to.declared_name.clone())),
-        hash(|to| to.file_mode.and_then(|_| enclosed_path(&to.declared_name))),
-    ];
-    Ok(Unpacked { files_hash, other_hashes, archive_hash, programs })
-}
-
-#[derive(Default)]
-struct Written {
-    /// Each entry with the SHA-256 of its content.
-    entries: Vec<(Destination, Vec<u8>)>,
-    programs: Vec<(PathBuf, Permissions)>,
-}
-
-fn write_entries(
-    entries: &[Entry],
-    reader: &mut ArchiveReader,
-    directory: &Path,
-) -> Result<Written, UnpackError> {
-    let destinations = entries.iter().map(Destination::of).collect::<Result<Vec<_>, _>>()?;
-    fs::create_dir(directory)?;
-    let mut written = Written::default();
-    for (entry, destination) in entries.iter().zip(destinations) {
-        let path = directory.join(&destination.relative);
-        let Some(mode) = destination.file_mode else {
-            fs::create_dir_all(&path)?;
-            written.entries.push((destination, extract(entry, reader, io::sink())?));
-            continue;
-        };
-        let file = create(&path, mode).map_err(|error| match error.kind() {
-            io::ErrorKind::AlreadyExists => UnpackError::Duplicate(destination.name.clone()),
-            _ => error.into(),
-        })?;
-        if mode & EXECUTABLE != 0 {
-            // The new file's permissions show which bits the umask allows.
-            let permissions = file.metadata()?.permissions();
-            file.set_permissions(Permissions::from_mode(OWNER))?;
-            written.programs.push((path, permissions));
+) -> Result<(Unverified, Checksums), UnpackError> {
+    let read = archive.read(move |entries, reader| {
+        let destinations = entries.iter().map(Destination::of).collect::<Result<Vec<_>, _>>()?;
+        let mut files = Unverified::create(directory)?;
+        let mut digests = Vec::new();
+        for (entry, destination) in entries.iter().zip(destinations) {
+            let digest = match files.add(&destination)? {
+                Some(file) => extract(entry, reader, file)?,
+                None => extract(entry, reader, io::sink())?,
+            };
+            digests.push((destination, digest));
         }
-        written.entries.push((destination, extract(entry, reader, file)?));
-    }
-    Ok(written)
+        Ok((files, digests))
+    });
+    let ((files, digests), archive_hash) = read.await?;
+    Ok((files, Checksums::of(&digests, archive_hash)))
 }
 
 fn create(path: &Path, mode: u32) -> io::Result<File> {
@@ -103,7 +119,7 @@ fn create(path: &Path, mode: u32) -> io::Result<File> {
 }
 
 /// Returns the SHA-256 of the content.
-fn extract(
+pub(super) fn extract(
     entry: &Entry,
     reader: &mut ArchiveReader,
     to: impl io::Write + Send,
@@ -117,20 +133,24 @@ fn extract(
 }
 
 /// Where an entry is written.
-struct Destination {
+pub(super) struct Destination {
     name: String,
     declared_name: String,
     /// The path below the package's directory, without `.` and `..`.
-    relative: String,
+    pub(super) relative: String,
     /// `None` for a directory.
-    file_mode: Option<u32>,
+    pub(super) file_mode: Option<u32>,
 }
 
 impl Destination {
-    fn of(entry: &Entry) -> Result<Destination, UnpackError> {
-        let (name, declared_name) = (entry.name.clone(), entry.declared_name.clone());
+    pub(super) fn of(entry: &Entry) -> Result<Destination, UnpackError> {
+        let declared_name = entry.declared_name.clone();
+        Ok(Destination { declared_name, ..Destination::named(entry.name.clone(), entry.mode)? })
+    }
+
+    pub(super) fn named(name: String, mode: Option<u32>) -> Result<Destination, UnpackError> {
         let Some(relative) = enclosed_path(&name) else { return Err(UnpackError::Outside(name)) };
-        let file_mode = (!name.ends_with('/')).then(|| entry.mode.unwrap_or(UNKNOWN));
+        let file_mode = (!name.ends_with('/')).then(|| mode.unwrap_or(UNKNOWN));
         if !file_mode.is_none_or(is_regular) {
             return Err(UnpackError::Special(name));
         }
@@ -138,7 +158,7 @@ impl Destination {
         if name.contains('\n') {
             return Err(io::Error::other("a file name contains a newline").into());
         }
-        Ok(Destination { name, declared_name, relative, file_mode })
+        Ok(Destination { declared_name: name.clone(), name, relative, file_mode })
     }
 }
 

@@ -23,7 +23,7 @@ use run_step::environment::estate_inputs::{Session, SessionName};
 use run_step::environment::function::FunctionEnvironmentError;
 use run_step::environment::local::Handover;
 use run_step::environment::provider_cache::ProviderUse;
-use run_step::environment::provider_mirror::{MirrorError, UnpackedChecksums};
+use run_step::environment::provider_mirror::{self, MirrorError, PackageFolder, UnpackedChecksums};
 use run_store::states::RunStates;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -72,7 +72,7 @@ impl FunctionEnvironment {
 
     /// The deployment's settings.
     pub async fn deployment(&self) -> Result<Deployment, FunctionEnvironmentError> {
-        self.working().deployment().await.map(Deployment::from)
+        self.working().deployment().await.map(Arc::unwrap_or_clone).map(Deployment::from)
     }
 
     /// The stores of an estate.
@@ -169,4 +169,16 @@ impl ProviderSources {
     ) -> Result<Version, MirrorError> {
         self.0.newest(provider, constraints).await
     }
+}
+
+/// Installs every locked package in the folder from its archive, and returns their locations.
+///
+/// # Errors
+/// If a package is missing, does not fit, or does not match its lock.
+pub async fn install(
+    mirror: &dyn ArtifactStore,
+    locks: &providers::install::Locks,
+    folder: &PackageFolder,
+) -> Result<providers::install::ProviderPackages, MirrorError> {
+    provider_mirror::install(mirror, &records::MemoryStore::new(), locks, folder).await
 }

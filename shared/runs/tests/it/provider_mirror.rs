@@ -2,7 +2,9 @@
 
 use bytes::Bytes;
 use providers::install::{Locks, PackageHash, Platform, ProviderLock};
-use records::{ArtifactEntry, ArtifactStore, Key, MemoryArtifacts, PutMode, StoreError};
+use records::{
+    ArtifactEntry, ArtifactStore, Key, MemoryArtifacts, MemoryStore, PutMode, StoreError,
+};
 use run_step::environment::provider_mirror;
 use run_step::environment::provider_mirror::{
     MirrorError, PackageFolder, UnpackedChecksums, package_key,
@@ -62,7 +64,9 @@ impl Scene {
             baked: Some(self.directory.path().join("baked")),
             checksums: self.checksums.clone(),
         };
-        let packages = provider_mirror::install(&self.mirror, &self.locks, &folder).await?;
+        let packages =
+            provider_mirror::install(&self.mirror, &MemoryStore::new(), &self.locks, &folder)
+                .await?;
         let verified = |provider| packages.verified(provider).is_ok();
         Ok(self.locks.0.keys().map(verified).collect())
     }
@@ -173,7 +177,9 @@ async fn concurrent_steps_of_one_process_download_a_package_once() {
     let (root, checksums) = (scene.directory.path().join("folder"), scene.checksums.clone());
     let folder = PackageFolder { root, room: u64::MAX, baked: None, checksums };
     let mirror = LookUps(&scene.mirror, AtomicUsize::new(0));
-    let installs = [(); 4].map(|()| provider_mirror::install(&mirror, &scene.locks, &folder));
+    let lists = MemoryStore::new();
+    let installs =
+        [(); 4].map(|()| provider_mirror::install(&mirror, &lists, &scene.locks, &folder));
     futures::future::try_join_all(installs).await.unwrap();
     assert_eq!(mirror.1.into_inner(), 1);
 }

@@ -25,6 +25,10 @@ pub enum UnpackError {
     /// It exceeds the size limits.
     #[error("the archive exceeds the limit of {} files or {} bytes when unpacked; the package was discarded", .0.entries, .0.unpacked)]
     TooLarge(PackageLimits),
+    /// A stored part of the package is not the one that its list names.
+    #[doc(hidden)]
+    #[error("a part of the package does not match its checksum; the package was discarded")]
+    ChangedPart,
     /// Files cannot be written.
     #[error("{0}")]
     Files(#[from] io::Error),

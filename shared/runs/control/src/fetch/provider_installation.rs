@@ -8,13 +8,16 @@ use modules::bundle::{BundleFile, BundleFiles};
 use project_settings::paths::normalize;
 use providers::install::{Locks, Network, Platform, ProviderLock, VersionConstraints};
 use providers::services::Services;
-use records::{ArtifactStore, Key, PutMode, StoreError};
+use records::{ArtifactStore, Key, PutMode, RecordStore, StoreError};
 use run_model::deployment::Deployment;
+use run_model::reference::Mode;
 use run_step::environment::function::{FunctionEnvironment, FunctionEnvironmentError, OpenBundle};
 use run_step::environment::mirrored_archive::MirroredArchive;
-use run_step::environment::path_lock;
-use run_step::environment::provider_mirror::{MirrorError, mirrored_versions, package_key};
+use run_step::environment::provider_mirror::{
+    MirrorError, installer, mirrored_versions, package_key,
+};
 use run_step::environment::provider_sources::ProviderSources;
+use run_step::environment::{package_parts, path_lock};
 use run_step::error::StepError;
 use run_step::step::Step;
 use run_store::artifact;
@@ -71,7 +74,9 @@ pub(super) async fn install(
     let network = Network { services, now: environment.clock.seconds() };
     let sources = ProviderSources::new(&deployment, network, Platform::current());
     let mirror = environment.provider_mirror(step.run.mode).await?;
-    let mirroring = Mirroring { deployment: &deployment, sources, mirror: &*mirror, environment };
+    let part_lists = (step.run.mode != Mode::Plan).then(|| step.states.store());
+    let mirroring =
+        Mirroring { deployment: &deployment, sources, mirror: &*mirror, part_lists, environment };
     if has_lock_file {
         for (provider, lock) in &bundle.locks.0 {
             mirroring.add(provider, lock).await.map_err(FunctionEnvironmentError::from)?;
@@ -96,27 +101,44 @@ struct Mirroring<'a> {
     deployment: &'a Deployment,
     sources: ProviderSources,
     mirror: &'a dyn ArtifactStore,
+    /// The store for lists of parts. A preview has none, because every run trusts those lists.
+    part_lists: Option<&'a dyn RecordStore>,
     environment: &'a FunctionEnvironment,
 }
 
 impl Mirroring<'_> {
-    /// Downloads a provider package into the mirror, unless it is there already. Does nothing if the deployment configures no download
-    /// source for the provider: the Lambda function's image may include it, so the step that needs it reports if it is missing.
+    /// Gives the mirror a provider's archive and its parts, unless it has them. A missing archive is no error if the deployment has no
+    /// source for it: the function may have the package already, so the step that needs it reports if it is missing.
     async fn add(
         &self,
         provider: &ProviderAddress,
         lock: &ProviderLock,
     ) -> Result<(), MirrorError> {
-        if !self.deployment.has_source_for(provider) {
-            return Ok(());
-        }
         let key = key_of(provider, lock)?;
         let _turn = path_lock::lock(&self.environment.package_root().join(key.as_str())).await;
-        if self.mirror.list(key.as_str()).await?.iter().any(|entry| entry.key == key) {
-            return Ok(());
+        let archive = match MirroredArchive::find(self.mirror, key.clone()).await {
+            Err(MirrorError::Absent { .. }) if self.deployment.has_source_for(provider) => {
+                self.download(&key, provider, lock).await?;
+                MirroredArchive::find(self.mirror, key).await?
+            }
+            Err(MirrorError::Absent { .. }) => return Ok(()),
+            found => found?,
+        };
+        if let Some(lists) = self.part_lists.filter(|_| !lock.hashes.is_empty()) {
+            let installer = installer(self.environment.scratch.clone());
+            package_parts::add(&installer, archive, lists, provider, lock).await;
         }
+        Ok(())
+    }
+
+    async fn download(
+        &self,
+        key: &Key,
+        provider: &ProviderAddress,
+        lock: &ProviderLock,
+    ) -> Result<(), MirrorError> {
         let archive = self.sources.download(&self.environment.scratch, provider, lock).await?;
-        match self.mirror.put_file(&key, &archive.path, PutMode::Create).await {
+        match self.mirror.put_file(key, &archive.path, PutMode::Create).await {
             // Another run has stored the package first. It is verified against this lock when it is unpacked.
             Err(StoreError::AlreadyExists { .. }) => Ok(()),
             stored => Ok(stored?),
@@ -143,6 +165,8 @@ impl Mirroring<'_> {
         self.add(provider, &lock).await?;
         let archive = MirroredArchive::find(self.mirror, key_of(provider, &lock)?).await?;
         lock.hashes.insert(archive.hash().await?);
+        // Parts need a checksum to match.
+        self.add(provider, &lock).await?;
         Ok(lock)
     }
 }

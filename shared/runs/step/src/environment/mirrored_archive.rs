@@ -1,11 +1,11 @@
-//! The archive of a provider package in a deployment's mirror, read in parts.
+//! The archive of a provider package in a deployment's mirror, read by ranges.
 
 use super::mirror_error::MirrorError;
 use async_trait::async_trait;
 use aws_lc_rs::digest::{Context, SHA256};
 use bytes::Bytes;
 use providers::install::{ArchiveSource, InstallError, PackageHash};
-use records::{ArtifactStore, Key};
+use records::{ArtifactEntry, ArtifactStore, Key};
 use std::io;
 use std::ops::Range;
 
@@ -13,9 +13,11 @@ use std::ops::Range;
 const PART: u64 = 8 << 20;
 
 pub struct MirroredArchive<'a> {
-    mirror: &'a dyn ArtifactStore,
-    key: Key,
+    pub(super) mirror: &'a dyn ArtifactStore,
+    pub(super) key: Key,
     size: u64,
+    /// The other objects whose keys start with this one's.
+    companions: Vec<ArtifactEntry>,
 }
 
 impl<'a> MirroredArchive<'a> {
@@ -23,10 +25,20 @@ impl<'a> MirroredArchive<'a> {
         mirror: &'a dyn ArtifactStore,
         key: Key,
     ) -> Result<MirroredArchive<'a>, MirrorError> {
-        let listed = mirror.list(key.as_str()).await?;
-        let entry = listed.iter().find(|entry| entry.key == key);
-        let size = entry.ok_or_else(|| absent(mirror, &key))?.size;
-        Ok(MirroredArchive { mirror, key, size })
+        let mut companions = mirror.list(key.as_str()).await?;
+        let position = companions.iter().position(|entry| entry.key == key);
+        let size = companions.remove(position.ok_or_else(|| absent(mirror, &key))?).size;
+        Ok(MirroredArchive { mirror, key, size, companions })
+    }
+
+    /// The other objects whose keys start with this one's, each with the rest of its key.
+    pub(super) fn companions(&self) -> Vec<(&str, MirroredArchive<'a>)> {
+        let found = self.companions.iter().filter_map(|ArtifactEntry { key, size }| {
+            let rest = key.as_str().strip_prefix(self.key.as_str())?;
+            let (mirror, companions) = (self.mirror, Vec::new());
+            Some((rest, MirroredArchive { mirror, key: key.clone(), size: *size, companions }))
+        });
+        found.collect()
     }
 
     /// The archive's `zh:` checksum.

@@ -11,6 +11,7 @@ pub mod local;
 mod mirror_error;
 pub mod mirrored_archive;
 mod operation_context;
+pub mod package_parts;
 pub mod path_lock;
 mod preview_mirror;
 pub mod provider_cache;

@@ -69,7 +69,9 @@ impl FunctionEnvironment {
             checksums: self.package_checksums.clone(),
         };
         let mirror = self.provider_mirror(used_for.mode()).await?;
-        let packages = provider_mirror::install(&*mirror, &bundle.locks, &folder).await?;
+        let runs = self.run_states().await?;
+        let packages =
+            provider_mirror::install(&*mirror, runs.store(), &bundle.locks, &folder).await?;
         let timeouts = PluginTimeouts::default();
         let host =
             PluginHost::new(self.watchdog.clone(), inputs.environment(&self.inherited), timeouts)

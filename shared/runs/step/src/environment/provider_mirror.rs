@@ -3,12 +3,13 @@
 use super::artifact_cache::checksum_store;
 pub use super::mirror_error::MirrorError;
 use super::mirrored_archive::{MirroredArchive, mirror_error};
+use super::package_parts::StoredParts;
 use super::path_lock;
 use providers::install::{
     Locks, PackageArchive, PackageHash, PackageLimits, Platform, ProviderLock, ProviderPackages,
     StreamingInstaller, Version,
 };
-use records::{ArtifactStore, Key};
+use records::{ArtifactStore, Key, RecordStore};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -84,12 +85,20 @@ pub async fn mirrored_versions(
     Ok(mirror.list(prefix).await?.iter().filter_map(|entry| version(&entry.key)).collect())
 }
 
-/// Installs every locked package in the folder, and returns their locations.
+/// An installer of this platform's packages in `directory`.
+pub fn installer(directory: PathBuf) -> StreamingInstaller {
+    let (platform, limits) = (Platform::current(), PackageLimits::default());
+    StreamingInstaller { directory, platform, limits, checksums: checksum_store() }
+}
+
+/// Installs every locked package in the folder, and returns their locations. `lists` is the store of runs, which has the lists of
+/// [parts](super::package_parts).
 ///
 /// # Errors
 /// If a package is missing, does not fit, or does not match its lock.
 pub async fn install(
     mirror: &dyn ArtifactStore,
+    lists: &dyn RecordStore,
     locks: &Locks,
     folder: &PackageFolder,
 ) -> Result<ProviderPackages, MirrorError> {
@@ -97,10 +106,9 @@ pub async fn install(
         true => None,
         false => Some(path_lock::lock(&folder.root).await),
     };
-    let platform = Platform::current();
     let packages = ProviderPackages {
         directory: folder.root.join("packages"),
-        platform: platform.clone(),
+        platform: Platform::current(),
         locks: folder.checksums.added_to(locks),
         dev_overrides: BTreeMap::new(),
         running: BTreeMap::new(),
@@ -111,12 +119,7 @@ pub async fn install(
             return Ok(baked);
         }
     }
-    let installer = StreamingInstaller {
-        directory: packages.directory.clone(),
-        platform,
-        limits: PackageLimits::default(),
-        checksums: checksum_store(),
-    };
+    let installer = installer(packages.directory.clone());
     let (mut missing, mut present) = (Vec::new(), Vec::new());
     for ((provider, lock), extended) in locks.0.iter().zip(packages.locks.0.values()) {
         // A lock without checksums matches no package. That is an error only if the provider is started.
@@ -125,7 +128,7 @@ pub async fn install(
         }
         match installer.is_installed(provider, extended).await {
             true => present.push((provider, lock)),
-            false => missing.push(Download::open(&installer, mirror, provider, lock).await?),
+            false => missing.push(Download::open(&installer, mirror, lists, provider, lock).await?),
         }
     }
     if missing.is_empty() {
@@ -135,7 +138,7 @@ pub async fn install(
     if kept.saturating_add(unpacked_size(&missing)) > folder.room {
         // The folder is about to be emptied, so the packages that are already present have to be installed again.
         for (provider, lock) in present {
-            missing.push(Download::open(&installer, mirror, provider, lock).await?);
+            missing.push(Download::open(&installer, mirror, lists, provider, lock).await?);
         }
         let needed = unpacked_size(&missing);
         if needed > folder.room {
@@ -148,8 +151,13 @@ pub async fn install(
             _ => {}
         }
     }
-    for Download { provider, lock, archive } in missing {
-        let hash = installer.install(provider, lock, archive).await.map_err(mirror_error)?;
+    for Download { provider, lock, content } in missing {
+        let hash = match content {
+            Content::Parts(parts) => parts.install(&installer, provider, lock).await?,
+            Content::Archive(archive) => {
+                installer.install(provider, lock, archive).await.map_err(mirror_error)?
+            }
+        };
         folder.checksums.learn(provider, lock, hash);
     }
     Ok(ProviderPackages { locks: folder.checksums.added_to(locks), ..packages })
@@ -159,25 +167,40 @@ pub async fn install(
 struct Download<'a> {
     provider: &'a ProviderAddress,
     lock: &'a ProviderLock,
-    archive: PackageArchive<'a>,
+    content: Content<'a>,
+}
+
+enum Content<'a> {
+    Parts(StoredParts<'a>),
+    Archive(PackageArchive<'a>),
 }
 
 impl<'a> Download<'a> {
     async fn open(
         installer: &StreamingInstaller,
         mirror: &'a dyn ArtifactStore,
+        lists: &dyn RecordStore,
         provider: &'a ProviderAddress,
         lock: &'a ProviderLock,
     ) -> Result<Download<'a>, MirrorError> {
         let key = Key::new(package_key(provider, &lock.version.to_string(), &installer.platform))?;
         let source = MirroredArchive::find(mirror, key).await?;
-        let archive = installer.open(provider, lock, source).await.map_err(mirror_error)?;
-        Ok(Download { provider, lock, archive })
+        let content = match StoredParts::find(&source, lists, lock).await? {
+            Some(parts) => Content::Parts(parts),
+            None => Content::Archive(
+                installer.open(provider, lock, source).await.map_err(mirror_error)?,
+            ),
+        };
+        Ok(Download { provider, lock, content })
     }
 }
 
 fn unpacked_size(downloads: &[Download<'_>]) -> u64 {
-    downloads.iter().map(|download| download.archive.unpacked_size()).sum()
+    let size = |download: &Download<'_>| match &download.content {
+        Content::Parts(parts) => parts.list.unpacked_size(),
+        Content::Archive(archive) => archive.unpacked_size(),
+    };
+    downloads.iter().map(size).sum()
 }
 
 /// Bytes of all files below a folder.

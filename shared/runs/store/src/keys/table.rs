@@ -119,6 +119,10 @@ table! {
         fn download_lease(digest: &dyn Display) -> Key = "~commits/{digest}";
         fn links(id: &str) -> Key = "~commits/links/{id}.json";
     }
+    // These vouch for objects below providers/, so they are out of reach of anyone who may upload packages.
+    "runs/~parts/*" read [fetch preview plan validate apply] write [fetch] {
+        fn part_list(digest: &str) -> Key = "~parts/{digest}.json";
+    }
     "runs/~rendered/*" write [report] {
         fn renderings_of(estate: &Estate) -> String = "~rendered/{estate}/";
         fn rendering(estate: &Estate, run: &RunId) -> Key = "~rendered/{estate}/{run}";

@@ -1,5 +1,7 @@
 //! `fetch` mirrors providers from the sources that the deployment allows.
 
+mod parts;
+
 use super::hosted::Hosted;
 use super::{DEPLOYMENT, PLUMB, Scene, scene, success};
 use providers::https::HttpsClient;

@@ -83,7 +83,8 @@ async fn download_of(
         checksums: UnpackedChecksums::default(),
     };
     let mirror = S3Artifacts::new(connection).unwrap();
-    let error = provider_mirror::install(&mirror, &locks, &folder).await.err().unwrap();
+    let lists = records::MemoryStore::new();
+    let error = provider_mirror::install(&mirror, &lists, &locks, &folder).await.err().unwrap();
     FunctionEnvironmentError::from(error).into()
 }
 

@@ -1,0 +1,105 @@
+//! Writes a package's files from its parts.
+
+use super::list::{ListedEntry, Part, PartList, sha256};
+use crate::install::archive::{ArchiveSource, UnpackError};
+use crate::install::blocking::blocking;
+use crate::install::unpack::{Destination, Unverified};
+use futures::stream::{FuturesUnordered, TryStreamExt};
+use std::fs::OpenOptions;
+use std::io;
+use std::ops::Range;
+use std::os::unix::fs::FileExt;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+use tokio::sync::Semaphore;
+
+/// The most parts that are being downloaded or written.
+const AT_ONCE: usize = 8;
+
+/// Checks and unpacks every part, into a directory that it creates.
+///
+/// # Errors
+/// If a part differs from the list, or files cannot be written. Files already written are not removed.
+pub(in crate::install) async fn join(
+    list: &PartList,
+    source: &dyn ArchiveSource,
+    directory: PathBuf,
+) -> Result<Unverified, UnpackError> {
+    if source.size() != list.parts.iter().map(|part| part.frame_size).sum::<u64>() {
+        return Err(UnpackError::ChangedPart);
+    }
+    let entries = list.entries.clone();
+    let (files, writer) = blocking(move || Ok(Writer::create(entries, directory))).await??;
+    let writer = Arc::new(writer);
+    // More threads than cores would only wait for each other's lock on the file.
+    let cores = &Semaphore::new(std::thread::available_parallelism().map_or(1, usize::from));
+    let mut running = FuturesUnordered::new();
+    let (mut frame_start, mut start) = (0, 0);
+    for part in &list.parts {
+        if running.len() == AT_ONCE {
+            running.try_next().await?;
+        }
+        let (writer, own) = (writer.clone(), part.clone());
+        running.push(async move {
+            let frame = source.read(frame_start..frame_start + own.frame_size).await?;
+            let _core = cores.acquire().await;
+            blocking(move || Ok(writer.write_part(&own, &frame, start))).await?
+        });
+        frame_start += part.frame_size;
+        start += part.size as u64;
+    }
+    running.try_collect::<()>().await?;
+    Ok(files)
+}
+
+struct Writer {
+    /// Each file with its place in the concatenated contents.
+    files: Vec<(PathBuf, Range<u64>)>,
+    /// Free buffers. Mapping new memory for a part takes about as long as decompressing it.
+    buffers: Mutex<Vec<Vec<u8>>>,
+}
+
+impl Writer {
+    fn create(
+        entries: Vec<ListedEntry>,
+        directory: PathBuf,
+    ) -> Result<(Unverified, Writer), UnpackError> {
+        let mut package = Unverified::create(directory)?;
+        let (mut files, mut start) = (Vec::new(), 0);
+        for ListedEntry { name, mode, size } in entries {
+            let destination = Destination::named(name, mode)?;
+            if let Some(file) = package.add(&destination)? {
+                file.set_len(size)?;
+                files.push((package.directory.join(destination.relative), start..start + size));
+                start += size;
+            }
+        }
+        Ok((package, Writer { files, buffers: Mutex::default() }))
+    }
+
+    fn write_part(&self, part: &Part, frame: &[u8], start: u64) -> Result<(), UnpackError> {
+        if sha256(frame) != part.frame_sha256 {
+            return Err(UnpackError::ChangedPart);
+        }
+        let buffers = || self.buffers.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut content = buffers().pop().unwrap_or_default();
+        content.reserve(part.size);
+        zstd::bulk::Decompressor::new()?.decompress_to_buffer(frame, &mut content)?;
+        self.write_at(&content, start)?;
+        content.clear();
+        buffers().push(content);
+        Ok(())
+    }
+
+    /// Creates no file, so a part that is still being written after another has failed leaves nothing behind.
+    fn write_at(&self, content: &[u8], start: u64) -> io::Result<()> {
+        let end = start + content.len() as u64;
+        let first = self.files.partition_point(|(_, place)| place.end <= start);
+        for (path, place) in self.files[first..].iter().take_while(|(_, place)| place.start < end) {
+            let (from, to) = (place.start.max(start), place.end.min(end));
+            let bytes = &content[(from - start) as usize..(to - start) as usize];
+            OpenOptions::new().write(true).open(path)?.write_all_at(bytes, from - place.start)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,56 @@
+//! The description of a package's parts.
+
+use crate::install::hash::PackageHash;
+use crate::install::lock::ProviderLock;
+use aws_lc_rs::digest::{SHA256, digest};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+/// States that these parts hold the package that has these checksums.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PartList {
+    /// The `h1:` checksum of the unpacked directory.
+    pub(super) files_hash: String,
+    /// Every checksum that a lock file may have for the package.
+    pub(super) checksums: BTreeSet<String>,
+    /// In the order of their contents.
+    pub(super) entries: Vec<ListedEntry>,
+    pub(super) parts: Vec<Part>,
+}
+
+/// A file, or a directory if its name ends with a slash.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct ListedEntry {
+    pub(super) name: String,
+    pub(super) mode: Option<u32>,
+    pub(super) size: u64,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Part {
+    pub(super) size: usize,
+    pub(super) frame_size: u64,
+    /// Covers the compressed bytes, which are fewer, and are checked before the decoder sees them.
+    pub(super) frame_sha256: String,
+}
+
+impl PartList {
+    /// Whether this is the locked package.
+    pub fn matches(&self, lock: &ProviderLock) -> bool {
+        lock.hashes.iter().any(|hash| self.checksums.contains(hash.as_str()))
+    }
+
+    /// The total size of the files in bytes.
+    pub fn unpacked_size(&self) -> u64 {
+        self.entries.iter().map(|entry| entry.size).sum()
+    }
+
+    pub(in crate::install) fn files_hash(&self) -> Option<PackageHash> {
+        self.files_hash.parse().ok()
+    }
+}
+
+pub(super) fn sha256(frame: &[u8]) -> String {
+    hex::encode(digest(&SHA256, frame))
+}
