@@ -17,7 +17,7 @@ Parameters:
   TokenSecretArns:
     Type: CommaDelimitedList
     Default: ""
-    Description: "ARNs of the Secrets Manager secrets that hold repository and module credentials, or that sign notifications"
+    Description: "ARNs of the Secrets Manager secrets that hold repository and module credentials, chat webhooks, or the key that signs notifications"
   LoginSecretArns:
     Type: CommaDelimitedList
     Default: ""
@@ -25,7 +25,7 @@ Parameters:
   NotificationTopicArns:
     Type: CommaDelimitedList
     Default: ""
-    Description: "SNS topics other than the stack's own that sns_topic in deployment.toml may name"
+    Description: "SNS topics other than the stack's own that sns_topic in deployment.toml may name. An encrypted topic's key must grant kms:Decrypt and kms:GenerateDataKey to ReportPrincipal"
   PlanPolicyArn:
     Type: String
     Default: ""
@@ -51,15 +51,15 @@ Parameters:
     Default: ""
     MaxLength: 32
     AllowedPattern: "(/[A-Za-z0-9_+=.@/-]+/)?"
-    Description: "An IAM path for the stack's roles, such as /plumbline/, so that policies can name them before they exist. Changing it replaces the roles"
+    Description: "An IAM path for the stack's roles, such as /plumbline/, so that policies can name them before they exist. Changing it replaces the roles: do so while no run is in progress, and update the trust policies, key policies and EKS access entries that name them"
   PermissionsBoundaryArn:
     Type: String
     Default: ""
-    Description: "A managed policy that is the permissions boundary of all roles of the stack"
+    Description: "A managed policy that is the permissions boundary of all roles of the stack. It must allow everything that they do"
   EstateSecretArns:
     Type: CommaDelimitedList
     Default: ""
-    Description: "Secrets and SSM parameters for the variables and environments of estates. preview, plan, validate and apply may read them"
+    Description: "Secrets and SSM parameters for the variables and environments of estates. preview, plan, validate and apply may read them, and so may every pull request"
   ApplySecretArns:
     Type: CommaDelimitedList
     Default: ""
@@ -108,7 +108,7 @@ Parameters:
     Type: Number
     Default: 0
     MinValue: 0
-    Description: "The reserved concurrency of apply, which is also its limit. 0 reserves none; a new account's Lambda quota allows nothing else"
+    Description: "The reserved concurrency of apply, which is also its limit; further applies wait for up to about two hours. 0 means no limit. Any other value needs a Lambda quota above 100"
   FunctionMemory:
     Type: Number
     Default: 3008
@@ -120,7 +120,7 @@ Parameters:
     Default: 10
     MinValue: 1
     MaxValue: 256
-    Description: "How many resource instances a step processes at once, like -parallelism"
+    Description: "How many resource instances a step processes at once, like -parallelism. With 10, the concurrency of refreshes adapts"
   LongRunner:
     Type: String
     Default: enabled
@@ -131,17 +131,17 @@ Parameters:
     Default: 2160
     MinValue: 30
     MaxValue: 2160
-    Description: "The timeout of a build of the long runner"
+    Description: "The timeout of a build of the long runner. A step gets five minutes less"
   LongRunnerComputeType:
     Type: String
     Default: BUILD_GENERAL1_SMALL
     AllowedValues: [BUILD_GENERAL1_SMALL, BUILD_GENERAL1_MEDIUM, BUILD_GENERAL1_LARGE]
-    Description: "The size of the long runner; it should have at least FunctionMemory (small has 3 GB, medium 7 GB, large 15 GB)"
+    Description: "The size of the long runner; it should have at least FunctionMemory (small has 3 GB or on arm64 4 GB, medium 7 GB, large 15 GB)"
   ProviderStorage:
     Type: String
     Default: "3072"
     AllowedValues: ["512", "1024", "3072", "9216"]
-    Description: "Megabytes of disk for an estate's unpacked providers"
+    Description: "Megabytes of disk for an estate's unpacked providers. Its tools and checkout share another 1 GB, or 512 MB if this is below 3072"
   DriftScheduleExpression:
     Type: String
     Default: "rate(1 day)"
@@ -156,7 +156,7 @@ Parameters:
     Type: String
     Default: disabled
     AllowedValues: [enabled, disabled]
-    Description: "Whether CloudTrail's write events start drift checks of the resources that they name. The account needs a trail"
+    Description: "Whether CloudTrail's write events start drift checks of the resources that they name. The account needs a trail. The events take up to two concurrent Lambda executions"
   LogRetentionDays:
     Type: Number
     Default: 30
@@ -165,7 +165,7 @@ Parameters:
   JwtIssuer:
     Type: String
     Default: ""
-    Description: "The issuer of JWTs that authenticate API requests. If empty, requests are signed with AWS credentials"
+    Description: "The issuer of JWTs that authenticate API requests in place of AWS signatures. If empty, requests are signed with AWS credentials"
   JwtAudience:
     Type: CommaDelimitedList
     Default: plumbline
@@ -2889,5 +2889,5 @@ Outputs:
     Value: {Fn::GetAtt: [ReportRole, Arn]}
   Pages:
     Condition: HasLoginSecretArns
-    Description: "The address for browsers. Register its /login/callback with the OIDC issuer"
+    Description: "The address for browsers, if LoginSecretArns is set. Register its /login/callback with the OIDC issuer"
     Value: {Fn::GetAtt: [PagesApi, ApiEndpoint]}

@@ -1,8 +1,9 @@
 //! Parses durations such as `"90s"` and `"24h"`.
 
 use engine_model::durations::DurationSettings;
+use schemars::JsonSchema;
 use serde::de::Error;
-use serde::{Deserialize, Deserializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -11,8 +12,8 @@ const LONGEST: i64 = 36_500 * 24 * 60 * 60;
 
 /// A duration in whole seconds, written as a number with one of the units `s`, `m`, `h` and `d`:
 /// `"90s"`, `"24h"`. A day has 24 hours, and the maximum is 36 500 days.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Seconds(pub i64);
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, JsonSchema)]
+pub struct Seconds(#[schemars(with = "String", regex(pattern = "^[0-9]+[smhd]$"))] pub i64);
 
 impl Seconds {
     /// Parses a duration. Returns `None` if it is invalid or zero.
@@ -41,6 +42,20 @@ impl<'de> Deserialize<'de> for Seconds {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Seconds, D::Error> {
         let text = String::deserialize(deserializer)?;
         Seconds::parse(&text).ok_or_else(|| no_length(&text))
+    }
+}
+
+impl Serialize for Seconds {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        with_unit(&self.0, serializer)
+    }
+}
+
+/// Serializes seconds as a settings file has them, which is how the schemas show a default.
+pub(crate) fn with_unit<S: Serializer>(seconds: &i64, serializer: S) -> Result<S::Ok, S::Error> {
+    match seconds % 3600 {
+        0 => serializer.serialize_str(&format!("{}h", seconds / 3600)),
+        _ => serializer.serialize_str(&format!("{seconds}s")),
     }
 }
 

@@ -6,6 +6,7 @@ use crate::policy_table::PolicyTable;
 use crate::tables::{Approvals, Refresh};
 use crate::workspace::WorkspaceName;
 use engine_model::record_format::key::EstateName;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::path::{Component, PathBuf};
@@ -89,23 +90,39 @@ impl EstateTable {
 
 /// An `[estates.NAME]` table as it is written. It defines one estate, defines one for each environment, or overrides some settings of
 /// one environment.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Entry {
+    /// The root module, relative to `plumb.toml`. Required, unless the table changes one estate of a table with `{env}`.
     pub(crate) directory: Option<String>,
+    /// The [environments](docs/reference/settings.md#environments) of a name with `{env}`.
     pub(crate) environments: Option<Vec<String>>,
+    /// The estate's only [workspace](docs/reference/settings.md#workspaces).
     workspace: Option<String>,
+    /// Variable files, relative to `directory`. They are read before `-var` and `-var-file`.
     var_files: Option<Vec<String>>,
+    /// Files like those of `-backend-config=FILE`, relative to `directory`.
     backend_files: Option<Vec<String>>,
+    /// Settings like those of `-backend-config=NAME=VALUE`, which override the files. Keep credentials out of both.
     #[serde(default)]
     backend_config: BTreeMap<String, String>,
+    /// Estates whose outputs it reads. A deployment [applies them first](docs/concepts/rollouts.md#dependencies).
     depends_on: Option<Vec<String>>,
+    /// The command of `deployment.toml` that [prepares its checkout](docs/guides/programs.md#prepare-the-checkout).
     prepare: Option<String>,
+    /// Whether a deployment [runs Terragrunt](docs/guides/terragrunt.md#in-a-deployment) in `directory`.
     terragrunt: Option<bool>,
+    /// When `plumb serve` [checks it for drift](docs/guides/drift-checks.md), as `rate(…)` or `cron(…)`, unless `deployment.toml`
+    /// has a schedule for it.
     schedule: Option<String>,
+    /// Has no effect. Set [approval rules](docs/reference/deployment-toml.md#approvals) in `deployment.toml`.
+    #[schemars(extend("deprecated" = true))]
     approvals: Option<Approvals>,
+    /// The policy that checks its plans.
     policy: Option<PolicyTable>,
+    /// Where to keep a [state mirror](docs/reference/settings.md#state-mirror).
     mirror: Option<MirrorTable>,
+    /// Overrides `plans.refresh`.
     refresh: Option<Refresh>,
 }
 

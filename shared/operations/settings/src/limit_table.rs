@@ -1,6 +1,7 @@
 //! The `[[limits]]` tables.
 
 use providers::limits::CallLimit;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde::Deserializer;
 use std::num::{NonZeroU32, NonZeroUsize};
@@ -17,12 +18,17 @@ pub(crate) fn call_limits<'de, D: Deserializer<'de>>(
 #[serde(try_from = "Written")]
 struct LimitTable(CallLimit);
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Written {
+#[schemars(rename = "LimitTable")]
+pub(crate) struct Written {
+    /// A provider's source, or only its type. Defaults to all providers.
     provider: Option<String>,
+    /// Types of resources and data sources, in which `*` matches any text. Defaults to all types.
     types: Option<Vec<String>>,
+    /// The most calls at once. It never raises [the concurrency](docs/reference/providers.md#concurrency).
     concurrency: Option<NonZeroUsize>,
+    /// The most calls that start in a second.
     calls_per_second: Option<NonZeroU32>,
 }
 

@@ -1,8 +1,10 @@
 //! The `mirror` setting of an estate.
 
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{Error, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
+use std::borrow::Cow;
 use std::fmt;
 use std::path::PathBuf;
 
@@ -20,9 +22,10 @@ pub struct MirrorTable {
 }
 
 /// The location of a state mirror in S3.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MirrorObjectTable {
+    /// The bucket's name.
     pub bucket: String,
     /// The object's key. Other workspaces than the default one use `env:/WORKSPACE/KEY`.
     pub key: String,
@@ -63,6 +66,34 @@ impl<'de> Deserialize<'de> for MirrorTable {
     }
 }
 
+impl JsonSchema for MirrorTable {
+    fn schema_name() -> Cow<'static, str> {
+        "MirrorTable".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        json_schema!({
+            "title": "Mirror",
+            "description": "The location of a state mirror.",
+            "anyOf": [
+                {"const": "backend", "description": "The state in the estate's own shared backend."},
+                Fields::json_schema(generator),
+            ],
+        })
+    }
+}
+
+/// Exactly one of `path` and `s3`.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(extend("minProperties" = 1, "maxProperties" = 1))]
+struct Fields {
+    /// A file, relative to the estate's directory. A new one gets mode 0600.
+    path: Option<PathBuf>,
+    /// An object in S3.
+    s3: Option<MirrorObjectTable>,
+}
+
 struct MirrorVisitor;
 
 impl<'de> Visitor<'de> for MirrorVisitor {
@@ -80,12 +111,6 @@ impl<'de> Visitor<'de> for MirrorVisitor {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<MirrorTable, A::Error> {
-        #[derive(Deserialize)]
-        #[serde(deny_unknown_fields)]
-        struct Fields {
-            path: Option<PathBuf>,
-            s3: Option<MirrorObjectTable>,
-        }
         match Fields::deserialize(MapAccessDeserializer::new(map))? {
             Fields { path: None, s3: None } => {
                 Err(Error::custom(format!("mirror must be {FORMS}")))

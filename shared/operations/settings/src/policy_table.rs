@@ -1,7 +1,8 @@
 //! The `policy` table of `plumb.toml` and `deployment.toml`.
 
 use crate::Seconds;
-use serde::Deserialize;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -11,12 +12,13 @@ const TIME: i64 = 60;
 const LONGEST: i64 = 300;
 const QUERY: &str = "data.plumbline.deny";
 
-/// A policy: either a command or an OPA bundle.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+/// A [policy](docs/concepts/policies.md): either a command or an OPA bundle.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(title = "Policy")]
 pub struct PolicyTable {
-    /// A program with its arguments. Exit code 0 passes the plan. Otherwise each line of output is
-    /// an objection.
+    /// A program and its arguments. To object, it prints one objection on each line (at most 1 MB) and fails. It runs in the
+    /// directory of `plumb.toml`, with only `PATH`, `LD_LIBRARY_PATH`, `LANG`, `LC_ALL`, `TZ` and `TMPDIR`.
     #[serde(default)]
     pub command: Vec<String>,
     /// An Open Policy Agent bundle.
@@ -24,26 +26,27 @@ pub struct PolicyTable {
     /// Whether an objection rejects the plan or only warns.
     #[serde(default)]
     pub enforcement: Enforcement,
-    /// How long the program may run.
+    /// How long the program may run; at most `"300s"`.
     #[serde(default = "time")]
     pub time_out: Seconds,
 }
 
 /// An Open Policy Agent bundle, evaluated with `opa eval`.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct OpaTable {
     /// The name or path of the `opa` executable.
     pub program: String,
     /// The bundle: a directory, or a file from `opa build`.
     pub bundle: PathBuf,
-    /// The query. It returns a set or list of objections, or a boolean that is true to object.
+    /// It must give a set or list of objections, or a boolean that is true to object. An objection is a string, or an object with
+    /// `msg` and an optional `address`. An undefined result fails.
     #[serde(default = "query")]
     pub query: String,
 }
 
 /// The effect of a policy's objection.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Enforcement {
     /// The run ends before approval is requested.

@@ -13,39 +13,44 @@ use engine_model::record_format::key::EstateName;
 use engine_transaction::estate::TransactionConfig;
 use language::files::FileSystem;
 use providers::limits::CallLimit;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-/// A whole `plumb.toml`. If the file is empty or missing, the store defaults to a directory next to
-/// each configuration.
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+/// The stores and estates of a project.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Project {
-    /// The store for records.
+    /// The store for records: one of `dir`, `s3` and `kubernetes`.
     pub store: StoreTable,
-    /// The store for plans, source archives and snapshots, if they are not kept with the records.
+    /// The store for plans, source archives and snapshots, if they are not kept with the records: `dir` or `s3`. A Kubernetes store
+    /// needs one.
     pub artifacts: Option<ArtifactsTable>,
     /// The store in the bucket of an `s3` backend, which is used if `store` is not set.
     pub backend_store: BackendStoreTable,
     /// The settings of saved plans.
     pub plans: Plans,
-    /// The rules for approving a plan before it is applied.
-    pub approvals: Approvals,
-    /// The timeouts and limits of transactions.
+    /// Has no effect. Set [approval rules](docs/reference/deployment-toml.md#approvals) in `deployment.toml`.
+    #[schemars(extend("deprecated" = true))]
+    pub approvals: Option<Approvals>,
+    /// The timeouts of [transactions](docs/internals/protocol.md). Everyone who works on an estate must use the same values.
     pub transactions: Transactions,
-    /// How long a provider call may take, by resource type or action type.
+    /// [How long a provider call may take](docs/reference/durations.md#durations), by resource type or action type: `aws_db_instance
+    /// = "40m"`.
     #[serde(deserialize_with = "durations_by_type")]
+    #[schemars(with = "BTreeMap<String, crate::duration::Seconds>")]
     pub durations: DurationSettings,
     /// How configuration files are read.
     pub language: LanguageTable,
-    /// The limits on provider calls.
+    /// [Limits on provider calls](docs/reference/settings.md#limits).
     #[serde(deserialize_with = "call_limits")]
+    #[schemars(with = "Vec<crate::limit_table::Written>")]
     pub limits: Vec<CallLimit>,
-    /// The `[estates.NAME]` tables, until [`Project::parse`] turns them into `estates`.
+    /// The estates, by name. With a shared store, every estate needs a table.
     #[serde(rename = "estates")]
     pub entries: BTreeMap<String, Entry>,
-    /// The estates, by name.
+    /// The estates, which [`Project::parse`] makes from `entries`.
     #[serde(skip)]
     pub estates: BTreeMap<String, EstateTable>,
     /// The files and directories whose names gave the values of `{env}`, relative to `plumb.toml`. A copy of the repository needs all of

@@ -1,20 +1,23 @@
 //! The tables of `plumb.toml` that apply to the whole project.
 
-use crate::duration::zero_or_more;
+use crate::duration::{with_unit, zero_or_more};
 use crate::{ProjectError, Seconds};
 use engine_model::plan::clean::RefreshScope;
 use engine_transaction::estate::TransactionConfig;
-use serde::Deserialize;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::num::{NonZeroU32, NonZeroUsize};
 use std::path::PathBuf;
 use std::time::Duration;
 
 /// The store for records: exactly one of the tables `store.dir`, `store.s3` and `store.kubernetes`.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum StoreTable {
+    /// A directory.
     Dir(DirectoryTable),
+    /// A bucket of S3 or of an S3-compatible server.
     S3(S3Table),
     /// Secrets in a namespace.
     Kubernetes(KubernetesTable),
@@ -27,16 +30,17 @@ impl Default for StoreTable {
 }
 
 /// Settings of the store next to a Terraform state in S3. The backend supplies all others.
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct BackendStoreTable {
-    /// The names of the store requirements that are waived.
+    /// The [requirements on the store](docs/reference/store-messages.md#the-contract) to waive.
     pub allow_insecure: Vec<String>,
 }
 
 /// A store in a directory.
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
+#[schemars(title = "Directory store")]
 pub struct DirectoryTable {
     /// The directory, relative to `plumb.toml`. By default, each estate has its own `.plumb`
     /// directory next to its configuration.
@@ -44,11 +48,13 @@ pub struct DirectoryTable {
 }
 
 /// A store in a bucket of S3 or of an S3-compatible server.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(title = "S3 store")]
 pub struct S3Table {
+    /// The bucket's name.
     pub bucket: String,
-    /// The prefix of all keys.
+    /// A prefix before `records/` and `artifacts/`.
     #[serde(default)]
     pub prefix: String,
     /// The bucket's region. Defaults to that of the AWS configuration.
@@ -69,19 +75,20 @@ pub struct S3Table {
     /// Tags to set on every object.
     #[serde(default)]
     pub tags: BTreeMap<String, String>,
-    /// The names of the store requirements that are waived.
+    /// The [requirements on the store](docs/reference/store-messages.md#the-contract) to waive.
     #[serde(default)]
     pub allow_insecure: Vec<String>,
 }
 
 /// A store in Secrets of a Kubernetes namespace.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(title = "Kubernetes store")]
 pub struct KubernetesTable {
     /// The namespace, which has to exist.
     pub namespace: String,
-    /// The kubeconfig file, relative to `plumb.toml`. Defaults to `KUBECONFIG`, `~/.kube/config`,
-    /// or the Pod's service account.
+    /// The kubeconfig file, relative to `plumb.toml`. Defaults to the first file in `KUBECONFIG`, then `~/.kube/config`, then the
+    /// Pod's service account.
     pub kubeconfig: Option<PathBuf>,
     /// The kubeconfig context to use.
     pub context: Option<String>,
@@ -89,45 +96,49 @@ pub struct KubernetesTable {
     /// stored: `eks:REGION/CLUSTER`, `gke:PROJECT/LOCATION/CLUSTER` or
     /// `aks:SUBSCRIPTION/RESOURCE_GROUP/CLUSTER`.
     pub managed_cluster: Option<String>,
-    /// The names of the store requirements that are waived.
+    /// The [requirements on the store](docs/reference/store-messages.md#the-contract) to waive.
     #[serde(default)]
     pub allow_insecure: Vec<String>,
 }
 
 /// The store for plans, source archives and snapshots: exactly one of the tables `artifacts.dir`
 /// and `artifacts.s3`.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ArtifactsTable {
+    /// A directory.
     Dir(DirectoryTable),
+    /// A bucket.
     S3(S3Table),
 }
 
 /// How configuration files are read and evaluated.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[non_exhaustive]
 pub struct LanguageTable {
-    /// Whether `required_version` constraints go unchecked.
+    /// Whether `required_version` goes unchecked in all modules. Newer syntax is still refused.
     pub ignore_required_version: bool,
-    /// Whether configurations follow Terraform or OpenTofu. By default each is detected from its files.
+    /// Whether configurations follow Terraform or OpenTofu. By default it is [detected](docs/reference/opentofu.md).
+    #[schemars(with = "Option<String>", extend("enum" = ["terraform", "opentofu"]))]
     pub dialect: Option<language::Dialect>,
-    /// Types of data source whose read has effects, in addition to the built-in ones. A saved plan reads them once.
+    /// More types of [data source with effects](docs/reference/saved-plans.md#data-sources-with-effects), which a saved plan reads
+    /// only while planning.
     pub read_once: Vec<String>,
-    /// Types of data source that validation reads again although that has effects, such as `external`.
+    /// Types of data source that validation reads again although that has effects, such as `external`. `read_once` takes precedence.
     pub read_again: Vec<String>,
 }
 
 /// The settings of saved plans.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Plans {
     /// How long a saved plan stays valid.
     pub expiry: Seconds,
-    /// The ARN or alias of the AWS KMS HMAC key that authenticates plans. By default, a key file
-    /// next to the configuration is used, so a plan can be applied only where it was made.
+    /// The ARN or alias of the AWS KMS HMAC key that [signs plans](docs/reference/saved-plans.md#the-plan-key). By default, the key
+    /// is kept in a shared store, or else in `.plumb/key`.
     pub hmac_key: Option<String>,
-    /// Which instances a plan reads, unless the estate or a flag says otherwise.
+    /// [Which instances a plan reads](docs/concepts/refresh-changed.md), unless the estate or `-refresh` says otherwise.
     pub refresh: Refresh,
     /// The maximum time since an instance was last read for a plan to skip it.
     pub refresh_max_age: Seconds,
@@ -156,7 +167,7 @@ impl Plans {
 }
 
 /// Which instances a plan reads.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum Refresh {
@@ -168,14 +179,14 @@ pub enum Refresh {
 }
 
 /// The rules for approving a plan before a deployment applies it.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Approvals {
-    /// Whether a plan needs an approval.
+    /// Whether a plan needs an [approval](docs/concepts/runs.md#approvals).
     pub required: bool,
     /// Whether the author of a change may approve it.
     pub author_may_approve: bool,
-    /// Whether an approving review of a pull request approves the changes that its comment showed.
+    /// Whether [an approving review](docs/concepts/review-once.md) of a pull request approves the changes that its comment showed.
     pub by_review: bool,
 }
 
@@ -187,19 +198,22 @@ impl Default for Approvals {
 
 /// The timeouts and limits of transactions. Every process that works on an estate must use the same
 /// values.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Transactions {
-    /// The length of a local process's lease. The process renews it after a third of that time.
+    /// How long a dead or disconnected apply counts as running; more than twice `skew`. A directory store uses an OS lock instead.
     pub lease: Seconds,
     /// For how many seconds a request may still take effect after its sender has died.
-    #[serde(deserialize_with = "zero_or_more")]
+    #[serde(deserialize_with = "zero_or_more", serialize_with = "with_unit")]
+    #[schemars(with = "Seconds")]
     pub margin: i64,
     /// The maximum difference between two clocks, in seconds.
-    #[serde(deserialize_with = "zero_or_more")]
+    #[serde(deserialize_with = "zero_or_more", serialize_with = "with_unit")]
+    #[schemars(with = "Seconds")]
     pub skew: i64,
     /// How many seconds to wait for another transaction that is still claiming records.
-    #[serde(deserialize_with = "zero_or_more")]
+    #[serde(deserialize_with = "zero_or_more", serialize_with = "with_unit")]
+    #[schemars(with = "Seconds")]
     pub wait_for_busy: i64,
     /// After this many consecutive invocations without progress, the remaining calls count as too
     /// long for such an invocation.

@@ -34,7 +34,7 @@ impl Explanation {
             }
         }
         if !self.checks.is_empty() {
-            heading(colour, "Before the plan is applied, these stages check:", &mut text);
+            heading(colour, "Checks before the plan is applied:", &mut text);
             for (stage, what) in &self.checks {
                 let _ = writeln!(text, "  {:<11}{what}", stage.to_string());
             }

@@ -45,6 +45,7 @@ pub(crate) use adoption::complete_adopted;
 use engine_evaluate::removed::RemovedProvisioners;
 use engine_model::applied::{Applied, Ending};
 pub(crate) use graph::rehearse;
+pub use lookup::aws::{LookupKey, lookup_keys};
 pub(crate) use parents::Parents;
 pub use placement::{TimeBudget, long_calls};
 pub(crate) use settling::Settling;

@@ -1,11 +1,12 @@
 //! The Slack and Microsoft Teams channels of a deployment.
 
 use super::{Deployment, DeploymentError};
+use schemars::JsonSchema;
 use serde::Deserialize;
 use std::collections::BTreeSet;
 
 /// One `[[notifications.chat]]` entry: an incoming webhook, and the events that it receives.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct ChatTable {
@@ -20,7 +21,7 @@ pub struct ChatTable {
 }
 
 /// A chat product.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum ChatService {
@@ -31,7 +32,7 @@ pub enum ChatService {
 }
 
 /// A reason for a chat message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum ChatEvent {

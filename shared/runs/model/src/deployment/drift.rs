@@ -1,12 +1,13 @@
 //! The `[drift]` table: rules that mute findings.
 
 use engine_model::record_format::key::EstateName;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use values::wildcard::matches;
 use views::findings::Finding;
 
 /// Settings for the drift checks of all estates.
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[non_exhaustive]
 pub struct DriftTable {
@@ -15,16 +16,16 @@ pub struct DriftTable {
 }
 
 /// Patterns for the findings to mute. `*` stands for any text.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct MuteRule {
-    /// The estates. Without it, all of them.
+    /// Patterns of estates. Defaults to all.
     pub estates: Option<Vec<String>>,
-    /// The address. It also matches everything inside: a resource's instances, or a module's
-    /// resources.
+    /// A pattern of addresses. It also matches everything inside: a resource's instances, or a module's resources.
     pub address: String,
-    /// The attribute, which also matches its keys. Without it, every finding of the instance, including its deletion.
+    /// A pattern of attributes, which also matches their keys. Without it, every finding of the instance is muted, including its
+    /// deletion.
     pub attribute: Option<String>,
 }
 

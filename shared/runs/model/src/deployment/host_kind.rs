@@ -1,10 +1,11 @@
 //! The supported repository hosts.
 
 use super::RepositoryTable;
+use schemars::JsonSchema;
 use serde::Deserialize;
 
 /// The kinds of host.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum HostKind {
     /// GitHub, and GitHub Enterprise Server.

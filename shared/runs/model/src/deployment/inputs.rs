@@ -2,6 +2,7 @@
 
 use super::DeployedEstate;
 use providers::services::HostName;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,23 +10,24 @@ use std::collections::{BTreeMap, BTreeSet};
 pub const ACCESS_KEY: &str = "AWS_ACCESS_KEY_ID";
 
 /// The value of a variable, or a reference to it.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(
     untagged,
     deny_unknown_fields,
     expecting = "expected a string, { secret = NAME }, { secret = NAME, key = KEY } or { parameter = NAME }"
 )]
+#[schemars(title = "Values")]
 pub enum Input {
     /// A literal value that is not secret.
     Plain(String),
-    /// A secret of Secrets Manager.
+    /// A secret of Secrets Manager, byte for byte. `plumb serve` trims the whitespace around its file's text.
     Secret {
         /// Its name or ARN.
         secret: String,
         /// The key of the value, if the secret is a JSON object.
         key: Option<String>,
     },
-    /// A parameter of Systems Manager.
+    /// A parameter of Systems Manager. It always counts as a secret.
     Parameter {
         /// Its name or ARN.
         parameter: String,
@@ -33,29 +35,29 @@ pub enum Input {
 }
 
 /// The credentials, environment and variables of an estate, either for planning or for applying.
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct AccessTable {
     /// The ARN of a role to assume for providers and provisioners.
     pub role: Option<String>,
-    /// Their environment variables, which override those of the estate.
+    /// Environment variables, which override those of the estate.
     pub environment: BTreeMap<String, Input>,
     /// Values of root variables, which override those of the estate.
     pub variables: BTreeMap<String, Input>,
 }
 
 /// Credentials for the modules that an estate calls, by host.
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct ModulesTable {
-    /// Registry tokens, as names or ARNs of Secrets Manager secrets.
+    /// For each host, the name or ARN of the secret with its registry token.
     pub registries: BTreeMap<String, String>,
-    /// The logins for git over HTTPS.
+    /// For each host, the login for git over HTTPS.
     pub git: BTreeMap<String, GitLoginTable>,
 }
 
 /// A login at a git host.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct GitLoginTable {
     /// The user.

@@ -1,11 +1,12 @@
 //! The `[login]` table: browser login with an OpenID Connect issuer.
 
 use project_settings::duration::Seconds;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use url::Url;
 
 /// How people log in with a browser.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct LoginTable {
@@ -15,14 +16,15 @@ pub struct LoginTable {
     pub client_id: String,
     /// The name of the secret that holds the client secret. A public client has none.
     pub client_secret: Option<String>,
-    /// The name of the secret that signs cookies.
+    /// The name of the secret that signs cookies: at least 32 random characters.
     pub session_secret: String,
-    /// The address that browsers use. `plumb serve` defaults to its own.
+    /// The address that browsers use. Required on AWS: the stack's output `Pages`, or a domain in front of it. `plumb serve`
+    /// defaults to its own.
     pub address: Option<String>,
     /// Scopes to request in addition to `openid`.
     #[serde(default)]
     pub scopes: Vec<String>,
-    /// The claim that lists a person's groups.
+    /// The claim that lists a person's groups, in the ID token or else from UserInfo.
     #[serde(default = "default_groups_claim")]
     pub groups_claim: String,
     /// The claims that hold a person's logins and commit addresses at the repository hosts.

@@ -4,6 +4,8 @@
 //! must not be able to choose who approves it. So functions take the stores, the key and the
 //! policies from here and from their own environment. From a commit's `plumb.toml` they take only
 //! the definitions of its estates and the dialect.
+//!
+//! The comments in types that derive `JsonSchema` are for users: they become `docs/reference/deployment-toml.md` and the file's schema.
 
 mod chat;
 mod check;
@@ -21,6 +23,7 @@ mod repository_names;
 mod schedule;
 mod stages;
 pub(crate) mod trial;
+mod written;
 
 pub use chat::{ChatEvent, ChatService, ChatTable};
 pub use drift::{DriftTable, MuteRule};
@@ -33,6 +36,7 @@ pub use programs::{CommandTable, Sha256, Tool, ToolLocation, ToolTable, is_insid
 pub use provider_source::ProviderSource;
 pub use schedule::DriftSchedule;
 pub use stages::{Stage, Stages};
+pub use written::WrittenDeployment;
 
 use engine_model::durations::DurationSettings;
 use engine_model::environment::identifiers::Principal;
@@ -41,6 +45,7 @@ use engine_model::waiver::Waiver;
 use project_settings::duration::durations_by_type;
 use project_settings::workspace::{WorkspaceError, WorkspaceName};
 use project_settings::{Approvals, MirrorTable, PolicyTable};
+use schemars::JsonSchema;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,31 +53,37 @@ use std::collections::{BTreeMap, BTreeSet};
 pub const OBJECT: &str = "deployment.toml";
 
 /// A whole `deployment.toml`. Read it with [`Deployment::parse`], which also expands and checks it.
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Deployment {
     /// Repositories, by host and path: `github.com/acme/infrastructure`.
     pub repositories: BTreeMap<String, RepositoryTable>,
-    /// Estates, by name.
+    /// Estates, by their names in `plumb.toml`.
+    #[schemars(with = "BTreeMap<String, written::WrittenEstate>")]
     pub estates: BTreeMap<String, DeployedEstate>,
-    /// Permissions, by principal.
+    /// Permissions, by [the name of a principal](docs/reference/settings.md#principals). Everything else is refused.
     pub principals: BTreeMap<String, PrincipalTable>,
     /// The default approval rules.
     pub approvals: Approvals,
-    /// The stages through which a commit is promoted.
+    /// The [stages](docs/concepts/rollouts.md#stages) through which a commit is promoted, the earliest first.
+    #[schemars(with = "Vec<Stage>")]
     pub stages: Stages,
-    /// The places that `fetch` may download providers from. Without any, runs use only what is already in the mirror.
+    /// The places that `fetch` may [download providers](docs/reference/providers.md#in-a-deployment) from. Without any, runs use
+    /// only what is already in the mirror.
+    #[schemars(with = "Vec<provider_source::SourceTable>")]
     pub provider_sources: Vec<ProviderSource>,
-    /// The recipients of notifications.
+    /// The recipients of [notifications](docs/reference/api.md#notifications).
     pub notifications: Notifications,
-    /// Rules that mute drift findings.
+    /// Rules that [mute drift findings](docs/reference/drift.md#mute).
     pub drift: DriftTable,
-    /// How long a provider call may take, by resource type.
+    /// [How long a provider call may take](docs/reference/durations.md#durations), by resource type or action type: `aws_db_instance
+    /// = "40m"`.
     #[serde(deserialize_with = "durations_by_type")]
+    #[schemars(with = "BTreeMap<String, project_settings::Seconds>")]
     pub durations: DurationSettings,
-    /// Browser login, if it is enabled.
+    /// The [browser login](docs/guides/browser-login.md).
     pub login: Option<LoginTable>,
-    /// The programs that steps have on their `PATH`, by name.
+    /// The [programs](docs/guides/programs.md) that steps have on their `PATH`, by name.
     pub tools: BTreeMap<String, ToolTable>,
     /// The commands that may prepare a checkout, by name.
     pub commands: BTreeMap<String, CommandTable>,
@@ -84,7 +95,7 @@ pub struct Deployment {
 }
 
 /// A repository whose pushes start runs.
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct RepositoryTable {
     /// The name or ARN of the Secrets Manager secret that signs its webhooks (GitHub) or is sent
@@ -93,22 +104,24 @@ pub struct RepositoryTable {
     /// The name or ARN of the secret with the token that reads its commits and writes their
     /// statuses. A public repository that gets no statuses needs none.
     pub token: Option<String>,
-    /// A GitHub App to use instead of a token.
+    /// A [GitHub App](docs/guides/repositories.md#github) to use instead of a token.
     pub app: Option<GitHubAppTable>,
-    /// The host's API address, unless it is the default one of `github.com` or `gitlab.com`.
+    /// The API of a self-hosted server, such as `https://HOST/api/v3`. With `plumb serve`, also a local clone: `file:///PATH`.
     pub api: Option<String>,
-    /// The kind of the host, if its name does not show it.
+    /// The kind of the host. Defaults to GitHub, unless the host's name has the label `gitlab`.
     pub kind: Option<HostKind>,
-    /// Whether its commits get one status for all estates.
+    /// Whether its commits get [one status](docs/reference/repositories.md#statuses) for all estates.
     pub combined_status: bool,
-    /// The repositories that its commits may use as submodules, at any depth.
+    /// The repositories in this file that may be its
+    /// [submodules](docs/reference/repositories.md#submodules-git-lfs-and-export-ignore), at any depth.
     pub submodules: Vec<String>,
-    /// Whether every estate gets only the files that it is seen to use, even if the commit is small or the estate runs programs.
+    /// Whether every estate gets only [the files that it uses](docs/reference/repositories.md#large-repositories), even if the
+    /// commit is small or the estate runs programs.
     pub partial_checkout: bool,
 }
 
 /// A GitHub App that is installed for a repository.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct GitHubAppTable {
     /// Its App ID.
@@ -118,51 +131,57 @@ pub struct GitHubAppTable {
 }
 
 /// An estate that functions plan and apply.
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct DeployedEstate {
-    /// The repository with its configuration. `None` if source archives are uploaded instead.
+    /// A name from `[repositories]`. Optional if the estate only receives
+    /// [uploads](docs/guides/repositories.md#upload-from-any-ci-system).
     pub repository: Option<String>,
     /// The branch whose pushes are planned and, once approved, applied.
     #[serde(default = "main")]
     pub branch: String,
-    /// The folders or files in the repository whose changes start a run, in addition to the modules
-    /// and variable files that the estate was seen to use. If this is empty, every change does.
+    /// Files and directories that [affect the estate](docs/reference/repositories.md#which-estates-a-change-affects), besides those
+    /// that its plans use. Without any, every change does.
     pub paths: Vec<String>,
     /// Approval rules that replace the deployment's.
     pub approvals: Option<Approvals>,
     /// The policy that checks its plans before approval is requested.
     pub policy: Option<PolicyTable>,
-    /// The values that may differ between plan and apply, in the syntax of `-accept-drift`. It is
-    /// meant for data sources that change on every read.
+    /// The values that [may differ between plan and apply](docs/concepts/saved-plans.md#accepting-drift) in every run, in the syntax
+    /// of `-accept-drift`.
+    #[schemars(with = "Vec<String>")]
     pub accept_drift: Vec<Waiver>,
     /// Values of root variables, which override those in the repository's files.
     pub variables: BTreeMap<String, Input>,
-    /// The root variables that a submitted run may set.
+    /// The root variables that [a submitted run may set](docs/guides/day-two.md#variables).
     pub run_variables: BTreeSet<String>,
-    /// The environment of providers and provisioners.
+    /// Environment variables for providers, provisioners and backends.
     pub environment: BTreeMap<String, Input>,
-    /// The credentials, environment and variables in `preview`, `plan` and `validate`.
+    /// The [credentials](docs/guides/credentials.md), environment and variables in `preview`, `plan` and `validate`.
     pub plan: AccessTable,
     /// The credentials, environment and variables in `apply`.
     pub apply: AccessTable,
     /// The credentials with which `fetch` downloads modules.
     pub modules: ModulesTable,
-    /// Where its state is also written as a Terraform state file. A commit cannot set this, because
-    /// the file holds every secret in the records.
+    /// Where to keep a [state mirror](docs/reference/settings.md#state-mirror). A commit cannot set this, because the mirror holds
+    /// every secret in the records.
     pub mirror: Option<MirrorTable>,
-    /// When to check it for drift, instead of with the stack's scan.
+    /// When to [check it for drift](docs/guides/drift-checks.md#in-a-deployment), instead of with the stack's scan: `rate(…)` or
+    /// `cron(…)`.
+    #[schemars(with = "Option<String>")]
     pub schedule: Option<DriftSchedule>,
-    /// Whether attributes that were changed outside are reverted automatically.
+    /// Whether drift is [reverted automatically](docs/reference/drift.md#automatic-reverts). It needs `repository`.
     pub auto_revert: bool,
-    /// The workspace to plan and apply, if not the default one.
+    /// Overrides the [workspace](docs/reference/settings.md#workspaces) in `plumb.toml`.
     pub workspace: Option<String>,
-    /// Whether it is only planned and checked for drift, never applied. Without records, it is planned from Terraform's state.
+    /// Whether it is only planned and checked for drift, never applied. Without records, it is [planned from Terraform's
+    /// state](docs/guides/migrate.md#try-it-without-migrating).
     pub read_only: bool,
-    /// Settings that complete the `backend` block, like `-backend-config`.
+    /// Settings like those of `-backend-config`. Each overrides the same setting in `plumb.toml`.
     pub backend_config: BTreeMap<String, String>,
     /// How long a provider call may take, by resource type. An entry overrides the deployment's.
     #[serde(deserialize_with = "durations_by_type")]
+    #[schemars(with = "BTreeMap<String, project_settings::Seconds>")]
     pub durations: DurationSettings,
 }
 
@@ -186,21 +205,22 @@ fn main() -> String {
 }
 
 /// The recipients of every run's result, in addition to the repository's host.
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Notifications {
-    /// The ARN of an SNS topic.
+    /// The ARN of an SNS topic: the stack's output `Topic`, or one of `NotificationTopicArns`.
     pub sns_topic: Option<String>,
-    /// An HTTPS address.
+    /// An HTTPS endpoint for the same messages.
     pub webhook: Option<WebhookTable>,
-    /// Slack and Microsoft Teams channels.
+    /// [Slack and Microsoft Teams channels](docs/guides/chat.md).
     pub chat: Vec<ChatTable>,
 }
 
 /// An HTTPS endpoint that receives notifications.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct WebhookTable {
+    /// The address that receives the messages.
     pub url: String,
     /// The name or ARN of the Secrets Manager secret that signs its requests.
     pub secret: String,

@@ -4,6 +4,7 @@ use super::Deployment;
 use crate::person::Person;
 use engine_model::environment::identifiers::Principal;
 use engine_model::record_format::key::EstateName;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -12,8 +13,9 @@ use std::fmt;
 pub(super) const EVERY_ESTATE: &str = "*";
 
 /// Something that a principal may do to an estate.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
+#[schemars(title = "Actions")]
 pub enum Action {
     /// See runs, reports and drift.
     Read,
@@ -82,10 +84,10 @@ impl fmt::Display for Action {
 }
 
 /// The permissions of a principal. One that is not listed has none.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PrincipalTable {
-    /// The estates; `"*"` for all.
+    /// Names or patterns of estates; `"*"` for all.
     pub estates: BTreeSet<String>,
     /// The actions that it may take on them.
     pub actions: BTreeSet<Action>,

@@ -4,6 +4,7 @@ use super::trial::is_trial;
 use super::{Deployment, DeploymentError, Input};
 use engine_model::record_format::key::EstateName;
 use project_settings::{Enforcement, Seconds};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,13 +15,21 @@ use values::wildcard::matches;
 
 const DEFAULT_TIME_OUT: Seconds = Seconds(5 * 60);
 
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ToolTable {
+    /// The `https://` or `file:///` address of a `.zip`, `.tar.gz`, `.tar.xz` or `.tar.bz2` archive, or of a single program, which
+    /// gets the tool's name. At most 256 MiB.
+    #[schemars(with = "String")]
     url: ToolLocation,
+    /// The checksum of that file.
+    #[schemars(with = "String")]
     sha256: Sha256,
+    /// The archive's folder to put on `PATH`. Defaults to its top, or its only folder, and the `bin` in that.
     bin: Option<PathBuf>,
+    /// Patterns of the estates that it is for. Defaults to all.
     #[serde(default)]
+    #[schemars(with = "Vec<String>")]
     estates: EstatePatterns,
 }
 
@@ -77,16 +86,24 @@ impl fmt::Display for Sha256 {
 }
 
 /// A command that prepares a checkout or checks a plan.
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CommandTable {
-    /// A script for `sh`.
+    /// A script for `sh -e`, without `pipefail`. It gets `PLUMB_ESTATE`, `PLUMB_COMMIT`, `PLUMB_CHECKOUT` (the repository's top,
+    /// without `.git`), and the locale, proxy and certificate variables.
     pub run: String,
+    /// More environment variables.
     #[serde(default)]
     pub environment: BTreeMap<String, Input>,
+    /// How long it may run.
+    #[schemars(extend("default" = DEFAULT_TIME_OUT))]
     time_out: Option<Seconds>,
+    /// Whether a failed check rejects the plan or only warns. Only a check may set it.
+    #[schemars(extend("default" = Enforcement::default()))]
     enforcement: Option<Enforcement>,
+    /// Patterns of the estates that it is for. Defaults to all.
     #[serde(default)]
+    #[schemars(with = "Vec<String>")]
     estates: EstatePatterns,
 }
 

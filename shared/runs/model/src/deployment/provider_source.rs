@@ -2,6 +2,7 @@
 
 use super::Deployment;
 use providers::install::{InstallationKind, InstallationMethod, ProviderPattern};
+use schemars::JsonSchema;
 use serde::Deserialize;
 use url::Url;
 use values::address::ProviderAddress;
@@ -11,13 +12,15 @@ use values::address::ProviderAddress;
 #[serde(try_from = "SourceTable")]
 pub struct ProviderSource(pub InstallationMethod);
 
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct SourceTable {
+pub(super) struct SourceTable {
+    /// Providers that may be downloaded, such as `registry.terraform.io/hashicorp/*`.
     include: Vec<String>,
+    /// Exceptions to `include`.
     #[serde(default)]
     exclude: Vec<String>,
-    /// The mirror to download from. Without it, each provider comes from the registry in its address.
+    /// A network mirror or `file:///PATH`. Without it, each provider comes from the registry in its address.
     mirror: Option<String>,
 }
 

@@ -2,14 +2,19 @@
 
 use super::{Deployment, DeploymentError};
 use crate::reference::EstateReference;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// One `[[stages]]` table.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Stage {
+    /// The name on pages and in messages.
     pub name: String,
+    /// Names or patterns of estates that are not `read_only`. Each is in at most one stage, and those of one repository follow the
+    /// same branch.
+    #[schemars(with = "Vec<String>")]
     pub estates: BTreeSet<EstateReference>,
     /// Whether its plans need an approval that is given after the earlier stages have applied the commit.
     #[serde(default)]

@@ -39,13 +39,18 @@ const fn searched(id: &'static str, not_found: &'static [&'static str]) -> Rule 
     Rule { method: Method::DataSource { arguments: &["name"], id, not_found }, ..named(&[]) }
 }
 
-pub(super) fn rule(ty: &str) -> Option<Rule> {
-    Some(match ty.strip_prefix("aws_")? {
-        "sqs_queue" => Rule {
+/// Resource types, without `aws_`, and their rule.
+const RULES: &[(&[&str], Rule)] = &[
+    (
+        &["sqs_queue"],
+        Rule {
             skips_import: true,
             ..searched("url", &[NOT_FOUND, "NonExistentQueue", "QueueDoesNotExist"])
         },
-        "security_group" => Rule {
+    ),
+    (
+        &["security_group"],
+        Rule {
             method: Method::DataSource {
                 arguments: &["name", "vpc_id"],
                 id: "id",
@@ -55,134 +60,167 @@ pub(super) fn rule(ty: &str) -> Option<Rule> {
             cleared: Some("egress"),
             ..named(&[])
         },
-        "alb" | "alb_target_group" | "lb" | "lb_target_group" => searched("arn", &[NOT_FOUND]),
-        "kinesis_stream" => searched("name", &[NOT_FOUND]),
-        "launch_template" => searched("id", &["no matching EC2 Launch Template found"]),
-        // A secret that is scheduled for deletion counts as missing.
-        "secretsmanager_secret" => searched("arn", &[NOT_FOUND]),
+    ),
+    (&["alb", "alb_target_group", "lb", "lb_target_group"], searched("arn", &[NOT_FOUND])),
+    (&["kinesis_stream"], searched("name", &[NOT_FOUND])),
+    (&["launch_template"], searched("id", &["no matching EC2 Launch Template found"])),
+    // A secret that is scheduled for deletion counts as missing.
+    (&["secretsmanager_secret"], searched("arn", &[NOT_FOUND])),
+    // The data sources of these types list the whole account, so build the ARN and import by it instead.
+    (&["sns_topic"], named(&["arn:{partition}:sns:{region}:{account_id}:{name}"])),
+    (&["iam_policy"], named(&["arn:{partition}:iam::{account_id}:policy{path}{name}"])),
+    (&["cloudtrail"], named(&["arn:{partition}:cloudtrail:{region}:{account_id}:trail/{name}"])),
+    (
+        &["codebuild_project"],
+        named(&["arn:{partition}:codebuild:{region}:{account_id}:project/{name}"]),
+    ),
+    (
+        &["ecs_capacity_provider"],
+        named(&["arn:{partition}:ecs:{region}:{account_id}:capacity-provider/{name}"]),
+    ),
+    (
+        &["kinesis_firehose_delivery_stream"],
+        named(&["arn:{partition}:firehose:{region}:{account_id}:deliverystream/{name}"]),
+    ),
+    (&["iam_saml_provider"], named(&["arn:{partition}:iam::{account_id}:saml-provider/{name}"])),
+    (
+        &[
+            "autoscaling_group",
+            "backup_vault",
+            "cloudwatch_event_archive",
+            "cloudwatch_event_bus",
+            "cloudwatch_log_group",
+            "db_option_group",
+            "db_parameter_group",
+            "db_proxy",
+            "db_subnet_group",
+            "dynamodb_table",
+            "ecr_repository",
+            "ecs_cluster",
+            "eks_cluster",
+            "elasticache_subnet_group",
+            "glue_job",
+            "glue_workflow",
+            "iam_group",
+            "iam_instance_profile",
+            "iam_role",
+            "iam_user",
+            "kms_alias",
+            "rds_cluster_parameter_group",
+            "redshift_subnet_group",
+            "resourcegroups_group",
+            "scheduler_schedule_group",
+            "ssm_document",
+            "ssm_parameter",
+        ],
+        named(&["{name}"]),
+    ),
+    (
+        &["autoscaling_lifecycle_hook", "autoscaling_policy"],
+        named(&["{autoscaling_group_name}/{name}"]),
+    ),
+    (&["autoscaling_schedule"], named(&["{autoscaling_group_name}/{scheduled_action_name}"])),
+    (&["cloudwatch_event_target"], named(&["{event_bus_name}/{rule}/{target_id}"])),
+    (
+        &["cloudwatch_log_metric_filter", "cloudwatch_log_stream"],
+        named(&["{log_group_name}:{name}"]),
+    ),
+    (&["cloudwatch_log_subscription_filter"], named(&["{log_group_name}|{name}"])),
+    (&["cognito_user_pool_domain"], named(&["{domain}"])),
+    (&["db_instance", "rds_cluster_instance"], named(&["{identifier}"])),
+    (&["eks_fargate_profile"], named(&["{cluster_name}:{fargate_profile_name}"])),
+    (&["eks_node_group"], named(&["{cluster_name}:{node_group_name}"])),
+    (&["glue_catalog_database"], named(&["{catalog_id}:{name}", "{account_id}:{name}"])),
+    (
+        &["glue_catalog_table"],
+        named(&["{catalog_id}:{database_name}:{name}", "{account_id}:{database_name}:{name}"]),
+    ),
+    (&["key_pair"], named(&["{key_name}"])),
+    (&["lambda_alias"], named(&["{function_name}/{name}"])),
+    (&["lambda_function"], named(&["{function_name}"])),
+    (&["lambda_function_url"], named(&["{function_name}/{qualifier}", "{function_name}"])),
+    (&["rds_cluster"], named(&["{cluster_identifier}"])),
+    (&["s3_bucket"], named(&["{bucket}"])),
+    (&["sesv2_email_identity"], named(&["{email_identity}"])),
+    (&["ecr_lifecycle_policy", "ecr_repository_policy"], setting(&["{repository}"])),
+    (&["iam_group_policy"], setting(&["{group}:{name}"])),
+    (&["iam_group_policy_attachment"], setting(&["{group}/{policy_arn}"])),
+    (&["iam_role_policy"], setting(&["{role}:{name}"])),
+    (&["iam_role_policy_attachment"], setting(&["{role}/{policy_arn}"])),
+    (&["iam_user_policy"], setting(&["{user}:{name}"])),
+    (&["iam_user_policy_attachment"], setting(&["{user}/{policy_arn}"])),
+    (
+        &["lambda_function_event_invoke_config"],
+        setting(&["{function_name}:{qualifier}", "{function_name}"]),
+    ),
+    (
+        &[
+            "s3_bucket_accelerate_configuration",
+            "s3_bucket_acl",
+            "s3_bucket_cors_configuration",
+            "s3_bucket_lifecycle_configuration",
+            "s3_bucket_logging",
+            "s3_bucket_notification",
+            "s3_bucket_object_lock_configuration",
+            "s3_bucket_ownership_controls",
+            "s3_bucket_policy",
+            "s3_bucket_public_access_block",
+            "s3_bucket_replication_configuration",
+            "s3_bucket_request_payment_configuration",
+            "s3_bucket_server_side_encryption_configuration",
+            "s3_bucket_versioning",
+            "s3_bucket_website_configuration",
+        ],
+        setting(&["{bucket}"]),
+    ),
+    (
+        &[
+            "s3_bucket_analytics_configuration",
+            "s3_bucket_intelligent_tiering_configuration",
+            "s3_bucket_inventory",
+            "s3_bucket_metric",
+        ],
+        setting(&["{bucket}:{name}"]),
+    ),
+    (&["s3_object"], setting(&["{bucket}/{key}"])),
+    (&["sns_topic_data_protection_policy", "sns_topic_policy"], setting(&["{arn}"])),
+    (
+        &["sqs_queue_policy", "sqs_queue_redrive_allow_policy", "sqs_queue_redrive_policy"],
+        Rule { skips_import: true, ..setting(&["{queue_url}"]) },
+    ),
+];
 
-        // The data sources of these types list the whole account, so build the ARN and import by it instead.
-        "sns_topic" => named(&["arn:{partition}:sns:{region}:{account_id}:{name}"]),
-        "iam_policy" => named(&["arn:{partition}:iam::{account_id}:policy{path}{name}"]),
-
-        "cloudtrail" => named(&["arn:{partition}:cloudtrail:{region}:{account_id}:trail/{name}"]),
-        "codebuild_project" => {
-            named(&["arn:{partition}:codebuild:{region}:{account_id}:project/{name}"])
-        }
-        "ecs_capacity_provider" => {
-            named(&["arn:{partition}:ecs:{region}:{account_id}:capacity-provider/{name}"])
-        }
-        "kinesis_firehose_delivery_stream" => {
-            named(&["arn:{partition}:firehose:{region}:{account_id}:deliverystream/{name}"])
-        }
-        "iam_saml_provider" => named(&["arn:{partition}:iam::{account_id}:saml-provider/{name}"]),
-
-        "autoscaling_group"
-        | "backup_vault"
-        | "cloudwatch_event_archive"
-        | "cloudwatch_event_bus"
-        | "cloudwatch_log_group"
-        | "db_option_group"
-        | "db_parameter_group"
-        | "db_proxy"
-        | "db_subnet_group"
-        | "dynamodb_table"
-        | "ecr_repository"
-        | "ecs_cluster"
-        | "eks_cluster"
-        | "elasticache_subnet_group"
-        | "glue_job"
-        | "glue_workflow"
-        | "iam_group"
-        | "iam_instance_profile"
-        | "iam_role"
-        | "iam_user"
-        | "kms_alias"
-        | "rds_cluster_parameter_group"
-        | "redshift_subnet_group"
-        | "resourcegroups_group"
-        | "scheduler_schedule_group"
-        | "ssm_document"
-        | "ssm_parameter" => named(&["{name}"]),
-        "autoscaling_lifecycle_hook" | "autoscaling_policy" => {
-            named(&["{autoscaling_group_name}/{name}"])
-        }
-        "autoscaling_schedule" => named(&["{autoscaling_group_name}/{scheduled_action_name}"]),
-        "cloudwatch_event_target" => named(&["{event_bus_name}/{rule}/{target_id}"]),
-        "cloudwatch_log_metric_filter" | "cloudwatch_log_stream" => {
-            named(&["{log_group_name}:{name}"])
-        }
-        "cloudwatch_log_subscription_filter" => named(&["{log_group_name}|{name}"]),
-        "cognito_user_pool_domain" => named(&["{domain}"]),
-        "db_instance" | "rds_cluster_instance" => named(&["{identifier}"]),
-        "eks_fargate_profile" => named(&["{cluster_name}:{fargate_profile_name}"]),
-        "eks_node_group" => named(&["{cluster_name}:{node_group_name}"]),
-        "glue_catalog_database" => named(&["{catalog_id}:{name}", "{account_id}:{name}"]),
-        "glue_catalog_table" => {
-            named(&["{catalog_id}:{database_name}:{name}", "{account_id}:{database_name}:{name}"])
-        }
-        "key_pair" => named(&["{key_name}"]),
-        "lambda_alias" => named(&["{function_name}/{name}"]),
-        "lambda_function" => named(&["{function_name}"]),
-        "lambda_function_url" => named(&["{function_name}/{qualifier}", "{function_name}"]),
-        "rds_cluster" => named(&["{cluster_identifier}"]),
-        "s3_bucket" => named(&["{bucket}"]),
-        "sesv2_email_identity" => named(&["{email_identity}"]),
-
-        "ecr_lifecycle_policy" | "ecr_repository_policy" => setting(&["{repository}"]),
-        "iam_group_policy" => setting(&["{group}:{name}"]),
-        "iam_group_policy_attachment" => setting(&["{group}/{policy_arn}"]),
-        "iam_role_policy" => setting(&["{role}:{name}"]),
-        "iam_role_policy_attachment" => setting(&["{role}/{policy_arn}"]),
-        "iam_user_policy" => setting(&["{user}:{name}"]),
-        "iam_user_policy_attachment" => setting(&["{user}/{policy_arn}"]),
-        "lambda_function_event_invoke_config" => {
-            setting(&["{function_name}:{qualifier}", "{function_name}"])
-        }
-        "s3_bucket_accelerate_configuration"
-        | "s3_bucket_acl"
-        | "s3_bucket_cors_configuration"
-        | "s3_bucket_lifecycle_configuration"
-        | "s3_bucket_logging"
-        | "s3_bucket_notification"
-        | "s3_bucket_object_lock_configuration"
-        | "s3_bucket_ownership_controls"
-        | "s3_bucket_policy"
-        | "s3_bucket_public_access_block"
-        | "s3_bucket_replication_configuration"
-        | "s3_bucket_request_payment_configuration"
-        | "s3_bucket_server_side_encryption_configuration"
-        | "s3_bucket_versioning"
-        | "s3_bucket_website_configuration" => setting(&["{bucket}"]),
-        "s3_bucket_analytics_configuration"
-        | "s3_bucket_intelligent_tiering_configuration"
-        | "s3_bucket_inventory"
-        | "s3_bucket_metric" => setting(&["{bucket}:{name}"]),
-        "s3_object" => setting(&["{bucket}/{key}"]),
-        "sns_topic_data_protection_policy" | "sns_topic_policy" => setting(&["{arn}"]),
-        "sqs_queue_policy" | "sqs_queue_redrive_allow_policy" | "sqs_queue_redrive_policy" => {
-            Rule { skips_import: true, ..setting(&["{queue_url}"]) }
-        }
-        _ => return None,
-    })
+pub(super) fn rule(ty: &str) -> Option<Rule> {
+    let name = ty.strip_prefix("aws_")?;
+    RULES.iter().find(|(names, _)| names.contains(&name)).map(|(_, rule)| *rule)
 }
 
-#[cfg(test)]
-mod tests {
-    use super::rule;
-    use std::collections::BTreeSet;
+/// How the objects of one type are found, as `docs/reference/lookup-keys.md` lists it.
+pub struct LookupKey {
+    pub ty: String,
+    /// Templates of its import id. Empty if its data source finds it.
+    pub import_ids: &'static [&'static str],
+    /// The arguments with which its data source finds it.
+    pub arguments: &'static [&'static str],
+    pub is_repeatable: bool,
+}
 
-    #[test]
-    fn the_reference_lists_every_type_that_has_a_rule() {
-        let page = include_str!("../../../../../../docs/reference/lookup-keys.md");
-        let (by_name, sent_again) = page.split_once("## Sent again").unwrap();
-        for (section, is_repeatable) in [(by_name, false), (sent_again, true)] {
-            let listed = section.split('`').filter(|word| word.starts_with("aws_"));
-            // A match cannot list its arms, so every string in this file is tried.
-            let strings = include_str!("aws.rs").split('"').map(|text| format!("aws_{text}"));
-            let ruled = strings
-                .filter(|ty| rule(ty).is_some_and(|rule| rule.is_repeatable == is_repeatable));
-            assert_eq!(listed.map(str::to_owned).collect::<BTreeSet<_>>(), ruled.collect());
+/// The key of every type that has a rule.
+pub fn lookup_keys() -> Vec<LookupKey> {
+    let mut keys = Vec::new();
+    for (names, Rule { method, is_repeatable, .. }) in RULES.iter().copied() {
+        let (import_ids, arguments): (&[&str], &[&str]) = match method {
+            Method::ImportId(ids) => (ids, &[]),
+            Method::DataSource { arguments, .. } => (&[], arguments),
+        };
+        for name in names {
+            keys.push(LookupKey {
+                ty: format!("aws_{name}"),
+                import_ids,
+                arguments,
+                is_repeatable,
+            });
         }
     }
+    keys
 }
