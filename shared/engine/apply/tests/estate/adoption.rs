@@ -100,7 +100,10 @@ async fn of_several_strays_one_has_to_be_named() {
     let scene = scene();
     let a = address("test_thing.a");
     scene.stray("one", "r1").await;
-    scene.stray("two", "r2").await;
+    scene.stray("two", "r2b").await;
+    let (prefix, config) = (RunId::from_stored("r"), Default::default());
+    let ambiguous = scene.estate.dismiss(&a, Some(&prefix), &scene.by, &config).await;
+    assert!(matches!(ambiguous, Err(AdoptionError::SeveralStrays { .. })), "{ambiguous:?}");
     let several = scene.estate.adopt_stray(&a, None, &scene.by).await;
     assert!(matches!(several, Err(AdoptionError::SeveralStrays { .. })), "{several:?}");
     let run = RunId::from_stored("r2");

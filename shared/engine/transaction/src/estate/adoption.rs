@@ -27,7 +27,7 @@ pub enum AdoptionError {
     NothingOpen { address: Box<ResourceInstance> },
     /// Several runs have stored a result for the instance after a write conflict.
     #[error(
-        "{address} has conflicting results from several runs: {runs}. Choose the one to record with -run=RUN"
+        "{address} has conflicting results from several runs: {runs}. Choose one with -run=RUN"
     )]
     SeveralStrays { address: Box<ResourceInstance>, runs: String },
     /// The named run has stored no conflicting result for the instance.
@@ -136,6 +136,14 @@ struct Stray {
     version: Version,
 }
 
+fn several<'s>(
+    address: &ResourceInstance,
+    strays: impl Iterator<Item = &'s Stray>,
+) -> AdoptionError {
+    let runs: Vec<&str> = strays.map(|stray| stray.body.written_by.run.as_str()).collect();
+    AdoptionError::SeveralStrays { address: Box::new(address.clone()), runs: runs.join(", ") }
+}
+
 impl Estate {
     /// Replaces the instance's record with a stray result: one that a run stored separately after a write conflict.
     ///
@@ -152,14 +160,7 @@ impl Estate {
         let boxed = || Box::new(address.clone());
         let stray = match (strays.pop(), strays.is_empty()) {
             (Some(stray), true) => stray,
-            (Some(last), false) => {
-                let all = strays.iter().chain([&last]);
-                let runs = all.map(|s| s.body.written_by.run.to_string()).collect::<Vec<_>>();
-                return Err(AdoptionError::SeveralStrays {
-                    address: boxed(),
-                    runs: runs.join(", "),
-                });
-            }
+            (Some(last), false) => return Err(several(address, strays.iter().chain([&last]))),
             (None, _) if found.body.as_ref().is_some_and(|body| body.doubt.is_some()) => {
                 return Err(AdoptionError::IdentityNeeded { address: boxed() });
             }
@@ -338,6 +339,7 @@ impl Estate {
         Ok(Found { key, body: Some(body), version: record.version })
     }
 
+    /// All stray results of an instance, or the one whose run has the ID or unique prefix `run`.
     async fn strays_of(
         &self,
         address: &ResourceInstance,
@@ -346,16 +348,22 @@ impl Estate {
         let mut strays = Vec::new();
         for (key, record) in self.store.get_all(&self.keys.strays(address)).await? {
             let body = decode::<InstanceBody>(&key, &record.body)?;
-            if run.is_none_or(|run| *run == body.written_by.run) {
-                strays.push(Stray { key, body, version: record.version });
-            }
+            strays.push(Stray { key, body, version: record.version });
         }
-        match run {
-            Some(run) if strays.is_empty() => Err(AdoptionError::NoSuchStray {
+        let Some(run) = run else { return Ok(strays) };
+        let is_whole =
+            run.as_str().is_empty() || strays.iter().any(|it| it.body.written_by.run == *run);
+        strays.retain(|stray| match is_whole {
+            true => stray.body.written_by.run == *run,
+            false => stray.body.written_by.run.as_str().starts_with(run.as_str()),
+        });
+        match strays.len() {
+            0 => Err(AdoptionError::NoSuchStray {
                 address: Box::new(address.clone()),
                 run: run.clone(),
             }),
-            _ => Ok(strays),
+            1 => Ok(strays),
+            _ => Err(several(address, strays.iter())),
         }
     }
 
