@@ -52,13 +52,14 @@ async fn all(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     }
     let runs = handlers::state_edits::history::list(&estate(session).await?).await?;
     let has_deployment = remote::is_configured(session, flags);
+    let is_json = flags.switch("json", false);
+    if is_json || !has_deployment {
+        to_stderr(
+            "Note: these are only the applies in the record store. For the runs of a deployment, add -remote=URL.\n",
+        );
+    }
     // The two sources have different JSON formats, which programs rely on.
-    if flags.switch("json", false) {
-        if has_deployment {
-            to_stderr(
-                "Note: these are the applies in the record store. For the runs of the deployment, add -remote=URL.\n",
-            );
-        }
+    if is_json {
         session.reporter.print(&format!("{}\n", run_history::list_json(&runs)));
         return Ok(0);
     }

@@ -18,7 +18,9 @@ fn runs_say_who_did_what_and_what_came_of_it() {
     let actions: Vec<_> =
         runs.iter().map(|run| &run["attempts"][0]["entries"][0]["action"][0]).collect();
     assert!(actions.contains(&&"create".into()) && actions.contains(&&"delete".into()), "{runs:?}");
-    let listed = scene.succeed(&["runs", "list"]).stdout;
+    let listed = scene.succeed(&["runs", "list"]);
+    assert!(listed.stderr.contains("only the applies in the record store"), "{}", listed.stderr);
+    let listed = listed.stdout;
     assert_eq!(listed.lines().count(), 3, "{listed}");
     assert!(listed.contains("1 recorded"), "{listed}");
 }
