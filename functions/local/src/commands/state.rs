@@ -113,8 +113,7 @@ async fn file(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         }
         Some(name) => {
             let header = estate.read_header().await.map_err(RunError::from)?;
-            let log = estate.history_log().await.map_err(RunError::from)?;
-            let past = log.state_at(name).map_err(RunError::from)?;
+            let past = estate.past_state(name).await.map_err(RunError::from)?;
             past.require(&Selection::default()).map_err(RunError::from)?;
             state_history::note_caveats(&past);
             (header, past.state)

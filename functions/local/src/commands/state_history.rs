@@ -20,7 +20,7 @@ async fn show(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let selection = selection(flags)?;
     let estate = session.shown_estate().await?.ok_or_else(record_edit::no_records)?;
     estate.read_header().await.map_err(RunError::from)?;
-    let log = estate.history_log().await.map_err(RunError::from)?;
+    let log = estate.history_outline().await.map_err(RunError::from)?;
     for key in log.damaged() {
         to_stderr(&format!("Warning: the history entry {key} is damaged, and is left out.\n"));
     }

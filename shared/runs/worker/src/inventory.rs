@@ -80,7 +80,7 @@ pub(crate) async fn publish(
     let index = ResourceIndex::of(&reading.state, &redactor, now);
     let (states, name) = (&step.states, &step.run.estate);
     let catalog = async {
-        let (run, history) = (&step.run.run, &estate.history_log().await.ok()?);
+        let (run, history) = (&step.run.run, &estate.history_outline().await.ok()?);
         let publication =
             Publication { run, now, reading: &reading, history, plan, redactor: &redactor };
         publication.publish(states, name).await.ok()

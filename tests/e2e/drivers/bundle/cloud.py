@@ -242,7 +242,7 @@ class Cloud:
 
     def records(self, estate):
         """An estate's records, with its snapshot unpacked."""
-        return {key: gzip.decompress(body) if key.endswith("/snapshot") else body for key, body in self.objects(f"records/{estate}/").items()}
+        return {key: gzip.decompress(body) if "/snapshot" in key else body for key, body in self.objects(f"records/{estate}/").items()}
 
     def body(self, key):
         """An object, as JSON; `None` where there is none."""

@@ -385,7 +385,7 @@ webhook = {{ url = "http://127.0.0.1:{self.github.port}/told", secret = "notific
 
     def assert_settled(self, estate):
         """No claim has outlived its transaction, and no transaction is under way."""
-        records = {key: json.loads(body) for key, body in self.cloud.records(estate).items() if not key.endswith("/snapshot")}
+        records = {key: json.loads(body) for key, body in self.cloud.records(estate).items() if "/snapshot" not in key}
         transactions = {key.rsplit("/", 1)[1]: body for key, body in records.items() if f"records/{estate}/t/" in key}
         assert records[f"records/{estate}/estate"].get("under_way", []) == [], records[f"records/{estate}/estate"]
         for key, body in records.items():

@@ -238,3 +238,78 @@ async fn a_store_that_reads_in_bulk_keeps_none() {
     plan(&estate).await;
     assert!(store.get(&estate.keys().snapshot().unwrap()).await.unwrap().is_none());
 }
+
+/// Checks that looking back through the snapshots gives what the entries themselves give.
+async fn assert_same_as_the_entries(estate: &Estate) {
+    let (log, outline) =
+        (estate.history_log().await.unwrap(), estate.history_outline().await.unwrap());
+    let points = log.points(&Selection::default());
+    assert_eq!(format!("{:?}", outline.points(&Selection::default())), format!("{points:?}"));
+    assert!(outline.damaged().eq(log.damaged()));
+    for name in points.iter().flat_map(|it| [it.name.clone(), format!("before-{}", it.name)]) {
+        assert_eq!(
+            format!("{:?}", estate.past_state(&name).await),
+            format!("{:?}", log.state_at(&name))
+        );
+    }
+}
+
+#[tokio::test]
+async fn looking_back_after_600_runs_takes_at_most_60_requests() {
+    let counted = Counted::new();
+    let estate = counted.estate(1);
+    let requests = || {
+        let counts = counted.records.reset();
+        assert_eq!(counts.of(Method::GetAll), 0);
+        counts.total()
+    };
+    // Each record's value is in another entry, and the snapshots end up as far behind as they get.
+    for run in 1..=607 {
+        apply(&estate, &format!("p{run}"), [run % 12]).await;
+    }
+    requests();
+    assert_eq!(estate.history().await.unwrap().len(), 607);
+    assert_eq!(requests(), 18);
+
+    let (outline, mut one) = (estate.history_outline().await.unwrap(), Selection::default());
+    one.add("test_thing.a[0]").unwrap();
+    let points = outline.points(&Selection::default());
+    assert_eq!((points.len(), outline.points(&one).len(), requests()), (607, 50, 16));
+
+    estate.read().await.unwrap();
+    let fixed = requests() + 9;
+    for (run, changed_since) in [(607, 0), (605, 2), (598, 9), (100, 12)] {
+        let past = estate.past_state(&points[run - 1].name).await.unwrap();
+        let last = &past.state.instances[&address(&format!("test_thing.a[{}]", run % 12))];
+        assert!(last.same_objects(&instance(&format!("p{run}-{}", run % 12))));
+        assert_eq!((past.state.instances.len(), requests()), (12, fixed + changed_since));
+    }
+}
+
+#[tokio::test]
+async fn the_snapshot_of_the_history_hides_no_change_to_an_entry() {
+    let counted = Counted::new();
+    let (estate, store) = (counted.estate(1), &counted.records);
+    for run in 1..=10 {
+        apply(&estate, &format!("p{run}"), [run % 3]).await;
+    }
+    assert_same_as_the_entries(&estate).await;
+    let key = Key::new("state/prod/snapshot-h").unwrap();
+    let snapshot = store.get(&key).await.unwrap().unwrap().body;
+
+    let mut one = Selection::default();
+    one.add("test_thing.a[1]").unwrap();
+    estate.purge_history(&one, &Principal::from_stored("ada")).await.unwrap();
+    // The purge has deleted it.
+    store.put_if_absent(&key, snapshot).await.unwrap();
+    assert_same_as_the_entries(&estate).await;
+
+    apply(&estate, "large", 0..6).await;
+    let entries = store.list(&estate.keys().history()).await.unwrap();
+    store.delete(&entries[4].key, &entries[4].version).await.unwrap();
+    assert_same_as_the_entries(&estate).await;
+    store.put_if_version(&entries[2].key, "{".into(), &entries[2].version).await.unwrap();
+    assert_same_as_the_entries(&estate).await;
+    apply(&estate, "last", 0..6).await;
+    assert_same_as_the_entries(&estate).await;
+}

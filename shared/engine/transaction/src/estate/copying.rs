@@ -1,6 +1,7 @@
 //! Copies an estate to another store. Both ends are sealed during the copy, the target is verified before it is unsealed,
 //! and an interrupted copy can be resumed.
 
+use super::snapshot::Part;
 use super::{Estate, EstateError, EstateHeader, Journals, Swapped, swap, swap_instance};
 use bytes::Bytes;
 use engine_model::environment::identifiers::{PlanId, WriteId};
@@ -127,17 +128,19 @@ impl Estate {
             target.note_workspace(&name).await?;
         }
         target.set_seal(arriving, None).await?;
-        target.write_snapshot().await;
+        target.write_snapshot(Part::Records).await;
         Ok(Some(bodies.len() + journals.len()))
     }
 
-    /// All records except the header, the snapshot, whose versions are those of one store, and the list of workspaces, which the
+    /// All records except the header, the snapshots, whose versions are those of one store, and the list of workspaces, which the
     /// target has already if they were copied before the default one.
     async fn records_to_copy(&self) -> Result<BTreeMap<Key, Record>, StoreError> {
-        let (own, listed) = ([self.keys.estate()?, self.keys.snapshot()?], self.keys.workspaces());
+        let (header, snapshots, listed) =
+            (self.keys.estate()?, self.keys.snapshot()?, self.keys.workspaces());
         let all = self.store.get_all(&self.keys.all()).await?.into_iter();
         Ok(all
-            .filter(|(key, _)| !own.contains(key) && !key.as_str().starts_with(&listed))
+            .filter(|(key, _)| *key != header && !key.as_str().starts_with(&listed))
+            .filter(|(key, _)| !key.as_str().starts_with(snapshots.as_str()))
             .collect())
     }
 

@@ -1,5 +1,6 @@
 //! Reads an estate despite damaged records, for the commands that repair it.
 
+use super::snapshot::Part;
 use super::{Estate, EstateError, EstateReading};
 use crate::estate::reading::{DamagedRecord, OnDamage};
 
@@ -16,7 +17,7 @@ impl Estate {
     /// If the store fails, the estate's own record is damaged, or a newer release wrote a record.
     pub async fn read_undamaged(&self) -> Result<(EstateReading, Vec<DamagedRecord>), EstateError> {
         let header = self.read_header_of_sealed().await?;
-        self.assemble(header, self.bodies().await?.records, OnDamage::Skip)
+        self.assemble(header, self.bodies(Part::Records).await?.records, OnDamage::Skip)
     }
 
     /// Deletes a damaged record, unless it has been written since it was read.

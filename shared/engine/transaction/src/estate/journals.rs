@@ -1,5 +1,6 @@
 //! Stores journals. Each describes an apply attempt or a user's decision, and is written once.
 
+use super::snapshot::Part;
 use super::{Estate, Swapped, swap};
 use bytes::Bytes;
 use futures::stream::{self, StreamExt, TryStreamExt};
@@ -41,7 +42,7 @@ impl Estate {
 
     /// All journals. Older ones may be in the record store even if new ones go to the artifact store.
     pub(super) async fn journals(&self) -> Result<Vec<(Key, Bytes)>, StoreError> {
-        let records = self.store.get_all(&self.keys.journals()).await?.into_iter();
+        let records = self.bodies(Part::Journals).await?.records.into_iter();
         let mut journals = self.artifact_journals().await?;
         journals.extend(records.map(|(key, record)| (key, record.body)));
         Ok(journals)

@@ -20,6 +20,7 @@ mod reading;
 mod removing;
 mod run_history;
 mod snapshot;
+mod snapshot_renewal;
 mod sweep;
 mod taking_over;
 mod transaction_config;

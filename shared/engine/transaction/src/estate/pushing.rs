@@ -2,6 +2,7 @@
 //! unsealed. Records that already match are not rewritten.
 
 use super::reading::OnDamage;
+use super::snapshot::Part;
 use super::{
     Estate, EstateError, EstateHeader, EstateReading, Swapped, TakeOverError, swap, swap_instance,
 };
@@ -181,7 +182,7 @@ impl Estate {
         let history = self.record_end(Some(history), &end).await?;
         history.note_in(&mut header);
         self.set_seal(header, None).await?;
-        self.write_snapshot().await;
+        self.write_snapshot(Part::Records).await;
         Ok(writes.len())
     }
 

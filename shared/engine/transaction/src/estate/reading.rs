@@ -1,5 +1,6 @@
 use super::checks::read_checks;
 use super::outputs::read_output;
+use super::snapshot::Part;
 use super::{Estate, EstateError, EstateHeader};
 use engine_model::object::DeposedKey;
 use engine_model::record_format::body::notes::LAST_REVISION;
@@ -110,7 +111,7 @@ impl Estate {
     /// again.
     pub async fn read(&self) -> Result<EstateReading, EstateError> {
         let header = self.read_header().await?;
-        let bodies = self.bodies().await?;
+        let bodies = self.bodies(Part::Records).await?;
         let (mut reading, _) = self.assemble(header, bodies.records, self.on_damage)?;
         reading.fetched = bodies.fetched;
         Ok(reading)

@@ -1,5 +1,6 @@
 //! Lists the runs of an estate, from its transactions and journals.
 
+use super::snapshot::Part;
 use super::{Estate, EstateError};
 use engine_model::environment::identifiers::RunId;
 use engine_model::record_format::body::{DecisionBody, JournalBody, TransactionBody, decode};
@@ -39,15 +40,15 @@ struct Kind {
 }
 
 impl Estate {
-    /// All known runs, oldest first. Runs without a finished attempt come last. Costs two requests, plus one for each run
-    /// and attempt if the store's listings have no bodies.
+    /// All known runs, oldest first. Runs without a finished attempt come last. Costs up to four requests, plus one for each
+    /// transaction and journal that neither a listing nor a snapshot supplies.
     ///
     /// # Errors
     /// If the store fails or a record cannot be read.
     pub async fn history(&self) -> Result<Vec<RunHistory>, EstateError> {
         let mut runs = BTreeMap::<RunId, RunHistory>::new();
         let empty = |run: &RunId| RunHistory::new(run.clone());
-        for (key, record) in self.store.get_all(&self.keys.transactions()).await? {
+        for (key, record) in self.bodies(Part::Transactions).await?.records {
             let body = decode::<TransactionBody>(&key, &record.body)?;
             let run = runs.entry(body.run.clone()).or_insert_with(|| empty(&body.run));
             run.transaction = Some(body);

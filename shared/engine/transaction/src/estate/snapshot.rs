@@ -1,11 +1,12 @@
-//! The snapshot: every body of an estate in one object, so that an unchanged estate is read in two requests.
+//! Snapshots: all bodies below a prefix in one object, so that they are read in two requests if none has changed.
 //!
-//! The snapshot is only a cache: a body is used only if the store lists its key with the same version. It is safe to
+//! A snapshot is only a cache: a body is used only if the store lists its key with the same version. It is safe to
 //! delete, and an unreadable one is ignored. It is stored with the records, because artifacts expire, and only those who may
 //! write records may write it.
 
-use super::history::Head;
-use super::{Estate, EstateReading};
+use super::Estate;
+use engine_model::record_format::body::{Phase, TransactionBody, decode};
+use engine_model::record_format::key::EstateKeys;
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
@@ -21,7 +22,46 @@ const AT_ONCE: usize = 64;
 /// The limit on a snapshot's unpacked size, so that a damaged one cannot exhaust memory.
 const LARGEST: u64 = 4 * 1024 * 1024 * 1024;
 
-/// All bodies of an estate in key order, and how many had to be read individually.
+/// A part of an estate that has a snapshot of its own.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Part {
+    Records,
+    Transactions,
+    Journals,
+    /// Its snapshot has the entries without their values.
+    History,
+}
+
+impl Part {
+    fn prefix(self, keys: &EstateKeys) -> String {
+        match self {
+            Part::Records => keys.records(),
+            Part::Transactions => keys.transactions(),
+            Part::Journals => keys.journals(),
+            Part::History => keys.history(),
+        }
+    }
+
+    /// All these keys start with that of the records' snapshot, and a purge deletes by that prefix.
+    fn snapshot(self, keys: &EstateKeys) -> Result<Key, StoreError> {
+        let suffix = match self {
+            Part::Records => "",
+            Part::Transactions => "-t",
+            Part::Journals => "-j",
+            Part::History => "-h",
+        };
+        Key::new(format!("{}{suffix}", keys.snapshot()?.as_str()))
+    }
+
+    /// A transaction that has begun to execute and has not committed may hold the seed of a secret, which no copy may outlast.
+    fn may_copy(self, key: &Key, record: &Record) -> bool {
+        self != Part::Transactions
+            || decode::<TransactionBody>(key, &record.body)
+                .is_ok_and(|body| matches!(body.phase, Phase::Done | Phase::Rejected))
+    }
+}
+
+/// All bodies of a part in key order, and how many had to be read individually.
 pub(super) struct Bodies {
     pub(super) records: Vec<(Key, Record)>,
     pub(super) fetched: usize,
@@ -42,22 +82,36 @@ struct Kept {
 }
 
 impl Estate {
-    /// Reads every record: in bulk if the store can, and otherwise through the snapshot.
-    pub(super) async fn bodies(&self) -> Result<Bodies, StoreError> {
-        match self.store.bulk_read() {
-            BulkRead::OneByOne => Ok(self.bodies_via_snapshot().await?.0),
-            BulkRead::WithList => {
-                let records = self.store.get_all(&self.keys.records()).await?;
-                Ok(Bodies { records, fetched: 0 })
-            }
+    /// Whether the store needs a request for each body.
+    pub(super) fn keeps_snapshots(&self) -> bool {
+        self.store.bulk_read() == BulkRead::OneByOne
+    }
+
+    /// Reads every record of a part: in bulk if the store can, and otherwise through the snapshot.
+    pub(super) async fn bodies(&self, part: Part) -> Result<Bodies, StoreError> {
+        if self.keeps_snapshots() {
+            return Ok(self.bodies_via_snapshot(part).await?.0);
         }
+        Ok(Bodies { records: self.store.get_all(&part.prefix(&self.keys)).await?, fetched: 0 })
     }
 
     /// Also returns the version of the snapshot.
-    async fn bodies_via_snapshot(&self) -> Result<(Bodies, Version), StoreError> {
-        let prefix = self.keys.records();
-        let (listed, (mut kept, version)) = futures::join!(self.store.list(&prefix), self.kept());
+    pub(super) async fn bodies_via_snapshot(
+        &self,
+        part: Part,
+    ) -> Result<(Bodies, Version), StoreError> {
+        let prefix = part.prefix(&self.keys);
+        let (listed, (mut kept, version)) =
+            futures::join!(self.store.list(&prefix), self.kept(part));
         let listed = listed?;
+        if part == Part::History {
+            // A copy says how its entry differs from the earlier ones, so those must be unchanged too.
+            let unchanged = kept.iter().zip(&listed).take_while(|((key, record), entry)| {
+                *key == entry.key && record.version == entry.version
+            });
+            kept.truncate(unchanged.count());
+        }
+        let mut kept: HashMap<Key, Record> = kept.into_iter().collect();
         let mut records = Vec::with_capacity(listed.len());
         let mut missing = Vec::new();
         for entry in listed {
@@ -69,75 +123,60 @@ impl Estate {
             }
         }
         let fetched = missing.len();
-        let reads = missing.into_iter().map(|key| async move {
-            let record = self.store.get(&key).await?;
-            Ok::<_, StoreError>(record.map(|record| (key, record)))
-        });
-        let mut reads = futures::stream::iter(reads).buffer_unordered(AT_ONCE);
-        while let Some(read) = reads.try_next().await? {
-            // Skip records that were deleted since they were listed.
-            records.extend(read);
-        }
         if fetched > 0 {
+            records.extend(self.get_each(missing).await?);
             records.sort_unstable_by(|(left, _), (right, _)| left.cmp(right));
         }
         Ok((Bodies { records, fetched }, version))
     }
 
-    /// The records in the snapshot, and its version. There are none if it is missing or unreadable.
-    async fn kept(&self) -> (HashMap<Key, Record>, Version) {
-        let stored = async { self.store.get(&self.keys.snapshot()?).await };
+    /// Reads records in any order, and skips those that were deleted since they were listed.
+    pub(super) async fn get_each(&self, keys: Vec<Key>) -> Result<Vec<(Key, Record)>, StoreError> {
+        let reads = keys.into_iter().map(|key| async move {
+            let record = self.store.get(&key).await?;
+            Ok::<_, StoreError>(record.map(|record| (key, record)))
+        });
+        let read: Vec<_> =
+            futures::stream::iter(reads).buffer_unordered(AT_ONCE).try_collect().await?;
+        Ok(read.into_iter().flatten().collect())
+    }
+
+    /// The records in a snapshot, and its version. There are none if it is missing or unreadable.
+    async fn kept(&self, part: Part) -> (Vec<(Key, Record)>, Version) {
+        let stored = async { self.store.get(&part.snapshot(&self.keys)?).await };
         let stored = stored.await.unwrap_or_else(|error| {
             tracing::warn!(%error, "the snapshot cannot be read; records are read individually");
             None
         });
         let Some(Record { body, version }) = stored else {
-            return (HashMap::new(), Version::absent());
+            return (Vec::new(), Version::absent());
         };
         let records = unpacked(&body).unwrap_or_else(|error| {
             tracing::warn!(%error, "the snapshot is damaged; records are read individually");
-            HashMap::new()
+            Vec::new()
         });
         (records, version)
     }
 
-    /// Rewrites the snapshot if more than a tenth of the records are outdated in it: those that were fetched for `reading`,
-    /// and the `written` ones since. It also does when the `history` has removed expired values, which the snapshot must not
-    /// outlast. Otherwise makes no request.
-    pub(crate) async fn renew_snapshot(
+    /// Replaces the snapshot that has the version `replaced`. `records` are in key order.
+    pub(super) async fn put_snapshot(
         &self,
-        reading: &EstateReading,
-        written: usize,
-        history: Option<&Head>,
-    ) {
-        let known = reading.records.len() + reading.state.outputs.len() + reading.strays.len();
-        if (reading.fetched + written) * 10 > known || history.is_some_and(Head::was_pruned) {
-            self.write_snapshot().await;
+        part: Part,
+        mut records: Vec<(Key, Record)>,
+        replaced: &Version,
+    ) -> Result<(), StoreError> {
+        records.retain(|(key, record)| part.may_copy(key, record));
+        // Packing fails only through a bug.
+        let Ok(content) = packed(records) else { return Ok(()) };
+        match self.store.put_if_version(&part.snapshot(&self.keys)?, content.into(), replaced).await
+        {
+            // Another run has just written one.
+            Ok(_) | Err(StoreError::Conflict { .. }) => Ok(()),
+            Err(error) => Err(error),
         }
     }
 
-    /// Writes the snapshot, if the store needs one. A cache is not worth failing a run for, so errors are only logged.
-    pub(super) async fn write_snapshot(&self) {
-        if self.store.bulk_read() == BulkRead::WithList {
-            return;
-        }
-        let written = async {
-            let (bodies, replaced) = self.bodies_via_snapshot().await?;
-            // Packing fails only through a bug.
-            let Ok(content) = packed(bodies.records) else { return Ok(()) };
-            match self.store.put_if_version(&self.keys.snapshot()?, content.into(), &replaced).await
-            {
-                // Another run has just written one.
-                Ok(_) | Err(StoreError::Conflict { .. }) => Ok(()),
-                Err(error) => Err(error),
-            }
-        };
-        if let Err(error) = written.await {
-            tracing::warn!(%error, "the snapshot could not be written; the next plan reads more records individually");
-        }
-    }
-
-    /// Deletes the snapshot, and the artifact in which earlier releases kept it. Both hold copies of records.
+    /// Deletes all snapshots, and the artifact in which earlier releases kept one. They hold copies of records.
     pub(super) async fn delete_snapshot(&self) -> Result<(), StoreError> {
         let key = self.keys.snapshot()?;
         if let Some(artifacts) = &self.artifacts {
@@ -161,7 +200,7 @@ fn packed(records: Vec<(Key, Record)>) -> io::Result<Vec<u8>> {
 }
 
 /// Damaged content fails gzip's checksum.
-fn unpacked(content: &[u8]) -> io::Result<HashMap<Key, Record>> {
+fn unpacked(content: &[u8]) -> io::Result<Vec<(Key, Record)>> {
     let mut plain = Vec::new();
     GzDecoder::new(content).take(LARGEST).read_to_end(&mut plain)?;
     let snapshot: Snapshot = rmp_serde::from_slice(&plain).map_err(io::Error::other)?;

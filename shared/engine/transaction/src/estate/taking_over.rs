@@ -1,5 +1,6 @@
 //! Migrates a Terraform state into records. The estate is sealed during the writes, and verified before it is unsealed.
 
+use super::snapshot::Part;
 use super::{Estate, EstateError, EstateHeader, Swapped, swap, swap_instance};
 use bytes::Bytes;
 use engine_model::environment::identifiers::{Principal, RunId};
@@ -101,7 +102,7 @@ impl Estate {
             .await?;
         self.verify_taken_over(&bodies).await?;
         self.set_seal(header, None).await?;
-        self.write_snapshot().await;
+        self.write_snapshot(Part::Records).await;
         Ok(Some(bodies.len()))
     }
 

@@ -472,7 +472,7 @@ impl Executing {
         if history.is_some() {
             estate.sweep(&self.reading, header, &written, expiry).await;
         }
-        estate.renew_snapshot(&self.reading, written.len() + outputs, history.as_ref()).await;
+        estate.renew_snapshots(&self.reading, written.len() + outputs, history.as_ref()).await;
         Ok(self.transaction.header)
     }
 

@@ -33,11 +33,14 @@ impl Restore {
         name: &str,
         selection: Selection,
     ) -> Result<Restore, RunError> {
-        let log = estate.history_log().await?;
-        let past = log.state_at(name)?;
+        let past = estate.past_state(name).await?;
         past.require(&selection)?;
         let (reading, mut damaged) = estate.read_undamaged().await?;
-        let vanished = log.last_known(estate.vanished(&reading).await?);
+        let vanished = estate.vanished(&reading).await?;
+        let vanished = match vanished.is_empty() {
+            true => BTreeMap::new(),
+            false => estate.history_log().await?.last_known(vanished),
+        };
         let (changes, _) = restore(&reading, &past.state, &selection, &vanished);
         if !selection.is_everything() {
             let key = |change: &RecordChange| match &change.subject {

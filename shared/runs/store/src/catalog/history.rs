@@ -1,6 +1,6 @@
 //! Sorts the history of an estate's records by resource. It names attributes, and holds no values.
 
-use engine_transaction::estate::history::{ChangeKind, HistoryLog, Selection, Subject};
+use engine_transaction::estate::history::{ChangeKind, HistoryOutline, Selection, Subject};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -57,7 +57,7 @@ impl RecordEventKind {
 }
 
 /// The events of each address, oldest first.
-pub(super) fn by_address(log: &HistoryLog) -> BTreeMap<String, Vec<RecordEvent>> {
+pub(super) fn by_address(log: &HistoryOutline) -> BTreeMap<String, Vec<RecordEvent>> {
     let mut events = BTreeMap::<String, Vec<RecordEvent>>::new();
     for point in log.points(&Selection::default()) {
         for change in point.changes {

@@ -14,7 +14,7 @@ use engine_model::object::mark_for_display;
 use engine_model::plan::Plan;
 use engine_model::upstream_secrets::UpstreamSecrets;
 use engine_transaction::estate::EstateReading;
-use engine_transaction::estate::history::HistoryLog;
+use engine_transaction::estate::history::HistoryOutline;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use handlers::redaction::{Redactor, SecretDetector};
 use run_model::reference::EstateReference;
@@ -40,7 +40,7 @@ pub struct Publication<'a> {
     /// When the records were read, in seconds since the epoch.
     pub now: i64,
     pub reading: &'a EstateReading,
-    pub history: &'a HistoryLog,
+    pub history: &'a HistoryOutline,
     /// The run's plan, which supplies the provider schemas and says which values are sensitive.
     pub plan: &'a Plan,
     /// The secrets that the step knows.

@@ -147,7 +147,7 @@ impl Estates {
             run: &run.run,
             now: environment.clock.seconds(),
             reading: &reading,
-            history: &estate.history_log().await.unwrap(),
+            history: &estate.history_outline().await.unwrap(),
             plan: &plan,
             redactor: &Redactor::default(),
         };

@@ -70,7 +70,7 @@ pub(crate) enum Moment {
     After,
 }
 
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Change {
     /// `None` if the record was removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -81,6 +81,9 @@ pub(super) struct Change {
     /// The record's writer, unless the entry's own run wrote it or it is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) by: Option<WrittenBy>,
+    /// The names of the changed attributes. Only the copy in a snapshot has them, in place of the content.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) attributes: Option<Vec<String>>,
 }
 
 /// The first half of a SHA-256, or a sum of such halves. A sum does not depend on the order, and can be updated.

@@ -52,6 +52,10 @@ pub(super) fn address_checksum<'s>(subjects: impl Iterator<Item = &'s Subject>) 
 }
 
 impl Head {
+    pub(crate) fn number(&self) -> u64 {
+        self.number
+    }
+
     /// Whether expired entries have just been removed.
     pub(crate) fn was_pruned(&self) -> bool {
         self.pruned_until.is_some()

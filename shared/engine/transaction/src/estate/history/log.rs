@@ -7,7 +7,7 @@ use crate::estate::{Estate, EstateError};
 use engine_model::environment::identifiers::{PlanId, RunId};
 use engine_model::record_format::body::{BodyError, decode};
 use engine_model::state::{InstanceState, Lineage, State};
-use records::{Key, Version};
+use records::{Key, Record, Version};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::address::ResourceInstance;
@@ -90,13 +90,19 @@ impl<'l> Replay<'l> {
 }
 
 impl Estate {
-    /// Reads the history of the records.
+    /// Reads every entry of the history with its values, which may take a request for each.
     ///
     /// # Errors
     /// If the store fails, or a newer release wrote an entry. Damaged entries are no error.
     pub async fn history_log(&self) -> Result<HistoryLog, EstateError> {
+        HistoryLog::decode(self.store.get_all(&self.keys.history()).await?)
+    }
+}
+
+impl HistoryLog {
+    pub(super) fn decode(records: Vec<(Key, Record)>) -> Result<HistoryLog, EstateError> {
         let mut log = HistoryLog { entries: Vec::new(), damaged: Vec::new() };
-        for (key, record) in self.store.get_all(&self.keys.history()).await? {
+        for (key, record) in records {
             let version = record.version;
             match decode::<Entry>(&key, &record.body) {
                 Ok(entry) if number_of(&key) == Some(entry.number) => {
@@ -108,9 +114,7 @@ impl Estate {
         }
         Ok(log)
     }
-}
 
-impl HistoryLog {
     /// The keys of the entries that cannot be read.
     pub fn damaged(&self) -> impl Iterator<Item = &Key> {
         self.damaged.iter().map(|(key, _)| key)
@@ -170,7 +174,7 @@ impl HistoryLog {
         known
     }
 
-    fn position(&self, name: &str) -> Result<usize, HistoryError> {
+    pub(super) fn position(&self, name: &str) -> Result<usize, HistoryError> {
         let entries = || self.entries.iter().map(|stored| &stored.entry);
         let unknown = || HistoryError::NoSuchPoint(name.to_owned());
         if name == LATEST {

@@ -10,6 +10,7 @@ mod entry;
 mod error;
 mod head;
 mod log;
+mod outline;
 mod recording;
 mod retention;
 mod subject;
@@ -18,6 +19,7 @@ mod vanished;
 pub use changes::{ChangeKind, Point, RecordChange};
 pub use error::HistoryError;
 pub use log::{HistoryLog, PastState};
+pub use outline::HistoryOutline;
 pub use subject::{Selection, Subject};
 
 pub(crate) use changes::instance_differences;

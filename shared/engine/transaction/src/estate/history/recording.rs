@@ -147,16 +147,15 @@ impl Estate {
                     index.insert(subject.clone(), *digest);
                     missing.push(subject.clone());
                 } else {
-                    let removal = Change { digest: None, content: None, by: writer(subject) };
+                    let removal = Change { by: writer(subject), ..Change::default() };
                     changes.insert(subject.clone(), removal);
                 }
             }
         }
         for (subject, (digest, content)) in contents {
             if previous.and_then(|previous| previous.get(&subject)) != Some(&digest) {
-                let by = writer(&subject);
-                changes
-                    .insert(subject, Change { digest: Some(digest), content: Some(content), by });
+                let (digest, content, by) = (Some(digest), Some(content), writer(&subject));
+                changes.insert(subject, Change { digest, content, by, attributes: None });
             }
         }
         let header = checkpoint.header.or(reading.header.as_ref());
