@@ -454,6 +454,7 @@ Resources:
               - {Fn::Sub: "${Bucket.Arn}/artifacts/*/clean"}
               - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
               - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/~parts/*"}
               - {Fn::Sub: "${Bucket.Arn}/runs/~events/marks/*"}
             Condition: {ArnEquals: {aws:PrincipalArn: {Fn::GetAtt: [PreviewRole, Arn]}}}
           - Sid: PreviewWrites
@@ -477,6 +478,7 @@ Resources:
               - {Fn::Sub: "${Bucket.Arn}/artifacts/*/clean"}
               - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
               - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/~parts/*"}
               - {Fn::Sub: "${Bucket.Arn}/runs/~events/index/*"}
               - {Fn::Sub: "${Bucket.Arn}/runs/~events/directory"}
               - {Fn::Sub: "${Bucket.Arn}/runs/~events/marks/*"}
@@ -507,6 +509,7 @@ Resources:
               - {Fn::Sub: "${Bucket.Arn}/artifacts/*/plans/*"}
               - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
               - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/~parts/*"}
             Condition: {ArnEquals: {aws:PrincipalArn: {Fn::GetAtt: [ValidateRole, Arn]}}}
           - Sid: ValidateWrites
             Effect: Deny
@@ -530,6 +533,7 @@ Resources:
               - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
               - {Fn::Sub: "${Bucket.Arn}/runs/*/approval"}
               - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
+              - {Fn::Sub: "${Bucket.Arn}/runs/~parts/*"}
               - {Fn::Sub: "${Bucket.Arn}/runs/~events/index/*"}
               - {Fn::Sub: "${Bucket.Arn}/runs/~inventory/*"}
               - Fn::If: [HasEksCluster, {Fn::Sub: "${Bucket.Arn}/artifacts/*/j/*"}, {Ref: AWS::NoValue}]
@@ -791,6 +795,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/paths"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~commits/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~parts/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/estates/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/paths/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/edits/*"}
@@ -809,6 +814,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~commits/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~parts/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/estates/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/paths/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/edits/*"}
@@ -967,6 +973,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/*/clean"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~parts/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~events/marks/*"}
               - Sid: WriteObjects
                 Effect: Allow
@@ -1119,6 +1126,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/*/clean"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~parts/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~events/index/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~events/directory"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~events/marks/*"}
@@ -1270,6 +1278,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/*/plans/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~parts/*"}
               - Sid: WriteObjects
                 Effect: Allow
                 Action: [s3:PutObject]
@@ -1422,6 +1431,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/approval"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~parts/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~events/index/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~inventory/*"}
               - Sid: WriteObjects

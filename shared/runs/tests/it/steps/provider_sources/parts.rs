@@ -31,6 +31,12 @@ fn large(word: &str) -> Vec<u8> {
 }
 
 impl Registered {
+    fn with_room() -> Registered {
+        let mut it = Registered::new();
+        it.scene.environment.package_room = 32 << 20;
+        it
+    }
+
     /// Returns a lock file from another platform, which has only the archive's checksum.
     fn publish_large(&self, word: &str) -> String {
         let packages = [(self.platform.clone(), large(word))];
@@ -68,7 +74,7 @@ impl Registered {
 
 #[tokio::test]
 async fn parts_give_the_files_of_the_archive_without_reading_it() {
-    let it = Registered::new();
+    let it = Registered::with_room();
     let lock = it.publish_large("first");
     let run = it.fetched("r1", Mode::Deploy, Some(&lock)).await;
     it.overwrite(&it.key("1.0.0"), b"not read".to_vec()).await;
@@ -89,7 +95,7 @@ async fn parts_give_the_files_of_the_archive_without_reading_it() {
 
 #[tokio::test]
 async fn a_changed_part_or_list_stops_the_step_until_the_parts_are_deleted() {
-    let it = Registered::new();
+    let it = Registered::with_room();
     let lock = it.publish_large("first");
     it.fetched("r", Mode::Deploy, Some(&lock)).await;
     let mirror = it.scene.environment.provider_mirror(Mode::Deploy).await.unwrap();
@@ -128,13 +134,13 @@ async fn a_changed_part_or_list_stops_the_step_until_the_parts_are_deleted() {
     // Lists expire with the other records of runs.
     let run = it.fetched("expired", Mode::Deploy, Some(&lock)).await;
     let version = runs.store().get(&list_key).await.unwrap().unwrap().version;
-    runs.store().delete_if_version(&list_key, &version).await.unwrap();
+    runs.store().delete(&list_key, &version).await.unwrap();
     assert_eq!(it.cold_program(&run).await, "first");
 }
 
 #[tokio::test]
 async fn parts_are_made_only_of_a_locked_archive_and_never_for_a_preview() {
-    let it = Registered::new();
+    let it = Registered::with_room();
     let lock = it.publish_large("first");
     it.overwrite(&it.key("1.0.0"), large("other")).await;
     it.fetched("r1", Mode::Deploy, Some(&lock)).await;
