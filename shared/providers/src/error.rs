@@ -29,7 +29,7 @@ pub enum ProviderError {
         call: &'static str,
         /// How the process ended.
         detail: String,
-        /// The last lines of the plugin's standard error.
+        /// The start of the plugin's crash report, or else the last lines of its standard error.
         stderr: String,
     },
     /// The response violates the plugin protocol, which is a bug in the provider.
@@ -171,6 +171,6 @@ impl StartFailure {
 fn tail(stderr: &str) -> String {
     match stderr.trim_end() {
         "" => String::new(),
-        text => format!("\nThe last lines of its output:\n{text}"),
+        text => format!("\nIts output:\n{text}"),
     }
 }

@@ -7,6 +7,10 @@ use values::address::ProviderAddress;
 const MAX_LINE: usize = 64 * 1024;
 const TAIL_LINES: usize = 20;
 const TAIL_LINE_LENGTH: usize = 500;
+/// How the Go runtime starts the report of a crash.
+const CRASH_PREFIXES: [&str; 4] = ["panic: ", "fatal error: ", "SIGSEGV: ", "SIGABRT: "];
+/// Enough for the stack of the goroutine that crashed, which the report lists first.
+const CRASH_LINES: usize = 60;
 
 /// Reads the next line without its terminator. Returns `None` at the end of the output.
 pub(super) async fn next_line(
@@ -34,14 +38,20 @@ fn text(line: &[u8]) -> String {
     String::from_utf8_lossy(line).trim_end_matches('\r').into()
 }
 
-/// The last lines of a plugin's standard error, for error messages.
+/// The part of a plugin's standard error that errors quote: the start of its crash report, or else the last lines.
 #[derive(Clone, Default)]
 pub(super) struct Tail(Arc<Mutex<VecDeque<String>>>);
 
 impl Tail {
     fn push(&self, line: &str) {
         let mut lines = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if lines.len() == TAIL_LINES {
+        let starts_crash = |line: &str| CRASH_PREFIXES.iter().any(|it| line.starts_with(it));
+        let has_crashed = lines.front().is_some_and(|first| starts_crash(first));
+        if starts_crash(line) {
+            lines.clear();
+        } else if has_crashed && lines.len() == CRASH_LINES {
+            return;
+        } else if !has_crashed && lines.len() == TAIL_LINES {
             lines.pop_front();
         }
         lines.push_back(line.chars().take(TAIL_LINE_LENGTH).collect());

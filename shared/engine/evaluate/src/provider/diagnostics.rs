@@ -104,11 +104,15 @@ pub fn not_deferred(deferred: Option<Deferred>) -> Result<(), CallFailure> {
 }
 
 const NO_RESPONSE: &str = "Plugin did not respond";
+/// The lines of a crash's detail up to the first line of the plugin's output.
+const LINES_BEFORE_TRACE: usize = 3;
 
 /// Keeps one error for each crash of a provider. Every call in flight fails with it, and the copies would hide all other errors.
 pub(crate) fn without_repeated_crashes(diagnostics: Diagnostics) -> Diagnostics {
     let mut seen = HashSet::default();
-    let is_new = |d: &Diagnostic| d.summary != NO_RESPONSE || seen.insert(d.detail.clone());
+    // Processes that crash for one reason have different addresses in the stack trace that follows it.
+    let reason = |d: &Diagnostic| d.detail.lines().take(LINES_BEFORE_TRACE).collect::<String>();
+    let is_new = |d: &Diagnostic| d.summary != NO_RESPONSE || seen.insert(reason(d));
     diagnostics.into_iter().filter(is_new).collect()
 }
 
@@ -120,7 +124,13 @@ pub fn failed_call(error: &ProviderError, place: Option<Span>, address: &str) ->
         ProviderError::Unsupported { .. } => "Operation not supported by the provider",
         _ => "Provider call failed",
     };
-    let diagnostic = Diagnostic::error(summary, error.to_string()).for_address(address);
+    let detail = match error {
+        ProviderError::Died { provider, detail, stderr, .. } => format!(
+            "The plugin of provider {provider} stopped responding ({detail}). All of its calls failed at once, so the resource or block named here may not be the cause.\n\n{stderr}"
+        ),
+        _ => error.to_string(),
+    };
+    let diagnostic = Diagnostic::error(summary, detail.trim_end()).for_address(address);
     match place {
         Some(place) => diagnostic.at(place),
         None => diagnostic,

@@ -93,7 +93,7 @@ fn a_delete_that_a_lost_provider_was_asked_for_is_waited_for_too() {
         // From now on, deleting the object takes a very long time.
         let child = updating(&estate, &["apply", "plan.bin"], "0s");
         kill_provider(&estate, "update");
-        Ran::of(child).assert_failed(&["Plugin did not respond"]);
+        Ran::of(child).assert_failed(&["Plugin did not respond", "may not be the cause"]);
         estate.succeed(&["plan", "-destroy", "-out=destroy.bin"]);
         let child =
             estate.command(&["apply", "destroy.bin"]).env(MARGIN, margin(pace, 2)).spawn().unwrap();

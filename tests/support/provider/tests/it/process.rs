@@ -40,6 +40,21 @@ async fn one_that_exits_says_why() {
 }
 
 #[tokio::test]
+async fn a_crash_is_quoted_from_its_reason_on() {
+    for reason in ["panic: index out of range", "fatal error: concurrent map writes"] {
+        let script = format!(
+            "{{ echo noise; echo '{reason}'; i=0; while [ $((i += 1)) -lt 500 ]; do echo frame $i; done; }} >&2; exit 2"
+        );
+        let crashing =
+            PluginCommand { program: "/bin/sh".into(), args: vec!["-c".into(), script.into()] };
+        let started = host().start(&address(), &crashing, Arc::new(SharedSchema::default())).await;
+        let error = started.err().unwrap().to_string();
+        assert!(error.contains(&format!("Its output:\n{reason}\nframe 1\n")), "{error}");
+        assert!(error.lines().count() < 100, "{error}");
+    }
+}
+
+#[tokio::test]
 async fn one_that_cannot_be_run_says_why() {
     let missing = PluginCommand::new("/nowhere/terraform-provider-test");
     let started = host().start(&address(), &missing, Arc::new(SharedSchema::default())).await;
