@@ -129,3 +129,30 @@ fn what_is_forgotten_is_not_looked_at() {
     scene.succeed(&["apply", "plan.bin"]);
     assert_eq!(scene.succeed(&["state", "list"]).stdout, "terraform_data.b\n");
 }
+
+#[test]
+fn a_plan_that_prevent_destroy_stops_shows_the_change() {
+    let main = r#"
+        variable "zone" { default = "a" }
+        variable "copies" { default = 1 }
+        resource "terraform_data" "kept" {
+          count            = var.copies
+          triggers_replace = var.zone
+          lifecycle { prevent_destroy = true }
+        }
+    "#;
+    let scene = Scene::new(&[("main.tf", main)]);
+    scene.succeed(&["apply", "-auto-approve"]);
+    for (option, shown) in [
+        ("-var=zone=b", "triggers_replace = \"a\" -> \"b\""),
+        ("-var=copies=0", "index [0] is out of range for count"),
+        ("-destroy", "terraform_data.kept[0] will be destroyed"),
+    ] {
+        let ran = scene.run(&["apply", "-auto-approve", "-no-color", option]);
+        ran.assert_refused("Instance cannot be destroyed");
+        assert!(ran.stdout.contains(shown), "{option}: {}", ran.stdout);
+        scene.run(&["plan", "-out=stopped", option]).assert_refused("prevent_destroy");
+        assert_eq!(scene.run(&["apply", "stopped"]).code, 1);
+    }
+    scene.succeed(&["plan", "-detailed-exitcode"]);
+}

@@ -233,6 +233,20 @@ impl Target {
     ) -> bool {
         let block = walk.context.configuration.resource(&address.config());
         let action = removal::action(walk, address);
+        let mut change = ResourceInstanceChange {
+            address: address.clone(),
+            previous_address: walk.origin(address),
+            deposed: deposed.cloned(),
+            provider: self.address.clone(),
+            action,
+            reason,
+            before: object.value.clone(),
+            after: Value::null(self.schema.ty().clone()),
+            requires_replace: Vec::new(),
+            private: object.private.clone(),
+            dependencies: dependencies(walk, address, object),
+            create_before_destroy: object.create_before_destroy || deposed.is_some(),
+        };
         // If the block was deleted, the recorded `prevent_destroy` still applies.
         let prevented =
             block.map_or(object.prevent_destroy, |b| b.lifecycle.prevent_destroy == Some(true));
@@ -240,11 +254,10 @@ impl Target {
         let is_cleanup =
             walk.options.mode == PlanMode::Destroy && walk.context.pool.doubles.is_test();
         if prevented && !is_cleanup && deposed.is_none() && action == Action::Delete {
-            refuse_prevented(walk, address, block.map(|b| b.span));
+            refuse_prevented(walk, change, block.map(|b| b.span));
             return false;
         }
         walk.context.environment.hook(|h| h.pre_diff(&HookObject { address, deposed }));
-        let mut private = object.private.clone();
         if self.plan_destroy && action == Action::Delete {
             let null = self.schema.null();
             let request = PlanResourceRequest {
@@ -252,7 +265,7 @@ impl Target {
                 prior_state: object.value.unmark_deep(),
                 proposed_new_state: null.clone(),
                 config: null,
-                prior_private: private.clone(),
+                prior_private: object.private.clone(),
                 provider_meta: None,
                 prior_identity: object.identity_value(&self.schema),
                 deferral_allowed: walk.context.deferrals.are_allowed(),
@@ -272,30 +285,21 @@ impl Target {
                 },
             );
             let Some(planned) = refresh::answered(walk, address, answer) else { return false };
-            private = planned;
+            change.private = planned;
         }
-        let change = ResourceInstanceChange {
-            address: address.clone(),
-            previous_address: walk.origin(address),
-            deposed: deposed.cloned(),
-            provider: self.address.clone(),
-            action,
-            reason,
-            before: object.value.clone(),
-            after: Value::null(self.schema.ty().clone()),
-            requires_replace: Vec::new(),
-            private,
-            dependencies: dependencies(walk, address, object),
-            create_before_destroy: object.create_before_destroy || deposed.is_some(),
-        };
         walk.context.environment.hook(|h| h.post_diff(&change));
         walk.outcome.change(change);
         true
     }
 }
 
-/// Reports that `prevent_destroy` forbids the deletion.
-pub(crate) fn refuse_prevented(walk: &PlanWalk, address: &ResourceInstance, place: Option<Span>) {
+/// Reports that `prevent_destroy` forbids a change. The incomplete plan keeps the change, which shows why it was planned.
+pub(crate) fn refuse_prevented(
+    walk: &PlanWalk,
+    change: ResourceInstanceChange,
+    place: Option<Span>,
+) {
+    let address = &change.address;
     let detail = match place {
         Some(_) => format!(
             "Resource {address} has lifecycle.prevent_destroy set, but the plan calls for this resource to be destroyed. To avoid this error and continue with the plan, either disable lifecycle.prevent_destroy or reduce the scope of the plan using the -target option."
@@ -309,6 +313,7 @@ pub(crate) fn refuse_prevented(walk: &PlanWalk, address: &ResourceInstance, plac
     let mut diagnostic = Diagnostic::error("Instance cannot be destroyed", detail);
     diagnostic.subject = place;
     walk.fail(address, diagnostic);
+    walk.outcome.change(change);
 }
 
 /// The deposed objects of an instance, by key.

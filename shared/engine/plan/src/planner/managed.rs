@@ -324,18 +324,19 @@ async fn plan_change(
     if action == Action::NoOp && !same_marks(&before, &planned) {
         action = Action::Update;
     }
-    if action.is_replace() && block.lifecycle.prevent_destroy == Some(true) {
-        deletion::refuse_prevented(walk, address, Some(block.span));
-        return None;
-    }
-    Some(ResourceInstanceChange {
+    let change = ResourceInstanceChange {
         action,
         reason,
         after: planned,
         requires_replace,
         private: answer.planned_private,
         ..no_change(walk, declared, address, before)
-    })
+    };
+    if action.is_replace() && block.lifecycle.prevent_destroy == Some(true) {
+        deletion::refuse_prevented(walk, change, Some(block.span));
+        return None;
+    }
+    Some(change)
 }
 
 /// The change that leaves an object as it is.
