@@ -35,6 +35,25 @@ fn a_pin_up_to_terraform_1_16_passes_with_a_warning() {
 }
 
 #[test]
+fn a_pin_in_a_tofu_file_is_judged_by_the_releases_of_opentofu() {
+    let pin = |constraint: &str| format!("terraform {{ required_version = \"{constraint}\" }}\n");
+    let json = r#"{"terraform": {"required_version": ">= 1.16"}}"#;
+    for file in [("main.tofu", &*pin(">= 1.12")), ("main.tofu.json", json)] {
+        for command in ["init", "validate"] {
+            Scene::new(&[file]).run(&[command]).assert_refused("1.6 to 1.11.5");
+        }
+    }
+    Scene::new(&[("main.tofu", &pin("1.10.10")), ("both.tf", &pin(">= 1.12"))]).succeed(&["init"]);
+
+    // The pin explains the syntax that is not understood, so it comes first.
+    let call = ("main.tofu", "module \"m\" { source = \"./m\" }");
+    let ran =
+        Scene::new(&[call, ("m/main.tofu", &(pin(">= 1.12") + "language {}"))]).run(&["init"]);
+    let (cause, _) = ran.stderr.split_once("Unsupported block type").unwrap();
+    assert!(cause.contains("Unsupported OpenTofu Core version"), "{}", ran.stderr);
+}
+
+#[test]
 fn a_setting_skips_required_version() {
     let scene = requiring(">= 1.17");
     scene.run(&["init"]).assert_refused("ignore_required_version = true");

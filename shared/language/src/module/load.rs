@@ -186,6 +186,9 @@ fn read_files(
         }
         let (module, more) = assemble(directory.to_owned(), decoded, sources, dialect);
         diagnostics.extend(more);
+        if diagnostics.has_errors() {
+            diagnostics.extend(required_version::cause_of_errors(&module, sources));
+        }
         (module, diagnostics)
     };
     match &sources.modules {

@@ -68,6 +68,8 @@ pub use refactoring::{
 };
 pub use references::{Available, validate_module_arguments, validate_references};
 pub use required_version::unmet_versions;
+#[doc(hidden)]
+pub use required_version::unmet_versions_by_file;
 pub use resource::{Connection, IgnoreChanges, IgnoredPath, Lifecycle, ResourceBlock};
 pub use settings::{
     Backend, Cloud, ProviderMeta, RequiredProvider, Settings, Storage, VersionRequirement,
