@@ -20,6 +20,7 @@ use engine_plan::planner::{GeneratedResource, PlanOptions};
 use handlers::OperationContext;
 use handlers::plan::{PlanOutcome, PlanRequest};
 use handlers::refresh::{IndexAccess, RefreshSettings, SuspectedDrift};
+use handlers::unused_settings::PlanSettings;
 use language::diagnostics::Diagnostic;
 use language::module::Configuration;
 use language::variables::VariableArgument;
@@ -328,6 +329,13 @@ async fn load_and_plan(
     let language = &located.project.language;
     outcome.saved.set_reads(&language.read_once, &language.read_again);
     diagnostics.extend(outcome.diagnostics.clone());
+    let settings = PlanSettings {
+        project: &located.project,
+        root: &located.root,
+        directory: &session.directory.path,
+        estate: located.estate.settings.as_ref(),
+    };
+    diagnostics.extend(settings.warnings(&configuration, outcome.plan()));
     if !outcome.plan().complete && !diagnostics.has_errors() {
         outcome.diagnostics.push(interrupted("Nothing was changed."));
         diagnostics.push(interrupted("Nothing was changed."));

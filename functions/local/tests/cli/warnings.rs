@@ -27,3 +27,31 @@ fn warnings_of_one_kind_are_shown_once() {
     let planned = scene.succeed(&["plan"]).stdout;
     assert!(planned.contains("(and one more similar warning elsewhere)"), "{planned}");
 }
+
+#[test]
+fn a_plan_warns_of_settings_without_effect() {
+    let limit = |key: &str| format!("[[limits]]\nconcurrency = 1\n{key}");
+    let dns = "resource \"aws_route53_zone\" \"a\" {}";
+    let uninstalled = "module \"m\" { source = \"acme/dns/aws\" }";
+    for (setting, other_estate, warning) in [
+        ("[approvals]\nrequired = true".to_owned(), dns, Some("deployment.toml")),
+        ("approvals = { required = true }".to_owned(), dns, Some("deployment.toml")),
+        (limit("types = ['aws_rout53_*']"), dns, Some("aws_rout53_*")),
+        (limit("provider = 'awz'"), dns, Some("awz")),
+        (limit("types = ['terraform_*']"), dns, None),
+        (limit("types = ['aws_route53_*']"), dns, None),
+        (limit("types = ['aws_route53_*']"), uninstalled, None),
+    ] {
+        let project = format!(
+            "[estates.dns]\ndirectory = 'dns'\n[estates.app]\ndirectory = 'app'\n{setting}"
+        );
+        let scene = Scene::new(&[
+            ("plumb.toml", &project),
+            ("app/main.tf", "resource \"terraform_data\" \"a\" {}"),
+            ("dns/main.tf", other_estate),
+        ]);
+        let output = scene.succeed(&["-chdir=app", "plan"]).stdout;
+        assert_eq!(output.contains("has no effect"), warning.is_some(), "{setting}: {output}");
+        assert!(output.contains(warning.unwrap_or_default()), "{setting}: {output}");
+    }
+}

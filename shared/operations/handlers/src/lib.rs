@@ -21,6 +21,7 @@ pub mod state;
 pub mod state_edits;
 #[cfg(test)]
 mod tests;
+pub mod unused_settings;
 pub mod validate;
 
 pub use context::{OperationContext, locked_providers};

@@ -13,6 +13,7 @@ use engine_model::verdict::Verdict;
 use engine_plan::planner::{AbsentInstances, PlanOptions};
 use handlers::plan::PlanRequest;
 use handlers::refresh::{IndexAccess, RefreshSettings, SuspectedDrift};
+use handlers::unused_settings::PlanSettings;
 use language::diagnostics::Diagnostics;
 use project_settings::Refresh;
 use run_model::codes::SUPERSEDED;
@@ -82,6 +83,16 @@ pub(super) async fn plan(
     let mut diagnostics = std::mem::take(warnings);
     diagnostics.extend(outcome.diagnostics.iter().cloned());
     diagnostics.extend(options.unmatched(outcome.plan()));
+    let bundle = &checkout.bundle;
+    if let Ok(project) = &bundle.project(&step.run.estate.0) {
+        let settings = PlanSettings {
+            project,
+            root: &bundle.root,
+            directory: &bundle.directory,
+            estate: Some(&bundle.settings),
+        };
+        diagnostics.extend(settings.warnings(&source.configuration, outcome.plan()));
+    }
     // No apply follows these runs, so an unknown identity must not hide their findings.
     let only_reports = purpose == Purpose::Check || checkout.settings.estate.read_only;
     let identity = inputs.identities.check(&outcome.saved, &source.configuration).into_iter();

@@ -53,7 +53,8 @@ fn nothing_written_is_a_directory_beside_each_configuration() {
     assert_eq!(project, Project::default());
     assert_eq!(select(&project, "anything", None).unwrap(), "default");
     assert_eq!(project.plans.expiry, Seconds(24 * 60 * 60));
-    assert!(project.approvals.required && !project.approvals.author_may_approve);
+    let approvals = project.approvals.unwrap_or_default();
+    assert!(approvals.required && !approvals.author_may_approve);
 }
 
 #[test]
