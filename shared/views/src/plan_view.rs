@@ -1,6 +1,6 @@
 //! A plan with the additional information needed to render it.
 
-use crate::diff::{Change, Paths};
+use crate::diff::{Change, Diff, Paths, of_block};
 use crate::json::Json;
 use crate::order::by_address;
 use crate::value_json::{Shape, known, sensitive, unknown};
@@ -91,6 +91,29 @@ impl<'a> PlanView<'a> {
         let all = self.plan.mode == PlanMode::RefreshOnly;
         let shown = |c: &&ResourceInstanceChange| all || c.action != Action::NoOp;
         sorted(self.plan.drift.iter().filter(shown).collect())
+    }
+
+    /// The changes that people are shown: those with an action, moves and imports.
+    pub(crate) fn shown_changes(&self) -> Vec<&'a ResourceInstanceChange> {
+        let mut changes = self.changes();
+        changes.retain(|it| it.action != Action::NoOp || is_moved(it) || self.import(it).is_some());
+        changes
+    }
+
+    /// The outside changes that people are shown, each with the part of its difference that may have affected the plan.
+    pub(crate) fn shown_drift(&self) -> Vec<(&'a ResourceInstanceChange, Diff)> {
+        let refresh_only = self.plan.mode == PlanMode::RefreshOnly;
+        let shown = self.drift().into_iter().filter_map(|change| {
+            let relevant = Some(self.relevant_paths(&change.address)).filter(Paths::leads_here)?;
+            let diff = self.diff(change, relevant);
+            (refresh_only || diff.action != Action::NoOp).then_some((change, diff))
+        });
+        shown.collect()
+    }
+
+    pub(crate) fn diff(&self, change: &ResourceInstanceChange, relevant: Paths) -> Diff {
+        let difference = self.difference(change, relevant);
+        of_block(&difference, self.block(change).unwrap_or(&Block::default()))
     }
 
     pub(crate) fn import(&self, change: &ResourceInstanceChange) -> Option<&Import> {

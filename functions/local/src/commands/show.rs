@@ -8,14 +8,14 @@ use crate::session::Session;
 use crate::{pager, plan_file};
 use backends::RunError;
 use engine_model::saved_plan::{SavedPlanError, UnverifiedPlan};
-use handlers::{shown_plan, source};
+use handlers::shown_plan;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::source::Sources;
 use values::remedy::PLUMB;
 use views::page::{PageOptions, write_run_page};
 use views::product::shell_word;
 use views::run_report::{Fact, NextStep, PlanReport, RunReport, write_summary};
-use views::{PlanView, ShownState, plan_text, relevant_attributes, sets, state_json, state_text};
+use views::{ShownState, plan_text, sets, state_json, state_text};
 
 pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
     super::run_in_session(invocation, environment, show).await
@@ -75,9 +75,7 @@ fn plan(
             pager::write(&session.environment, paged, |out| sets::write_sets(saved, out));
         }
         false => {
-            let (source, _) = source::from_bundle(&saved.bundle);
-            let mut view = PlanView::new(&saved.plan);
-            view.relevant = Some(relevant_attributes(&source.configuration, &saved.plan));
+            let view = shown_plan::view(&saved.plan, &saved.bundle);
             let options = session.reporter.text;
             pager::write(&session.environment, paged, |out| {
                 plan_text::write_plan(&view, options, out)
@@ -129,9 +127,7 @@ async fn read_state_file(
 fn report(session: &Session, flags: &Flags, path: &str) -> Result<u8, Failure> {
     let plan = saved_plan(path)?;
     let saved = plan.contents_for_showing();
-    let (source, _) = source::from_bundle(&saved.bundle);
-    let mut view = PlanView::new(&saved.plan);
-    view.relevant = Some(relevant_attributes(&source.configuration, &saved.plan));
+    let view = shown_plan::view(&saved.plan, &saved.bundle);
     let mut told = PlanReport::new(&view);
     (told.id, told.expires) = (Some(saved.id.to_string()), Some(saved.expires));
     let mut out = Vec::new();

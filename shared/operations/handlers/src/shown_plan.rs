@@ -1,10 +1,23 @@
-//! The JSON form of a saved plan, as `plumb show -json` writes it.
+//! A saved plan as it is shown to people, and as `plumb show -json` writes it.
 
 use crate::source;
-use engine_model::saved_plan::SavedPlan;
+use engine_model::plan::Plan;
+use engine_model::saved_plan::{Bundle, SavedPlan};
 use std::io::{self, Write};
 use views::plan_json::{PlanDocument, write_plan};
 use views::{PlanView, checks_json, configuration_json, relevant_attributes, sets};
+
+/// The view for terminals, pages and comments, which has only the outside changes that may have affected the plan. If the
+/// configuration in `bundle` cannot be loaded, it has all of them.
+pub fn view<'a>(plan: &'a Plan, bundle: &Bundle) -> PlanView<'a> {
+    let mut view = PlanView::new(plan);
+    if !plan.drift.is_empty() {
+        let (source, found) = source::from_bundle(bundle);
+        view.relevant =
+            (!found.has_errors()).then(|| relevant_attributes(&source.configuration, plan));
+    }
+    view
+}
 
 /// Writes a plan with its configuration. If `reads` is set, adds its write set and read set.
 ///

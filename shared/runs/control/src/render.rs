@@ -36,8 +36,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use values::address::ResourceMode;
 use vcs::host::RepositoryHosts;
-use views::PlanView;
-use views::run_report::{Message, StepReport};
+use views::run_report::{Fingerprints, Message, StepReport};
 
 /// The length limit, in bytes, of the text in which a pull request's plan says where it ran (Lambda or CodeBuild). The text is
 /// untrusted, so a longer one is dropped.
@@ -228,6 +227,15 @@ async fn render_preview(step: &mut Step<'_>, response: &Value) -> Result<Answer,
     Ok(answer)
 }
 
+/// The stored data of a plan's pages. Each half can be read without the other.
+#[derive(Serialize)]
+struct RenderedPart {
+    #[serde(flatten)]
+    part: StepReport,
+    #[serde(flatten)]
+    fingerprints: Fingerprints,
+}
+
 /// Renders a plan as text and as data for pages, and stores both. The caller must then set the returned record's `plan` or `preview`
 /// field to say which file was rendered.
 async fn rendering(
@@ -236,7 +244,7 @@ async fn rendering(
     masks: &Masks,
 ) -> Result<Rendering, StepError> {
     let masked = masks.applied_to(&plan.plan);
-    let view = PlanView::new(&masked);
+    let view = handlers::shown_plan::view(&masked, &plan.bundle);
     let mut output = StepOutput::default().with_plan(&view)?;
     if step.state.kind() != RunKind::Preview {
         output = output.saved(plan);
@@ -251,6 +259,8 @@ async fn rendering(
         Mode::Apply => None,
         _ => Some(put(text.into_bytes()).await?),
     };
+    let fingerprints = plan.inputs().map(|it| Fingerprints::of(&view, &it)).unwrap_or_default();
+    let part = RenderedPart { part, fingerprints };
     // Plain data always has a JSON form.
     let part = put(serde_json::to_vec(&part).unwrap_or_default()).await?;
     let mut rendering = Rendering::new(part, counts(&view), step.environment.clock.seconds());

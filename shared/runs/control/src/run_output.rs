@@ -12,7 +12,7 @@ use run_store::artifact;
 use run_store::early_plan::EarlyPlan;
 use run_store::rendering::is_rendered;
 use run_store::states::RunStates;
-use views::run_report::{Message, RunReport, StepReport};
+use views::run_report::{Fingerprints, Message, RunReport, StepReport, Tone};
 
 /// The approval or rejection of a run's plan, if there is one. A record that cannot be read counts as none, so that the run can still be
 /// reported.
@@ -36,7 +36,8 @@ pub async fn details(
         (false, None) => String::new(),
     };
     if !text.trim().is_empty() {
-        report.messages.push(Message { error: state.progress.held_up.is_some(), text });
+        let error = state.progress.held_up.is_some() || report.tone == Tone::Bad;
+        report.messages.push(Message { error, text });
     }
     annotate(&mut report, state, api);
     report
@@ -46,6 +47,19 @@ pub async fn details(
 pub async fn early_part(plan: &EarlyPlan, stores: &Stores) -> Option<StepReport> {
     let part = artifact::get(&*stores.artifacts, &plan.rendering.as_ref()?.part).await.ok()?;
     serde_json::from_slice(&part).ok()
+}
+
+/// The fingerprints of the changes in `early` if it is given, and otherwise in the run's rendered plan.
+pub async fn fingerprints(
+    run: &Run,
+    early: Option<&EarlyPlan>,
+    stores: &Stores,
+) -> Option<Fingerprints> {
+    let part = match early {
+        Some(early) => &early.rendering.as_ref()?.part,
+        None => run.progress.parts.iter().rfind(|part| is_rendered(part))?,
+    };
+    serde_json::from_slice(&artifact::get(&*stores.artifacts, part).await.ok()?).ok()
 }
 
 /// The text of the plan that a run made while waiting for other estates. Errors and warnings go before the plan, because the

@@ -1,13 +1,13 @@
 //! Pairs the elements of two sequences along a longest common subsequence.
 
-use crate::json::Json;
-use std::collections::VecDeque;
+use crate::json::{Escape, Json};
+use std::collections::{BTreeSet, VecDeque};
 
 /// Above this many cells, the common prefix and suffix are removed before the table is built.
 const LARGE_TABLE: usize = 4_000_000;
 
-/// Like [`align`], for list elements. Lists of equal length are paired by position, unless they contain a null, which may
-/// stand for an unknown value.
+/// Like [`align`], for list elements. Lists of equal length are paired by position, unless they are reordered or contain a
+/// null, which may stand for an unknown value.
 pub(super) fn align_elements(
     before: &[Json],
     after: &[Json],
@@ -16,9 +16,20 @@ pub(super) fn align_elements(
 ) {
     let placed = before.len() == after.len() && !before.iter().chain(after).any(Json::is_null);
     match placed {
+        true if is_reordered(before, after) => align(before, after, |_| false, pair),
         true => (0..before.len()).for_each(|i| pair(Some(i), Some(i))),
         false => align(before, after, is_object, pair),
     }
+}
+
+/// Whether two lists of equal length differ, although each has all the elements of the other.
+fn is_reordered(before: &[Json], after: &[Json]) -> bool {
+    let elements = |list: &[Json]| -> BTreeSet<String> {
+        list.iter().map(|element| element.to_text(Escape::Html)).collect()
+    };
+    let first_difference = before.iter().zip(after).find(|(old, new)| old != new);
+    first_difference.is_some_and(|(old, _)| after.contains(old))
+        && elements(before) == elements(after)
 }
 
 /// Calls `pair` with the old and new index of each element, in display order. Elements for which `is_object` holds on both

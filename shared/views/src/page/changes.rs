@@ -11,6 +11,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The maximum number of dangerous changes listed at the top.
 const NAMED: usize = 30;
 
+/// The most changes of a small plan, which is open and has no filters or graph.
+pub(super) const SMALL: usize = 5;
+
 /// The approximate bytes of a module's heading and filter, without its name.
 const MODULE_MARKUP: usize = 120;
 
@@ -88,7 +91,8 @@ pub(super) fn listed(changes: &[ChangeReport], room: usize) -> Vec<(usize, &Chan
         if modules.insert(&change.module) {
             size += MODULE_MARKUP + 3 * html! { (change.module) }.0.len();
         }
-        size += details(Some(*position), change, Naming::Local, &mut Budget(0)).0.len();
+        size +=
+            details(Some(*position), change, Naming::Local, Fold::Closed, &mut Budget(0)).0.len();
         size <= room
     });
     let fitting = fitting.count();
@@ -118,19 +122,22 @@ pub(super) fn by_module(plan: &PlanReport, list_room: usize, budget: &mut Budget
     for &(i, change) in &listed {
         modules.entry(&change.module).or_default().push((i, change));
     }
+    let has_filters = plan.changes.len() > SMALL;
     html! {
         section id="changes" aria-labelledby="h-changes" {
             h2 id="h-changes" { "Changes" }
             (unlisted(plan.changes.len(), listed.len()))
-            (budget.spend(filters(&listed)))
+            @if has_filters { (budget.spend(filters(&listed))) }
             @for (module, changes) in modules {
                 section class="m" {
                     (budget.spend(module_heading(module, changes.len())))
-                    @for (i, change) in changes { (details(Some(i), change, Naming::Local, budget)) }
+                    @for (i, change) in changes { (details(Some(i), change, Naming::Local, Fold::of(plan.changes.len()), budget)) }
                 }
             }
-            p class="none" hidden {
-                "No changes match the filters. " button type="button" id="clear" { "Show all" }
+            @if has_filters {
+                p class="none" hidden {
+                    "No changes match the filters. " button type="button" id="clear" { "Show all" }
+                }
             }
         }
     }
@@ -150,16 +157,30 @@ pub(super) enum Naming {
     Full,
 }
 
+/// Whether a change shows its attributes when the page loads.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Fold {
+    Open,
+    Closed,
+}
+
+impl Fold {
+    pub(super) fn of(changes: usize) -> Fold {
+        if changes <= SMALL { Fold::Open } else { Fold::Closed }
+    }
+}
+
 /// One collapsible change. `position` is its index in the plan, which links point to; drift has none.
 pub(super) fn details(
     position: Option<usize>,
     change: &ChangeReport,
     naming: Naming,
+    fold: Fold,
     budget: &mut Budget,
 ) -> Markup {
     let markup = html! {
         details class={ "c " (kind_of(change)) } id=[position.map(|position| format!("c{position}"))]
-            data-a=(change.verb()) data-t=(change.ty) data-m=(change.module) data-d[change.danger > Danger::None]
+            data-a=(change.verb()) data-t=(change.ty) data-m=(change.module) data-d[change.danger > Danger::None] open[fold == Fold::Open]
         {
             summary {
                 (action(change))

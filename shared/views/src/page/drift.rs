@@ -1,7 +1,7 @@
 //! The drift of all estates.
 
 use super::PageOptions;
-use super::changes::{Naming, details};
+use super::changes::{Fold, Naming, details};
 use super::document::{Sends, Updates, document};
 use super::findings::{FindingForms, FindingList, totals};
 use super::html::{Budget, link, omitted, pill, section, time};
@@ -158,7 +158,7 @@ fn drifted_objects(estate: &EstateDrift, budget: &mut Budget) -> Markup {
                 (budget.spend(html! {
                     p class="y" { "since " (time(object.since)) ", in " (object.seen) " of " (object.looks) " checks" }
                 }))
-                (details(None, &object.change, Naming::Local, budget))
+                (details(None, &object.change, Naming::Local, Fold::Closed, budget))
             }
         }
         @if let Some(note) = estate.unlisted_note() { p class="note" { (note) } }

@@ -1,6 +1,6 @@
 //! The dependency graph of the resources that change, as SVG.
 
-use super::changes::kind_of;
+use super::changes::{SMALL, kind_of};
 use super::html::section;
 use super::layers::{Graph, HEIGHT, MOST, lay_out};
 use crate::run_report::{ChangeReport, PlanReport};
@@ -26,7 +26,7 @@ struct Node<'a> {
 }
 
 pub(super) fn dependencies(plan: &PlanReport) -> Markup {
-    if plan.resources.len() < 2 {
+    if plan.changes.len() <= SMALL || plan.resources.len() < 2 {
         return Markup::default();
     }
     let all = resources(plan);

@@ -20,13 +20,18 @@ mod overview;
 mod refusal;
 mod resource;
 mod rollout;
+mod rollout_list;
+mod rollout_plans;
 mod rows;
 mod run_list;
 mod search;
+mod shared_changes;
 mod site;
 
 #[doc(hidden)]
 pub use activity::{RunActivity, RunPhase};
+#[doc(hidden)]
+pub use dashboard::HomePage;
 pub use dashboard::{Dashboard, EstateRow};
 pub use decision::{Choices, Decision, RunPage};
 pub use document::Sends;
@@ -38,13 +43,18 @@ pub use refusal::write_refusal_page;
 #[doc(hidden)]
 pub use resource::{HistoryRow, ResourcePage};
 #[doc(hidden)]
-pub use rollout::{RolloutEstate, RolloutOffer, RolloutPage};
+pub use rollout::RolloutPage;
+#[doc(hidden)]
+pub use rollout_list::{RolloutRow, Turn};
+#[doc(hidden)]
+pub use rollout_plans::{RolloutEstate, RolloutOffer};
 pub use run_list::RunRow;
 #[doc(hidden)]
 pub use search::{SearchPage, SearchRow};
 pub use site::{Link, ServedPage, Site};
 
-use crate::run_report::{PlanReport, RunReport};
+use crate::headline::Headline;
+use crate::run_report::{PlanReport, RunReport, Tone};
 use document::Updates;
 use html::{Budget, section};
 use maud::{Markup, html};
@@ -79,7 +89,7 @@ pub fn write_run_page(
     options: PageOptions,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    write_page(report, None, options, out)
+    out.write_all(file_page(report, None, None, options).as_bytes())
 }
 
 /// Writes the page of a run that is waiting for approval, with the form to approve or reject it.
@@ -94,24 +104,29 @@ pub fn write_decision_page(
     options: PageOptions,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    write_page(report, Some(decision), options, out)
+    out.write_all(file_page(report, None, Some(decision), options).as_bytes())
 }
 
-fn write_page(
+/// Like [`write_run_page`], under the run's headline.
+#[doc(hidden)]
+pub fn run_file_page(report: &RunReport, headline: Headline, options: PageOptions) -> String {
+    file_page(report, Some(headline), None, options)
+}
+
+fn file_page(
     report: &RunReport,
+    headline: Option<Headline>,
     decision: Option<&Decision<'_>>,
     options: PageOptions,
-    out: &mut dyn Write,
-) -> io::Result<()> {
+) -> String {
     let sends = match decision {
         Some(_) => Sends::Form,
         None => Sends::Nothing,
     };
-    let form = decision.map(|it| decision::form(it, Choices::ApproveOrReject));
-    let content =
-        run_content(report, form.as_ref(), &Markup::default(), &RunActivity::default(), options);
-    let page = document::document(&run_title(report), sends, Updates::Never, &content);
-    out.write_all(page.as_bytes())
+    let form = decision.map(|it| decision::form(it, Choices::ApproveOrReject, None));
+    let activity = RunActivity { headline, ..RunActivity::default() };
+    let content = run_content(report, form.as_ref(), &Markup::default(), &activity, options);
+    document::document(&run_title(report, &activity), sends, Updates::Never, &content)
 }
 
 impl Site {
@@ -145,17 +160,22 @@ impl Site {
         links: &[Link],
         sends: Sends,
     ) -> ServedPage {
-        let form = decision.map(|it| decision::form(it, choices));
-        let links = html! { (self.links(links)) (self.run_control(activity)) };
+        let caution = activity.headline.as_ref().and_then(|it| it.caution.as_deref());
+        let mut control = activity.control.is_some().then(|| self.run_control(activity));
+        // The button that retries a failed run follows its error.
+        let retry = control.take_if(|_| report.tone == Tone::Bad);
+        let form = decision.map(|it| decision::form(it, choices, caution)).or(retry);
+        let links = html! { (self.links(links)) (control.unwrap_or_default()) };
         let content = run_content(report, form.as_ref(), &links, activity, self.options);
-        self.page(&run_title(report), sends, &content)
+        self.page(&run_title(report, activity), sends, &content)
     }
 }
 
-fn run_title(report: &RunReport) -> String {
+fn run_title(report: &RunReport, activity: &RunActivity) -> String {
+    let what = activity.headline.as_ref().map(|it| format!("{} · ", it.what)).unwrap_or_default();
     match report.status.is_empty() {
         true => format!("{} · Plumbline", report.estate),
-        false => format!("{}: {} · Plumbline", report.estate, report.status),
+        false => format!("{what}{}: {} · Plumbline", report.estate, report.status),
     }
 }
 
@@ -171,18 +191,18 @@ fn run_content(
         RunPhase::Idle | RunPhase::Preparing => (options.room, options.room.max(LIST_ROOM)),
     };
     let mut budget = Budget(room);
-    // Errors and rejections come before the changes; warnings and passed stages come after them.
-    let failed = report.messages.iter().any(|message| message.error);
+    // Errors and rejections come first; warnings and passed checks come after the changes.
     let rejected = report.verdicts.iter().any(|verdict| verdict.is_reject());
-    let messages = budget.spend(overview::messages(&report.messages));
+    let errors = budget.spend(overview::errors(report));
+    let warnings = budget.spend(overview::warnings(report));
     let verdicts = budget.spend(overview::verdicts(&report.verdicts, list_room / 8));
     html! {
-        (overview::header(report, links))
+        (overview::header(report, activity.headline.as_ref(), links))
         main id="main" {
+            (errors)
+            @if rejected { (verdicts) }
             (overview::next_step(report.next.as_ref(), decision))
             (activity::current(activity))
-            @if failed { (messages) }
-            @if rejected { (verdicts) }
             (done::results(report))
             @if let Some(plan) = &report.plan {
                 (budget.spend(changes::dangerous(plan)))
@@ -192,7 +212,7 @@ fn run_content(
                 (graph::dependencies(plan))
             }
             @if !rejected { (verdicts) }
-            @if !failed { (messages) }
+            (warnings)
             (activity::earlier(activity))
             (overview::facts(report))
         }
@@ -218,11 +238,12 @@ fn external_changes(plan: &PlanReport, list_room: usize, budget: &mut Budget) ->
     if plan.drift.is_empty() {
         return Markup::default();
     }
+    let fold = changes::Fold::of(plan.changes.len() + plan.drift.len());
     let listed =
         changes::listed(&plan.drift, list_room / if plan.changes.is_empty() { 1 } else { 8 });
     let list = html! {
         (changes::unlisted(plan.drift.len(), listed.len()))
-        @for (_, change) in listed { (changes::details(None, change, changes::Naming::Full, budget)) }
+        @for (_, change) in listed { (changes::details(None, change, changes::Naming::Full, fold, budget)) }
     };
     section("drift", "Changed outside of Plumbline", list)
 }

@@ -2,19 +2,21 @@
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 
-use super::activity::{RunActivity, RunPhase};
-use super::changes::{Naming, details};
+use super::activity::RunPhase;
+use super::decision::data_loss;
 use super::document::Sends;
-use super::html::{Budget, pill, section};
-use super::rows::rows;
-use super::run_list::{RunRow, changes, table};
+use super::html::{Budget, omitted, pill, section};
+use super::rollout_plans::{self, Bodies, RolloutEstate};
+use super::run_list::{changes, table};
 use super::site::{Link, ServedPage, Site};
-use crate::run_report::{ChangeReport, Danger, Message, PlanReport, Tone, summary_line};
+use crate::headline::Headline;
+use crate::run_report::{Danger, PlanReport, Tone, summary_line};
 use maud::{Markup, html};
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use values::quote::percent_encoded;
 
+/// The most characters of a failed run's first error that are shown.
+const LONGEST_ERROR: usize = 4_000;
 /// How many characters of a commit hash are shown.
 const SHORT_HASH: usize = 7;
 /// The most estates that a sentence names.
@@ -24,7 +26,7 @@ const NAMED: usize = 20;
 pub struct RolloutPage {
     /// The full commit hash.
     pub commit: String,
-    pub title: Option<String>,
+    pub headline: Option<Headline>,
     pub status: String,
     pub tone: Tone,
     pub links: Vec<Link>,
@@ -37,63 +39,37 @@ pub struct RolloutPage {
     pub is_filtered: bool,
 }
 
-#[derive(Clone, Debug, Default)]
-pub struct RolloutEstate {
-    pub name: String,
-    pub stage: Option<String>,
-    /// `None` if its run is not known.
-    pub run: Option<RunRow>,
-    pub waits_for: String,
-    pub plan: Option<PlanReport>,
-    /// Whether the plan was made before the runs that this one waits for had ended.
-    pub is_early: bool,
-    /// Whether the plan was not read, because it would not fit.
-    pub is_too_large: bool,
-    /// The user who approved the plan in advance, while the run was still waiting for others.
-    pub approved_by: Option<String>,
-    pub notes: Vec<String>,
-    pub messages: Vec<Message>,
-    pub offer: Option<RolloutOffer>,
-    /// Why the user cannot approve a plan that needs it.
-    pub refusal: Option<String>,
-    pub activity: RunActivity,
-}
-
-/// A plan that the user may approve.
-#[derive(Clone, Debug)]
-pub struct RolloutOffer {
-    /// The value of the form field that names the plan.
-    pub field: String,
-    pub needs_override: bool,
-}
-
-/// The markup of each estate's plan and messages, in the order of the estates. `None` if it does not fit.
-type Bodies = Vec<Option<Markup>>;
-
 impl Site {
     /// Renders the page of a rollout. Its form approves only the plans that the page shows in full.
     #[doc(hidden)]
     pub fn rollout_page(&self, page: &RolloutPage) -> ServedPage {
         let hash: String = page.commit.chars().take(SHORT_HASH).collect();
-        let name = page.title.clone().unwrap_or_else(|| format!("Commit {hash}"));
+        let name =
+            page.headline.as_ref().map_or_else(|| format!("Commit {hash}"), |it| it.what.clone());
         let mut budget = Budget(self.options.room);
         let overview = budget.spend(self.estate_table(page, &mut Budget(self.options.room / 4)));
+        let failures = budget.spend(self.failures(page, &mut Budget(self.options.room / 8)));
         let progress =
             budget.spend(self.rollout_progress(page, &mut Budget(self.options.room / 8)));
-        let bodies = bodies(page, &mut budget);
+        let (shared, bodies) = rollout_plans::render(&page.estates, &mut budget);
         let all =
             page.is_filtered.then(|| Link::rollout("All estates of this commit", &page.commit));
         let links: Vec<Link> = page.links.iter().cloned().chain(all).collect();
         let content = html! {
             header {
                 div class="title" { h1 { (name) } (pill(page.tone, &page.status)) }
-                p class="sum" { "Commit " code { (hash) } " in " (count(page.estates.len() + page.hidden, "estate")) }
+                p class="sum" {
+                    @if let Some(headline) = &page.headline { "By " strong { (headline.who) } " · " }
+                    "Commit " code { (hash) } " in " (count(page.estates.len() + page.hidden, "estate"))
+                }
                 (self.links(&links))
             }
             main id="main" {
+                (failures)
                 (self.rollout_decision(page, &bodies))
                 (overview)
                 (progress)
+                (shared)
                 @for (position, (estate, body)) in page.estates.iter().zip(&bodies).enumerate() {
                     (self.estate_section(page, position, estate, body.as_ref()))
                 }
@@ -124,15 +100,36 @@ impl Site {
         self.page("Not approved · Plumbline", Sends::Nothing, &content)
     }
 
+    /// The errors of the runs that have failed.
+    fn failures(&self, page: &RolloutPage, budget: &mut Budget) -> Markup {
+        let failed = page.estates.iter().filter(|estate| !estate.errors.is_empty());
+        let failed: Vec<_> = failed.filter_map(|it| Some((it.run.as_ref()?, &it.errors))).collect();
+        let (list, left_out) = budget.fit(&failed, |(run, errors)| {
+            html! {
+                p class="note" {
+                    strong { (run.estate) } " has failed. Push a fix, or "
+                    (self.link(&Link::run("open its run to read all errors and retry", &run.estate, &run.run))) "."
+                }
+                @if let Some(error) = errors.first() {
+                    div class="message bad" { (format!("{:.LONGEST_ERROR$}", error.text.trim())) }
+                }
+            }
+        });
+        html! { @if !failed.is_empty() { (section("errors", "What went wrong", html! { (list) (omitted(left_out)) })) } }
+    }
+
     fn estate_table(&self, page: &RolloutPage, budget: &mut Budget) -> Markup {
         let has_stages = page.estates.iter().any(|estate| estate.stage.is_some());
-        let columns = ["Estate", "Stage", "Status", "Changes", "Waits for"];
+        let columns = ["Estate", "Stage", "Status", "Changes"];
         let columns: Vec<&str> =
             columns.into_iter().filter(|it| has_stages || *it != "Stage").collect();
         let list = table("estates", &columns, &page.estates, budget, |estate| {
             html! {
                 tr {
-                    th scope="row" { (self.link(&Link::estate(&estate.name, &estate.name))) }
+                    th scope="row" {
+                        (self.link(&Link::estate(&estate.name, &estate.name)))
+                        @if let Some(caution) = &estate.caution { " " span class="tag bad" { (caution) } }
+                    }
                     @if has_stages { td { (estate.stage.as_deref().unwrap_or_default()) } }
                     td {
                         @match &estate.run {
@@ -144,7 +141,6 @@ impl Site {
                         @if let Some(run) = &estate.run { (changes(run)) }
                         @if estate.approved_by.is_some() { " " span class="tag" { "approved early" } }
                     }
-                    td { @if !estate.waits_for.is_empty() { span class="narrow-only" { "Waits for " } (estate.waits_for) } }
                 }
             }
         });
@@ -208,7 +204,10 @@ impl Site {
         let mut stages: Vec<&str> = plain.iter().filter_map(|it| it.0.stage.as_deref()).collect();
         stages.dedup();
         let mut all_changes = offers.iter().flat_map(|(.., plan)| &plan.changes);
-        let is_dangerous = all_changes.any(|it| it.danger > Danger::None) || !overrides.is_empty();
+        let caution = offers.iter().find_map(|(estate, ..)| estate.caution.as_ref());
+        let is_dangerous = caution.is_some()
+            || all_changes.any(|it| it.danger > Danger::None)
+            || !overrides.is_empty();
         html! {
             section class="next" aria-labelledby="h-next" {
                 h2 id="h-next" { "Next step" }
@@ -230,13 +229,15 @@ impl Site {
                             }
                         }
                         button type="submit" class={ "approve" @if is_dangerous { " bad" } } {
+                            "Approve " @if let Some(caution) = caution { (caution) " of " }
                             @if plain.is_empty() {
-                                "Approve the selected estates"
+                                "the selected estates"
                             } @else {
-                                "Approve " (count(plain.len(), "estate"))
+                                (count(plain.len(), "estate"))
                                 @if !stages.is_empty() { " in " (names(stages)) }
                                 ": " (total(plain.iter().map(|it| it.2)))
                             }
+                            (data_loss(offers.iter().map(|it| it.2)))
                         }
                     }
                 }
@@ -276,55 +277,6 @@ impl Site {
         };
         section(&format!("estate-{position}"), &format!("Plan for {}", estate.name), content)
     }
-}
-
-/// Renders each estate's plan within the page's size budget. Plans that the user can approve have priority.
-fn bodies(page: &RolloutPage, budget: &mut Budget) -> Bodies {
-    let mut order: Vec<(usize, &RolloutEstate)> = page.estates.iter().enumerate().collect();
-    order.sort_by_key(|(_, estate)| estate.offer.is_none());
-    let mut bodies = vec![None; page.estates.len()];
-    for (position, estate) in order.into_iter().filter(|(_, estate)| !estate.is_too_large) {
-        let body = body(estate, &mut Budget(budget.0));
-        bodies[position] = body.map(|body| budget.spend(body));
-    }
-    bodies
-}
-
-fn body(estate: &RolloutEstate, budget: &mut Budget) -> Option<Markup> {
-    let messages = budget.spend(html! {
-        @for note in &estate.notes { p class="note" { (note) } }
-        @for message in &estate.messages {
-            div class={ "message " @if message.error { "bad" } @else { "waiting" } } { (message.text.trim()) }
-        }
-    });
-    let Some(plan) = &estate.plan else {
-        return (messages.0.is_empty() || !budget.is_exhausted()).then_some(messages);
-    };
-    let mut changes: Vec<_> = plan.changes.iter().collect();
-    changes.sort_by_key(|change| Reverse(change.danger));
-    let mut list = |changes: &mut dyn Iterator<Item = &ChangeReport>| {
-        html! {
-            @for change in changes {
-                @if !budget.is_exhausted() { (details(None, change, Naming::Full, budget)) }
-            }
-        }
-    };
-    let (changes, drift) = (list(&mut changes.into_iter()), list(&mut plan.drift.iter()));
-    let outputs = budget.spend(html! {
-        @for output in &plan.outputs {
-            div class="output" { h3 { "Output " code { (output.name) } } (rows(&output.rows)) }
-        }
-    });
-    (!budget.is_exhausted()).then(|| {
-        html! {
-            p class="note" {
-                @if estate.is_early { "Early plan: " } (summary_line(plan)) "."
-                @if let Some(by) = &estate.approved_by { " Approved by " (by) "." }
-            }
-            (messages) (changes) (outputs)
-            @if !plan.drift.is_empty() { h3 { "Changed outside of Plumbline" } (drift) }
-        }
-    })
 }
 
 /// The sum of several plans in one line.

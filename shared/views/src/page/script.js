@@ -187,7 +187,7 @@
     current = $('changes');
     listeners.abort();
     listeners = new AbortController();
-    if (current) setUpChanges(current, listeners.signal);
+    if (current?.querySelector('.filters')) setUpChanges(current, listeners.signal);
   }
   document.addEventListener('updated', setUp);
   setUp();

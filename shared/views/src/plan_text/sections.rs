@@ -4,7 +4,7 @@ use super::TextOptions;
 use super::header::{Cause, comment};
 use crate::actions::{around, text, to_invoke};
 use crate::deferred;
-use crate::diff::{Diff, Paths, Style, action_symbol, attribute_name, of_block, of_dynamic};
+use crate::diff::{Diff, Paths, Style, action_symbol, attribute_name, of_dynamic};
 use crate::layout::{rule, wrap};
 use crate::plan_view::{PlanView, is_moved, output_difference};
 use crate::product::{COMMAND, NAME};
@@ -13,7 +13,6 @@ use engine_model::plan::actions::ActionInvocation;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use std::io::{self, Write};
 use values::address::ResourceMode;
-use values::schema::Block;
 
 pub(super) struct Sections<'a, 'b> {
     pub(super) view: &'b PlanView<'a>,
@@ -42,10 +41,7 @@ impl Sections<'_, '_> {
     }
 
     pub(super) fn write(&self, out: &mut dyn Write) -> io::Result<()> {
-        let interesting = |c: &&ResourceInstanceChange| {
-            c.action != Action::NoOp || is_moved(c) || self.view.import(c).is_some()
-        };
-        let changes: Vec<_> = self.view.changes().into_iter().filter(interesting).collect();
+        let changes = self.view.shown_changes();
         let outputs = self.outputs();
         let direct_invocations = self.direct_invocations();
         let nothing = changes.is_empty() && outputs.is_empty() && direct_invocations.is_empty();
@@ -154,16 +150,8 @@ impl Sections<'_, '_> {
         let head = comment(change, import, Cause::Proposed, self.options.colour);
         let mut style = Style::new(self.options.colour);
         style.unchanged = import.is_some();
-        let body = self.diff(change, Paths::All);
+        let body = self.view.diff(change, Paths::All);
         self.body(change, head, &body, style)
-    }
-
-    fn diff(&self, change: &ResourceInstanceChange, relevant: Paths) -> Diff {
-        let difference = self.view.difference(change, relevant);
-        match self.view.block(change) {
-            Some(block) => of_block(&difference, block),
-            None => of_block(&difference, &Block::default()),
-        }
     }
 
     fn body(
@@ -211,17 +199,7 @@ impl Sections<'_, '_> {
         if nothing_else && !refresh_only {
             return Ok(false);
         }
-        let mut shown = Vec::new();
-        for change in self.view.drift() {
-            let relevant = self.view.relevant_paths(&change.address);
-            if !relevant.leads_here() {
-                continue;
-            }
-            let diff = self.diff(change, relevant);
-            if refresh_only || diff.action != Action::NoOp {
-                shown.push((change, diff));
-            }
-        }
+        let shown = self.view.shown_drift();
         if shown.is_empty() {
             return Ok(false);
         }

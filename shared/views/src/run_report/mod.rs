@@ -4,12 +4,15 @@
 //! [`StepReport`], and [`RunReport::tell`] merges them.
 
 mod danger;
+mod fingerprints;
 mod plan;
 mod standing;
 mod summary;
 
 pub use crate::diff::{DiffRow, Mark, Part, RowValue};
 pub use danger::{Danger, stateful};
+#[doc(hidden)]
+pub use fingerprints::Fingerprints;
 pub use standing::{ChangeStanding, StandingChange, standing_line};
 pub use summary::{summary_line, write_summary};
 

@@ -4,7 +4,7 @@ use super::{
     ChangeReport, Counts, Danger, OutputReport, PlanKind, PlanReport, ResourceReport, stateful,
 };
 use crate::actions::{argument_rows, triggered_rows};
-use crate::diff::{Change, Diff, Paths, of_block, of_dynamic};
+use crate::diff::{Change, Diff, Paths, of_dynamic};
 use crate::plan_text::because;
 use crate::plan_view::{PlanView, is_moved, output_difference};
 use crate::value_json::known;
@@ -14,27 +14,19 @@ use engine_model::plan::changes::{Action, ActionReason, ResourceInstanceChange};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::address::{ConfigResource, ResourceMode};
-use values::schema::Block;
 use values::{Path, Value};
 
 impl PlanReport {
     /// Builds the report of a plan.
     pub fn new(view: &PlanView<'_>) -> PlanReport {
-        let changes: Vec<_> = view.changes().into_iter().filter(|it| is_shown(view, it)).collect();
+        let changes = view.shown_changes();
         let (resources, positions) = resources(&changes);
-        let refresh_only = view.plan.mode == PlanMode::RefreshOnly;
-        let drift = view.drift().into_iter().filter_map(|change| {
-            let relevant = view.relevant_paths(&change.address);
-            let quiet = change.action == Action::NoOp && !is_moved(change);
-            if quiet || !relevant.leads_here() {
-                return None;
-            }
-            let diff = difference(view, change, relevant);
-            (refresh_only || diff.action != Action::NoOp)
-                .then(|| report(view, change, &diff, Danger::None))
-        });
+        let drift = view.shown_drift().into_iter();
+        let drift = drift
+            .filter(|(change, _)| change.action != Action::NoOp || is_moved(change))
+            .map(|(change, diff)| report(view, change, &diff, Danger::None));
         let change = |change: &&ResourceInstanceChange| {
-            let diff = difference(view, change, Paths::All);
+            let diff = view.diff(change, Paths::All);
             let holds = holds(change).is_some();
             let danger = Danger::of(change.action, holds, change.deposed.is_some());
             let mut report = report(view, change, &diff, danger);
@@ -46,7 +38,7 @@ impl PlanReport {
         };
         let requested = view.plan.changes.actions.all.iter().filter(|it| it.lifecycle().is_none());
         let requested = requested.map(|invocation| invocation_report(view, invocation));
-        PlanReport {
+        let mut plan = PlanReport {
             id: None,
             kind: match view.plan.mode {
                 PlanMode::Normal => PlanKind::Normal,
@@ -62,7 +54,12 @@ impl PlanReport {
             drift: drift.collect(),
             outputs: outputs(view),
             resources,
+        };
+        // Nothing is relevant to a plan without changes.
+        if view.relevant.is_some() && !plan.has_changes() {
+            plan.drift.clear();
         }
+        plan
     }
 }
 
@@ -76,14 +73,6 @@ impl OutputReport {
             OutputReport { name: name.to_string(), rows: of_dynamic(&change).rows("", true) }
         };
         outputs.iter().map(report).collect()
-    }
-}
-
-fn difference(view: &PlanView<'_>, change: &ResourceInstanceChange, relevant: Paths) -> Diff {
-    let difference = view.difference(change, relevant);
-    match view.block(change) {
-        Some(block) => of_block(&difference, block),
-        None => of_block(&difference, &Block::default()),
     }
 }
 
@@ -137,16 +126,12 @@ fn invocation_report(view: &PlanView<'_>, invocation: &ActionInvocation) -> Chan
     }
 }
 
-fn is_shown(view: &PlanView<'_>, change: &ResourceInstanceChange) -> bool {
-    change.action != Action::NoOp || is_moved(change) || view.import(change).is_some()
-}
-
 impl Counts {
     /// Counts the changes of a plan.
     #[doc(hidden)]
     pub fn of(view: &PlanView<'_>) -> Counts {
         let mut counts = Counts::default();
-        for change in view.changes().into_iter().filter(|it| is_shown(view, it)) {
+        for change in view.shown_changes() {
             count(&mut counts, view, change);
         }
         counts

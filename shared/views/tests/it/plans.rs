@@ -5,6 +5,7 @@ use engine_model::plan::{Plan, PlanMode};
 use serde_json::{Value as Json, json};
 use values::Path;
 use views::plan_text::{TextOptions, write_next_step, write_plan};
+use views::run_report::{Mark, PlanReport};
 use views::{PlanView, RelevantAttribute};
 
 fn schema() -> Json {
@@ -114,6 +115,24 @@ fn nested_attributes_and_blocks_are_created() {
 }
 
 #[test]
+fn a_reordered_list_shows_moves_instead_of_edits() {
+    let objects = |order: [u8; 4]| json!(order.map(|it| json!({"port": it})));
+    for (before, after, edits) in [
+        (json!(["a", "b", "c"]), json!(["b", "c", "a"]), 0),
+        (json!([1, 2, 3]), json!([3, 2, 1]), 0),
+        (objects([1, 2, 3, 4]), objects([4, 2, 3, 1]), 0),
+        (json!(["a", "b", "c"]), json!(["a", "c", "c"]), 1),
+    ] {
+        let [before, after] = [before, after].map(|it| object(json!({"note": it.to_string()})));
+        let plan = plan(json!([change(json!(["update"]), before, after, json!({}))]), json!([]));
+        let view = PlanView::new(&plan);
+        assert_eq!(text(&view).matches(" -> ").count(), edits, "{}", text(&view));
+        let rows = &PlanReport::new(&view).changes[0].rows;
+        assert_eq!(rows.iter().any(|row| row.mark == Mark::Remove), edits == 0, "{rows:?}");
+    }
+}
+
+#[test]
 fn drift_is_shown_where_it_matters() {
     let mut drifted = change(
         json!(["update"]),
@@ -134,6 +153,7 @@ fn drift_is_shown_where_it_matters() {
 
     view.relevant = Some(Vec::new());
     assert!(!text(&view).contains("outside of Plumbline"));
+    assert_eq!(PlanReport::new(&view).drift, []);
 
     let only_drift = Plan { mode: PlanMode::RefreshOnly, ..plan(json!([]), json!([drifted])) };
     insta::assert_snapshot!(text(&PlanView::new(&only_drift)));

@@ -49,9 +49,9 @@ fn a_commit_is_approved_once_for_each_stage() {
     let table = plumb(&team, "grace", &["rollout"], "").stdout;
     let table = table.split_whitespace().collect::<Vec<_>>().join(" ");
     for row in [
-        "network staging waiting for approval 1 to add an approval",
-        "app staging planned early 2 to add network",
-        "live production planned early 1 to add stage staging",
+        "network staging waiting for approval 1 to add",
+        "app staging queued (after network) 2 to add",
+        "live production queued (after stage staging) 1 to add",
     ] {
         assert!(table.contains(row), "{row}: {table}");
     }
@@ -137,4 +137,45 @@ fn a_revert_in_one_stage_is_noticed_on_a_merged_branch() {
     team.apply("app");
     let run = team.waiting("live")["run"].as_str().unwrap().to_owned();
     plumb(&team, "grace", &["approve", &run], "yes\n").assert_refused("-override");
+}
+
+#[test]
+fn the_page_shows_a_change_once_only_if_it_is_known_to_be_the_same() {
+    let main = r#"
+        resource "terraform_data" "same" { input = 1 }
+        resource "terraform_data" "plain" { input = "ESTATE" }
+        resource "terraform_data" "secret" { input = sensitive("ESTATE") }
+        resource "terraform_data" "unknown" { input = "ESTATE-${terraform_data.same.id}" }
+        resource "terraform_data" "cut" { input = format("%9000s", "ESTATE") }
+        resource "terraform_data" "command" {
+          provisioner "local-exec" { command = "echo ESTATE" }
+        }
+    "#;
+    let team = Team::new(&[("one", "", ""), ("two", "depends_on = [\"one\"]", "")]);
+    let push = |main: &str| {
+        team.push(&[
+            ("one", &main.replace("ESTATE", "one")),
+            ("two", &main.replace("ESTATE", "two")),
+        ]);
+        team.waiting("one");
+        wait_for_early_plan(&team, "two");
+        let path = format!("/rollouts/{}", team.git(&["rev-parse", "HEAD"]));
+        let bearer = format!("Bearer {}", team.laptop.token("grace"));
+        let headers = [("accept", "text/html"), ("authorization", &*bearer)];
+        team.serving.exchange("GET", &path, &headers, "").1
+    };
+    let count = |page: &str, name| page.matches(&format!("<code>terraform_data.{name}<")).count();
+
+    let page = push(main);
+    assert!(page.contains("<h3>In one, two</h3>") && count(&page, "same") == 1, "{page}");
+    for name in ["plain", "secret", "unknown", "cut", "command"] {
+        assert_eq!(count(&page, name), 2, "{name}: {page}");
+    }
+    assert_eq!(page.matches("name=\"plan\" value=").count(), 2, "{page}");
+
+    // Updated objects have different IDs, and neither is shown as that of both.
+    team.apply("one");
+    team.apply("two");
+    let page = push(&main.replace("input = 1", "input = 2"));
+    assert!(count(&page, "same") == 1 && !page.contains("<b>id</b>"), "{page}");
 }

@@ -1,18 +1,20 @@
 //! The page of a rollout.
 
-use super::rows::{Label, commit_links, run_row, short_name};
+use super::rows::{Label, commit_links, run_row};
 use super::version_of;
 use crate::error::ApiError;
-use crate::rollouts::{AT_ONCE, Member, Offer, Rollout};
+use crate::rollouts::{AT_ONCE, Member, Offer, Rollout, rollout_headline};
 use crate::{Api, ApiRequest, ApiResponse};
 use engine_model::verdict::Outcome;
 use futures::stream::{StreamExt, TryStreamExt, iter};
-use run_control::run_output::{details, early_part};
-use run_model::explanation::obstacle;
+use run_control::run_output::{details, early_part, fingerprints};
+use run_model::author::short_name;
+use run_model::explanation::{obstacle, plain_status};
+use run_model::plain_status::StatusLabel;
 use run_model::status::Status;
 use run_store::summary::RunSummary;
 use run_store::tally::Phase;
-use views::page::{RolloutEstate, RolloutOffer, RolloutPage, RunActivity, RunPhase};
+use views::page::{RolloutEstate, RolloutOffer, RolloutPage, RunActivity, RunPhase, RunRow};
 use views::run_report::{Message, RunReport, Tone};
 
 /// The most changes whose plans are read for one page. More would not fit on it.
@@ -40,12 +42,12 @@ impl Api<'_> {
         let parts =
             parts.map(|(member, fits)| self.rollout_estate(request, member, fits || is_filtered));
         let estates = iter(parts.collect::<Vec<_>>()).buffered(AT_ONCE).try_collect().await?;
-        let (status, tone) = status(rollout, &members);
+        let status = status(rollout, &members);
         let page = RolloutPage {
             commit: rollout.commit.sha.clone(),
-            title: rollout.title(&members),
-            status: status.to_owned(),
-            tone,
+            headline: rollout_headline(&members),
+            status: status.text().to_owned(),
+            tone: status.tone(),
             links: commit_links(&self.deployment, &rollout.commit, Label::Long),
             estates,
             unaffected: rollout.unaffected.clone(),
@@ -78,7 +80,6 @@ impl Api<'_> {
         let mut part = RolloutEstate {
             name: member.estate.0.to_string(),
             stage: self.deployment.stages.of(&member.estate).map(|stage| stage.name.clone()),
-            waits_for: member.waits_for().unwrap_or_default(),
             is_too_large: !reads_plan,
             ..RolloutEstate::default()
         };
@@ -87,7 +88,9 @@ impl Api<'_> {
         if let Some(early) = member.early.plan.as_ref().and_then(|plan| plan.rendering.as_ref()) {
             summary.set_counts(early.counts());
         }
-        part.run = Some(run_row(&self.deployment, &member.estate, &summary));
+        let row = run_row(&self.deployment, &member.estate, &summary);
+        part.run = Some(RunRow { status: plain_status(run).to_string(), ..row });
+        part.caution = summary.headline().caution;
         if run.status() == Status::NothingToDo {
             return Ok(part);
         }
@@ -103,6 +106,9 @@ impl Api<'_> {
             let waiting = obstacle(run).filter(|_| !run.status().is_final());
             part.messages =
                 messages(&report).filter(|it| Some(&it.text) != waiting.as_ref()).collect();
+            if report.tone == Tone::Bad && run.progress.blocked_by.is_none() {
+                part.errors = part.messages.extract_if(.., |it| it.error).collect();
+            }
             part.plan = report.plan;
         }
         if let Some(early) = &member.early.plan {
@@ -113,6 +119,10 @@ impl Api<'_> {
             let shown = if reads_plan { early_part(early, &stores).await } else { None };
             part.messages.extend(shown.iter().flat_map(|it| it.messages.iter().cloned()));
             part.plan = shown.and_then(|it| it.plan);
+        }
+        if part.plan.is_some() {
+            let early = member.early.plan.as_ref();
+            part.fingerprints = fingerprints(run, early, &stores).await.unwrap_or_default();
         }
         if let Some(drift) = self.states.drift_since_plan(run).await? {
             part.messages.insert(0, Message { error: true, text: drift.warning() });
@@ -157,25 +167,10 @@ fn plans_to_read(members: &[Member]) -> Vec<bool> {
     fitting
 }
 
-fn status(rollout: &Rollout, members: &[Member]) -> (&'static str, Tone) {
-    let statuses: Vec<Status> =
-        members.iter().filter_map(|it| Some(it.run.as_ref()?.status())).collect();
-    let has = |wanted: &[Status]| statuses.iter().any(|status| wanted.contains(status));
-    if has(&[Status::Approved, Status::Validated, Status::Applying]) {
-        ("applying", Tone::Neutral)
-    } else if has(&[Status::WaitingForApproval]) {
-        ("waiting for approval", Tone::Waiting)
-    } else if rollout.estates.iter().any(|(.., phase)| !phase.has_ended()) {
-        ("in progress", Tone::Neutral)
-    } else if has(&[Status::Failed, Status::Rejected, Status::TimedOut]) {
-        ("failed", Tone::Bad)
-    } else if has(&[Status::Declined, Status::Cancelled, Status::Superseded]) {
-        ("incomplete", Tone::Neutral)
-    } else if has(&[Status::Applied]) {
-        ("applied", Tone::Good)
-    } else if has(&[Status::Told]) {
-        ("planned", Tone::Neutral)
-    } else {
-        ("no changes", Tone::Good)
-    }
+fn status(rollout: &Rollout, members: &[Member]) -> StatusLabel {
+    let labels = members.iter().filter_map(|it| Some(plain_status(it.run.as_ref()?).label));
+    let label = labels.min().unwrap_or(StatusLabel::NoChanges);
+    // A run that has ended may still start others.
+    let has_ended = rollout.estates.iter().all(|(.., phase)| phase.has_ended());
+    if has_ended { label } else { label.min(StatusLabel::Queued) }
 }

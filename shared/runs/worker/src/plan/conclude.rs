@@ -169,6 +169,6 @@ async fn show(
 ) -> Result<StepOutput, StepError> {
     match &step.draft {
         Some(draft) => draft.set_plan(plan, &step.redactor).await.map(|()| output),
-        None => output.with_plan(&PlanView::new(&plan.plan)),
+        None => output.with_plan(&handlers::shown_plan::view(&plan.plan, &plan.bundle)),
     }
 }

@@ -3,6 +3,7 @@
 mod actions;
 mod findings;
 mod markup;
+mod rollouts;
 mod scenes;
 mod site;
 
@@ -75,6 +76,20 @@ fn content(page: &str) -> String {
 #[test]
 fn a_page_shows_a_run() {
     insta::assert_snapshot!(content(&page(&scenes::waiting())));
+}
+
+#[test]
+fn a_small_plan_is_open_and_has_no_filters_or_graph() {
+    for (changes, is_small) in [(5, true), (6, false)] {
+        let mut run = scenes::waiting();
+        run.plan.as_mut().unwrap().changes.truncate(changes);
+        let page = page(&run);
+        assert_eq!(
+            page.matches(" open><summary><span class=\"s\"").count(),
+            if is_small { changes } else { 0 }
+        );
+        assert_eq!(["id=\"q\"", "id=\"h-graph\""].map(|it| page.contains(it)), [!is_small; 2]);
+    }
 }
 
 #[test]
@@ -506,7 +521,8 @@ fn written_for_a_browser() {
     write("drift.html", drift_page(&scenes::drift()));
     let forty = findings::forty_estates("<img src=x onerror=alert(1)>");
     write("findings.html", findings::served(&forty).html);
-    write("dashboard.html", site::dashboard("network"));
+    write("dashboard.html", rollouts::home_page(rollouts::TITLE));
+    write("rollout.html", rollouts::rollout_page(rollouts::TITLE));
     write("many.html", page(&scenes::many(5_000)));
     for (i, text) in hostile().into_iter().enumerate() {
         write(&format!("hostile-{i:02}.html"), page(&scenes::with_texts(scenes::rejected(), text)));
