@@ -38,6 +38,8 @@ mod ephemeral;
 pub mod explanation;
 pub mod findings;
 pub mod function_signatures;
+#[doc(hidden)]
+pub mod headline;
 mod json;
 pub mod junit;
 mod layout;

@@ -7,7 +7,7 @@ use std::io::{self, Write};
 
 /// How many characters of a commit hash are shown.
 const SHORT_HASH: usize = 7;
-const HEADINGS: [&str; 7] = ["RUN", "STARTED", "BY", "STATE", "MODE", "COMMIT", "CHANGES"];
+const HEADINGS: [&str; 7] = ["RUN", "PURPOSE", "BY", "STATUS", "STARTED", "COMMIT", "CHANGES"];
 
 /// One row of the table.
 #[derive(Clone, Debug, Default)]
@@ -20,14 +20,12 @@ pub struct ListedRun {
     pub by: String,
     /// Its progress, or how it ended.
     pub outcome: String,
-    /// The run's mode. Only runs of a deployment have one.
-    pub mode: Option<String>,
+    /// What it is for. Only runs of a deployment say so.
+    pub purpose: String,
     /// The full commit hash.
     pub commit: Option<String>,
     /// The number of its pull request.
     pub pull_request: Option<u64>,
-    /// The title of its commit or pull request.
-    pub title: Option<String>,
     /// A short summary of its changes.
     pub changes: String,
 }
@@ -36,16 +34,13 @@ impl ListedRun {
     fn cells(self) -> [String; 7] {
         let hash = self.commit.map(|sha| sha.chars().take(SHORT_HASH).collect::<String>());
         let pull_request = self.pull_request.map(|number| format!(" (#{number})"));
-        let title = self.title.map(|title| format!(" {}", plain_line(&title, SHORT_TITLE)));
         let cells = [
             self.run,
-            self.started.map(moment).unwrap_or_default(),
+            plain_line(&self.purpose, SHORT_TITLE),
             self.by,
             self.outcome,
-            self.mode.unwrap_or_default(),
-            hash.unwrap_or_default()
-                + &pull_request.unwrap_or_default()
-                + &title.unwrap_or_default(),
+            self.started.map(moment).unwrap_or_default(),
+            hash.unwrap_or_default() + &pull_request.unwrap_or_default(),
             self.changes,
         ];
         cells.map(|cell| match cell.is_empty() {

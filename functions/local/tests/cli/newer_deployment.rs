@@ -39,8 +39,9 @@ fn unknown_fields_and_values_are_no_error() {
     let plumb =
         |line: &str| scene.run_with(&line.split(' ').collect::<Vec<_>>(), &environment, "yes\n");
     for (line, printed) in [
-        ("-estate=app runs list", "ada  paused  rehearse  abcdef0  2 to add"),
-        ("runs show r1", "r1  rehearse paused"),
+        ("-estate=app runs list", "rehearse  ada  paused"),
+        ("-estate=app runs list", "abcdef0  2 to add"),
+        ("runs show r1", "r1  rehearse, by ada: paused"),
         ("logs r1", "The plan."),
         ("approve r1", "Run r1 is queued."),
         ("-estate=app inspect journal", "-destroy"),

@@ -8,6 +8,7 @@ use engine_model::environment::identifiers::{Principal, RunId};
 use futures::future::try_join_all;
 use run_model::author::Author;
 use run_model::deployment::Action;
+use run_model::headline::headline;
 use run_model::reference::EstateReference;
 use run_store::approval::{self, Decision};
 use run_store::catalog::{Manifest, Names, Query, RecordEvent};
@@ -89,6 +90,7 @@ impl Api<'_> {
             event,
             on_deployment: false,
             repository: None,
+            headline: None,
             title: None,
             pull_request: None,
             approved_by: None,
@@ -103,6 +105,7 @@ impl Api<'_> {
         );
         let approval = approval?.filter(|it| it.decision == Decision::Approved);
         change.on_deployment = true;
+        change.headline = Some(headline(&origin));
         change.earlier_commits = origin.earlier_commits.hashes;
         change.authors = &origin.authors | &origin.earlier_commits.authors;
         if let Some(address) = origin.commit_author {

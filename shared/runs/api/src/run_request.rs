@@ -67,6 +67,7 @@ impl RunRequest {
             }
             match name.as_str() {
                 "estate" => body.estate = value,
+                "commit" => body.commit = Some(value),
                 "ref" => body.reference = Some(value),
                 "request" => body.request = Some(value),
                 "apply" => body.apply = true,

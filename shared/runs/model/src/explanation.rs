@@ -1,7 +1,41 @@
 //! Says why a run waits, is blocked, or started by itself.
 
 use crate::order::Cause;
-use crate::run::Run;
+use crate::plain_status::{PlainStatus, StatusDetail};
+use crate::run::{AnyRequest, Run};
+use crate::status::Status;
+use views::product::{SHORT_TITLE, plain_line};
+
+/// The status of a run, for people.
+pub fn plain_status(run: &Run) -> PlainStatus {
+    let (is_drift_check, code, awaited) =
+        (run.kind().is_check(), run.progress.code.as_deref(), awaited(run));
+    PlainStatus::new(
+        run.status(),
+        StatusDetail { is_drift_check, code, awaited: awaited.as_deref() },
+    )
+}
+
+/// The estate, stage or override that a run waits for, in a few words.
+pub fn awaited(run: &Run<impl AnyRequest>) -> Option<String> {
+    let progress = &run.progress;
+    match (run.status(), &progress.waiting_for, &progress.blocked_by) {
+        (Status::WaitingForApproval, ..) if run.unverified_request().needs_override() => {
+            Some("an override".to_owned())
+        }
+        // Once a plan exists, the fields below are untrusted: the plan function could have written them.
+        _ if progress.plan.is_some() => None,
+        (Status::Fetched, Some(other), _) => Some(match &progress.held_by_stage {
+            Some(stage) => format!("stage {}", plain_line(stage, SHORT_TITLE)),
+            None if other.estate == run.estate => "an earlier apply".to_owned(),
+            None => other.estate.0.to_string(),
+        }),
+        (Status::Failed, _, Some(blocker)) => {
+            Some(format!("a successful run of {}", blocker.estate.0))
+        }
+        _ => None,
+    }
+}
 
 /// Says why a run is blocked, what it waits for, or why it started by itself.
 pub fn explanation(state: &Run) -> Option<String> {

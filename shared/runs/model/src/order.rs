@@ -1,6 +1,7 @@
 //! The part of a run's state that concerns its place among other runs. No permission depends on it.
 
 use crate::ids::derived_id;
+use crate::plain_status::PlainStatus;
 use crate::preview_basis::PreviewBasis;
 use crate::promotion::Promotion;
 use crate::reference::EstateReference;
@@ -174,8 +175,9 @@ impl Blocker {
     pub fn explanation(&self, stage: Option<&str>) -> String {
         let ending = match (self.status, &self.code) {
             (None, _) => "did not end within a week".to_owned(),
-            (Some(status), None) => format!("ended as \"{status}\""),
-            (Some(status), Some(code)) => format!("ended as \"{status}\" ({code})"),
+            (Some(status), code) => {
+                format!("ended as \"{}\"", PlainStatus::with_code(status, code.as_deref()))
+            }
         };
         let (run, estate) = (&self.run, &self.estate.0);
         let (other, now) = match stage {

@@ -16,6 +16,7 @@ use run_model::deployment::Deployment;
 use run_model::ledger::{Change, ChangeSource};
 use run_model::origin::Origin;
 use run_model::person::Authorship;
+use run_model::plain_status::PlainStatus;
 use run_model::reference::{EstateReference, PlanReference};
 use run_model::run::Run;
 use run_model::status::Status;
@@ -122,7 +123,7 @@ pub enum ApprovalError {
     #[error(transparent)]
     State(#[from] RunStateError),
     /// The run is not waiting for approval.
-    #[error("run {run} is not waiting for approval (status: {status})")]
+    #[error("run {run} is not waiting for approval (status: {})", PlainStatus::with_code(*.status, None))]
     NotWaiting { run: RunId, status: Status },
     /// The approval is for a different plan.
     #[error(

@@ -9,6 +9,7 @@ use engine_model::environment::identifiers::{RunId, WriteId};
 use engine_model::environment::random::Random;
 use records::{Key, RecordStore, StoreError, Version};
 use run_model::origin::Origin;
+use run_model::plain_status::PlainStatus;
 use run_model::reference::EstateReference;
 use run_model::run::StoredRun;
 use run_model::run::lifecycle::{self, Event, Transition};
@@ -32,7 +33,7 @@ pub enum RunStateError {
     )]
     Absent { run: RunId, estate: String },
     /// The run has ended.
-    #[error("run {run} has already ended (status: {status}); start a new run")]
+    #[error("run {run} has already ended (status: {}); start a new run", PlainStatus::with_code(*.status, None))]
     Ended {
         run: RunId,
         /// How it ended.

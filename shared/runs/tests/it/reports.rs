@@ -106,7 +106,7 @@ fn a_status_fits_and_says_what_changes() {
     let line = status_line(&report(Status::WaitingForApproval, ""));
     assert_eq!(line, "Waiting for approval: 1 to add, 2 to change, 3 to destroy");
     let failed = Report { code: Some("c".repeat(300)), ..report(Status::Failed, "") };
-    assert_eq!(status_line(&failed).chars().count(), 140);
+    assert!(status_line(&failed).len() <= 140 && status_line(&failed).ends_with("3 to destroy"));
 }
 
 #[test]

@@ -3,11 +3,14 @@
 use super::forms::OperationForm;
 use super::html::section;
 use super::site::Site;
+use crate::headline::Headline;
 use maud::{Markup, html};
 
 /// What a run is doing, and what the user can do about it.
 #[derive(Clone, Debug, Default)]
 pub struct RunActivity {
+    /// What the run is for. A saved plan without a run has none.
+    pub headline: Option<Headline>,
     /// Whether the run is working.
     pub phase: RunPhase,
     /// The last lines of its progress.

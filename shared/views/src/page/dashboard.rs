@@ -1,7 +1,8 @@
-//! The dashboard: the runs that wait for the user, then every estate with its last run and drift.
+//! The home page: the rollouts that wait for the user, recent ones, then every estate with its last run and drift.
 
 use super::document::Sends;
-use super::html::{Budget, pill, section, time};
+use super::html::{Budget, pill, section};
+use super::rollout_list::{RolloutRow, Turn};
 use super::run_list::{RunRow, table};
 use super::site::{Link, ServedPage, Site};
 use crate::drift_report::{DriftLook, DriftOutcome};
@@ -18,6 +19,17 @@ pub struct Dashboard {
     pub waiting_for_others: Vec<RunRow>,
     /// The estates that the user may read, by name.
     pub estates: Vec<EstateRow>,
+}
+
+/// The content of the home page.
+#[derive(Clone, Debug, Default)]
+pub struct HomePage {
+    /// In the order in which they are listed.
+    pub rollouts: Vec<RolloutRow>,
+    /// The estates that the user may read, by name.
+    pub estates: Vec<EstateRow>,
+    /// A description of the applied commit of each estate, by name.
+    pub applied: BTreeMap<String, String>,
 }
 
 /// One estate on the dashboard.
@@ -50,21 +62,23 @@ impl EstateRow {
 impl Site {
     /// The dashboard. Estates with a failed run or drift come first.
     pub fn dashboard(&self, dashboard: &Dashboard) -> ServedPage {
-        self.dashboard_with_commits(dashboard, &BTreeMap::new())
+        let own = dashboard.waiting_for_user.iter().map(|run| RolloutRow::of_run(run, Turn::User));
+        let others =
+            dashboard.waiting_for_others.iter().map(|run| RolloutRow::of_run(run, Turn::Others));
+        let (rollouts, estates) = (own.chain(others).collect(), dashboard.estates.clone());
+        self.home_page(&HomePage { rollouts, estates, applied: BTreeMap::new() })
     }
 
-    /// Like [`Site::dashboard`], with a description of the applied commit of each estate, by name.
+    /// Like [`Site::dashboard`], with the runs of each commit together.
     #[doc(hidden)]
-    pub fn dashboard_with_commits(
-        &self,
-        dashboard: &Dashboard,
-        applied: &BTreeMap<String, String>,
-    ) -> ServedPage {
-        let Dashboard { waiting_for_user, waiting_for_others, estates } = dashboard;
+    pub fn home_page(&self, HomePage { rollouts, estates, applied }: &HomePage) -> ServedPage {
+        let [waiting_for_user, waiting_for_others, recent] =
+            [Turn::User, Turn::Others, Turn::Nobody]
+                .map(|turn| Vec::from_iter(rollouts.iter().filter(|row| row.turn == turn)));
         let mut budget = Budget(self.options.room);
         let content = html! {
             header {
-                div class="title" { h1 { "Estates" } }
+                div class="title" { h1 { "Rollouts" } }
                 p class="sum" { (summary_line(estates)) }
             }
             main id="main" {
@@ -72,21 +86,22 @@ impl Site {
                 @if !waiting_for_user.is_empty() {
                     section class="next" aria-labelledby="h-mine" {
                         h2 id="h-mine" { "Waiting for you " span class="n" { (waiting_for_user.len()) } }
-                        (self.queue("mine", waiting_for_user, Some("review"), &mut budget))
+                        (self.rollouts(&waiting_for_user, &mut budget))
                     }
                 } @else if self.loading == 0 {
                     (section("mine", "Waiting for you", html! { p class="empty" { "No run needs your approval." } }))
                 }
                 @if !waiting_for_others.is_empty() {
-                    (section("others", "Waiting for others", self.queue("others", waiting_for_others, None, &mut budget)))
+                    (section("others", "Waiting for others", self.rollouts(&waiting_for_others, &mut budget)))
                 }
-                @if !estates.is_empty() { (self.search_form("")) }
+                @if !recent.is_empty() { (section("recent", "Recent", self.rollouts(&recent, &mut budget))) }
                 (section("estates", "All estates", self.estates(estates, applied, &mut budget)))
+                @if !estates.is_empty() { (self.search_form("")) }
             }
         };
         let title = match waiting_for_user.len() {
-            0 => "Estates · Plumbline".to_owned(),
-            waiting => format!("Estates: {waiting} waiting for you · Plumbline"),
+            0 => "Rollouts · Plumbline".to_owned(),
+            waiting => format!("Rollouts: {waiting} waiting for you · Plumbline"),
         };
         self.page(&title, Sends::Form, &content)
     }
@@ -107,20 +122,20 @@ impl Site {
         }
         let mut estates: Vec<&EstateRow> = estates.iter().collect();
         estates.sort_by_key(|estate| !estate.needs_attention());
-        let columns = ["Estate", "Last run", "Started", "Drift", "Applied commit"];
+        let columns = ["Estate", "Last run", "Status", "Drift", "Applied commit"];
         table("estates", &columns, &estates, budget, |estate| {
             html! {
                 tr {
                     th scope="row" { (self.link(&Link::estate(&estate.name, &estate.name))) }
                     @if let Some(run) = &estate.last_run {
-                        td { (self.status(run)) " " span class="y" { (run.kind) } }
-                        td { span class="y" { (time(run.requested)) } }
+                        td { (run.kind) }
+                        td { (self.status(run)) }
                     } @else {
                         td { span class="y" { "no runs yet" } }
                         td {}
                     }
                     td { (self.drift_status(&estate.name, estate.has_drifted, estate.last_check.as_ref())) }
-                    td { span class="y" { (applied.get(&estate.name).map_or("unknown", String::as_str)) } }
+                    td { span class="y" { span class="narrow-only" { "Applied commit: " } (applied.get(&estate.name).map_or("unknown", String::as_str)) } }
                 }
             }
         })

@@ -36,10 +36,11 @@ pub enum Choices {
 }
 
 /// The approval form. Its URLs are relative to the page, so that it works behind any proxy prefix.
-pub(super) fn form(decision: &Decision<'_>, choices: Choices) -> Markup {
+pub(super) fn form(decision: &Decision<'_>, choices: Choices, caution: Option<&str>) -> Markup {
     let Decision { page, plan, plan_digest } = decision;
     let run = percent_encoded(page.run);
-    let dangerous = plan.changes.iter().any(|change| change.danger > Danger::None);
+    let dangerous =
+        caution.is_some() || plan.changes.iter().any(|change| change.danger > Danger::None);
     let (label, action) = match choices {
         Choices::ApproveOrReject | Choices::OverrideOrReject => {
             ("Approve or reject this plan", "/approve")
@@ -57,9 +58,24 @@ pub(super) fn form(decision: &Decision<'_>, choices: Choices) -> Markup {
                 }
             }
             @if choices != Choices::RejectOnly {
-                button type="submit" class={ "approve" @if dangerous { " bad" } } { "Approve: " (summary_line(plan)) }
+                button type="submit" class={ "approve" @if dangerous { " bad" } } {
+                    "Approve" @if let Some(caution) = caution { " " (caution) } ": " (summary_line(plan))
+                    (data_loss([*plan]))
+                }
             }
             button type="submit" formaction={ (run) "/reject" } formnovalidate[choices == Choices::OverrideOrReject] { "Reject" }
+        }
+    }
+}
+
+/// The second line of an approve button, if the plans delete objects that hold data.
+pub(super) fn data_loss<'p>(plans: impl IntoIterator<Item = &'p PlanReport>) -> Markup {
+    let changes = plans.into_iter().flat_map(|plan| &plan.changes);
+    let mut losses = changes.filter(|change| change.danger == Danger::LosesData);
+    let (first, more) = (losses.next(), losses.count());
+    html! {
+        @if let Some(first) = first {
+            " " small { "Deletes the data of " (first.address) @if more > 0 { " and " (more) " more" } }
         }
     }
 }

@@ -5,6 +5,7 @@
 use super::document::Sends;
 use super::forms::OperationForm;
 use super::html::{Budget, omitted, section, time};
+use super::rollout_list::{RolloutRow, Turn};
 use super::run_list::{RunRow, table};
 use super::site::{Link, ServedPage, Site};
 use crate::drift_report::DriftLook;
@@ -73,6 +74,8 @@ impl Site {
     /// The page of an estate.
     pub fn estate_page(&self, estate: &EstatePage) -> ServedPage {
         let mut budget = Budget(self.options.room);
+        let waiting: Vec<_> =
+            estate.waiting.iter().map(|run| RolloutRow::of_run(run, Turn::User)).collect();
         let content = html! {
             header {
                 div class="title" {
@@ -87,7 +90,7 @@ impl Site {
                 @if !estate.waiting.is_empty() {
                     section class="next" aria-labelledby="h-waiting" {
                         h2 id="h-waiting" { "Waiting for approval" }
-                        (self.queue("waiting", &estate.waiting, Some("review"), &mut budget))
+                        (self.rollouts(&Vec::from_iter(&waiting), &mut budget))
                     }
                 }
                 (section("runs", "Runs", html! {

@@ -51,6 +51,9 @@ pub enum FieldKind {
     Lines,
     /// A checkbox, which posts `true` if it is checked.
     Checkbox,
+    /// One of several values, each with its label.
+    #[doc(hidden)]
+    Choice(Vec<(String, String)>),
 }
 
 impl Site {
@@ -90,6 +93,11 @@ fn control(FormField { name, label, kind }: &FormField) -> Markup {
             }
             FieldKind::Number { value, most } => {
                 label class="field number" { (label) input type="number" name=(name) value=(value) min="1" max=(most) required; }
+            }
+            FieldKind::Choice(choices) => {
+                label class="field" {
+                    (label) select name=(name) { @for (value, text) in choices { option value=(value) { (text) } } }
+                }
             }
             FieldKind::Lines => { label class="field" { (label) textarea name=(name) rows="2" spellcheck="false" {} } }
             FieldKind::Checkbox => { label { input type="checkbox" name=(name) value="true"; " " (label) } }

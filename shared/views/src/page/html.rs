@@ -44,6 +44,15 @@ pub(super) fn pill(tone: Tone, text: &str) -> Markup {
     html! { span class={ "pill " (class) } { (text) } }
 }
 
+/// A run's status as a badge, followed by its reason, which may be too long for one.
+pub(super) fn status(tone: Tone, text: &str, url: Option<String>) -> Markup {
+    let (label, reason) = text.split_at(text.find(" (").unwrap_or(text.len()));
+    html! {
+        @if let Some(url) = url { a href=(url) { (pill(tone, label)) } } @else { (pill(tone, label)) }
+        @if !reason.is_empty() { span class="y" { (reason) } }
+    }
+}
+
 /// A section that is labelled by its heading.
 pub(super) fn section(id: &str, heading: &str, content: Markup) -> Markup {
     html! {

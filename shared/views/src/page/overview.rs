@@ -1,29 +1,30 @@
 //! The parts of a run page around its changes: header, next step, verdicts, messages and details.
 
-use super::html::{Budget, link, omitted, pill, section, time};
-use crate::run_report::{Message, NextStep, PathStep, Progress, RunReport, summary_line};
+use super::html::{Budget, link, omitted, section, status, time};
+use crate::headline::Headline;
+use crate::run_report::{Message, NextStep, PathStep, Progress, RunReport, Tone, summary_line};
 use engine_model::verdict::{Outcome, Stage, Verdict};
 use maud::{Markup, html};
 use std::collections::BTreeMap;
 
-pub(super) fn header(report: &RunReport, links: &Markup) -> Markup {
+pub(super) fn header(report: &RunReport, headline: Option<&Headline>, links: &Markup) -> Markup {
     html! {
         header {
             p class="brand" { "Plumbline" }
             div class="title" {
-                h1 { (report.estate) }
-                @if !report.status.is_empty() { (pill(report.tone, &report.status)) }
+                h1 { (headline.map_or(&report.estate, |it| &it.what)) }
+                @if !report.status.is_empty() { span { (status(report.tone, &report.status, None)) } }
             }
-            @if let Some(plan) = &report.plan {
-                p class="sum" {
+            p class="sum" {
+                @if let Some(headline) = headline {
+                    "By " strong { (headline.who) } " in " strong { (report.estate) } @if report.plan.is_some() { ": " }
+                }
+                @if let Some(plan) = &report.plan {
                     (summary_line(plan))
                     @for limit in plan.limits() { " " span class="tag bad" { (limit) } }
                 }
             }
             (links)
-            @if !report.path.is_empty() {
-                ol class="path" aria-label="Run progress" { @for step in &report.path { (path_step(step)) } }
-            }
         }
     }
 }
@@ -64,7 +65,7 @@ pub(super) fn next_step(next: Option<&NextStep>, decision: Option<&Markup>) -> M
             @if let Some(next) = next { p { (next.sentence) } }
             @if let Some(decision) = decision {
                 (decision)
-                details class="more" { summary { "Use the command line instead" } (commands) }
+                @if !commands.0.is_empty() { details class="more" { summary { "Use the command line instead" } (commands) } }
             } @else {
                 (commands)
             }
@@ -91,7 +92,13 @@ pub(super) fn facts(report: &RunReport) -> Markup {
             }
         }
     };
-    section("facts", "Run details", list)
+    let content = html! {
+        @if !report.path.is_empty() {
+            ol class="path" aria-label="Run progress" { @for step in &report.path { (path_step(step)) } }
+        }
+        details class="more" { summary { "Show the source, times and IDs" } (list) }
+    };
+    section("facts", "Run details", content)
 }
 
 /// The question that a stage answers.
@@ -119,10 +126,16 @@ pub(super) fn verdicts(verdicts: &[Verdict], room: usize) -> Markup {
         stages.entry(verdict.stage).or_default().push(verdict);
     }
     let share = room / stages.len();
-    let list = html! {
-        ul class="stages" { @for (stage, verdicts) in &stages { (stage_item(*stage, verdicts, Budget(share))) } }
+    let (passed, others): (Vec<_>, Vec<_>) =
+        stages.into_iter().partition(|(_, all)| all.iter().all(|it| it.outcome == Outcome::Pass));
+    let list = |stages: &[(Stage, Vec<&Verdict>)]| {
+        html! { ul class="stages" { @for (stage, verdicts) in stages { (stage_item(*stage, verdicts, Budget(share))) } } }
     };
-    section("stages", "Validation stages", list)
+    let content = html! {
+        @if !others.is_empty() { (list(&others)) }
+        @if !passed.is_empty() { details class="more" { summary { (passed.len()) " passed" } (list(&passed)) } }
+    };
+    section("stages", "Checks", content)
 }
 
 fn stage_item(stage: Stage, verdicts: &[&Verdict], mut budget: Budget) -> Markup {
@@ -166,14 +179,25 @@ fn finding(verdict: &Verdict) -> Markup {
     }
 }
 
-pub(super) fn messages(messages: &[Message]) -> Markup {
-    if messages.is_empty() {
-        return Markup::default();
-    }
-    let list = html! {
-        @for message in messages {
-            div class={ "message " @if message.error { "bad" } @else { "waiting" } } { (message.text.trim()) }
-        }
+/// The errors of a run, or what its approver must know.
+pub(super) fn errors(report: &RunReport) -> Markup {
+    let (heading, class) = match report.tone {
+        Tone::Waiting => ("Before you approve", "caution"),
+        _ => ("What went wrong", "bad"),
     };
-    section("messages", "Messages", list)
+    messages("errors", heading, class, report.messages.iter().filter(|it| it.error))
+}
+
+pub(super) fn warnings(report: &RunReport) -> Markup {
+    messages("messages", "Messages", "waiting", report.messages.iter().filter(|it| !it.error))
+}
+
+fn messages<'m>(
+    id: &str,
+    heading: &str,
+    class: &str,
+    messages: impl Iterator<Item = &'m Message>,
+) -> Markup {
+    let list = html! { @for message in messages { div class={ "message " (class) } { (message.text.trim()) } } };
+    if list.0.is_empty() { list } else { section(id, heading, list) }
 }

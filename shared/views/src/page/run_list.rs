@@ -1,6 +1,6 @@
 //! Tables of runs, and the table markup that other lists share.
 
-use super::html::{Budget, omitted, pill, time};
+use super::html::{Budget, omitted, status, time};
 use super::site::{Link, Site};
 use crate::run_report::Tone;
 use maud::{Markup, html};
@@ -14,7 +14,7 @@ const SEARCH_ABOVE: usize = 10;
 pub struct RunRow {
     pub estate: String,
     pub run: String,
-    /// The kind of run, in a word or two.
+    /// What the run is for.
     pub kind: String,
     /// The status, in a few words.
     pub status: String,
@@ -37,7 +37,7 @@ pub struct RunRow {
 impl Site {
     /// The status, as a link to the run.
     pub(super) fn status(&self, row: &RunRow) -> Markup {
-        html! { a href=(self.run_url(&row.estate, &row.run)) { (pill(row.tone, &row.status)) } }
+        status(row.tone, &row.status, Some(self.run_url(&row.estate, &row.run)))
     }
 
     fn source(&self, row: &RunRow) -> Markup {
@@ -46,44 +46,15 @@ impl Site {
 
     /// The runs of one estate.
     pub(super) fn history(&self, runs: &[RunRow], budget: &mut Budget) -> Markup {
-        let columns = ["Status", "Kind", "Changes", "Source", "Started by", "Started"];
+        let columns = ["Run", "Status", "Changes", "Source", "Started"];
         table("runs", &columns, runs, budget, |row| {
             html! {
                 tr {
+                    th scope="row" { (row.kind) " " span class="y" { "by " (row.author) } }
                     td { (self.status(row)) }
-                    td { (row.kind) }
                     td { (changes(row)) }
                     td { (self.source(row)) }
-                    td { span class="y" { (row.author) } }
                     td { span class="y" { (time(row.requested)) } }
-                }
-            }
-        })
-    }
-
-    /// Runs of any estates that wait for approval. `button` is the class of the link to each.
-    pub(super) fn queue(
-        &self,
-        id: &str,
-        runs: &[RunRow],
-        button: Option<&str>,
-        budget: &mut Budget,
-    ) -> Markup {
-        let columns = ["Estate", "Kind", "Changes", "Source", "Started by", "Started", "Plan"];
-        table(id, &columns, runs, budget, |row| {
-            html! {
-                tr {
-                    th scope="row" { (row.estate) }
-                    td { (row.kind) }
-                    td { (changes(row)) }
-                    td { (self.source(row)) }
-                    td { span class="y" { (row.author) } }
-                    td { span class="y" { (time(row.requested)) } }
-                    td {
-                        a class=[button] href=(self.run_url(&row.estate, &row.run)) {
-                            "Review" span class="hide" { " the plan for " (row.estate) }
-                        }
-                    }
                 }
             }
         })

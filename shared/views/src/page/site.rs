@@ -116,7 +116,7 @@ impl Site {
         html! {
             nav class="site" aria-label="Plumbline" {
                 span class="name" { "Plumbline" }
-                a href=(self.root) { "Estates" }
+                a href=(self.root) { "Rollouts" }
                 a href={ (self.root) "drift" } { "Drift" }
                 span class="user" title=(self.principal) { (self.user) }
                 @if let Some(version) = &self.live_version {
@@ -149,6 +149,10 @@ impl Site {
 
     pub(super) fn run_url(&self, estate: &str, run: &str) -> String {
         format!("{}{}", self.root, run_path(estate, run))
+    }
+
+    pub(super) fn rollout_url(&self, commit: &str) -> String {
+        format!("{}rollouts/{}", self.root, percent_encoded(commit))
     }
 
     pub(super) fn link(&self, to: &Link) -> Markup {

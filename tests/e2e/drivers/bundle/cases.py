@@ -83,7 +83,7 @@ def forks(scene, estate):
     words = scene.github.commit({"README.md": "Words."}, "change")
     [run] = scene.pull_request(words, base="next")[1]["runs"]
     assert scene.wait(estate, run, "nothing_to_do")["code"] == "untouched"
-    assert "untouched" in scene.reported(words, estate, "success")
+    assert "not affected" in scene.reported(words, estate, "success")
     sha = scene.commit(estate, ONE % 1, "change")
     status, said = scene.plumb("ada", estate, "submit", "-follow", "-apply", "change")
     assert status == 1 and "is not on the estate's branch next" in said, said
@@ -151,7 +151,7 @@ def stale(scene, estate):
     # The run that plans the commit again soon replaces this status.
     def is_reported():
         statuses = [status for context in scene.github.statuses_of(other).values() for status in context]
-        return any(state == "failure" and text.startswith("Rejected (stale)") for state, text in statuses)
+        return any(state == "failure" and text.startswith("Failed (stale)") for state, text in statuses)
 
     until(f"{estate}: the status of the stale plan", is_reported)
     assert scene.things(estate)["one"][1]["size"] == 1, "the refused plan has changed nothing"
@@ -166,7 +166,7 @@ def drifted(scene, estate):
     rejected = scene.wait(estate, scene.approve(waiting), "rejected")
     assert rejected["code"] == "drifted", rejected
     assert "size" in rejected["text"] and "64" in rejected["text"], rejected["text"]
-    assert scene.reported(sha, estate, "failure").startswith("Rejected (drifted)")
+    assert scene.reported(sha, estate, "failure").startswith("Failed (drifted)")
     assert scene.things(estate)["one"][1]["size"] == 64, "the refused plan has changed nothing"
     return "a plan whose thing was changed while it waited is rejected as drifted, naming the attribute"
 
@@ -255,7 +255,7 @@ def decisions(scene, estate):
     status, found = scene.decide(estate, first["run"], first["plan_digest"], decision="reject")
     assert status == 202, (status, found)
     scene.wait(estate, first["run"], "declined")
-    assert scene.reported(sha, estate, "failure").startswith("Declined")
+    assert scene.reported(sha, estate, "failure").startswith("Cancelled (rejected)")
     status, found = scene.decide(estate, first["run"], first["plan_digest"])
     assert status == 409, (status, found)
 
@@ -288,7 +288,7 @@ def unattended(scene, estate):
     assert "WaitForApproval" not in scene.cloud.visited(run)
     run, again = scene.pushed(estate, ONE % 1 + "# A comment.\n")
     scene.wait(estate, run, "nothing_to_do")
-    assert scene.reported(again, estate, "success") == "Nothing to do"
+    assert scene.reported(again, estate, "success") == "No changes"
     run, _ = scene.pushed(estate, 'resource "test_thing" "one" {\n')
     failed = scene.wait(estate, run, "failed")
     assert failed["code"] == "configuration" and "main.tf" in failed["text"], failed
@@ -315,7 +315,7 @@ def policies(scene, estate):
     run, sha = scene.pushed(estate, ONE % FORBIDDEN)
     rejected = scene.wait(estate, run, "rejected")
     assert rejected["code"] == "policy" and OBJECTION in rejected["text"], rejected
-    assert scene.reported(sha, estate, "failure").startswith("Rejected (policy)")
+    assert scene.reported(sha, estate, "failure").startswith("Failed (policy)")
     assert "WaitForApproval" not in scene.cloud.visited(run), scene.cloud.visited(run)
     assert "plan_digest" not in rejected and not scene.stored_plans(estate), "the plan is not kept"
     status, found = scene.decide(estate, run, "0" * 64)

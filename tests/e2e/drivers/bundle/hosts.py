@@ -72,7 +72,7 @@ def unreliable(scene, estate):
     github.merged[second] = (PULL_REQUEST, BRANCH)
     run = push(scene, second)
     # No request goes to the API meanwhile, which would also wake the older run.
-    assert scene.reported(first, estate, "failure").startswith("Superseded")
+    assert scene.reported(first, estate, "failure").startswith("Cancelled (superseded)")
     scene.wait(estate, run, "waiting_for_approval")
     scene.wait(estate, push(scene, missed), "superseded")
     words = github.commit({"README.md": "Words."}, BRANCH)

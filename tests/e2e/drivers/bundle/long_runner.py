@@ -118,5 +118,5 @@ def turned_off(scene, estate):
     assert rejected["code"] == "too_long", rejected
     assert "test_thing.one" in rejected["text"] and "LongRunner to enabled" in rejected["text"], rejected["text"]
     assert "WaitForApproval" not in scene.cloud.visited(run) and not scene.things(estate)
-    assert scene.reported(sha, estate, "failure").startswith("Rejected (too_long)")
+    assert scene.reported(sha, estate, "failure").startswith("Failed (too_long)")
     return "without a long runner, a plan that would need it is rejected before anybody is asked to approve it"

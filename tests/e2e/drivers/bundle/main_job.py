@@ -81,7 +81,7 @@ def story(scene):
     [journal] = [json.loads(body) for body in cloud.objects(f"records/{ESTATE}/j/").values()]
     assert journal["approved_by"] == GRACE and journal["principal"] == "git:ada", journal
     status, said = scene.plumb("grace", ESTATE, "runs", "show", f"-remote={scene.remote()}", run)
-    assert status == 0 and f"{run}  deploy  applied" in said and "Apply complete" in said, said
+    assert status == 0 and f"{run}  " in said and ": applied" in said and "Apply complete" in said, said
     say(f"approved by somebody else, it is validated and applied; its commit says: {description}")
 
     before = len(cloud.executions())

@@ -49,6 +49,7 @@ resource "terraform_data" "vpc" {{
     command = "for i in $(seq {TIMEOUT * 10}); do [ -e '@ROOT@/gate' ] && exit 0; sleep 0.1; done; exit 1"
   }}
 }}
+resource "terraform_data" "route" {{ count = 3 }}
 variable "size" {{ default = "small" }}
 resource "terraform_data" "subnet" {{
   for_each = toset(["a", {json.dumps(HOSTILE)}])
@@ -137,11 +138,16 @@ def find_the_waiting_run(page, server):
     server.wait_for(server.submit("billing"), "failed")
     run = server.submit("network")
     server.wait_for(server.submit(HOSTILE_ESTATE), "waiting_for_approval")
-    expect(region(page, "Waiting for you").get_by_role("link", name="Review")).to_have_count(2)
+    server.wait_for(run, "waiting_for_approval")
+    expect(region(page, "Waiting for you")).to_contain_text(HOSTILE_ESTATE)
+    expect(region(page, "Waiting for you").get_by_role("link", name="Review")).to_have_count(1)
     expect(region(page, "All estates")).to_contain_text(HOSTILE_ESTATE)
     assert_not_reloaded(page)
     inspect(page, SHOTS / "dashboard")
-    page.get_by_role("link", name="Review the plan for network").click()
+    page.get_by_role("link", name="Review").click()
+    expect(page.locator("h1")).to_have_text("Add the estates")
+    expect(region(page, "What went wrong")).to_contain_text("billing")
+    region(page, "Estates").get_by_role("row", name="network").get_by_role("link", name="waiting for approval").click()
     page.wait_for_url(f"{server.address}/runs/{run}?estate=network")
     return run
 
@@ -159,7 +165,7 @@ def approve_it_and_see_it_end(page, server):
     (server.root / "gate").touch()
     expect(status).to_have_text("applied")
     assert_not_reloaded(page)
-    assert page.title().startswith("network: applied")
+    assert page.title().startswith("Add the estates · network: applied")
     expect(page.locator("#q")).to_be_focused()
     expect(page.locator("#changes .c:visible")).to_have_count(1)
     expect(page.locator("#live")).to_be_hidden()
@@ -177,7 +183,7 @@ def follow_the_links(page, server, run):
     expect(region(page, "Resources")).to_contain_text("onerror=alert(1)")
     expect(region(page, "Dependencies").get_by_role("link")).to_have_text(["service"])
     inspect(page, SHOTS / "estate")
-    page.get_by_role("link", name="Estates", exact=True).click()
+    page.get_by_role("link", name="Rollouts", exact=True).click()
     region(page, "All estates").get_by_role("link", name=HOSTILE_ESTATE).click()
     expect(page.locator("h1")).to_have_text(HOSTILE_ESTATE)
     inspect(page, SHOTS / "estate-hostile")
@@ -185,7 +191,7 @@ def follow_the_links(page, server, run):
     expect(region(page, "Not checked yet")).to_contain_text(HOSTILE_ESTATE)
     inspect(page, SHOTS / "drift")
     page.goto(f"{server.address}/runs/{run}")
-    expect(page.locator("h1")).to_have_text("network")
+    expect(page.locator("header .sum")).to_contain_text("By ada in network")
 
 
 def open_form(page, server, title):
@@ -197,13 +203,13 @@ def open_form(page, server, title):
 def start_operations(page, server):
     status = page.locator("header .pill")
     open_form(page, server, "Check for drift").get_by_role("button").click()
-    expect(status).to_have_text("nothing to do")
+    expect(status).to_have_text("no changes")
 
     form = open_form(page, server, "Plan")
     form.get_by_label("Instances to replace").fill('terraform_data.subnet["a"]')
     form.get_by_label("Variable size").fill(HOSTILE)
     server.wait_for(server.submit("network"), "nothing_to_do")
-    expect(region(page, "Runs").get_by_role("link", name="nothing to do")).to_be_visible()
+    expect(region(page, "Runs").get_by_role("link", name="no changes")).to_have_count(2)
     expect(form.get_by_label("Variable size")).to_have_value(HOSTILE)
     page.evaluate("() => document.querySelectorAll('details').forEach((details) => { details.open = true; })")
     inspect(page, SHOTS / "estate-forms")
@@ -216,7 +222,7 @@ def start_operations(page, server):
     form.get_by_label("Targets").fill("terraform_data.subnet")
     form.get_by_role("button").click()
     expect(status).to_have_text("waiting for approval")
-    page.get_by_role("link", name="Estates", exact=True).click()
+    page.get_by_role("link", name="Rollouts", exact=True).click()
     expect(region(page, "Waiting for others")).to_contain_text("2 to destroy")
     expect(region(page, "All estates")).to_contain_text("no drift")
     inspect(page, SHOTS / "dashboard-later")

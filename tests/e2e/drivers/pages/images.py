@@ -15,11 +15,11 @@ def main():
     IMAGES.mkdir(parents=True, exist_ok=True)
     with chromium() as browser:
         for name, file, scheme, height in [
-            ("run-page", "waiting.html", "light", 1250),
-            ("run-page-dark", "waiting.html", "dark", 1250),
+            ("rollout", "rollout.html", "light", 1080),
+            ("rollout-dark", "rollout.html", "dark", 1080),
             ("plan-page", "demo-second.html", "light", 1100),
             ("drift-page", "findings.html", "light", 820),
-            ("dashboard", "dashboard.html", "light", 700),
+            ("dashboard", "dashboard.html", "light", 900),
         ]:
             with browser.page(PAGES / file, scheme, width=1000, height=height) as page:
                 page.screenshot(path=IMAGES / f"{name}.png")

@@ -166,11 +166,14 @@ def has_status(estate, status):
 
 def approve_staging(page, server, sha):
     server.wait_for(sha, "six plans", lambda members: all(it.get("early_plan") or it.get("approvable") for it in members.values()))
-    page.goto(f"{server.address}/rollouts/{sha}")
+    region(page, "Waiting for you").get_by_role("link", name="Review").click()
     expect(page.locator("h1")).to_have_text(TITLE)
     expect(region(page, "Estates").get_by_role("rowheader")).to_have_text(STAGING + PRODUCTION)
     for estate in STAGING + PRODUCTION:
         expect(region(page, f"Plan for {estate}")).to_contain_text("onerror=alert(1)")
+    expect(region(page, "Shared changes")).to_contain_text("aws_s3_bucket.this")
+    expect(region(page, "Shared changes")).not_to_contain_text("terraform_data.migration")
+    expect(page.locator("main")).not_to_contain_text("Changed outside")
     expect(row(page, "staging_app")).to_contain_text("staging_")
     expect(row(page, "production_network")).to_contain_text("stage staging")
     inspect(page, SHOTS / "waiting")
@@ -228,6 +231,14 @@ def find_the_bucket(page, server, sha):
     inspect(page, SHOTS / "resource")
 
 
+def offer_a_rollback(page, server, older, sha):
+    page.goto(server.address + "/estates/staging_network")
+    page.locator("summary", has_text="Roll back").click()
+    expect(page.get_by_label("Roll back to").locator("option")).to_have_count(1)
+    page.get_by_role("button", name="Plan the rollback").click()
+    expect(page.locator("h1")).to_have_text(f"Rollback from {sha[:7]} to {older[:7]}")
+
+
 def main():
     SHOTS.mkdir(parents=True, exist_ok=True)
     expect.set_options(timeout=TIMEOUT * 1000)
@@ -240,6 +251,7 @@ def main():
         chromium() as browser,
     ):
         server.warm_up()
+        older = github.main
         for estate in ["staging_app", "production_app"]:
             server.write(f"hold-{bucket(estate)}", "")
         page, sha = log_in(browser, server, "grace", problems), server.push_change()
@@ -248,6 +260,7 @@ def main():
         page.goto(f"{server.address}/rollouts/{sha}")
         inspect(page, SHOTS / "stopped")
         find_the_bucket(page, server, sha)
+        offer_a_rollback(page, server, older, sha)
         assert not problems, problems
         github.shutdown()
     print("six estates took one page and two approvals" + (f"; the screenshots are in {SHOTS}" if SOAK else ""))

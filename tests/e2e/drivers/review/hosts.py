@@ -58,10 +58,10 @@ class BothHosts:
         self.assertEqual(self.server.result("app", older.merge_commit)["status"], WAITING)
         self.server.merge(newer)
         # No request goes to the API meanwhile, which would also wake the older run.
-        self.server.comment(older, "app", "**Superseded")
+        self.server.comment(older, "app", "**Cancelled (superseded)")
         run = self.server.result("app", newer.merge_commit)
         self.server.send(*self.host.push_event(missed.merge_commit, "ada"))
-        self.server.comment(missed, "app", "**Superseded")
+        self.server.comment(missed, "app", "**Cancelled (superseded)")
         self.assertEqual(self.server.approve(run, "lin"), "applied")
 
     def push_to(self, pull, sha):

@@ -1,6 +1,6 @@
 //! The runs of an estate on a deployment, for `plumb runs list`.
 
-use super::output::{api_name, parse, show, status_label, with_reason};
+use super::output::{headline, parse, show};
 use super::{api, estate, refused};
 use crate::failure::Failure;
 use crate::flags::Flags;
@@ -41,16 +41,17 @@ impl DeployedRuns {
 }
 
 fn listed(run: &RunView) -> ListedRun {
-    let counts = run.counts();
+    let (counts, headline, status) = (run.counts(), headline(run), run.plain_status());
+    // Scripts search this table for a status as one word.
+    let (label, reason) = status.split_at(status.find(" (").unwrap_or(status.len()));
     ListedRun {
         run: run.run.clone(),
         started: Some(run.requested),
-        by: run.author.clone(),
-        outcome: with_reason(run, &status_label(run)),
-        mode: Some(api_name(&run.mode)),
+        purpose: headline.what,
+        by: headline.who,
+        outcome: label.replace(' ', "_") + reason,
         commit: run.commit.as_ref().map(|commit| commit.sha.clone()),
         pull_request: run.commit.as_ref().and_then(|commit| commit.pull_request),
-        title: run.title.clone(),
         changes: counts.filter(|_| run.mode != Mode::Drift).unwrap_or_default().line(),
     }
 }

@@ -3,6 +3,7 @@
 mod actions_token;
 mod apply;
 mod cached_credentials;
+mod commit;
 mod inspect;
 mod list;
 mod logs;
@@ -36,7 +37,7 @@ use crate::stores::ProcessStoreEnvironment;
 use crate::whole_file::{self, Readers};
 use backends::StoreEnvironment;
 use engine_model::record_format::key::EstateName;
-use output::{api_name, line, parse, show, status_label};
+use output::{api_name, headline, line, parse, show};
 use project_settings::secrets::Secret;
 use providers::https::Https;
 use run::{RemoteRun, run_of};
@@ -134,7 +135,7 @@ async fn confirm_plan(
     let run = &found.run.run;
     let Some(digest) = found.run.plan_digest.clone() else {
         let why = match &found.run.waiting_for {
-            None => format!("Its status is \"{}\".", status_label(&found.run)),
+            None => format!("Its status is \"{}\".", found.run.plain_status()),
             Some(_) if verb == RunDecision::Reject.word() => format!(
                 "It is waiting for another run. To end it, and any early approval, use \"{PLUMB} cancel {run}\"."
             ),
@@ -168,10 +169,14 @@ async fn confirm_plan(
         );
         return Err(UsageError::other("The -digest option is required", detail).into());
     }
-    session.reporter.print(&format!("{}\n", found.text));
+    session.reporter.say(&format!("{}\n", found.text));
     let title = format!("Do you want to {verb} this plan?");
-    let detail = format!("It is for the estate {}. Only 'yes' will be accepted.", found.run.estate);
-    let answer = ask(&session.stop, title, detail).await;
+    let detail = format!(
+        "{}. It is for the estate {}. Only 'yes' will be accepted.",
+        headline(&found.run),
+        found.run.estate
+    );
+    let answer = ask(&session.stop, session.reporter.messages, title, detail).await;
     match answer {
         Ok(answer) if answer == "yes" => Ok(digest),
         Ok(_) | Err(_) => Err(Failure::error(

@@ -8,6 +8,7 @@ use run_model::status::Status;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use views::headline::Headline;
 
 pub(super) fn parse<T: DeserializeOwned>(response: &Value) -> Result<T, Failure> {
     T::deserialize(response).map_err(incompatible)
@@ -42,23 +43,16 @@ pub(super) fn api_name(value: impl Serialize) -> String {
 
 /// A one-line summary of a run.
 pub(super) fn line(run: &RunView) -> String {
-    let status = with_reason(run, &api_name(&run.status));
-    format!("{}  {:<7} {status}\n", run.run, api_name(&run.mode))
+    format!("{}  {}: {}\n", run.run, headline(run), run.plain_status())
 }
 
-/// A run's status for display. The API's values are readable as they are, except `told`.
-pub(super) fn status_label(run: &RunView) -> String {
-    match run.status == Status::Told {
-        true => Status::Told.to_string(),
-        false => api_name(&run.status),
-    }
-}
-
-/// A status with the run's code, and whether it is a rollback.
-pub(super) fn with_reason(run: &RunView, status: &str) -> String {
-    let code = run.code.as_ref().map(|code| format!(" ({code})")).unwrap_or_default();
-    let rollback = if run.rollback_of.is_some() { " (rollback)" } else { "" };
-    format!("{status}{code}{rollback}")
+/// A run's headline. The deployment of an earlier release sends none.
+pub(super) fn headline(run: &RunView) -> Headline {
+    run.headline.clone().unwrap_or_else(|| Headline {
+        what: if run.rollback_of.is_some() { "rollback".to_owned() } else { api_name(&run.mode) },
+        who: run.author.clone(),
+        caution: None,
+    })
 }
 
 /// The status of a run, for a command that has to know whether the run has ended.

@@ -1,19 +1,18 @@
 //! `plumb rollout`: shows the runs of one commit, and approves their plans together.
 
+use super::commit::{estate_query, hash_or_prefix};
 use super::inspect::line;
-use super::output::{parse, show, status_label, with_reason};
+use super::output::{headline, parse, show};
 use super::{RemoteRun, api, refused};
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
-use crate::git;
 use crate::invocation::Invocation;
 use crate::prompt::ask;
 use crate::reporter::to_stderr;
 use crate::session::Session;
 use run_api::client::{RemoteApi, in_query};
 use run_api::responses::{Approvable, RolloutApproved, RolloutEstate, RolloutView, RunDetails};
-use run_model::source::RevisionName;
 use serde_json::{Value, json};
 use values::remedy::PLUMB;
 
@@ -31,10 +30,7 @@ async fn run(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let approves = flags.switch("approve", false);
     check_flags(session, flags, approves)?;
     let (commit, api) = (commit(session, flags)?, api(session, flags).await?);
-    let mut path = format!("/rollouts/{commit}");
-    if session.names_estate() {
-        path.push_str(&format!("?estate={}", in_query(super::estate(session)?.as_str())));
-    }
+    let path = format!("/rollouts/{commit}{}", estate_query(session)?);
     let found = api.get(&path).await.map_err(refused)?;
     if approves {
         return approve(session, flags, &api, &parse(&found)?).await;
@@ -58,20 +54,16 @@ fn check_flags(session: &Session, flags: &Flags, approves: bool) -> Result<(), U
     Ok(())
 }
 
-/// The full hash of the commit that the command line names.
+/// The hash or prefix of the commit that the command line names.
 fn commit(session: &Session, flags: &Flags) -> Result<String, Failure> {
     let name = match flags.positional.as_slice() {
         [] => "HEAD",
         [name] => name,
         _ => return Err(UsageError::other("Too many arguments", "Give at most one commit.").into()),
     };
-    if let Some(RevisionName::Hash(sha)) = RevisionName::of_hash(name) {
-        return Ok(sha);
-    }
-    let arguments = ["rev-parse", "--verify", "--end-of-options", &format!("{name}^{{commit}}")];
-    git::run(&session.directory.path, &arguments).map_err(|error| {
+    hash_or_prefix(session, name).ok_or_else(|| {
         let detail = format!(
-            "{name:?} is not a commit of this repository ({error}). Run the command in a clone that has it, or give its full hash."
+            "{name:?} is not a commit of this repository. Run the command in a clone that has it, or give its hash."
         );
         Failure::error("Unknown commit", detail)
     })
@@ -79,8 +71,11 @@ fn commit(session: &Session, flags: &Flags) -> Result<String, Failure> {
 
 fn table(rollout: &RolloutView) -> String {
     let hash: String = rollout.commit.chars().take(SHORT_HASH).collect();
-    let title = rollout.title.as_ref().map(|title| format!(": {title}")).unwrap_or_default();
-    let header = ["ESTATE", "STAGE", "STATUS", "CHANGES", "WAITS FOR", "RUN"].map(str::to_owned);
+    let title =
+        rollout.headline.as_ref().map(ToString::to_string).or_else(|| rollout.title.clone());
+    let title =
+        title.map_or_else(|| format!("Commit {hash}"), |it| format!("{it} (commit {hash})"));
+    let header = ["ESTATE", "STAGE", "STATUS", "CHANGES", "NOTE", "RUN"].map(str::to_owned);
     let rows: Vec<[String; 6]> =
         [header].into_iter().chain(rollout.estates.iter().map(row)).collect();
     let width = |column: usize| match rows[1..].iter().all(|row| row[column].is_empty()) {
@@ -88,7 +83,7 @@ fn table(rollout: &RolloutView) -> String {
         false => rows.iter().map(|row| row[column].chars().count()).max().unwrap_or_default(),
     };
     let widths: Vec<usize> = (0..6).map(width).collect();
-    let mut text = line(&format!("Commit {hash}{title}")) + "\n";
+    let mut text = line(&title) + "\n";
     for row in rows.iter().filter(|_| !rollout.estates.is_empty()) {
         let cells = row.iter().zip(&widths).filter(|(_, width)| **width > 0);
         let cells: Vec<String> = cells.map(|(cell, width)| format!("{cell:<width$}")).collect();
@@ -107,20 +102,17 @@ fn row(estate: &RolloutEstate) -> [String; 6] {
     let (run, early) = (estate.run.as_ref(), estate.early_plan.as_ref());
     let own = run.and_then(|it| it.counts());
     let planned_early = early.and_then(|it| it.counts());
-    let status = match (run, early) {
-        (None, _) => "no run".to_owned(),
-        (_, Some(early)) if early.approved_by.is_some() => "approved early".to_owned(),
-        _ if planned_early.is_some() => "planned early".to_owned(),
-        (_, Some(_)) => "no early plan".to_owned(),
-        (Some(run), _) if run.waiting_for.is_some() => "waiting".to_owned(),
-        (Some(run), _) => with_reason(run, &status_label(run).replace('_', " ")),
-    };
+    let status = run.map_or_else(|| "no run".to_owned(), |run| run.plain_status());
+    let approver = early.and_then(|it| it.approved_by.as_ref());
+    let approval = approver.map(|_| "approved early".to_owned());
+    let notes =
+        Vec::from_iter(run.and_then(|run| headline(run).caution).into_iter().chain(approval));
     [
         estate.estate.clone(),
         estate.stage.clone().unwrap_or_default(),
         status,
         own.or(planned_early).unwrap_or_default().line(),
-        estate.waits_for.clone().unwrap_or_default(),
+        notes.join(", "),
         run.map(|run| run.run.clone()).unwrap_or_default(),
     ]
 }
@@ -180,7 +172,10 @@ async fn approve(
         "They are for {}. An estate that was planned early asks again if its changes differ in its turn. Only 'yes' will be accepted.",
         line(&names.join(", ")).trim_end()
     );
-    if !ask(&session.stop, title, detail).await.is_ok_and(|answer| answer == "yes") {
+    if !ask(&session.stop, session.reporter.messages, title, detail)
+        .await
+        .is_ok_and(|answer| answer == "yes")
+    {
         let detail = "The answer was not \"yes\". No run was changed.";
         return Err(Failure::error("Confirmation cancelled", detail));
     }

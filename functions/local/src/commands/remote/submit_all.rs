@@ -3,8 +3,9 @@
 //! A deployment orders only the runs that it knows of. With `-apply`, an estate is therefore submitted once the runs of its
 //! upstream estates have taken their place in the order.
 
+use super::commit::submitted_revision;
 use super::logs::follow;
-use super::output::{known_status, parse, status_label};
+use super::output::{known_status, parse};
 use super::run_request::RunRequest;
 use super::{RemoteRun, api, refused};
 use crate::failure::Failure;
@@ -46,7 +47,10 @@ pub(super) async fn submit(session: &Session, flags: &Flags) -> Result<u8, Failu
     };
     let mut depths = BTreeMap::new();
     estates.sort_by_cached_key(|estate| depth(&estate.name, &upstream, &mut depths));
-    let request = |it: &EstateView| RunRequest::new(session, flags, &it.name, Some(&it.branch));
+    let revision = submitted_revision(session, flags).await?;
+    let request = |it: &EstateView| {
+        RunRequest::new(session, flags, &it.name, Some(revision.as_deref().unwrap_or(&it.branch)))
+    };
     let requests = estates.iter().map(request).collect::<Result<Vec<_>, _>>()?;
 
     let is_json = flags.switch("json", false);
@@ -215,7 +219,7 @@ impl Batch<'_> {
             match known_status(&found)? {
                 Status::Requested | Status::Fetched if found.waiting_for.is_none() => {}
                 status if status.is_final() && !status.is_success() => {
-                    let label = status_label(&found);
+                    let label = found.plain_status();
                     to_stderr(&format!("Run {} of {} has ended: {label}.\n", run.id, run.estate));
                     return Ok(Stage::Failed);
                 }

@@ -149,7 +149,7 @@ fn an_address_that_matches_nothing_is_named() {
     assert!(!found.contains("matches nothing"), "{found}");
     let remote = format!("-remote=http://{}", team.serving.address);
     let listed = team.succeed("olga", "app", &["runs", "list", &remote]).stdout;
-    assert!(listed.contains(" planned only "), "{listed}");
+    assert!(listed.contains(" planned_only "), "{listed}");
 }
 
 /// Marks an instance's create as in doubt, as an interrupted apply would.

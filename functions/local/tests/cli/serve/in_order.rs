@@ -85,7 +85,7 @@ fn a_run_is_blocked_with_the_reason_and_can_be_cancelled_while_it_waits() {
         (&blocked["code"], &blocked["blocked_by"]["run"]),
         (&"blocked".into(), &declined["run"])
     );
-    assert_says(&blocked, "upstream estate network ended as \"declined\"");
+    assert_says(&blocked, "upstream estate network ended as \"cancelled (rejected)\"");
     assert_says(&blocked, "submit -remote=http");
 }
 

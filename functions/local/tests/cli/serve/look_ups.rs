@@ -31,7 +31,7 @@ fn an_id_is_enough_and_one_list_has_all_runs() {
     refused.assert_refused("is an author of this change");
     assert!(!refused.stdout.contains("Do you want"), "{}", refused.stdout);
     assert!(succeed(&team, &["runs", "show", id(&first)]).stdout.contains("2 to add"));
-    let approved = succeed(&team, &["-chdir=app", "approve", id(&first)]);
+    let approved = succeed(&team, &["-chdir=app", "approve", &id(&first)[..8]]);
     assert!(approved.stdout.contains("estate network"), "{}", approved.stdout);
     succeed(&team, &["logs", "-follow", id(&first)]);
     plumb(&team, "grace", &["-estate=app", "logs", id(&first)]).assert_refused("not found");
@@ -54,16 +54,50 @@ removed {
     let row = |text: &str| {
         let rows: Vec<_> = listed.lines().filter(|line| line.contains(text)).collect();
         assert_eq!(rows.len(), 1, "{text}: {listed}");
-        rows[0].split_whitespace().skip(2).collect::<Vec<_>>().join(" ")
+        let is_time = |word: &str| word.contains(':');
+        rows[0]
+            .split_whitespace()
+            .skip(1)
+            .filter(|word| !is_time(word))
+            .collect::<Vec<_>>()
+            .join(" ")
     };
     let hash = |run: &Value| run["commit"]["sha"].as_str().unwrap()[..7].to_owned();
     let (old, new) = (hash(&first), hash(&second));
-    assert_eq!(row(id(&first)), format!("git:ada applied deploy {old} Change 2 to add"));
-    assert_eq!(row(" recorded"), format!("grace applied - {old} 2 recorded"));
-    let waiting =
-        format!("git:ada waiting_for_approval deploy {new} Change 1 to forget, 1 to move");
+    assert_eq!(row(id(&first)), format!("Change ada applied {old} 2 to add"));
+    assert_eq!(row(" recorded"), format!("- grace applied {old} 2 recorded"));
+    let waiting = format!("Change ada waiting_for_approval {new} 1 to forget, 1 to move");
     assert_eq!(row(id(&second)), waiting);
-    succeed(&team, &["cancel", id(&second)]);
+    for (name, run) in [("HEAD", &second), ("HEAD~1", &first), (&*old, &first)] {
+        assert_eq!(succeed(&team, &["logs", "-json", name]).json()["run"], run["run"], "{name}");
+    }
+    let prefix = &id(&second)[..8];
+    plumb(&team, "grace", &["-estate=app", "cancel", prefix]).assert_refused("not found");
+    assert!(succeed(&team, &["-estate=network", "cancel", prefix]).stdout.contains(id(&second)));
+    let twin = format!("{prefix:0<32}");
+    index_copy(&team, id(&second), &twin);
+    plumb(&team, "grace", &["retry", prefix]).assert_refused(&twin);
+    assert_commits_are_found(&team, first["commit"]["sha"].as_str().unwrap());
+}
+
+/// Enters a run into the index under another ID, because a request cannot choose one.
+fn index_copy(team: &Team, run: &str, twin: &str) {
+    let index = team.serving.root.join(".plumb/serve/runs/records/~summaries/runs");
+    let mut paths = index.read_dir().unwrap().map(|it| it.unwrap().path().display().to_string());
+    let path = paths.find(|path| path.contains(run)).unwrap();
+    std::fs::copy(&path, path.replace(run, twin)).unwrap();
+}
+
+fn assert_commits_are_found(team: &Team, parent: &str) {
+    let without_git = |arguments: &[&str]| {
+        team.laptop.scene.run_with(arguments, &[("USER", "grace"), ("PATH", "/absent")], "")
+    };
+    assert_eq!(without_git(&["rollout", "-json", &parent[..7]]).json()["commit"], parent);
+    without_git(&["rollout", "HEAD"]).assert_refused("Unknown commit");
+    let submit = |name| ["-estate=network", "submit", "-json", "-follow", name];
+    let planned = |ran: Ran| ran.messages().pop().unwrap()["commit"]["sha"].clone();
+    assert_eq!(planned(succeed(team, &submit("HEAD~1"))), parent);
+    assert_eq!(planned(without_git(&submit(&parent[..7]))), parent);
 }
 
 #[test]

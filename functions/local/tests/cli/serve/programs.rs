@@ -74,7 +74,7 @@ checks.size.run = "if grep -q '\"input\":99' $PLUMB_PLAN_JSON; then echo too lar
     let submit = ["-estate=app", "submit", "-apply", "-follow", "trunk"];
     let log = flat(&scene.run_with(&submit, &ada(), "").stdout);
     assert!(log.contains("The check size failed with exit code 3: too large"), "{log}");
-    assert!(log.ends_with("rejected (policy)"), "{log}");
+    assert!(log.ends_with("failed (policy)"), "{log}");
 }
 
 #[test]

@@ -1,5 +1,6 @@
-//! `GET /`: the runs that wait for approval, and every estate with its last run and drift check.
+//! `GET /`: the rollouts that wait for approval, recent ones, and every estate with its last run and drift check.
 
+use super::rollout_list::{ListedRun, rollout_rows};
 use super::rows::run_row;
 use super::version_of;
 use crate::error::ApiError;
@@ -15,7 +16,7 @@ use run_store::summary::overview::Overview;
 use run_store::summary::{ReadBudget, RunSummary};
 use std::collections::{BTreeMap, BTreeSet};
 use views::findings::Finding;
-use views::page::{Dashboard, EstateRow, RunRow};
+use views::page::{EstateRow, HomePage, RunRow, Turn};
 
 /// The most waiting runs whose plans one request compares with newer findings.
 const COMPARED: usize = 10;
@@ -31,17 +32,17 @@ impl Api<'_> {
         self.states.verify_unfinished(&mut overview, &*self.environment.random).await?;
         let findings = self.states.findings_of_all(&estates, &budget).await?;
         let outdated = self.outdated_runs(&overview, &findings).await?;
-        let dashboard = self.dashboard(request, &overview, findings, &outdated);
+        let mut dashboard = self.dashboard(request, &overview, findings, &outdated);
         let standings = self.states.standings(&estates).await?.into_iter();
-        let applied: BTreeMap<_, _> =
+        dashboard.applied =
             standings.filter_map(|(estate, it)| Some((estate.0.to_string(), it.line()?))).collect();
         let mut site = self.site(request)?;
         site.loading = overview.loading;
-        site.live_version = Some(version_of(&(&dashboard, &applied, overview.loading)));
+        site.live_version = Some(version_of(&(&dashboard, overview.loading)));
         if request.has_version(&site) {
             return Ok(ApiResponse::not_modified());
         }
-        Ok(ApiResponse::served(site.dashboard_with_commits(&dashboard, &applied)))
+        Ok(ApiResponse::served(site.home_page(&dashboard)))
     }
 
     /// The waiting runs whose plans depend on something that has drifted since.
@@ -72,18 +73,21 @@ impl Api<'_> {
         overview: &Overview,
         mut findings: BTreeMap<EstateReference, Vec<Finding>>,
         outdated: &BTreeSet<&RunId>,
-    ) -> Dashboard {
-        let (mut dashboard, now) = (Dashboard::default(), self.environment.clock.seconds());
+    ) -> HomePage {
+        let (mut dashboard, now) = (HomePage::default(), self.environment.clock.seconds());
+        let mut runs = Vec::new();
         for (estate, summary) in &overview.estates {
             let row = |run: &RunSummary| RunRow {
                 drifted_since_plan: outdated.contains(&run.run),
                 ..run_row(&self.deployment, estate, run)
             };
-            for run in summary.unfinished.iter().filter(|run| run.is_waiting(now)) {
-                match self.waits_for_user(request, estate, run) {
-                    true => dashboard.waiting_for_user.push(row(run)),
-                    false => dashboard.waiting_for_others.push(row(run)),
-                }
+            for run in summary.recent_runs() {
+                let turn = match run.is_waiting(now) {
+                    true if self.waits_for_user(request, estate, run) => Turn::User,
+                    true => Turn::Others,
+                    false => Turn::Nobody,
+                };
+                runs.push(ListedRun { summary: run, row: row(run), turn });
             }
             let findings = findings.remove(estate).unwrap_or_default();
             let (has_drifted, last_check) = self.current_check(estate, summary, findings);
@@ -94,8 +98,7 @@ impl Api<'_> {
                 has_drifted,
             });
         }
-        dashboard.waiting_for_user.sort_by_key(|run| run.requested);
-        dashboard.waiting_for_others.sort_by_key(|run| run.requested);
+        dashboard.rollouts = rollout_rows(runs);
         dashboard
     }
 

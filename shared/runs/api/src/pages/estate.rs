@@ -8,6 +8,8 @@ use crate::reading::LISTED;
 use crate::{Api, ApiRequest, ApiResponse};
 use run_control::order::Dependency;
 use run_model::deployment::Action;
+use run_model::ledger::{CommitOutcome, Ledger};
+use run_model::run::StoredRun;
 use run_store::summary::RunSummary;
 use views::page::{EstatePage, Link};
 
@@ -47,6 +49,9 @@ impl Api<'_> {
                 None => Link::estate(&text, estate.0.as_str()),
             });
         }
+        // A damaged ledger must not take down the page.
+        let ledger = self.states.stored_ledger(&estate).await.ok().flatten().unwrap_or_default();
+        let earlier = earlier_commits(&ledger, &states);
         let page = EstatePage {
             name: estate.0.to_string(),
             links,
@@ -57,8 +62,26 @@ impl Api<'_> {
             upstream: names(dependencies.upstream),
             downstream: names(dependencies.downstream),
             inventory: self.page_inventory(request, &estate).await?,
-            operations: self.forms(request, &estate).map(|forms| forms.all()).unwrap_or_default(),
+            operations: self
+                .forms(request, &estate)
+                .map(|forms| forms.all(earlier))
+                .unwrap_or_default(),
         };
         Ok(ApiResponse::served(site.estate_page(&page)))
     }
+}
+
+/// The commits that the estate had before its applied one, newest first, each with a description.
+fn earlier_commits(ledger: &Ledger, runs: &[StoredRun]) -> Vec<(String, String)> {
+    let earlier = ledger.outcomes.iter().rev().filter(|(sha, outcome)| {
+        matches!(outcome, CommitOutcome::Applied | CommitOutcome::Unchanged)
+            && ledger.undone_by(sha).is_some()
+    });
+    let described = earlier.take(LISTED).map(|(sha, _)| {
+        let requests = runs.iter().map(|run| run.unverified_request());
+        let mut own = requests.filter(|it| it.commit.as_ref().is_some_and(|it| it.sha == *sha));
+        let title = own.find_map(|it| it.title.as_ref()).map_or("", |title| title.as_str());
+        (sha.clone(), format!("{sha:.7} {title}"))
+    });
+    described.collect()
 }

@@ -48,13 +48,15 @@ fn hidden(name: &str, value: &str) -> FormField {
 
 impl Forms<'_> {
     /// The forms, the least dangerous first. There are none without a repository, because a form cannot upload a source archive.
-    pub(super) fn all(&self) -> Vec<OperationForm> {
+    /// `earlier` has the hash and a description of each commit that the estate can be rolled back to.
+    pub(super) fn all(&self, earlier: Vec<(String, String)>) -> Vec<OperationForm> {
         if self.settings.repository.is_none() {
             return Vec::new();
         }
         let forms = [
             (self.permits)(Action::Drift).then(|| self.drift()),
             (self.permits)(Action::Plan).then(|| self.plan()),
+            (self.may_change(Action::Plan) && !earlier.is_empty()).then(|| self.roll_back(earlier)),
             self.may_change(Action::Refresh).then(|| self.refresh()),
             self.may_change(Action::Adopt).then(|| self.adopt()),
             self.may_change(Action::Dismiss).then(|| self.dismiss()),
@@ -179,6 +181,16 @@ impl Forms<'_> {
         }
         let description = "Shows the changes that the configuration would make.";
         self.run_form("plan", "Plan", description, "Start the plan", fields)
+    }
+
+    fn roll_back(&self, commits: Vec<(String, String)>) -> OperationForm {
+        let description = "Plans a commit that was applied earlier, and applies it after approval. \
+                           The branch keeps its later commits, so revert them too.";
+        let fields = vec![
+            field("commit", "Roll back to", FieldKind::Choice(commits)),
+            hidden("apply", "true"),
+        ];
+        self.run_form("plan", "Roll back", description, "Plan the rollback", fields)
     }
 
     fn refresh(&self) -> OperationForm {

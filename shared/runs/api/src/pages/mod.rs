@@ -6,6 +6,7 @@ mod forms;
 mod inventory;
 mod resources;
 mod rollout;
+mod rollout_list;
 mod rows;
 mod run;
 mod run_activity;
@@ -13,6 +14,7 @@ mod run_activity;
 use super::error::ApiError;
 use super::{Api, ApiRequest, ApiResponse, PAGE, PAGE_ROOM, TEXT};
 use run_model::artifact::digest;
+use run_model::author::short_name;
 use std::fmt::Debug;
 use views::page::{PageOptions, ServedPage, Site};
 
@@ -40,7 +42,7 @@ impl ApiRequest {
         Some(Site {
             root,
             principal: principal.to_owned(),
-            user: rows::short_name(principal).to_owned(),
+            user: short_name(principal).to_owned(),
             options: PageOptions { room: PAGE_ROOM },
             ..Site::default()
         })

@@ -1,11 +1,11 @@
 //! `GET /estates/{estate}/resource` and `GET /search`: pages for browsers, and JSON for programs.
 
 use super::inventory::status_warning;
-use super::rows::{Label, commit_links, short_name};
+use super::rows::{Label, commit_links};
 use crate::error::ApiError;
 use crate::responses::{ResourceChange, ResourceDetails, ResourceNames};
 use crate::{Api, ApiRequest, ApiResponse};
-use run_model::author::Author;
+use run_model::author::{Author, short_name};
 use run_model::source::Commit;
 use run_store::catalog::{MASK, Query};
 use serde_json::Value as Json;
@@ -82,10 +82,13 @@ impl Api<'_> {
     fn history_row(&self, estate: &str, change: ResourceChange) -> HistoryRow {
         let ResourceChange { event, on_deployment, repository, pull_request, .. } = change;
         let (repository, is_found) = (repository.unwrap_or_default(), event.kind.is_found());
-        let own = event.commit.map(|sha| (sha, pull_request, change.title));
-        let earlier = change.earlier_commits.into_iter().map(|sha| (sha, None, None));
-        let mut links = Vec::new();
-        for (sha, pull_request, title) in own.into_iter().chain(earlier).filter(|_| !is_found) {
+        let own = event.commit.map(|sha| (sha, pull_request));
+        let earlier = change.earlier_commits.into_iter().map(|sha| (sha, None));
+        // A run that has only found a change is not its cause.
+        let name = change.headline.as_ref().filter(|_| !is_found).map_or("Run", |it| &it.what);
+        let run = event.run.filter(|_| on_deployment).map(|it| Link::run(name, estate, &it));
+        let mut links = Vec::from_iter(run);
+        for (sha, pull_request) in own.into_iter().chain(earlier).filter(|_| !is_found) {
             // An apply from the CLI may have used files that were not committed.
             let noun = if on_deployment { "Commit" } else { "Checkout of" };
             let label = format!("{noun} {sha:.SHORT_HASH$}");
@@ -95,9 +98,7 @@ impl Api<'_> {
                 found if found.is_empty() => links.push(Link::text(&label)),
                 found => links.extend(found),
             }
-            links.extend(title.as_deref().map(Link::text));
         }
-        links.extend(event.run.filter(|_| on_deployment).map(|it| Link::run("Run", estate, &it)));
         let person = |it: String| short_name(it.strip_prefix("git:").unwrap_or(&it)).to_owned();
         let mut commit_authors: Vec<String> = change.authors.into_iter().collect();
         let mut author = event.principal.map(person);

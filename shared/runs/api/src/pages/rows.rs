@@ -1,17 +1,11 @@
 //! Turns runs into the rows of lists, with links to their repository's host.
 
-use run_model::author::Author;
-use run_model::codes::{BLOCKED, STOPPED};
 use run_model::deployment::{DeployedEstate, Deployment, HostKind};
 use run_model::reference::{EstateReference, Mode};
 use run_model::source::Commit;
-use run_model::status::Status;
-use run_model::trigger::DriftTrigger;
-use run_store::summary::{Operation, RunSummary};
+use run_store::summary::RunSummary;
 use values::quote::percent_encoded;
 use views::page::{Link, RunRow};
-use views::product::{SHORT_TITLE, plain_line};
-use views::run_report::Tone;
 
 /// The characters of a commit hash that are shown.
 const SHORT_HASH: usize = 7;
@@ -21,98 +15,25 @@ pub(super) fn run_row(
     estate: &EstateReference,
     run: &RunSummary,
 ) -> RunRow {
-    let (status, tone) = status(run);
+    let (headline, status) = (run.headline(), run.plain_status());
     let mut counts = run.counts().filter(|_| run.mode != Mode::Drift).unwrap_or_default();
     // The row highlights these separately.
     let destroys = std::mem::take(&mut counts.destroy);
-    let is_whole = run.mode == Mode::Deploy && run.operation.is_none() && run.trigger.is_none();
-    let is_ordered =
-        is_whole && (run.waits_for_upstream || run.status == Status::WaitingForApproval);
-    let rollout =
-        run.commit.as_ref().filter(|_| is_ordered).map(|it| Link::rollout("Rollout", &it.sha));
-    let title = run.title.as_ref().map(|title| plain_line(title.as_str(), SHORT_TITLE));
+    let links = run.commit.iter().flat_map(|it| commit_links(deployment, it, Label::Short));
+    let rollout = run.commit.as_ref().filter(|_| run.is_in_rollout);
     RunRow {
         estate: estate.0.to_string(),
         run: run.run.to_string(),
-        kind: kind(run),
-        status,
-        tone,
+        kind: headline.what,
+        status: status.to_string(),
+        tone: status.label.tone(),
         changes: counts.line(),
         destroys,
-        author: match &run.author {
-            Author::Login(login) => login.clone(),
-            author => short_name(author.principal().as_str()).to_owned(),
-        },
+        author: headline.who,
         requested: run.requested,
         drifted_since_plan: false,
-        source: run
-            .commit
-            .iter()
-            .flat_map(|it| commit_links(deployment, it, Label::Short))
-            .chain(title.map(|title| Link::text(&title)))
-            .chain(rollout)
-            .collect(),
+        source: links.chain(rollout.map(|it| Link::rollout("Rollout", &it.sha))).collect(),
     }
-}
-
-/// A principal without its account or issuer: `user/ada` for `arn:aws:iam::111122223333:user/ada`.
-pub(super) fn short_name(principal: &str) -> &str {
-    let name = match principal.starts_with("arn:") {
-        true => principal.splitn(6, ':').nth(5),
-        false => principal.split_once('#').map(|(_, subject)| subject),
-    };
-    name.unwrap_or(principal)
-}
-
-fn kind(run: &RunSummary) -> String {
-    let operation = match run.operation {
-        _ if run.trigger == Some(DriftTrigger::AutoRevert) => "automatic revert",
-        Some(Operation::Target) if run.mode == Mode::Drift => "targeted drift check",
-        None => return purpose(run).to_owned(),
-        Some(Operation::Destroy) => "destroy",
-        Some(Operation::Refresh) => "refresh",
-        Some(Operation::Adopt) => "adopt",
-        Some(Operation::Dismiss) => "dismiss",
-        Some(Operation::Replace) => "replace",
-        Some(Operation::Target) => "targeted",
-    };
-    match run.mode {
-        Mode::Plan => format!("{operation}, plan only"),
-        _ => operation.to_owned(),
-    }
-}
-
-fn purpose(run: &RunSummary) -> &'static str {
-    match run.mode {
-        Mode::Plan if run.commit.as_ref().is_some_and(|it| it.pull_request.is_some()) => {
-            "pull request"
-        }
-        Mode::Plan => "plan only",
-        _ if run.is_rollback => "rollback",
-        Mode::Deploy => "deploy",
-        Mode::Apply => "apply",
-        Mode::Drift => "drift check",
-    }
-}
-
-fn status(run: &RunSummary) -> (String, Tone) {
-    let labelled = |label: &str, tone| (label.to_owned(), tone);
-    let tone = match run.status {
-        Status::Told if run.mode == Mode::Drift => return labelled("drifted", Tone::Bad),
-        Status::NothingToDo if run.mode == Mode::Drift => return labelled("no drift", Tone::Good),
-        Status::Failed if run.code.as_deref() == Some(BLOCKED) => {
-            return labelled("blocked", Tone::Bad);
-        }
-        Status::Failed if run.code.as_deref() == Some(STOPPED) => {
-            return labelled("stopped", Tone::Bad);
-        }
-        _ if run.waits_for_upstream => return labelled("waiting for upstream", Tone::Neutral),
-        Status::WaitingForApproval => Tone::Waiting,
-        Status::Rejected | Status::TimedOut | Status::Failed => Tone::Bad,
-        Status::Applied | Status::NothingToDo => Tone::Good,
-        _ => Tone::Neutral,
-    };
-    (run.status.to_string(), tone)
 }
 
 /// The text of links to a commit and its pull request.

@@ -7,12 +7,13 @@ use crate::{Api, ApiRequest, ApiResponse, PAGE_ROOM, response_size};
 use run_control::notify::APPROVE;
 use run_control::run_output::{details, find_approval};
 use run_model::deployment::Action;
+use run_model::headline::headline;
 use run_model::run::Run;
 use run_model::status::Status;
 use run_store::approval::Approval;
 use run_store::drift::DriftSincePlan;
 use run_store::tally::TallyId;
-use views::page::{Choices, Decision, Link, PageOptions, RunPage, Sends, write_run_page};
+use views::page::{Choices, Decision, Link, PageOptions, RunPage, Sends, run_file_page};
 use views::run_report::{Message, RunReport};
 
 /// The size limit of the errors and warnings on a page, in bytes.
@@ -61,7 +62,10 @@ impl Api<'_> {
         }
         shorten_messages(&mut report);
         if !request.is_from_browser() {
-            return Ok(fitting(|options| file_page(&report, options)));
+            let page = |options| run_file_page(&report, headline(&state.request), options);
+            return Ok(fitting(|options| {
+                ApiResponse::page(200, page(options).into_bytes(), Sends::Nothing)
+            }));
         }
         let may_decide = self.permitted(request, Action::Approve, &state.estate).is_ok();
         let decision = decision(state, approval.as_ref(), &report).filter(|_| may_decide);
@@ -121,13 +125,6 @@ fn fitting(mut render: impl FnMut(PageOptions) -> ApiResponse) -> ApiResponse {
     let mut pages = [PAGE_ROOM, PAGE_ROOM / 4].into_iter().map(|room| render(PageOptions { room }));
     let page = pages.find(|page| response_size::fits(&page.body));
     page.unwrap_or_else(|| render(PageOptions { room: 0 }))
-}
-
-fn file_page(report: &RunReport, options: PageOptions) -> ApiResponse {
-    let mut page = Vec::new();
-    // Writing to memory does not fail.
-    let _ = write_run_page(report, options, &mut page);
-    ApiResponse::page(200, page, Sends::Nothing)
 }
 
 /// Shortens the longest messages until all of them fit.

@@ -5,6 +5,7 @@ use crate::{Api, ApiRequest};
 use backends::stores::Stores;
 use run_control::run_log::{current_failures, last_progress};
 use run_model::deployment::Action;
+use run_model::headline::headline;
 use run_model::reference::Mode;
 use run_model::run::Run;
 use run_model::status::Status;
@@ -22,6 +23,7 @@ impl Api<'_> {
     ) -> RunActivity {
         let (lines, is_shortened) = last_progress(state, stores, room).await;
         RunActivity {
+            headline: Some(headline(&state.request)),
             phase: phase(state),
             lines,
             is_shortened,

@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use views::findings::Finding;
+use views::headline::Headline;
 
 /// A managed resource instance, by its names. A sensitive ID or ARN is null.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -51,6 +52,8 @@ pub struct ResourceChange {
     pub on_deployment: bool,
     /// The repository of the commit, with its host.
     pub repository: Option<String>,
+    /// The headline of the run, if the deployment has it.
+    pub headline: Option<Headline>,
     /// The subject of the commit.
     pub title: Option<String>,
     /// The pull or merge request that the commit came from, if the run has looked it up.

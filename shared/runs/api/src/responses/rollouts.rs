@@ -6,6 +6,7 @@ use run_model::counts::ChangeCounts;
 use run_model::counts::{PlanCounts, RecordChanges};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use views::headline::Headline;
 
 /// The newest run of each estate for one commit.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -15,6 +16,8 @@ pub struct RolloutView {
     /// The title of its pull request, or else its subject.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "optional")]
+    pub headline: Option<Headline>,
     /// Whether these runs only plan, because the commit is not on the branch.
     pub is_preview: bool,
     /// Whether all runs have ended, including those of the hidden estates.

@@ -2,9 +2,12 @@
 
 use super::tolerant::{Open, optional};
 use run_model::counts::{ChangeCounts, PlanCounts, RecordChanges};
+use run_model::explanation::awaited;
+use run_model::headline::headline;
 use run_model::kind::RunKind;
 use run_model::options::RunOptions;
 use run_model::order::{Blocker, Reason, UpstreamRun};
+use run_model::plain_status::{PlainStatus, StatusDetail};
 use run_model::promotion::Promotion;
 use run_model::reference::Mode;
 use run_model::run::{AnyRequest, Run};
@@ -16,6 +19,7 @@ use run_store::drift::DriftSincePlan;
 use run_store::ledger::standing::Standing;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use views::headline::Headline;
 
 /// A run, without its output.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -47,6 +51,11 @@ pub struct RunView {
     /// The title of its pull request, or else the subject of its commit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "optional")]
+    pub headline: Option<Headline>,
+    /// The estate, stage or override that it waits for, as text for people.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waits_for: Option<String>,
     /// When it was requested, in seconds since the epoch.
     pub requested: i64,
     /// The principal that requested it, `git:LOGIN` for a push, or `schedule`.
@@ -98,6 +107,19 @@ impl From<&UpstreamRun> for OtherRun {
 }
 
 impl RunView {
+    /// Its status for people. One that only a newer deployment knows is shown as it came.
+    pub fn plain_status(&self) -> String {
+        let detail = StatusDetail {
+            is_drift_check: self.mode == Mode::Drift,
+            code: self.code.as_deref(),
+            awaited: self.waits_for.as_deref(),
+        };
+        match &self.status {
+            Open::Known(status) => PlainStatus::new(*status, detail).to_string(),
+            Open::Newer(status) => status.clone(),
+        }
+    }
+
     pub fn counts(&self) -> Option<PlanCounts> {
         PlanCounts::join(self.changes, self.record_changes)
     }
@@ -123,6 +145,8 @@ impl<R: AnyRequest> From<&Run<R>> for RunView {
             plan_digest: plan.map(|plan| plan.plan_digest.clone()),
             commit: request.commit.clone(),
             title: request.title.as_ref().map(ToString::to_string),
+            headline: Some(headline(request)),
+            waits_for: awaited(state),
             requested: request.requested,
             author: request.author.principal().to_string(),
             ran_on: progress.ran_on.clone(),

@@ -9,17 +9,20 @@ use engine_model::environment::identifiers::{Principal, RunId};
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_control::order::Graph;
 use run_model::deployment::Action;
+use run_model::explanation::awaited;
+use run_model::headline::headline;
 use run_model::promotion::Promotion;
 use run_model::reference::{EstateReference, Mode};
 use run_model::run::{AnyRequest, Run, StoredRun};
 use run_model::source::{Commit, RevisionName};
 use run_model::status::Status;
 use run_store::approval;
-use run_store::early_plan::{EarlyApproval, EarlyPlan};
+use run_store::early_plan::{EarlyApproval, EarlyPlan, unreached_stage};
 use run_store::joint_approval;
 use run_store::states::RunStateError;
 use run_store::tally::{Phase, Tally, TallyId};
 use std::collections::{BTreeMap, BTreeSet};
+use views::headline::Headline;
 
 /// How many estates are read or written at once.
 pub(crate) const AT_ONCE: usize = 16;
@@ -67,16 +70,13 @@ impl Api<'_> {
         sha: &str,
     ) -> Result<Rollout, ApiError> {
         let unknown = || ApiError::UnknownRollout { commit: sha.to_owned() };
-        let Some(RevisionName::Hash(sha)) = RevisionName::of_hash(sha) else {
+        let readable = self.queried_estates(request)?;
+        let sha = self.expand_commit(sha, &readable).await?;
+        let Some(RevisionName::Hash(sha)) = RevisionName::of_hash(&sha) else {
             return Err(unknown());
         };
-        let mut readable: BTreeSet<_> = self.readable_estates(request)?.into_iter().collect();
+        let readable = BTreeSet::from_iter(readable);
         let is_filtered = request.query.contains_key("estate");
-        if is_filtered {
-            let only = request.estate()?;
-            self.permitted(request, Action::Read, &only)?;
-            readable = [only].into();
-        }
         let (commit, tally) = self.find_tally(&sha, &readable).await?.ok_or_else(unknown)?;
         let standing = |estate: &EstateReference| tally.estates.get(estate.0.as_str());
         let mut estates = Vec::new();
@@ -218,11 +218,8 @@ impl Api<'_> {
 
     /// Checks that the principal is not an author, and that the run's stage may already be approved.
     async fn check_early_approver(&self, run: &Run, principal: &Principal) -> Result<(), ApiError> {
-        let stage = self.deployment.stages.of(&run.estate).filter(|stage| stage.own_approval);
-        let is_held = run.request.promotion.is_none()
-            && !self.deployment.earlier_estates(&run.estate).is_empty();
-        if let Some(stage) = stage.filter(|_| is_held) {
-            return Err(ApiError::StageNotReached { stage: stage.name.clone() });
+        if let Some(stage) = unreached_stage(&self.deployment, run) {
+            return Err(ApiError::StageNotReached { stage: stage.to_owned() });
         }
         if needs_override(run) {
             return Err(ApiError::EarlyOverride);
@@ -255,24 +252,15 @@ impl Member {
     /// The estate, stage or decision that its run waits for.
     pub(crate) fn waits_for(&self) -> Option<String> {
         let run = self.run.as_ref()?;
-        let order = &run.progress;
-        let other = |estate: &EstateReference| match &order.held_by_stage {
-            Some(stage) => format!("stage {stage}"),
-            None if *estate == run.estate => "an earlier apply".to_owned(),
-            None => estate.0.to_string(),
-        };
-        match (run.status(), &order.waiting_for, &order.blocked_by) {
-            (Status::WaitingForApproval, ..) if needs_override(run) => {
-                Some("an override".to_owned())
-            }
-            (Status::WaitingForApproval, ..) => Some("an approval".to_owned()),
-            // Once a plan exists, the fields below are untrusted: the plan function could have written them.
-            _ if run.progress.plan.is_some() => None,
-            (Status::Fetched, Some(upstream), _) => Some(other(&upstream.estate)),
-            (Status::Failed, _, Some(blocker)) => {
-                Some(format!("a successful run of {}", blocker.estate.0))
-            }
-            _ => None,
-        }
+        let is_waiting = run.status() == Status::WaitingForApproval;
+        awaited(run).or_else(|| is_waiting.then(|| "an approval".to_owned()))
     }
+}
+
+/// The headline of a rollout: that of its first run. A rollback to the commit joins its rollout, and then takes precedence.
+pub(crate) fn rollout_headline(members: &[Member]) -> Option<Headline> {
+    let requests = members.iter().filter_map(|member| Some(&member.run.as_ref()?.request));
+    requests
+        .min_by_key(|it| (it.rollback.is_none(), it.cause.is_some(), it.requested))
+        .map(headline)
 }

@@ -1,6 +1,6 @@
 //! `GET /rollouts/{commit}` as JSON.
 
-use super::{Member, Offer};
+use super::{Member, Offer, rollout_headline};
 use crate::error::ApiError;
 use crate::responses::{Approvable, EarlyPlanView, RolloutEstate, RolloutView, RunView};
 use crate::{Api, ApiRequest, ApiResponse};
@@ -30,6 +30,7 @@ impl Api<'_> {
             estates.push(self.estate_view(member, text));
         }
         let body = RolloutView {
+            headline: rollout_headline(&members),
             title: rollout.title(&members),
             is_preview: rollout.tally.id.is_preview,
             has_ended: rollout.tally.has_ended(),

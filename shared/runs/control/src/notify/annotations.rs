@@ -22,19 +22,23 @@ pub(crate) fn preface(state: &Run) -> String {
 
 /// The lines after the output of a run's steps.
 pub(crate) fn postscript(state: &Run, api: Option<&str>) -> String {
+    let obstacle = remedy::with(audience(state, api), || obstacle(state));
+    let lines = warnings(state).chain(obstacle);
+    let basis = preview_basis(state).filter(|_| state.status().is_final());
+    paragraph(lines.chain(basis).chain(replanning(state).map(str::to_owned)))
+}
+
+/// What an approver must know that the plan does not show.
+fn warnings(state: &Run) -> impl Iterator<Item = String> {
     let waits = state.status() == Status::WaitingForApproval;
     let options = options(state).map(|options| format!("This plan was requested with: {options}"));
-    let for_approver =
-        options.into_iter().chain(state.request.options.resolution()).filter(|_| waits);
-    let obstacle = remedy::with(audience(state, api), || obstacle(state));
-    let lines = for_approver
+    let request =
+        options.into_iter().chain(state.request.options.resolution()).filter(move |_| waits);
+    request
         .chain(rollback_warning(state))
         .chain(hold_warning(state))
         .chain(destroy_warning(state))
         .chain(stage_warning(state))
-        .chain(obstacle);
-    let basis = preview_basis(state).filter(|_| state.status().is_final());
-    paragraph(lines.chain(basis).chain(replanning(state).map(str::to_owned)))
 }
 
 /// Adds a run's options, cause and warnings to the report for a page or a comment.
@@ -44,18 +48,14 @@ pub(crate) fn annotate(report: &mut RunReport, state: &Run, api: Option<&str>) {
     let rollback = state.request.rollback.as_ref().map(|undone| Fact::code("Rollback of", undone));
     report.facts.splice(0..0, rollback.into_iter().chain(options).chain(cause));
     let obstacle = remedy::with(audience(state, api), || obstacle(state));
-    for text in hold_warning(state).into_iter().chain(stage_warning(state)) {
-        // Mark the warning as an error while the run waits for approval, because errors are shown above the plan, where an approver sees
-        // them.
-        report
-            .messages
-            .insert(0, Message { error: state.status() == Status::WaitingForApproval, text });
-    }
-    let warnings = rollback_warning(state).into_iter().chain(destroy_warning(state));
-    let warnings = warnings.chain(preview_basis(state));
-    for text in state.request.options.resolution().into_iter().chain(warnings).chain(obstacle) {
+    // While the run waits, its warnings are marked as errors, because errors are shown above the approve button.
+    let waits = state.status() == Status::WaitingForApproval;
+    let warnings = warnings(state).map(|text| Message { error: waits, text });
+    report.messages.splice(0..0, warnings);
+    for text in preview_basis(state).into_iter().chain(obstacle) {
         report.messages.push(Message { error: state.progress.blocked_by.is_some(), text });
     }
+    report.messages.sort_by_key(|message| !message.error);
     if let Some((next, replanning)) = report.next.as_mut().zip(replanning(state)) {
         next.sentence = format!("The plan is no longer valid. Nothing was changed. {replanning}");
     }

@@ -2,7 +2,6 @@
 
 use super::Report;
 use run_model::counts::ChangeCounts;
-use run_model::trigger::DriftTrigger;
 use vcs::markers::marker;
 use views::comment::CommentOptions;
 use views::run_report::{Counts, RunReport};
@@ -16,16 +15,12 @@ pub(super) const LONGEST_STATUS: usize = 140;
 pub fn status_line(report: &Report) -> String {
     let changes = report.changes.map(|it| format!(": {}{}", counts(it), record_changes(report)));
     let changes = changes.filter(|_| report.has_changes).unwrap_or_default();
-    let code = report.code.as_deref().map(|code| format!(" ({code})")).unwrap_or_default();
-    shortened(
-        &format!("{}{code}{changes}", capitalized(&report.status.to_string())),
-        LONGEST_STATUS,
-    )
+    shortened(&(capitalized(&report.plain_status().to_string()) + &changes), LONGEST_STATUS)
 }
 
-/// The subject or title of a message about a run.
-pub(super) fn headline(report: &Report, trigger: Option<DriftTrigger>) -> String {
-    let kind = if trigger == Some(DriftTrigger::AutoRevert) { " (automatic revert)" } else { "" };
+/// A run's estate and status, with the `caution` of its headline.
+pub(super) fn subject(report: &Report, caution: Option<&str>) -> String {
+    let kind = caution.map(|caution| format!(" ({caution})")).unwrap_or_default();
     format!("{}{kind}: {}", report.estate, status_line(report))
 }
 

@@ -4,6 +4,7 @@ use engine_model::verdict::{RejectCode, Stage, Verdict};
 use jiff::Timestamp;
 use run_model::advice;
 use run_model::author::Author;
+use run_model::explanation::plain_status;
 use run_model::promotion::Promotion;
 use run_model::reference::Mode;
 use run_model::run::Run;
@@ -12,9 +13,7 @@ use run_model::source::{RevisionName, RunSource};
 use run_model::status::Status;
 use run_store::approval::{Approval, Decision};
 use views::product::{COMMAND, shell_word};
-use views::run_report::{
-    Fact, NextStep, PathStep, Progress, RunReport, StepReport, Tone, summary_line,
-};
+use views::run_report::{Fact, NextStep, PathStep, Progress, RunReport, StepReport, summary_line};
 
 /// The label of the command that approves a plan.
 pub const APPROVE: &str = "Approve";
@@ -26,11 +25,12 @@ pub fn run_report(
     parts: Vec<StepReport>,
     api: Option<&str>,
 ) -> RunReport {
+    let status = plain_status(state);
     let mut report = RunReport {
         estate: state.estate.0.to_string(),
         run: Some(state.id.to_string()),
-        status: state.status().to_string(),
-        tone: tone(state.status()),
+        status: status.to_string(),
+        tone: status.label.tone(),
         facts: facts(state, approval),
         ..RunReport::default()
     };
@@ -39,15 +39,6 @@ pub fn run_report(
     report.path = path(state, approval, &report);
     report.next = next(state, approval, &report.path, api);
     report
-}
-
-fn tone(status: Status) -> Tone {
-    match status {
-        Status::WaitingForApproval => Tone::Waiting,
-        Status::Rejected | Status::TimedOut | Status::Failed => Tone::Bad,
-        Status::Applied | Status::NothingToDo => Tone::Good,
-        _ => Tone::Neutral,
-    }
 }
 
 fn time(seconds: i64) -> String {
@@ -184,8 +175,7 @@ fn next(
                     )
                 }
                 None => step(
-                    "This plan needs approval. The commands include the plan's digest, so only \
-                     the plan that you reviewed can be applied.",
+                    "This plan needs approval. Only the plan that you reviewed can be applied.",
                     vec![(APPROVE, command("approve")), ("Reject", command("reject"))],
                 ),
             }
@@ -210,8 +200,11 @@ fn next(
             vec![("Retry", format!("{COMMAND} -estate={estate} retry -remote={remote} {run}"))],
         ),
         Status::Failed if applies && stopped => again(
-            "Some changes may have been applied, and those are recorded. Plan again to see what \
+            "Some changes may have been applied, and those are recorded. Fix the error, then plan what \
              remains:",
+        ),
+        Status::Failed if applies && state.progress.blocked_by.is_none() => again(
+            "Fix the error and push again. If its cause is outside the repository, plan again:",
         ),
         _ => None,
     }
@@ -231,7 +224,6 @@ fn path(state: &Run, approval: Option<&Approval>, report: &RunReport) -> Vec<Pat
     let validated = passed(&[Validated, Applying, Applied]) || report.applied.is_some() || passes;
     let approved = agreed || validated || status == Approved;
     let planned = state.progress.changes.is_some() || state.progress.plan.is_some();
-    let fetched = planned || state.progress.bundle.is_some();
     let by = match approval {
         Some(approval) if agreed => approval.principal.to_string(),
         _ => String::new(),
@@ -240,13 +232,12 @@ fn path(state: &Run, approval: Option<&Approval>, report: &RunReport) -> Vec<Pat
     let by_author = state.request.author.principal().to_string();
     let asked = ("Requested", true, by_author);
     let steps = match state.request.mode {
-        Mode::Plan => vec![asked, ("Fetched", fetched, String::new()), ("Planned", planned, found)],
+        Mode::Plan => vec![asked, ("Planned", planned, found)],
         Mode::Drift => {
-            vec![asked, ("Fetched", fetched, String::new()), ("Compared", planned, found)]
+            vec![asked, ("Compared", planned, found)]
         }
         Mode::Deploy => vec![
             asked,
-            ("Fetched", fetched, String::new()),
             ("Planned", planned, found),
             ("Approved", approved, by),
             ("Validated", validated, String::new()),
@@ -275,7 +266,7 @@ fn path(state: &Run, approval: Option<&Approval>, report: &RunReport) -> Vec<Pat
             }
         };
         let note = match progress {
-            Progress::Stopped | Progress::Now => status.to_string(),
+            Progress::Stopped | Progress::Now => report.status.clone(),
             _ => note,
         };
         PathStep { name: name.to_owned(), progress, note }

@@ -1,7 +1,7 @@
 //! Sends reports as JSON to the deployment's SNS topic and notification webhook.
 
 use super::Report;
-use super::comment::headline;
+use super::comment::subject;
 use super::notifier::{Notifier, NotifyError};
 use super::sns::Topic;
 use super::sweep_report::SweepReport;
@@ -9,6 +9,8 @@ use super::webhook::{SignedWebhook, host};
 use async_trait::async_trait;
 use aws_config::SdkConfig;
 use providers::https::Https;
+use run_model::headline::headline;
+use run_model::origin::Origin;
 use run_model::trigger::DriftTrigger;
 use serde::Serialize;
 use std::sync::Arc;
@@ -24,6 +26,8 @@ pub(super) struct Listener {
     destination: Destination,
     /// The trigger of the reported run, if that run is a drift check or an automatic revert of drift.
     trigger: Option<DriftTrigger>,
+    /// The caution of its headline.
+    caution: Option<String>,
 }
 
 /// The JSON that is sent about a run: its report, plus what triggered a drift-related run. The trigger is not a field of [`Report`],
@@ -43,9 +47,14 @@ impl Listener {
         hosts: &RepositoryHosts,
         https: Arc<dyn Https>,
         sdk: &SdkConfig,
-        trigger: Option<DriftTrigger>,
+        origin: Option<&Origin>,
     ) -> Vec<Result<Box<dyn Notifier>, NotifyError>> {
-        let boxed = |destination| Box::new(Listener { destination, trigger }) as Box<dyn Notifier>;
+        let trigger = origin.and_then(|origin| origin.trigger);
+        let caution = origin.and_then(|origin| headline(origin).caution);
+        let boxed = |destination| {
+            Box::new(Listener { destination, trigger, caution: caution.clone() })
+                as Box<dyn Notifier>
+        };
         let mut listeners = Vec::new();
         let notifications = &hosts.deployment.notifications;
         if let Some(arn) = &notifications.sns_topic {
@@ -68,7 +77,7 @@ impl Notifier for Listener {
         let message = RunMessage { report, trigger: self.trigger };
         match &self.destination {
             Destination::Topic(topic) => {
-                topic.publish(&headline(report, self.trigger), &message).await
+                topic.publish(&subject(report, self.caution.as_deref()), &message).await
             }
             Destination::Webhook(webhook) => webhook.post(&message).await,
         }

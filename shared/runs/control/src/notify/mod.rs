@@ -33,6 +33,7 @@ pub use webhook::SignedWebhook;
 
 use run_model::counts::{ChangeCounts, PlanCounts};
 use run_model::link::link;
+use run_model::plain_status::{PlainStatus, StatusDetail};
 use run_model::reference::Mode;
 use run_model::run::Run;
 use run_model::source::Commit;
@@ -75,6 +76,12 @@ pub struct Report {
 }
 
 impl Report {
+    /// Its status for people. It holds no text that a user chose.
+    fn plain_status(&self) -> PlainStatus {
+        let (is_drift_check, code) = (self.mode == Mode::Drift, self.code.as_deref());
+        PlainStatus::new(self.status, StatusDetail { is_drift_check, code, awaited: None })
+    }
+
     /// The report for a run's state and the output of its steps. `api` is the address of the
     /// deployment's API, if it has one.
     pub fn of(state: &Run, text: String, api: Option<&str>) -> Report {

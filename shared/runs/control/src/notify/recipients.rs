@@ -62,7 +62,7 @@ pub(super) async fn listeners_of_run(
 ) -> Vec<Result<Box<dyn Notifier>, NotifyError>> {
     match state.kind().is_check() || state.progress.code.as_deref() == Some(UNTOUCHED) {
         true => Vec::new(),
-        false => Listener::all(hosts, https, sdk, state.request.trigger).await,
+        false => Listener::all(hosts, https, sdk, Some(&state.request)).await,
     }
 }
 

@@ -7,18 +7,18 @@ use engine_model::environment::identifiers::RunId;
 use engine_model::verdict::Outcome;
 use run_model::author::Author;
 use run_model::codes::UNTOUCHED;
+use run_model::headline::headline;
 use run_model::promotion::Promotion;
 use run_model::reference::Mode;
 use run_model::run::Run;
 use run_model::source::Commit;
 use run_model::status::Status;
-use run_model::title::Title;
 use serde::{Deserialize, Serialize};
 use views::comment::push_body;
+use views::headline::Headline;
 use views::run_report::{RunReport, summary_line};
 
-/// The most characters of a run's error code that a comment shows.
-const LONGEST_CODE: usize = 60;
+const EARLY: &str = "You can approve this plan now. The estate plans again in its turn, and needs another approval if its changes differ.";
 
 /// How important an estate's result is in the pull request comment. If space is short, estates get it in the order of these variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -39,7 +39,8 @@ pub(super) struct Section {
     pub(super) run: RunId,
     pub(super) commit: Commit,
     pub(super) is_preview: bool,
-    pub(super) title: Option<Title>,
+    /// Earlier releases stored none.
+    pub(super) headline: Option<Headline>,
     pub(super) link: Option<String>,
     /// The run's status and change counts. This contains no user-supplied text.
     pub(super) result: String,
@@ -51,6 +52,12 @@ pub(super) struct Section {
     pub(super) text: String,
     /// The digest of the run's plan, if the plan waits for approval.
     pub(super) waiting_plan: Option<String>,
+    /// Whether that is the plan of a run that still waits for other estates.
+    #[serde(default)]
+    pub(super) is_early: bool,
+    /// Whether `text` omits changes or messages to stay within the size limit.
+    #[serde(default)]
+    pub(super) is_shortened: bool,
     /// Whether the waiting plan can be approved only through the API, and not by a comment.
     #[serde(default)]
     pub(super) needs_api: bool,
@@ -73,21 +80,42 @@ impl Section {
         details.messages.retain(|message| Some(&message.text) != basis.as_ref());
         let weight = if is_untouched { Weight::Untouched } else { weight(report, &details) };
         let waits = report.status == Status::WaitingForApproval;
+        let (text, is_shortened) = if weight < Weight::Unchanged {
+            text(report, &details)
+        } else {
+            (String::new(), false)
+        };
         Some(Section {
             estate: report.estate.clone(),
             run: state.id.clone(),
-            title: state.request.title.clone(),
+            headline: Some(headline(&state.request)),
             link: report.link.clone(),
             result: result(report, state, &details),
-            text: if weight < Weight::Unchanged { text(report, &details) } else { String::new() },
+            text,
+            is_shortened,
+            is_early: false,
             waiting_plan: report.plan_digest.clone().filter(|_| waits),
-            needs_api: matches!(state.request.author, Author::Principal(_))
+            needs_api: is_shortened
+                || matches!(state.request.author, Author::Principal(_))
                 || state.request.promotion.as_ref().is_some_and(Promotion::needs_override),
             is_reviewable: is_preview && report.status.is_success() && details.plan.is_some(),
             commit,
             is_preview,
             weight,
             basis,
+        })
+    }
+
+    /// The section of a run that waits for other estates. `report` has its early plan.
+    pub(super) fn of_early_plan(report: &Report, state: &Run, digest: String) -> Option<Section> {
+        let (section, plan) =
+            (Section::of(report, state)?, report.details.as_ref()?.plan.as_ref()?);
+        Some(Section {
+            result: format!("Queued: {}", summary_line(plan)),
+            text: format!("{EARLY}\n\n{}", section.text),
+            waiting_plan: Some(digest),
+            is_early: true,
+            ..section
         })
     }
 }
@@ -111,14 +139,7 @@ fn weight(report: &Report, details: &RunReport) -> Weight {
 }
 
 fn result(report: &Report, state: &Run, details: &RunReport) -> String {
-    let mut result = capitalized(&report.status.to_string());
-    if let Some(code) = &report.code {
-        // Sanitize the error code before it goes into Markdown. It may come from a step that runs the repository's providers, so it is
-        // untrusted.
-        let plain = |c: char| if c.is_ascii_alphanumeric() { c } else { '_' };
-        let code: String = code.chars().take(LONGEST_CODE).map(plain).collect();
-        result.push_str(&format!(" ({code})"));
-    }
+    let mut result = capitalized(&report.plain_status().to_string());
     if let Some(plan) = &details.plan {
         result.push_str(&format!(": {}", summary_line(plan)));
         result.extend(plan.limits().map(|limit| format!("; {limit}")));
@@ -129,12 +150,18 @@ fn result(report: &Report, state: &Run, details: &RunReport) -> String {
     result
 }
 
-fn text(report: &Report, details: &RunReport) -> String {
+/// The text of a section, and whether it had to be shortened.
+fn text(report: &Report, details: &RunReport) -> (String, bool) {
     let mut text = String::new();
-    push_body(details, LONGEST, &mut text);
+    push_body(details, usize::MAX, &mut text);
+    let is_shortened = text.len() > LONGEST;
+    if is_shortened {
+        text.clear();
+        push_body(details, LONGEST, &mut text);
+    }
     // Without a structured report, show the raw output of the steps.
     if details.plan.is_none() && details.messages.is_empty() && !report.text.is_empty() {
         text.push_str(&folded(&report.text, LONGEST.saturating_sub(text.len())));
     }
-    text
+    (text, is_shortened)
 }

@@ -41,7 +41,8 @@ impl<'a> CommentInput<'a> {
     pub(super) fn render(&self) -> SharedComment<'a> {
         let mut detailed: Vec<&Section> =
             self.sections.iter().filter(|it| it.weight < Weight::Unchanged).collect();
-        detailed.sort_by(|a, b| (a.weight, &a.estate).cmp(&(b.weight, &b.estate)));
+        // An early plan must not take the room of the plan that it waits for.
+        detailed.sort_by_key(|&it| (it.is_early, it.weight, &it.estate));
         let (head, (quiet, mut included)) = (self.head(), self.quiet_lines());
 
         let fixed = head.len() + quiet.len() + RESERVE + self.link.map_or(0, str::len);
@@ -74,12 +75,17 @@ impl<'a> CommentInput<'a> {
     }
 
     fn head(&self) -> String {
-        let Section { commit, title, is_preview, .. } = self.newest;
+        let Section { commit, headline, is_preview, .. } = self.newest;
         let purpose = if *is_preview { "plan" } else { "rollout" };
         let sha: String = commit.sha.chars().take(SHORT_HASH).collect();
-        let mut head = format!("{}\n### Plumbline: {purpose} of {}", self.marker, code(&sha));
-        head.extend(title.as_ref().map(|title| format!(", {}", code(title.as_str()))));
-        head.push_str("\n\n");
+        let headline =
+            headline.as_ref().map(|it| format!("{}, by {} · ", code(&it.what), code(&it.who)));
+        let mut head = format!(
+            "{}\n### {}Plumbline: {purpose} of {}\n\n",
+            self.marker,
+            headline.unwrap_or_default(),
+            code(&sha)
+        );
         let mut notes: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         for section in self.sections {
             if let Some(basis) = &section.basis {
@@ -156,6 +162,8 @@ fn row(section: &Section, is_included: bool) -> String {
         Some(link) => format!("[{name}]({})", address(link)),
         None => name,
     };
+    let caution = section.headline.as_ref().and_then(|it| it.caution.as_ref());
+    let name = name + &caution.map(|caution| format!(" ({caution})")).unwrap_or_default();
     let sign = if section.weight == Weight::Prominent { "⚠️ " } else { "" };
     let details = if is_included { INCLUDED } else { LEFT_OUT };
     format!("| {} | **{}** | {sign}{details} |\n", name.replace('|', "\\|"), section.result)

@@ -1,7 +1,7 @@
 //! Sends notifications to an SNS topic.
 
 use super::Report;
-use super::comment::headline;
+use super::comment::subject;
 use super::notifier::{Notifier, NotifyError};
 use super::sweep_report::SweepReport;
 use async_trait::async_trait;
@@ -43,7 +43,7 @@ impl Topic {
 #[async_trait]
 impl Notifier for Topic {
     async fn notify(&self, report: &Report) -> Result<(), NotifyError> {
-        self.publish(&headline(report, None), report).await
+        self.publish(&subject(report, None), report).await
     }
 
     async fn notify_of_sweep(&self, report: &SweepReport) -> Result<(), NotifyError> {

@@ -15,22 +15,22 @@ pub mod stored;
 pub use budget::ReadBudget;
 
 use engine_model::environment::identifiers::RunId;
-use run_model::author::Author;
+use run_model::author::{Author, short_name};
 use run_model::codes::UNTOUCHED;
 use run_model::counts::{ChangeCounts, PlanCounts, RecordChanges};
+use run_model::headline::headline;
 use run_model::kind::RunKind;
-use run_model::options::RunOptions;
+use run_model::plain_status::{PlainStatus, StatusDetail};
 use run_model::reference::Mode;
 use run_model::run::{AnyRequest, Run, StoredRun};
 use run_model::source::Commit;
 use run_model::status::Status;
 use run_model::sweep;
-use run_model::title::Title;
-use run_model::trigger::DriftTrigger;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use views::drift_report::{DriftLook, DriftOutcome};
+use views::headline::Headline;
 
 /// The most drift checks in a summary.
 const CHECKS: usize = 14;
@@ -38,48 +38,24 @@ const CHECKS: usize = 14;
 const RESOLVED: &str = "resolved";
 /// The most unfinished runs in a summary.
 const UNFINISHED: usize = 20;
+/// The most finished runs in a summary, besides the last one.
+const EARLIER: usize = 3;
 /// The most commit authors that are kept for a run.
 const AUTHORS: usize = 10;
 /// A run times out after a day of waiting. One that still seems to wait after this many seconds has lost its execution.
 const LONGEST_WAIT: i64 = 25 * 60 * 60;
-
-/// The option that distinguishes a run from an ordinary plan.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Operation {
-    Destroy,
-    Refresh,
-    Adopt,
-    Dismiss,
-    Replace,
-    Target,
-}
-
-impl Operation {
-    fn of(options: &RunOptions) -> Option<Operation> {
-        let candidates = [
-            (options.destroy, Operation::Destroy),
-            (options.refresh_only, Operation::Refresh),
-            (options.adopt.is_some(), Operation::Adopt),
-            (options.dismiss.is_some(), Operation::Dismiss),
-            (!options.replace.is_empty(), Operation::Replace),
-            (!options.targets.is_empty(), Operation::Target),
-        ];
-        candidates.into_iter().find_map(|(is_set, operation)| is_set.then_some(operation))
-    }
-}
 
 /// The fields of a run's state that lists show.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunSummary {
     pub run: RunId,
     pub mode: Mode,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub operation: Option<Operation>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub trigger: Option<DriftTrigger>,
+    /// Earlier releases stored none.
+    #[serde(default)]
+    headline: Option<Headline>,
+    /// Whether lists show the run together with the other runs of its commit.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_rollback: bool,
+    pub is_in_rollout: bool,
     pub status: Status,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub waits_for_upstream: bool,
@@ -93,8 +69,6 @@ pub struct RunSummary {
     pub logins: BTreeSet<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub commit: Option<Commit>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub title: Option<Title>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     changes: Option<ChangeCounts>,
     #[serde(default, skip_serializing_if = "RecordChanges::is_empty")]
@@ -111,9 +85,10 @@ impl RunSummary {
         RunSummary {
             run: state.id.clone(),
             mode: request.mode,
-            operation: Operation::of(&state.shown_options()),
-            trigger: request.trigger,
-            is_rollback: request.rollback.is_some(),
+            headline: Some(headline(request)),
+            is_in_rollout: request.kind().applies()
+                && request.options.is_empty()
+                && request.rollback.is_none(),
             status: state.status(),
             waits_for_upstream: state.progress.waiting_for.is_some() && !state.status().is_final(),
             code: state.progress.code.clone(),
@@ -122,11 +97,29 @@ impl RunSummary {
             author: request.author.clone(),
             logins: request.logins().take(AUTHORS).map(str::to_owned).collect(),
             commit: request.commit.clone(),
-            title: request.title.clone(),
             changes,
             record_changes,
             stopped: state.is_stopped(),
         }
+    }
+
+    pub fn headline(&self) -> Headline {
+        self.headline.clone().unwrap_or_else(|| Headline {
+            what: format!("Run {:.8}", self.run.as_str()),
+            who: short_name(self.author.principal().as_str()).to_owned(),
+            caution: None,
+        })
+    }
+
+    /// It names no other estate, because the reader of a list may not be allowed to read that one.
+    pub fn plain_status(&self) -> PlainStatus {
+        let is_queued = self.waits_for_upstream && self.status == Status::Fetched;
+        let detail = StatusDetail {
+            is_drift_check: self.mode == Mode::Drift,
+            code: self.code.as_deref(),
+            awaited: is_queued.then_some("another run"),
+        };
+        PlainStatus::new(self.status, detail)
     }
 
     pub fn counts(&self) -> Option<PlanCounts> {
@@ -163,6 +156,9 @@ pub struct EstateSummary {
     /// The last run that has ended, other than a drift check.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     finished: Option<RunSummary>,
+    /// The runs that ended before it and were meant to apply, newest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    earlier: Vec<RunSummary>,
     /// Runs that have not ended, other than drift checks. Waiting runs come first, then the newest.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unfinished: Vec<RunSummary>,
@@ -176,6 +172,12 @@ impl EstateSummary {
     /// The last run, other than a drift check.
     pub fn last_run(&self) -> Option<&RunSummary> {
         self.finished.iter().chain(&self.unfinished).max_by_key(|run| run.recency())
+    }
+
+    /// The unfinished and the last few finished runs that are meant to apply.
+    pub fn recent_runs(&self) -> impl Iterator<Item = &RunSummary> {
+        let runs = self.unfinished.iter().chain(&self.finished).chain(&self.earlier);
+        runs.filter(|run| run.mode != Mode::Plan)
     }
 
     /// Adds a run or updates it. Adding the same state again changes nothing.
@@ -209,7 +211,7 @@ impl EstateSummary {
 
     fn add_run(&mut self, run: RunSummary) {
         // A slow writer may bring an older state than the summary has.
-        let has_ended = self.finished.as_ref().is_some_and(|known| known.run == run.run);
+        let has_ended = self.finished.iter().chain(&self.earlier).any(|known| known.run == run.run);
         let is_newer = |known: &RunSummary| known.run == run.run && known.updated > run.updated;
         if !run.status.is_final() && (has_ended || self.unfinished.iter().any(is_newer)) {
             return;
@@ -221,10 +223,15 @@ impl EstateSummary {
                 (run.status != Status::WaitingForApproval, Reverse(run.requested), run.run.clone())
             });
             self.unfinished.truncate(UNFINISHED);
-        } else if !run.is_untouched()
-            && self.finished.as_ref().is_none_or(|known| known.recency() <= run.recency())
-        {
-            self.finished = Some(run);
+        } else if !run.is_untouched() {
+            let mut ended = std::mem::take(&mut self.earlier);
+            ended.extend(self.finished.take());
+            ended.retain(|known| known.run != run.run);
+            ended.push(run);
+            ended.sort_by(|a, b| a.recency().cmp(&b.recency()));
+            self.finished = ended.pop();
+            self.earlier =
+                ended.into_iter().rev().filter(|it| it.mode != Mode::Plan).take(EARLIER).collect();
         }
     }
 

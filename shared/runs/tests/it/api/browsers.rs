@@ -249,7 +249,7 @@ async fn each_refusal_is_a_page_to_read() {
     assert_eq!(answer(GRACE, form(DIGEST)).await.status, 303);
     scene.asked();
     let late = answer(GRACE, form(DIGEST)).await;
-    assert_told(&late, 409, "(status: approved)");
+    assert_told(&late, 409, "(status: applying)");
     assert_told(
         &scene.page(GRACE, "/runs/none", Some("network")).await,
         404,

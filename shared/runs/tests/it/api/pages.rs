@@ -48,6 +48,37 @@ async fn a_run_waits_for_users_who_may_approve_it_and_are_not_its_authors() {
 }
 
 #[tokio::test]
+async fn the_home_page_lists_each_commit_once() {
+    let scene = scene().await;
+    for letter in ["a", "b"] {
+        let run = pushed(&scene, letter, "network/a.tf").await;
+        change(&scene, &run, |state| state.status = Status::Applied).await;
+    }
+    let push = delivery_of_push(&"c".repeat(40), &["network/a.tf", "service/a.tf"]);
+    let both = runs(&scene.answer(&push).await);
+    scene.wait(&both[0], "network").await;
+    let page = scene.page(GRACE, "/", None).await;
+    let (mine, recent) = (section(&page, "mine"), section(&page, "recent"));
+    assert_eq!(mine.matches("class=\"review\" href=\"./rollouts/ccc").count(), 1, "{mine}");
+    assert!(mine.contains(&both[1]) && !recent.contains("rollouts/ccc"), "{mine}");
+    assert!(recent.find("rollouts/bbb").unwrap() < recent.find("rollouts/aaa").unwrap());
+}
+
+#[tokio::test]
+async fn a_forged_state_cannot_hide_a_rollback_from_its_page() {
+    let scene = scene().await;
+    let run = pushed(&scene, "a", "network/a.tf").await;
+    let states = scene.environment.run_states().await.unwrap();
+    let (estate, id) = (reference("network"), RunId::from_stored(&*run));
+    states.change_origin(&estate, &id, |it| it.rollback = Some("b".repeat(40))).await.unwrap();
+    change(&scene, &run, |state| state.order.rollback = None).await;
+    for path in [format!("/runs/{run}"), format!("/rollouts/{}", "a".repeat(40))] {
+        let page = scene.page(GRACE, &path, None).await.body;
+        assert!(page.contains("<h1>Rollback from bbbbbbb to aaaaaaa</h1>"), "{path}");
+    }
+}
+
+#[tokio::test]
 async fn pages_show_only_the_estates_that_the_user_may_read() {
     let scene = scene().await;
     let run = pushed(&scene, "a", "service/a.tf").await;

@@ -149,6 +149,34 @@ async fn an_automatic_revert_is_announced_as_such_and_sets_no_commit_status() {
 }
 
 #[tokio::test]
+async fn an_operation_is_announced_under_its_own_name_and_not_under_its_commits_title() {
+    let rig = rig_with(GITHUB, CHANNELS).await;
+    for (rollback, options, expected) in [
+        (None, json!({}), "Add a queue"),
+        (Some("b".repeat(40)), json!({}), "Rollback from bbbbbbb to aaaaaaa"),
+        (None, json!({"destroy": true}), "Destroy the whole estate"),
+        (None, json!({"replace": ["a.b", "a.c"]}), "Replace a.b and 1 more"),
+        (None, json!({"variables": {"size": "canary"}}), "Set the variable size"),
+    ] {
+        let run = rig.begin("service", Mode::Deploy, rig.commit('a', None), None).await;
+        let mut state = rig.scene.state(&run).await;
+        (state.status, state.author) = (Status::Failed, Author::Login("ada".into()));
+        (state.order.rollback, state.options) =
+            (rollback, serde_json::from_value(options).unwrap());
+        state.order.title = Some("Add a queue".to_owned().into());
+        rig.host.json("/pulls", &json!([]));
+        for notifier in
+            rig.outbox().await.recipients(&SdkConfig::builder().build(), &as_run(&state)).await
+        {
+            notifier.unwrap().notify(&Report::new(&state, String::new(), None)).await.unwrap();
+        }
+        let message = rig.host.take_chats().remove("everything").unwrap();
+        assert_eq!(message["blocks"][0]["text"]["text"], format!("{expected}, by ada"));
+        assert!(!message.to_string().contains("canary"), "{message}");
+    }
+}
+
+#[tokio::test]
 async fn text_from_users_stays_text_within_the_limits() {
     let rig = rig_with(GITHUB, CHANNELS).await;
     rig.announce("network", Mode::Deploy, Status::Failed, &HOSTILE.repeat(100)).await;
@@ -156,7 +184,9 @@ async fn text_from_users_stays_text_within_the_limits() {
     assert!(!format!("{chats:?}").contains("canary"));
 
     let slack = &chats["everything"];
-    assert_eq!((&slack["text"], &slack["mrkdwn"]), (&json!("network: Failed"), &json!(false)));
+    let text = slack["text"].as_str().unwrap();
+    assert!(text.ends_with("network: Failed") && !text.contains(['<', '\n']), "{text}");
+    assert_eq!(slack["mrkdwn"], false);
     let (link, blocks) = slack["blocks"].as_array().unwrap().split_last().unwrap();
     assert!(link["text"]["text"].as_str().unwrap().starts_with("<https://api.example/runs/"));
     for block in blocks {
@@ -164,7 +194,7 @@ async fn text_from_users_stays_text_within_the_limits() {
         assert_eq!(block["text"]["type"], "plain_text");
         assert!(text.len() < 3_000 && !text.contains(['<', '>', '\n']), "{text}");
     }
-    assert!(blocks[1].to_string().contains("git:&lt;!channel&gt;"), "{}", blocks[1]);
+    assert!(blocks[0].to_string().contains("by &lt;!channel&gt;"), "{}", blocks[0]);
 
     let attachment = &chats["network-failures"]["attachments"][0];
     assert_eq!(attachment["contentType"], "application/vnd.microsoft.card.adaptive");
@@ -172,7 +202,7 @@ async fn text_from_users_stays_text_within_the_limits() {
     let is_plain =
         |it: &Value| it["type"] == "RichTextBlock" && it["inlines"][0]["type"] == "TextRun";
     assert!(
-        body.iter().all(is_plain) && body[1].to_string().contains("[click](https://evil.example)")
+        body.iter().all(is_plain) && body[0].to_string().contains("[click](https://evil.example)")
     );
     assert_eq!(attachment["content"]["actions"].as_array().unwrap().len(), 1);
 }

@@ -10,12 +10,12 @@ use views::run_report::Tone;
 
 const NOW: i64 = 1_768_800_000;
 
-fn site(user: &str) -> Site {
+pub(super) fn site(user: &str) -> Site {
     let (principal, user) = (user.to_owned(), user.to_owned());
     Site { root: "./".into(), principal, user, has_session: true, ..Site::default() }
 }
 
-fn run(estate: &str, status: &str, tone: Tone, hours_ago: i64) -> RunRow {
+pub(super) fn run(estate: &str, status: &str, tone: Tone, hours_ago: i64) -> RunRow {
     RunRow {
         estate: estate.into(),
         run: estate.into(),
@@ -32,7 +32,7 @@ fn run(estate: &str, status: &str, tone: Tone, hours_ago: i64) -> RunRow {
 }
 
 /// A dashboard with one estate of this name among others.
-pub(super) fn dashboard(name: &str) -> String {
+fn dashboard(name: &str) -> String {
     let row = |run: &RunRow, outcome| EstateRow {
         name: run.estate.clone(),
         last_run: Some(run.clone()),
@@ -51,7 +51,7 @@ pub(super) fn dashboard(name: &str) -> String {
         row(&run("billing", "failed", Tone::Bad, 5), DriftOutcome::Clean),
         row(&run("identity", "applied", Tone::Good, 50), DriftOutcome::Clean),
         row(&waiting, DriftOutcome::Clean),
-        row(&run("service", "waiting for upstream", Tone::Neutral, 1), DriftOutcome::Clean),
+        row(&run("service", "queued", Tone::Neutral, 1), DriftOutcome::Clean),
         row(&run("storage", "applied", Tone::Good, 27), DriftOutcome::Drifted),
     ];
     let dashboard = Dashboard { waiting_for_user: vec![waiting], estates, ..Dashboard::default() };

@@ -5,10 +5,11 @@
 mod payload;
 
 use super::Report;
-use super::comment::headline;
+use super::comment::subject;
 use super::shared_comment::estates;
 use run_model::deployment::ChatEvent;
 use run_model::explanation;
+use run_model::headline::headline;
 use run_model::kind::RunKind;
 use run_model::reference::Mode;
 use run_model::run::Run;
@@ -24,9 +25,12 @@ const SHORT_HASH: usize = 12;
 /// A message in plain text. Any of its text may come from users.
 #[derive(Serialize, Deserialize)]
 pub(super) struct ChatMessage {
+    /// The headline of its runs, which comes before the title.
+    #[serde(default)]
+    headline: Option<String>,
     title: String,
     lines: Vec<String>,
-    /// The lines with the run's commit and its title. They are kept separately, so that a combined message for several runs can show
+    /// The lines that name the run's commit. They are kept separately, so that a combined message for several runs can show
     /// them once.
     #[serde(default)]
     source: Vec<String>,
@@ -53,19 +57,27 @@ impl ChatMessage {
             let sha: String = commit.sha.chars().take(SHORT_HASH).collect();
             format!("Commit {sha} on {} of {}", commit.branch, commit.repository)
         });
-        let subject = state.request.title.as_ref().map(|title| format!("Title: {title}"));
-        let source: Vec<String> = commit.into_iter().chain(subject).collect();
-        let mut lines = vec![format!("Run {} by {}", report.run, state.request.author.principal())];
+        let source = Vec::from_iter(commit);
+        let mut lines = vec![format!("Run {}", report.run)];
         lines.extend(source.iter().cloned());
         lines.extend(explanation::explanation(state));
         let waits = report.status == Status::WaitingForApproval;
         let label = if waits { "Review the plan" } else { "Open the run" };
-        let title = headline(report, state.request.trigger);
+        let headline = headline(&state.request);
         ChatMessage {
-            title,
+            title: subject(report, headline.caution.as_deref()),
+            headline: Some(headline.to_string()),
             lines,
             source,
             link: report.link.clone().map(|url| (label.to_owned(), url)),
+        }
+    }
+
+    /// The headline and the title in one line.
+    fn summary(&self) -> String {
+        match &self.headline {
+            Some(headline) => format!("{headline} · {}", self.title),
+            None => self.title.clone(),
         }
     }
 
@@ -86,10 +98,15 @@ impl ChatMessage {
         let counts: Vec<String> =
             counts.map(|(count, state)| format!("{} {state}", estates(*count))).collect();
         let (_, first) = runs.first()?;
-        let listed = runs.iter().take(LISTED).map(|(_, run)| run.title.clone());
+        let is_shared = runs.iter().all(|(_, run)| run.headline == first.headline);
+        let listed = runs
+            .iter()
+            .take(LISTED)
+            .map(|(_, run)| if is_shared { run.title.clone() } else { run.summary() });
         let more = runs.len().saturating_sub(LISTED);
         let more = (more > 0).then(|| format!("and {more} more"));
         Some(ChatMessage {
+            headline: first.headline.clone().filter(|_| is_shared),
             title: format!("Rollout: {}", counts.join(", ")),
             lines: first.source.iter().cloned().chain(listed).chain(more).collect(),
             source: Vec::new(),
@@ -116,6 +133,7 @@ impl ChatMessage {
         let lines =
             [list(new, "New", with_cause), list(resolved, "Resolved", Finding::title)].concat();
         Some(ChatMessage {
+            headline: None,
             title,
             lines,
             source: Vec::new(),

@@ -21,18 +21,26 @@ impl ChatMessage {
         }
     }
 
+    fn header(&self) -> &str {
+        self.headline.as_ref().unwrap_or(&self.title)
+    }
+
+    fn body(&self) -> impl Iterator<Item = &String> {
+        self.headline.iter().map(|_| &self.title).chain(&self.lines)
+    }
+
     fn for_slack(&self) -> Value {
         let plain = |text: &str, limit| json!({"type": "plain_text", "text": line(text, limit, slack_entity), "emoji": false});
         let mut blocks =
-            vec![json!({"type": "header", "text": plain(&self.title, LONGEST_HEADER)})];
+            vec![json!({"type": "header", "text": plain(self.header(), LONGEST_HEADER)})];
         let section = |text: Value| json!({"type": "section", "text": text});
-        blocks.extend(self.lines.iter().map(|text| section(plain(text, LONGEST_LINE))));
+        blocks.extend(self.body().map(|text| section(plain(text, LONGEST_LINE))));
         blocks.extend(self.link.iter().map(|(label, url)| {
             let url = line(&url.replace('|', "%7C"), usize::MAX, slack_entity);
             section(json!({"type": "mrkdwn", "text": format!("<{url}|{label}>"), "verbatim": true}))
         }));
         // Slack shows the top-level `text` in desktop and mobile notifications, and `blocks` in the channel.
-        let text = line(&self.title, LONGEST_LINE, slack_entity);
+        let text = line(&self.summary(), LONGEST_LINE, slack_entity);
         json!({"text": text, "mrkdwn": false, "unfurl_links": false, "blocks": blocks})
     }
 
@@ -43,8 +51,8 @@ impl ChatMessage {
             let run = json!({"type": "TextRun", "text": text, "weight": weight});
             json!({"type": "RichTextBlock", "inlines": [run]})
         };
-        let mut body = vec![block(&self.title, "Bolder")];
-        body.extend(self.lines.iter().map(|text| block(text, "Default")));
+        let mut body = vec![block(self.header(), "Bolder")];
+        body.extend(self.body().map(|text| block(text, "Default")));
         let open = |(label, url): &(String, String)| json!({"type": "Action.OpenUrl", "title": label, "url": url});
         let card = json!({
             "$schema": "http://adaptivecards.io/schemas/adaptive-card.json",

@@ -1,0 +1,55 @@
+//! Groups the runs of all estates into the rollouts of the home page.
+
+use run_model::plain_status::StatusLabel;
+use run_store::summary::RunSummary;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use views::page::{RolloutRow, RunRow, Turn};
+
+/// The most rollouts that are listed although they wait for no approval.
+const RECENT: usize = 8;
+
+pub(super) struct ListedRun<'a> {
+    pub(super) summary: &'a RunSummary,
+    pub(super) row: RunRow,
+    pub(super) turn: Turn,
+}
+
+impl ListedRun<'_> {
+    /// The commit, if the run is listed with its other runs.
+    fn commit(&self) -> Option<String> {
+        let commit = self.summary.commit.as_ref().filter(|_| self.summary.is_in_rollout);
+        commit.map(|commit| commit.sha.clone())
+    }
+
+    fn label(&self) -> StatusLabel {
+        self.summary.plain_status().label
+    }
+}
+
+/// The rollouts that wait for approval, oldest first, then the newest others. An operation, such as a rollback, stands alone.
+pub(super) fn rollout_rows(runs: Vec<ListedRun<'_>>) -> Vec<RolloutRow> {
+    let mut groups = BTreeMap::<String, Vec<ListedRun<'_>>>::new();
+    for run in runs {
+        groups.entry(run.commit().unwrap_or_else(|| run.row.run.clone())).or_default().push(run);
+    }
+    let mut rows: Vec<RolloutRow> = groups.into_values().filter_map(rollout_row).collect();
+    rows.sort_by_key(|row| row.runs.iter().map(|run| run.requested).max());
+    let (recent, mut rows): (Vec<_>, Vec<_>) =
+        rows.into_iter().partition(|row| row.turn == Turn::Nobody);
+    rows.extend(recent.into_iter().rev().take(RECENT));
+    rows
+}
+
+fn rollout_row(mut runs: Vec<ListedRun<'_>>) -> Option<RolloutRow> {
+    let first = runs.iter().min_by_key(|run| run.row.requested)?;
+    let (headline, commit) = (first.summary.headline(), first.commit());
+    // Each estate is shown once. As on the rollout's page, a cancelled run does not hide another.
+    runs.sort_by_key(|run| {
+        (run.turn, run.label() == StatusLabel::Cancelled, Reverse(run.row.requested))
+    });
+    let (turn, mut estates) = (runs.first()?.turn, BTreeSet::new());
+    runs.retain(|run| estates.insert(run.row.estate.clone()));
+    runs.sort_by_cached_key(|run| (run.label(), run.row.status.clone(), run.row.estate.clone()));
+    Some(RolloutRow { headline, commit, turn, runs: runs.into_iter().map(|run| run.row).collect() })
+}

@@ -1,0 +1,127 @@
+//! The statuses that people see, in every front end. [`Status`] is the one for programs.
+
+use crate::codes::UNTOUCHED;
+use crate::status::Status;
+use std::fmt;
+use views::run_report::Tone;
+
+/// The most characters of a code that are shown.
+const LONGEST_CODE: usize = 60;
+
+/// A status without its reason. Several runs together have the least of their labels.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum StatusLabel {
+    Applying,
+    WaitingForApproval,
+    Planning,
+    Queued,
+    Failed,
+    Cancelled,
+    Applied,
+    PlannedOnly,
+    NoChanges,
+}
+
+impl StatusLabel {
+    pub fn text(self) -> &'static str {
+        self.row().0
+    }
+
+    pub fn tone(self) -> Tone {
+        self.row().1
+    }
+
+    /// Its description in the reference.
+    pub fn meaning(self) -> &'static str {
+        self.row().2
+    }
+
+    fn row(self) -> (&'static str, Tone, &'static str) {
+        use Tone::{Bad, Good, Neutral, Waiting};
+        match self {
+            Self::Planning => ("planning", Neutral, "The run is getting its source or planning"),
+            Self::Queued => ("queued", Neutral, "Another run has to end first"),
+            Self::WaitingForApproval => (
+                "waiting for approval",
+                Waiting,
+                "A person has a day to approve or reject the plan",
+            ),
+            Self::Applying => ("applying", Neutral, "The plan is being checked again or applied"),
+            Self::Applied => ("applied", Good, "All changes were made"),
+            Self::NoChanges => ("no changes", Good, "There was nothing to change"),
+            Self::PlannedOnly => {
+                ("planned only", Neutral, "The run was not meant to apply what it found")
+            }
+            Self::Failed => {
+                ("failed", Bad, "The run needs attention. Any changes that it made are recorded")
+            }
+            Self::Cancelled => {
+                ("cancelled", Neutral, "A person or a newer run ended it before its apply")
+            }
+        }
+    }
+}
+
+/// What a front end knows of a run besides its [`Status`].
+#[derive(Clone, Copy, Debug, Default)]
+pub struct StatusDetail<'a> {
+    pub is_drift_check: bool,
+    pub code: Option<&'a str>,
+    /// See `explanation::awaited`.
+    pub awaited: Option<&'a str>,
+}
+
+/// A label with at most one reason: `failed (stale)`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PlainStatus {
+    pub label: StatusLabel,
+    pub reason: Option<String>,
+}
+
+impl PlainStatus {
+    pub fn new(status: Status, detail: StatusDetail<'_>) -> PlainStatus {
+        use StatusLabel as Label;
+        let StatusDetail { is_drift_check, code, awaited } = detail;
+        let because = |reason: &str| Some(reason.to_owned());
+        let waiting = |words: &str| awaited.map(|awaited| format!("{words} {awaited}"));
+        let (label, reason) = match status {
+            Status::Fetched if awaited.is_some() => (Label::Queued, waiting("after")),
+            Status::Requested | Status::Fetched | Status::Planned => (Label::Planning, None),
+            Status::WaitingForApproval => (Label::WaitingForApproval, waiting("needs")),
+            Status::Approved | Status::Validated | Status::Applying => (Label::Applying, None),
+            Status::Applied => (Label::Applied, None),
+            Status::NothingToDo if code == Some(UNTOUCHED) => {
+                (Label::NoChanges, because("not affected"))
+            }
+            Status::NothingToDo => (Label::NoChanges, None),
+            Status::Told if is_drift_check => (Label::PlannedOnly, because("drift found")),
+            Status::Told => (Label::PlannedOnly, None),
+            Status::Failed | Status::Rejected => {
+                (Label::Failed, waiting("blocked until").or_else(|| code.map(plain_code)))
+            }
+            Status::TimedOut => (Label::Failed, because("not approved in time")),
+            Status::Declined => (Label::Cancelled, because("rejected")),
+            Status::Superseded => (Label::Cancelled, because("superseded")),
+            Status::Cancelled => (Label::Cancelled, None),
+        };
+        PlainStatus { label, reason }
+    }
+
+    /// The status of a run of which nothing else is known.
+    pub fn with_code(status: Status, code: Option<&str>) -> PlainStatus {
+        PlainStatus::new(status, StatusDetail { code, ..StatusDetail::default() })
+    }
+}
+
+/// A step that runs providers may have chosen the code, so it must not become markup.
+fn plain_code(code: &str) -> String {
+    let plain = |c: char| if c.is_ascii_alphanumeric() { c } else { '_' };
+    code.chars().take(LONGEST_CODE).map(plain).collect()
+}
+
+impl fmt::Display for PlainStatus {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.label.text())?;
+        self.reason.iter().try_for_each(|reason| write!(f, " ({reason})"))
+    }
+}

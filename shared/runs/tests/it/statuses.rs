@@ -1,0 +1,62 @@
+//! Generates the reference of the statuses that people see.
+
+use run_model::codes::UNTOUCHED;
+use run_model::plain_status::{PlainStatus, StatusDetail, StatusLabel};
+use run_model::status::Status;
+use std::collections::BTreeSet;
+
+const INTRODUCTION: &str = "\
+<!-- Generated from shared/runs/model/src/plain_status.rs. To update: UPDATE_GENERATED=1 cargo test --workspace --test runs_tests -- statuses -->
+
+# Statuses of runs
+
+Pages, comments, chat and the CLI show a deployment's run with one of these statuses, and at most one reason: `failed (stale)`. CODE is one of [the codes](api.md#codes).
+`plumb runs list` joins the words of a status with underscores. Scripts should read `status` and `code` from the JSON.
+
+| Status | Meaning | Reasons, for example | `status` in JSON |
+|---|---|---|---|
+";
+
+/// The details that a run with this status can have.
+fn details(status: Status) -> Vec<StatusDetail<'static>> {
+    let none = StatusDetail::default();
+    let awaiting = |what| StatusDetail { awaited: Some(what), ..none };
+    let coded = |code| StatusDetail { code: Some(code), ..none };
+    match status {
+        Status::Fetched => vec![none, awaiting("ESTATE"), awaiting("stage STAGE")],
+        Status::WaitingForApproval => vec![awaiting("an override")],
+        Status::NothingToDo => vec![coded(UNTOUCHED)],
+        Status::Failed => vec![awaiting("a successful run of ESTATE")],
+        _ => vec![coded("CODE"), StatusDetail { is_drift_check: true, ..none }],
+    }
+}
+
+#[test]
+fn the_generated_reference_has_every_status() {
+    let schema = schemars::schema_for!(Status).to_value();
+    let mut shown = Vec::new();
+    for name in schema["oneOf"].as_array().unwrap().iter().map(|variant| &variant["const"]) {
+        let status: Status = serde_json::from_value(name.clone()).unwrap();
+        let name = format!("`{}`", name.as_str().unwrap());
+        shown.extend(
+            details(status).into_iter().map(|it| (PlainStatus::new(status, it), name.clone())),
+        );
+    }
+    let (mut page, mut listed) = (INTRODUCTION.to_owned(), BTreeSet::<StatusLabel>::new());
+    for label in shown.iter().map(|it| it.0.label).filter(|label| listed.insert(*label)) {
+        let own = || shown.iter().filter(|it| it.0.label == label);
+        let cell = |texts: BTreeSet<&str>| Vec::from_iter(texts).join(", ");
+        let reasons = cell(own().filter_map(|it| it.0.reason.as_deref()).collect());
+        let names = cell(own().map(|it| it.1.as_str()).collect());
+        page += &format!("| {} | {} | {reasons} | {names} |\n", label.text(), label.meaning());
+    }
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/statuses.md");
+    if std::env::var_os("UPDATE_GENERATED").is_some() {
+        std::fs::write(path, &page).unwrap();
+    }
+    assert_eq!(
+        std::fs::read_to_string(path).unwrap(),
+        page,
+        "run this test with UPDATE_GENERATED=1"
+    );
+}
