@@ -8,13 +8,7 @@ fn assert_is_current(name: &str, generate: fn(&str) -> Result<String, String>) {
     let path = format!("{}/../../{name}", env!("CARGO_MANIFEST_DIR"));
     let committed = std::fs::read_to_string(&path).unwrap();
     let generated = generate(&committed).unwrap_or_else(|problem| panic!("{name}: {problem}"));
-    if generated != committed {
-        assert!(
-            std::env::var_os("UPDATE_GENERATED").is_some(),
-            "{name} differs from what shared/runs/stack generates; run this test with UPDATE_GENERATED=1"
-        );
-        std::fs::write(path, generated).unwrap();
-    }
+    crate::assert_is_generated(name, &generated);
 }
 
 #[test]
