@@ -138,14 +138,21 @@ impl Dispatcher<'_> {
             }
             Request::Order(invocation) => {
                 let (action, run) = (invocation.order, invocation.run.clone());
+                // A run counts as held only after its early plan, so that the batched comment includes that plan.
+                if matches!(action, OrderAction::Wait) {
+                    let outbox = self.outbox(can_start).await?;
+                    failures.extend(Box::pin(outbox.present_early_plan(environment, &run)).await?);
+                    failures.extend(Box::pin(outbox.note_order(&run, EventKind::Held)).await?);
+                    failures.extend(outbox.start_executions(self.executions).await);
+                }
                 let answer = Box::pin(self.coordinator().await?.handle(invocation)).await?;
-                if let Some(kind) = event_of(action, &answer) {
+                let plan_early = answer == OrderAnswer::Waiting
+                    && wants_early_plan(&environment.run_states().await?, hosts, &run).await?;
+                if let Some(kind) = event_of(action, &answer, plan_early) {
                     let outbox = self.outbox(can_start).await?;
                     failures.extend(Box::pin(outbox.note_order(&run, kind)).await?);
                     failures.extend(outbox.start_executions(self.executions).await);
                 }
-                let plan_early = answer == OrderAnswer::Waiting
-                    && wants_early_plan(&environment.run_states().await?, hosts, &run).await?;
                 match plan_early {
                     true => Response::PlanEarly { answer, plan_early },
                     false => Response::Order(answer),
@@ -214,9 +221,9 @@ impl Dispatcher<'_> {
 
 /// The event to record about a run after a check of its upstream estates or after its follow-up, if any. The pull request comment and
 /// the commit status for all estates are derived from these events.
-fn event_of(action: OrderAction, answer: &OrderAnswer) -> Option<EventKind> {
+fn event_of(action: OrderAction, answer: &OrderAnswer, plans_early: bool) -> Option<EventKind> {
     match (action, answer) {
-        (OrderAction::Check, OrderAnswer::Waiting) => Some(EventKind::Held),
+        (OrderAction::Check, OrderAnswer::Waiting) if plans_early => Some(EventKind::Joined),
         (OrderAction::Check, OrderAnswer::Success) => Some(EventKind::Admitted),
         (OrderAction::FollowUp, _) => Some(EventKind::Closed),
         _ => None,

@@ -7,8 +7,10 @@ use crate::keys;
 use crate::rendering::Rendering;
 use crate::states::{RunStateError, RunStates};
 use engine_model::environment::identifiers::{Principal, RunId};
+use run_model::deployment::Deployment;
 use run_model::hold::{self, HoldReason};
 use run_model::reference::EstateReference;
+use run_model::run::Run;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use views::run_report::Message;
@@ -65,6 +67,14 @@ impl EarlyApproval {
     pub fn has_expired(&self, now: i64) -> bool {
         now - self.decided > VALIDITY
     }
+}
+
+/// The name of the run's stage, if it cannot be approved until the earlier stages have applied the commit.
+pub fn unreached_stage<'a>(deployment: &'a Deployment, run: &Run) -> Option<&'a str> {
+    let stage = deployment.stages.of(&run.estate).filter(|stage| stage.own_approval)?;
+    let is_held =
+        run.request.promotion.is_none() && !deployment.earlier_estates(&run.estate).is_empty();
+    is_held.then_some(stage.name.as_str())
 }
 
 impl RunStates {

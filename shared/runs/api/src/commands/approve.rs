@@ -22,7 +22,7 @@ const NOT_PERMITTED: &str = "not approved. You need the `approve` permission for
                              `deployment.toml`.";
 const NOT_SEEN: &str = "not approved. Its comment did not show the current plan yet when you \
                         wrote this. Review the plan, then comment `plumb approve` again.";
-const LEFT_OUT: &str = "not approved. The comment has no room for its plan. Approve it on the page of its run, or \
+const LEFT_OUT: &str = "not approved. The comment has no room for its whole plan. Approve it on the page of its run, or \
                         with `plumb approve RUN` in a terminal.";
 const NOT_OF_MERGE: &str = "not approved. The merge of this pull request did not start its run. \
                             Approve that run on its page, or with `plumb approve RUN` in a terminal.";
@@ -39,8 +39,11 @@ impl Api<'_> {
         let names: BTreeSet<&String> = names.iter().collect();
         let mut unmatched = names.clone();
         let (mut results, mut approved) = (Vec::new(), Vec::new());
-        for plan in presented_plans(&self.states, &comment.repository, comment.pull_request).await?
-        {
+        let mut plans =
+            presented_plans(&self.states, &comment.repository, comment.pull_request).await?;
+        // Approve early plans first, because a downstream run plans again as soon as the runs before it have applied.
+        plans.sort_by_key(|plan| !plan.is_early);
+        for plan in plans {
             if !names.is_empty() && !names.contains(&plan.estate) {
                 continue;
             }
@@ -48,7 +51,8 @@ impl Api<'_> {
             let result = match self.approve_presented(comment, &plan).await {
                 Ok(Ok(())) => {
                     approved.push(plan.run.to_string());
-                    format!("approved the plan {}.", code(&plan.plan_digest))
+                    let early = if plan.is_early { " early" } else { "" };
+                    format!("approved the plan {}{early}.", code(&plan.plan_digest))
                 }
                 Ok(Err(refusal)) => refusal.to_owned(),
                 Err(error) if error.status() >= 500 => UNAVAILABLE.to_owned(),
@@ -56,6 +60,7 @@ impl Api<'_> {
             };
             results.push((plan.estate, result));
         }
+        results.sort();
         let reply = match (results.is_empty(), comment.is_open) {
             (true, true) => NOT_MERGED.to_owned(),
             (true, false) => NOTHING_WAITS.to_owned(),
@@ -94,9 +99,12 @@ impl Api<'_> {
             (Visibility::LeftOut, _) => return Ok(Err(LEFT_OUT)),
             _ => return Ok(Err(NOT_SEEN)),
         }
-        let state = self.states.read_run(&estate, &plan.run).await?;
+        let state = self.states.read_with_rendering(&estate, &plan.run).await?;
         if !state.follows_from_its_commit() {
             return Ok(Err(NOT_OF_MERGE));
+        }
+        if plan.is_early && self.approve_early_plan(&state, approver, &plan.plan_digest).await? {
+            return Ok(Ok(()));
         }
         let body = json!({"estate": plan.estate, "plan_digest": plan.plan_digest});
         let request = ApiRequest {

@@ -125,17 +125,26 @@ impl Api<'_> {
         }) {
             return Err(ApiError::Body(format!("run {id} is not part of this commit's rollout")));
         }
-        let early = self.states.early_plan(&estate, &id).await?;
-        let Some(early) = early.filter(|plan| plan.digest.as_ref() == Some(&named_plan.digest))
-        else {
+        self.approve_early_plan(&run, principal, &named_plan.digest).await
+    }
+
+    /// Approves the run's early plan if it has this digest, and returns whether it has. The caller checks the permission.
+    pub(crate) async fn approve_early_plan(
+        &self,
+        run: &Run,
+        principal: &Principal,
+        digest: &str,
+    ) -> Result<bool, ApiError> {
+        let early = self.states.early_plan(&run.estate, &run.id).await?;
+        let Some(early) = early.filter(|plan| plan.digest.as_deref() == Some(digest)) else {
             return Ok(false);
         };
-        if !is_before_final_plan(&run) {
-            return Err(ApiError::EarlyPlanReplaced { run: id.to_string() });
+        if !is_before_final_plan(run) {
+            return Err(ApiError::EarlyPlanReplaced { run: run.id.to_string() });
         }
-        self.check_early_approver(&run, principal).await?;
-        let approval = self.early_approval(&run, principal, early);
-        self.states.record_early_approval(&estate, &id, &approval).await?;
+        self.check_early_approver(run, principal).await?;
+        let approval = self.early_approval(run, principal, early);
+        self.states.record_early_approval(&run.estate, &run.id, &approval).await?;
         Ok(true)
     }
 

@@ -13,10 +13,13 @@ const DIGEST: usize = 12;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum EventKind {
-    /// Another run started this run, which now counts towards the commit's progress.
+    /// The run counts towards the commit's progress: another run has started it, or it is about to plan early.
     Joined,
     /// The run waits for another run.
     Held,
+    /// The run has an early plan that can be approved.
+    #[serde(rename = "plannedearly")]
+    PlannedEarly,
     /// The run was allowed to plan.
     Admitted,
     /// It waits for approval.

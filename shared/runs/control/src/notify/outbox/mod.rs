@@ -11,6 +11,7 @@ mod announcement;
 mod chat;
 mod chat_webhook;
 mod combined_status;
+mod early_plan;
 pub(super) mod expecting;
 mod lease;
 mod message;

@@ -15,6 +15,7 @@ pub struct PresentedPlan {
     pub estate: String,
     pub run: RunId,
     pub plan_digest: String,
+    pub is_early: bool,
     pub visibility: Visibility,
 }
 
@@ -24,7 +25,7 @@ pub enum Visibility {
     Since(i64),
     /// The comment on the host may not show the plan yet.
     Unconfirmed,
-    /// The plan was left out of the comment because of the git host's size limit.
+    /// All or part of the plan was left out of the comment because of the git host's size limit.
     LeftOut,
 }
 
@@ -46,21 +47,22 @@ pub async fn presented_plans(
             Progress::Pending | Progress::Overwritten => Visibility::Unconfirmed,
         };
         plans.extend(
-            content.waiting_plan.map(|it| (content.estate, (position.run, it, visibility))),
+            content.waiting_plan.map(|it| (content.estate, (position.run, it, false, visibility))),
         );
     }
     let pull_request = PullRequest { states, repository, number };
     for marker in [PLANS, MERGED] {
         let (last, _) = Last::<Posted>::read(states, &pull_request.comment_key(marker)?).await?;
-        for (estate, WaitingPlan { run, plan_digest, shown }) in last.sent.waiting {
+        for (estate, WaitingPlan { run, plan_digest, is_early, shown }) in last.sent.waiting {
             let visibility = shown.map_or(Visibility::LeftOut, Visibility::Since);
-            plans.insert(estate, (run, plan_digest, visibility));
+            plans.insert(estate, (run, plan_digest, is_early, visibility));
         }
     }
-    let presented = |(estate, (run, plan_digest, visibility))| PresentedPlan {
+    let presented = |(estate, (run, plan_digest, is_early, visibility))| PresentedPlan {
         estate,
         run,
         plan_digest,
+        is_early,
         visibility,
     };
     Ok(plans.into_iter().map(presented).collect())

@@ -35,7 +35,7 @@ pub(super) struct Progress {
 pub(super) struct EstateUpdate {
     pub(super) commit: Commit,
     pub(super) position: Position,
-    pub(super) status: StatusUpdate,
+    pub(super) status: Option<StatusUpdate>,
     pub(super) section: Option<Section>,
 }
 
@@ -116,6 +116,7 @@ impl Progress {
         estate: &EstateUpdate,
     ) -> Result<(), DeliveryError> {
         let (states, EstateUpdate { commit, position, status, .. }) = (sender.states(), estate);
+        let Some(status) = status else { return Ok(()) };
         if let Some(id) = self.tallies.last()
             && sender.outbox.has_combined_status(&commit.repository)
             && states.tally_members(id).await?.is_some()

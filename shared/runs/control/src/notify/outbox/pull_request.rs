@@ -64,8 +64,10 @@ pub(super) struct Posted {
 pub(super) struct WaitingPlan {
     pub(super) run: RunId,
     pub(super) plan_digest: String,
+    #[serde(default)]
+    pub(super) is_early: bool,
     /// Since when the comment has continuously shown the plan, in seconds since the epoch. `None` if the plan is left
-    /// out.
+    /// out or shortened.
     pub(super) shown: Option<i64>,
 }
 
@@ -111,7 +113,11 @@ impl PullRequest<'_> {
         let pushes = self.pushes(section.is_preview).await?;
         let new = StoredSection { position: position.clone(), section: section.clone() };
         let is_newer = |old: &StoredSection| {
-            position.is_before(&old.position) || new.rank(&pushes) < old.rank(&pushes)
+            // A retry may deliver a run's early plan after its final one.
+            let is_replaced = section.is_early && old.section.run == section.run;
+            is_replaced
+                || position.is_before(&old.position)
+                || new.rank(&pushes) < old.rank(&pushes)
         };
         let replace = |stored: &mut Option<StoredSection>| {
             if !stored.as_ref().is_some_and(is_newer) {
@@ -292,8 +298,9 @@ fn waiting_plans(
         let is_same = |it: &&WaitingPlan| it.run == run && it.plan_digest == plan_digest;
         let before = last.sent.waiting.get(&section.estate).filter(is_same);
         let since = before.filter(|_| !last.is_in_doubt()).and_then(|it| it.shown).unwrap_or(now);
-        let shown = comment.included.contains(&*section.estate).then_some(since);
-        Some((section.estate.clone(), WaitingPlan { run, plan_digest, shown }))
+        let is_whole = comment.included.contains(&*section.estate) && !section.is_shortened;
+        let (is_early, shown) = (section.is_early, is_whole.then_some(since));
+        Some((section.estate.clone(), WaitingPlan { run, plan_digest, is_early, shown }))
     };
     sections.iter().filter_map(waiting).collect()
 }

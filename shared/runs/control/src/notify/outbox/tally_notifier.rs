@@ -111,7 +111,7 @@ impl Notifier for TallyNotifier {
         let status = StatusUpdate::of(report, StatusKind::Estate);
         let estate = report.commit.clone().zip(status).map(|(commit, status)| {
             let (position, section) = (Position::of(state), Section::of(report, state));
-            Box::new(EstateUpdate { commit, position, status, section })
+            Box::new(EstateUpdate { commit, position, status: Some(status), section })
         });
         let retry = self.outbox.retry_for(report.status);
         publish(&self.outbox, progress, estate, retry).await.and(expected)

@@ -197,7 +197,8 @@ impl Team {
                     (PlanInvocation { run: run.clone(), early: true }, self.runner());
                 let plan = plan_early_or_finally(&self.scene.environment, invocation, &runner);
                 let response = json!(self.attempt("early plan", &name, async |_| plan.await)?);
-                self.observe(&run, Oracle::planned);
+                let now = self.clock.seconds();
+                self.observe(&run, |oracle, run| oracle.planned_early(run, now));
                 Stage::RenderEarly(response)
             }
             Stage::RenderEarly(response) => {

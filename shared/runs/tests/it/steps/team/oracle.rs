@@ -46,6 +46,7 @@ struct RunHistory {
     base: usize,
     /// When the plan was first shown for approval.
     presented: Option<i64>,
+    planned_early: Option<i64>,
 
     /// Whether a person who may approve it has done so, or has tried to when `api` died.
     is_approved: bool,
@@ -258,6 +259,11 @@ impl Oracle {
         self.history(&run.id).base = self.estates[run.estate].applied;
     }
 
+    pub(super) fn planned_early(&mut self, run: &Run, now: i64) {
+        self.planned(run);
+        self.history(&run.id).planned_early.get_or_insert(now);
+    }
+
     pub(super) fn rendering(&mut self, run: &Run) {
         let accepts_reviews = run.estate == REVIEWED && self.setup.has_approvals;
         let is_reviewed = accepts_reviews && run.is_full && self.is_reviewed(run);
@@ -354,17 +360,23 @@ impl Oracle {
         assert!(!is_innocent, "{who} is taken for an author: {run:?}");
     }
 
-    /// A comment approves only the plans of its own pull request's merge that were shown before it.
+    /// A comment approves only the plans of its own pull request's merge that were shown before it. Each run comes with
+    /// whether it has no final plan yet.
     pub(super) fn commented(
         &mut self,
         command: &Command,
-        waiting: &[Run],
+        waiting: &[(Run, bool)],
         response: Option<&Value>,
     ) {
         let words: Vec<&str> = command.text.split(' ').skip(2).collect();
         let is_valid = command.text.starts_with("plumb approve")
             && words.iter().all(|it| ESTATES.contains(it));
-        for run in waiting {
+        for (run, is_early) in waiting {
+            let history = self.history(&run.id);
+            let shown = if *is_early { history.planned_early } else { history.presented };
+            if *is_early && shown.is_none() {
+                continue;
+            }
             let hosted = self.host.lock();
             let pull_request = hosted.git.commits[self.last_merge(&hosted, run)].pull_request;
             drop(hosted);
@@ -372,15 +384,19 @@ impl Oracle {
                 && (words.is_empty() || words.contains(&ESTATES[run.estate]))
                 && pull_request == Some(command.pull_request)
                 && run.requester.is_none()
-                && self.runs[&run.id].presented.is_some_and(|shown| shown < command.written);
+                && shown.is_some_and(|shown| shown < command.written);
             let approved = response.map(|it| it["approved"].as_array());
             match approved.map(|runs| runs.is_some_and(|runs| runs.iter().any(|it| *it == *run.id)))
             {
                 Some(true) => {
                     assert!(is_meant, "{command:?} has approved an unrelated run: {run:?}");
-                    self.approved(run, command.by);
+                    match is_early {
+                        true => self.approved_early(run, command.by, true),
+                        false => self.approved(run, command.by),
+                    }
                     self.count("approvals in comments");
                 }
+                None if is_meant && *is_early => self.approved_early(run, command.by, false),
                 None if is_meant => self.may_have_approved(run, command.by),
                 _ => {}
             }

@@ -137,6 +137,9 @@ impl Team {
         let (meaning, request) = self.events[event].clone();
         let mut waiting = self.waiting();
         waiting.extend(self.machine.at(&Stage::Report(Outcome::Waiting, None)));
+        for stage in [Stage::Check, Stage::Wait, Stage::WaitingForRun, Stage::Plan] {
+            waiting.extend(self.machine.at(&stage));
+        }
         let response = self.invoke("api", &format!("event {event}"), self.answer(&request));
         let response = response.map(Result::unwrap);
         self.note(format!("event {event} is delivered: {}", json!(response)));
@@ -146,7 +149,8 @@ impl Team {
             }
             (Event::Comment(command), _) => {
                 waiting.retain(|run| self.is_deployed(run));
-                let waiting: Vec<_> = waiting.iter().map(|run| self.describe(run)).collect();
+                let describe = |run| (self.describe(run), self.state(run).plan.is_none());
+                let waiting: Vec<_> = waiting.iter().map(describe).collect();
                 self.oracle.commented(&command, &waiting, response.as_ref());
             }
             _ => {}

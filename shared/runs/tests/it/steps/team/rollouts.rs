@@ -136,6 +136,32 @@ fn one_approval_covers_an_estate_and_the_one_downstream_although_functions_die()
 }
 
 #[test]
+fn a_comment_approves_the_early_plans_that_were_shown_before_it() {
+    for (stages, steps) in
+        [(Stages::default(), [3, 3]), (Stages { own_approval: true, ..TWO_STAGES }, [2, 3])]
+    {
+        scenario(stages, |team| {
+            let tree = team.changing(&[GUARDED, REVIEWED, OPEN], 3);
+            let (number, _) = team.open("ada", Commit::new(team.head(), tree, "ada"));
+            let push = team.merge(&[number], MERGER, Method::Squash, 0);
+            let premature = team.comment(number, MERGER, "plumb approve");
+            team.handle(push);
+            let shown = team.host.lock().comments.last().unwrap().body.clone();
+            assert!(shown.contains("<code>reviewed</code>: Queued: "), "{shown}");
+            for refused in [premature, team.comment(number, "ada", "plumb approve")] {
+                assert_eq!(team.deliver(refused).unwrap()["approved"], json!([]));
+            }
+            // A stage with its own approval takes a second comment.
+            for open in steps {
+                let comment = team.comment(number, MERGER, "plumb approve");
+                team.handle(comment);
+                assert_eq!(team.first_inputs(), [3, 3, open]);
+            }
+        });
+    }
+}
+
+#[test]
 fn an_estate_whose_changes_differ_after_its_upstream_has_applied_asks_again() {
     scenario(Stages::default(), |team| {
         team.host.lock().git.reads_upstream = true;
