@@ -136,3 +136,22 @@ fn a_stage_that_could_not_be_kept_is_refused_with_the_reason() {
         assert!(error.to_string().contains(reason), "{reason}: {error}");
     }
 }
+
+#[test]
+fn a_role_stands_for_its_actions() {
+    let actions = |names: &str| {
+        let names: Vec<&str> = names.split(' ').collect();
+        let text = format!("{DEPLOYMENT}[principals.bob]\nestates = ['*']\nactions = {names:?}");
+        Deployment::parse(&text).map(|it| it.principals["bob"].actions.clone())
+    };
+    for (role, same) in [
+        ("reader", "read outputs resources"),
+        ("developer", "reader plan cancel drift target replace refresh variables new_estate"),
+        ("approver", "developer approve apply acknowledge adopt dismiss"),
+    ] {
+        assert_eq!(actions(role).unwrap(), actions(same).unwrap());
+    }
+    assert_eq!(actions("approver destroy upload events").unwrap().len(), 19);
+    let error = actions("admin").unwrap_err().to_string();
+    assert!(["`admin`", "`plan`", "`developer`"].iter().all(|it| error.contains(it)), "{error}");
+}

@@ -7,9 +7,6 @@ use project_settings::{EstateTable, Project};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// What a new principal may do. Uploads and the operations that destroy, target or edit records are left for an administrator to add.
-const ACTIONS: [&str; 9] =
-    ["read", "plan", "approve", "apply", "cancel", "new_estate", "drift", "outputs", "resources"];
 /// The width of comments.
 const WIDTH: usize = 120;
 pub(super) const WEBHOOK_SECRET: &str = "plumbline/webhook";
@@ -45,8 +42,8 @@ impl DeploymentSettings<'_> {
         text += &self.estates(&repository);
         for principal in &self.principals {
             text += &format!("\n[principals.{}]\nestates = [\"*\"]\n", key(principal));
-            text += "# To repair or acknowledge drift, add \"target\", \"refresh\" and \"acknowledge\".\n";
-            text += &format!("actions = {}\n", list(ACTIONS));
+            text += "# The roles are reader, developer and approver. None of them may \"destroy\" unless you add that.\n";
+            text += "actions = [\"approver\"]\n";
             text += "git_logins = []  # Logins and commit email addresses, to recognize authors\n";
         }
         for Source { include, exclude, mirror } in &self.sources {

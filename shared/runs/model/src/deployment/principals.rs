@@ -5,7 +5,9 @@ use crate::person::Person;
 use engine_model::environment::identifiers::Principal;
 use engine_model::record_format::key::EstateName;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::de::Error;
+use serde::de::value::StrDeserializer;
+use serde::{Deserialize, Deserializer};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
@@ -83,13 +85,70 @@ impl fmt::Display for Action {
     }
 }
 
+/// A name for a set of actions. No role has `destroy`, `upload` or `events`.
+#[derive(Clone, Copy, PartialEq, PartialOrd, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(title = "Roles")]
+enum Role {
+    /// `read`, `outputs` and `resources`.
+    Reader,
+    /// A reader's actions, and `plan`, `cancel`, `drift`, `target`, `replace`, `refresh`, `variables` and `new_estate`.
+    Developer,
+    /// A developer's actions, and `approve`, `apply`, `acknowledge`, `adopt` and `dismiss`.
+    Approver,
+}
+
+impl Role {
+    fn actions(self) -> Vec<Action> {
+        use Action::*;
+        let mut actions = vec![Read, Outputs, Resources];
+        if self >= Role::Developer {
+            actions.extend([Plan, Cancel, Drift, Target, Replace, Refresh, Variables, NewEstate]);
+        }
+        if self >= Role::Approver {
+            actions.extend([Approve, Apply, Acknowledge, Adopt, Dismiss]);
+        }
+        actions
+    }
+}
+
+/// A role or a single action.
+#[derive(JsonSchema)]
+#[schemars(untagged)]
+enum Grant {
+    Role(Role),
+    Action(Action),
+}
+
+// The derived implementation would not list the valid names in its error.
+impl<'de> Deserialize<'de> for Grant {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Grant, D::Error> {
+        let name = String::deserialize(deserializer)?;
+        let name = StrDeserializer::<serde::de::value::Error>::new(&name);
+        let role = Role::deserialize(name).map(Grant::Role);
+        role.or_else(|_| Action::deserialize(name).map(Grant::Action)).map_err(|error| {
+            D::Error::custom(format!("{error}, or the role `reader`, `developer` or `approver`"))
+        })
+    }
+}
+
+fn granted_actions<'de, D: Deserializer<'de>>(list: D) -> Result<BTreeSet<Action>, D::Error> {
+    let actions = |grant| match grant {
+        Grant::Role(role) => role.actions(),
+        Grant::Action(action) => vec![action],
+    };
+    Ok(Vec::<Grant>::deserialize(list)?.into_iter().flat_map(actions).collect())
+}
+
 /// The permissions of a principal. One that is not listed has none.
 #[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PrincipalTable {
     /// Names or patterns of estates; `"*"` for all.
     pub estates: BTreeSet<String>,
-    /// The actions that it may take on them.
+    /// What it may do to them, such as `["developer"]` or `["approver", "destroy"]`.
+    #[serde(deserialize_with = "granted_actions")]
+    #[schemars(with = "Vec<Grant>")]
     pub actions: BTreeSet<Action>,
     /// Its logins at the repository hosts, and the email addresses of its commits that a host
     /// cannot map to a login. They keep authors from approving their own changes, and authorise
