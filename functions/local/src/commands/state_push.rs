@@ -42,8 +42,7 @@ async fn push(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         true => PushRules::Forced,
         false => PushRules::Checked,
     };
-    let pushed = handlers::state_edits::push::push(&editor, name, &file, rules).await?;
-    session.reporter.report(pushed.warnings);
+    handlers::state_edits::push::push(&editor, name, &file, rules).await?;
     Ok(0)
 }
 

@@ -98,8 +98,7 @@ async fn new(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             terms: session.project()?.project.terms(),
             principal: session.principal(),
         };
-        let pushed = push::push(&editor, name, &file, PushRules::Checked).await?;
-        session.reporter.report(pushed.warnings);
+        push::push(&editor, name, &file, PushRules::Checked).await?;
     }
     Ok(0)
 }

@@ -143,14 +143,20 @@ fn a_contract_that_is_broken_later_stops_the_next_apply_and_no_plan() {
 }
 
 #[test]
-fn a_waiver_costs_a_line_in_every_run() {
+fn warnings_and_waivers_are_shown_on_first_use_and_not_in_every_run() {
     let server = BucketServer::start();
+    server.unset("policy");
     server.unset("versioning");
     let scene = scene(&bucket(&server, "allow_insecure = [\"versioning\"]"));
-    for arguments in [&["plan"][..], &["apply", "-auto-approve"], &["plan"]] {
+    let first = flat(&scene.succeed(&["plan"]).stdout);
+    assert!(
+        first.contains("allow_insecure waives versioning") && first.contains("tls_only"),
+        "{first}"
+    );
+    for arguments in [&["apply", "-auto-approve"][..], &["plan"]] {
         let ran = scene.succeed(arguments);
         let said = flat(&(ran.stdout + &ran.stderr));
-        assert!(said.contains("allow_insecure waives versioning"), "{arguments:?}: {said}");
+        assert!(!said.contains("Warning"), "{arguments:?}: {said}");
     }
     // Runs accept a waived setting, but `contract check` still fails.
     assert_eq!(scene.run(&["contract", "check"]).code, 1);

@@ -5,10 +5,9 @@ use backends::RunError;
 use backends::stores::ContractTerms;
 use engine_transaction::estate::{Estate, EstateError, EstateHeader};
 use language::diagnostics::Diagnostic;
-use records::contract::{self, Access, Note, Setting};
+use records::contract::{self, Access, Note};
 
-/// Checks the contract, if there is one, before records are written. Returns the warnings that the
-/// run must show.
+/// Checks the contract, if there is one, before records are written. Returns its warnings, which only migrations show.
 ///
 /// # Errors
 /// If the store violates the contract.
@@ -16,17 +15,6 @@ pub(crate) async fn assert(terms: Option<&ContractTerms>) -> Result<Vec<Diagnost
     let Some(terms) = terms else { return Ok(Vec::new()) };
     let notes = contract::assert(&*terms.contract, Access::Write, &terms.waivers).await?;
     Ok(warnings(notes))
-}
-
-/// One warning for each store requirement that `allow_insecure` waives. Used by runs that write no records, and therefore do not check
-/// the store's settings.
-pub(crate) fn reminders(terms: Option<&ContractTerms>) -> Vec<Diagnostic> {
-    let waived = terms.into_iter().flat_map(|terms| terms.waivers.iter());
-    let reminder = |setting: Setting| {
-        let text = format!("allow_insecure waives {setting}: {}", setting.protects());
-        warning(setting, text)
-    };
-    waived.map(reminder).collect()
 }
 
 /// Creates the estate if it does not exist. Returns no header if the credentials are read-only. The
@@ -60,9 +48,8 @@ pub async fn first_contact(
 }
 
 fn warnings(notes: Vec<Note>) -> Vec<Diagnostic> {
-    notes.into_iter().map(|note| warning(note.setting, note.text)).collect()
-}
-
-fn warning(setting: Setting, text: String) -> Diagnostic {
-    Diagnostic::warning(format!("Record store requirement: {setting}"), text)
+    let warning = |Note { setting, text, .. }| {
+        Diagnostic::warning(format!("Record store requirement: {setting}"), text)
+    };
+    notes.into_iter().map(warning).collect()
 }

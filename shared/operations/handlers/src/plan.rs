@@ -1,7 +1,7 @@
 //! Plans a configuration against an estate's records, and builds the saved plan.
 
 use crate::context::OperationContext;
-use crate::contract::{first_contact, reminders};
+use crate::contract::first_contact;
 use crate::drift::{ConfiguredCollector, complete_plan};
 use crate::refresh::{RefreshSettings, SuspectedDrift};
 use crate::source::{RootFolder, Source};
@@ -295,7 +295,7 @@ pub(crate) async fn first_reading(
     source: &Source,
     new_estate: NewEstate,
 ) -> Result<(EstateReading, Vec<Diagnostic>), RunError> {
-    let mut noticed = reminders(context.contract.as_ref());
+    let mut noticed = Vec::new();
     let mut reading = read_checked(context, source, new_estate).await?;
     if reading.header.is_none() {
         let (header, found) = first_contact(&context.estate, context.contract.as_ref()).await?;

@@ -171,7 +171,7 @@ pub async fn apply(
             return Ok(ApplyOutcome { applied, long_calls, ..rejected(saved, Vec::new()) });
         }
     }
-    diagnostics.extend(contract::assert(context.contract.as_ref()).await?);
+    contract::assert(context.contract.as_ref()).await?;
     let is_saved = digest != UNSAVED;
     let request = TransactionRequest {
         plan: saved.id.clone(),
