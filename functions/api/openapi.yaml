@@ -129,7 +129,7 @@ paths:
   /runs/{run}:
     get:
       operationId: showRun
-      summary: Show a run, as JSON or HTML
+      summary: Show the run with this ID or unique prefix, as JSON or HTML
       security:
         - sigv4: []
       parameters:
@@ -371,7 +371,7 @@ paths:
       security:
         - sigv4: []
       parameters:
-        - {name: commit, in: path, required: true, description: The full hash, schema: {type: string}}
+        - {name: commit, in: path, required: true, description: "The full hash, or a unique prefix among recent runs", schema: {type: string}}
         - {name: estate, in: query, description: Show only this estate and add the text of its early plan, schema: {type: string}}
       responses:
         "200":

@@ -1,6 +1,6 @@
 //! Interactive prompts.
 
-use crate::terminal;
+use crate::terminal::{self, Channel};
 use engine_model::environment::stop::{Stop, StopLevel};
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 use std::io::{self, BufRead, Write};
@@ -10,9 +10,14 @@ use tokio::signal::unix::{SignalKind, signal};
 ///
 /// # Errors
 /// If input ends, or the user interrupts.
-pub(crate) async fn ask(stop: &Stop, title: String, description: String) -> io::Result<String> {
+pub(crate) async fn ask(
+    stop: &Stop,
+    channel: Channel,
+    title: String,
+    description: String,
+) -> io::Result<String> {
     // A blocking read cannot be cancelled. The process exits without waiting for this thread.
-    let asking = move || terminal::ask(|| ask_at_terminal(&title, &description));
+    let asking = move || terminal::ask(|| ask_at_terminal(channel, &title, &description));
     let line = tokio::task::spawn_blocking(asking);
     tokio::select! {
         answer = line => answer.unwrap_or_else(|error| Err(io::Error::other(error))),
@@ -26,6 +31,7 @@ pub(crate) async fn ask(stop: &Stop, title: String, description: String) -> io::
 /// As [`ask`].
 pub(crate) async fn ask_secret(
     stop: &Stop,
+    channel: Channel,
     title: String,
     description: String,
 ) -> io::Result<String> {
@@ -37,7 +43,7 @@ pub(crate) async fn ask_secret(
     // ends.
     let _hidden = Hidden::begin();
     tokio::select! {
-        answer = ask(stop, title, description) => answer,
+        answer = ask(stop, channel, title, description) => answer,
         _ = interrupt.recv() => Err(io::ErrorKind::Interrupted.into()),
         _ = terminate.recv() => Err(io::ErrorKind::Interrupted.into()),
     }
@@ -64,18 +70,20 @@ impl Drop for Hidden {
     }
 }
 
-fn ask_at_terminal(title: &str, description: &str) -> io::Result<String> {
-    let mut out = io::stdout().lock();
+fn ask_at_terminal(channel: Channel, title: &str, description: &str) -> io::Result<String> {
+    let out: &mut dyn Write = match channel {
+        Channel::Stdout => &mut io::stdout(),
+        Channel::Stderr => &mut io::stderr(),
+    };
     writeln!(out, "{title}")?;
     for line in description.lines() {
         writeln!(out, "  {line}")?;
     }
     write!(out, "\n  Enter a value: ")?;
     out.flush()?;
-    drop(out);
     let mut line = String::new();
     let read = io::stdin().lock().read_line(&mut line)?;
-    writeln!(io::stdout().lock())?;
+    writeln!(out)?;
     match read {
         0 => Err(io::ErrorKind::UnexpectedEof.into()),
         _ => Ok(line.trim().to_owned()),

@@ -4,7 +4,7 @@ use crate::advice::Advice;
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::UsageError;
-use crate::terminal;
+use crate::terminal::{self, Channel};
 use engine_model::environment::clock::Clock;
 use engine_model::environment::hooks::Hook;
 use engine_model::plan::Plan;
@@ -43,7 +43,7 @@ pub(crate) struct Reporter {
     pub(crate) advice: Advice,
     out: SharedWriter,
     compact_warnings: bool,
-    answers_only: bool,
+    pub(crate) messages: Channel,
     /// The live progress lines, if output goes to an interactive terminal.
     live: Option<(Arc<Board>, LiveTerminal)>,
 }
@@ -54,9 +54,8 @@ pub(crate) struct OutputOptions {
     pub(crate) json: bool,
     pub(crate) no_colour: bool,
     pub(crate) compact_warnings: bool,
-    /// Only the command's result goes to standard output. There is no progress, and warnings go to
-    /// standard error.
-    pub(crate) answers_only: bool,
+    /// Where warnings, notes and prompts go as text. Progress is shown only on standard output.
+    pub(crate) messages: Channel,
     /// Whether the command plans or applies, and so can show live progress.
     pub(crate) works: bool,
 }
@@ -97,8 +96,8 @@ impl Reporter {
         };
         let text =
             TextOptions { colour, width: width(), in_automation: environment.in_automation() };
-        let OutputOptions { compact_warnings, answers_only, .. } = output_options;
-        Reporter { output_format, text, advice, out, compact_warnings, answers_only, live }
+        let OutputOptions { compact_warnings, messages, .. } = output_options;
+        Reporter { output_format, text, advice, out, compact_warnings, messages, live }
     }
 
     /// The hook that prints the engine's progress.
@@ -112,9 +111,9 @@ impl Reporter {
     /// All hooks for the engine, including that of the live progress. Empty if progress is not
     /// shown.
     pub(crate) fn hooks(&self) -> Vec<Arc<dyn Hook>> {
-        match self.answers_only {
-            true => Vec::new(),
-            false => {
+        match (&self.output_format, self.messages) {
+            (OutputFormat::Human(_), Channel::Stderr) => Vec::new(),
+            _ => {
                 let board = self.live.iter().map(|(board, _)| -> Arc<dyn Hook> { board.clone() });
                 std::iter::once(self.hook()).chain(board).collect()
             }
@@ -170,10 +169,10 @@ impl Reporter {
         });
     }
 
-    /// Prints text, or sends it as a log message in the JSON stream.
+    /// Prints a message for people, or sends it as a log message in the JSON stream.
     pub(crate) fn say(&self, text: &str) {
         match &self.output_format {
-            OutputFormat::Human(_) => self.print(text),
+            OutputFormat::Human(_) => self.write_to(self.messages, text.as_bytes()),
             OutputFormat::Json(stream) => stream.log(text.trim()),
         }
     }
@@ -191,8 +190,7 @@ impl Reporter {
         let _ = write(&mut out).and_then(|()| out.flush());
     }
 
-    /// Prints errors to standard error and warnings to standard output, or all of them to the JSON
-    /// stream.
+    /// Prints errors to standard error and warnings with the other messages, or all of them to the JSON stream.
     pub(crate) fn diagnostics(&self, diagnostics: &Diagnostics, sources: &Sources) {
         if diagnostics.is_empty() {
             return;
@@ -202,36 +200,36 @@ impl Reporter {
         }
         let (errors, warnings): (Vec<Diagnostic>, Vec<Diagnostic>) =
             diagnostics.iter().cloned().partition(Diagnostic::is_error);
-        let options = DiagnosticOptions { colour: self.text.colour, width: self.text.width };
         let warnings = grouped(warnings.into_iter().collect(), sources);
         match self.compact_warnings && errors.is_empty() && !warnings.is_empty() {
-            true if self.answers_only => to_stderr(&compact(&warnings, sources)),
-            true => self.print(&compact(&warnings, sources)),
+            true => self.say(&compact(&warnings, sources)),
             false => {
                 let warnings = warnings.into_iter().map(WarningGroup::into_one).collect();
-                match self.answers_only {
-                    true => {
-                        let mut text = Vec::new();
-                        let _ = write_text(&warnings, sources, options, &mut text);
-                        terminal::write_error(&text);
-                    }
-                    false => self.write(|out| write_text(&warnings, sources, options, out)),
-                }
+                self.write_diagnostics(self.messages, &warnings, sources);
             }
         }
         let more = errors.len().saturating_sub(SHOWN_ERRORS);
         let errors: Diagnostics = errors.into_iter().take(SHOWN_ERRORS).collect();
-        let colour = match io::stderr().is_terminal() {
-            true => options.colour,
-            false => Colour::Plain,
-        };
-        let mut text = Vec::new();
-        let options = DiagnosticOptions { colour, ..options };
-        if write_text(&errors, sources, options, &mut text).is_ok() {
-            terminal::write_error(&text);
-        }
+        self.write_diagnostics(Channel::Stderr, &errors, sources);
         if more > 0 {
             to_stderr(&format!("\n{more} more errors are not shown. Fix these first.\n"));
+        }
+    }
+
+    fn write_diagnostics(&self, channel: Channel, diagnostics: &Diagnostics, sources: &Sources) {
+        let is_redirected = channel == Channel::Stderr && !io::stderr().is_terminal();
+        let colour = if is_redirected { Colour::Plain } else { self.text.colour };
+        let (options, mut text) =
+            (DiagnosticOptions { colour, width: self.text.width }, Vec::new());
+        if write_text(diagnostics, sources, options, &mut text).is_ok() {
+            self.write_to(channel, &text);
+        }
+    }
+
+    fn write_to(&self, channel: Channel, text: &[u8]) {
+        match channel {
+            Channel::Stdout => self.write(|out| out.write_all(text)),
+            Channel::Stderr => terminal::write_error(text),
         }
     }
 

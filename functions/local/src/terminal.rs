@@ -50,6 +50,14 @@ pub(crate) fn size() -> Size {
     }
 }
 
+/// One of the two standard output streams.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Channel {
+    Stdout,
+    #[default]
+    Stderr,
+}
+
 /// Writes to standard error. That is usually the same terminal, so the progress lines are cleared
 /// first.
 pub(crate) fn write_error(text: &[u8]) {

@@ -137,8 +137,8 @@ async fn ask(
         let answer = match variable.is_some_and(|it| it.sensitive || it.ephemeral)
             && io::stdin().is_terminal()
         {
-            true => prompt::ask_secret(stop, title, description).await,
-            false => prompt::ask(stop, title, description).await,
+            true => prompt::ask_secret(stop, session.reporter.messages, title, description).await,
+            false => prompt::ask(stop, session.reporter.messages, title, description).await,
         };
         let answer = answer.map_err(|error| {
             Diagnostic::error(

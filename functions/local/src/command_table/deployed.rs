@@ -1,6 +1,6 @@
 //! Commands that start, inspect and approve runs, mostly on a deployment.
 
-use super::entry::{Candidates, Command, FlagEntry};
+use super::entry::{Candidates, Command, FlagEntry, Prints};
 use super::terminal_flags::{DOCUMENT, NO_COLOR, NO_INPUT};
 use crate::flags::Flag;
 
@@ -122,6 +122,7 @@ const FOLLOW: FlagEntry = FlagEntry::switch(
 pub(super) const COMMANDS: &[Command] = &[
     Command {
         name: "drift",
+        prints: Prints::Data,
         does: "Show which estates have drifted, and since when",
         usage: "[options]",
         about: "Shows the results of a deployment's drift scans: which estates differ from real infrastructure, since when and how often, and which could not be checked.\n\nWithout a deployment, it plans each estate of plumb.toml from this machine, or only the one that -estate names, and exits with 1 if one cannot be checked. The estates must be initialized. Nothing is changed.",
@@ -144,6 +145,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "serve",
+        prints: Prints::Messages,
         does: "Run a deployment on this machine, without AWS",
         usage: "[options]",
         about: "Serves the deployment's API and executes its runs in this process. Records are stored in the directory set in plumb.toml.\n\nThe server keeps its files in .plumb/serve, next to plumb.toml: deployment.toml defines repositories and permissions, and secrets/ and tokens/ hold credentials. Interrupted runs resume when the server restarts. To use it from other commands, pass -remote=URL and set PLUMB_TOKEN.",
@@ -164,9 +166,10 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "submit",
+        prints: Prints::Messages,
         does: "Start a run for a branch, tag, commit or source archive",
         usage: "[options] [BRANCH | TAG | COMMIT]",
-        about: "Starts a run on a deployment that plans the estate at a branch, tag or commit, or from the source archive given with -bundle.\n\nGive a commit as its full hash; it must be on the estate's branch. With -apply, a branch or tag must also point to a commit on that branch.\n\nOptions such as -destroy and -target each need their own permission, and a run with any of them is applied only after an approval. With these options, the revision defaults to the estate's branch.",
+        about: "Starts a run on a deployment that plans the estate at a branch, tag or commit, or from the source archive given with -bundle.\n\nCOMMIT is a hash, a unique prefix or a Git revision such as HEAD~1, and must be on the estate's branch. With -apply, a branch or tag must also point to a commit on that branch.\n\nOptions such as -destroy and -target each need their own permission, and a run with any of them is applied only after an approval. With these options, the revision defaults to the estate's branch.",
         flags: &[
             REMOTE,
             OPERATIONS,
@@ -195,6 +198,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "inspect",
+        prints: Prints::Data,
         does: "Show an estate's outputs, resources, dependencies or journal",
         usage: "[options] outputs | resources | dependencies | journal [YYYY-MM]",
         about: "Shows what a deployment knows about the estate, without access to its records. Outputs and resources are as the last run of its branch saw them, with sensitive values masked. The journal lists who requested which day-two operations in a month.",
@@ -206,6 +210,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "search",
+        prints: Prints::Data,
         does: "Find resources in all estates by address, ID or ARN",
         usage: "[options] TEXT",
         about: "Lists the estate, address and ARN or ID of each matching resource, exact matches first. TEXT is an address, an ID or an ARN, or whole words that follow each other in one. Case and punctuation do not matter. It covers the estates of a deployment on which you have the actions \"read\" and \"resources\", or only the one that -estate names.",
@@ -214,6 +219,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "logs",
+        prints: Prints::Data,
         does: "Show the output of a run",
         usage: "[options] RUN",
         about: "Shows the plan, check results and errors of a run on a deployment, and the progress of each resource so far. Sensitive values are masked.",
@@ -222,6 +228,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "approve",
+        prints: Prints::Messages,
         does: "Approve the plan of a run",
         usage: "[options] RUN",
         about: "Shows the plan of a run that is waiting for approval, asks for confirmation, and approves exactly that plan.",
@@ -230,9 +237,10 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "rollout",
+        prints: Prints::Messages,
         does: "Show the runs of a commit, or approve them together",
         usage: "[options] [COMMIT]",
-        about: "Lists the estates of a commit in the order in which they are applied, with their changes and what each waits for. COMMIT is a full hash, or any name that git knows in this repository. The default is HEAD.",
+        about: "Lists the estates of a commit in the order in which they are applied, with their changes and what each waits for. COMMIT is a hash, a unique prefix or a Git revision. The default is HEAD.",
         flags: &[
             REMOTE,
             &[
@@ -248,6 +256,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "reject",
+        prints: Prints::Messages,
         does: "Reject the plan of a run",
         usage: "[options] RUN",
         about: "Shows the plan of a run that is waiting for approval, asks for confirmation, and rejects that plan.",
@@ -256,6 +265,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "cancel",
+        prints: Prints::Messages,
         does: "Cancel a run",
         usage: "[options] RUN",
         about: "Cancels a run on a deployment. A run that has started to change infrastructure cannot be cancelled; use \"plumb stop\".",
@@ -264,6 +274,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "stop",
+        prints: Prints::Messages,
         does: "Stop a run, even while it applies",
         usage: "[options] RUN",
         about: "Stops a run on a deployment. Provider calls and provisioners in flight finish and are recorded, and no new one starts. If changes remain, the run fails with the code \"stopped\". A run that has not started applying is cancelled.",
@@ -272,6 +283,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "retry",
+        prints: Prints::Messages,
         does: "Repeat a run that did not succeed",
         usage: "[options] RUN",
         about: "Starts a new run with the source and options of a run that has failed, timed out, or was rejected, declined or cancelled. The new run plans again, and needs the same permissions and approval as if you had submitted it.",
@@ -280,6 +292,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "runs list",
+        prints: Prints::Data,
         does: "List the runs of this estate",
         usage: "[options]",
         about: "Lists the runs of this estate, oldest first, with their time, author, outcome and commit: the applies in its records, and the newest runs of the deployment if there is one. With -remote, it lists only those of the deployment.\n\nWith -json, it prints one source: the records if there are any and -remote is not given, and otherwise the deployment's runs.",
@@ -288,9 +301,10 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "runs show",
+        prints: Prints::Data,
         does: "Show a run, its attempts and the result of each change",
         usage: "[options] RUN",
-        about: "Shows a run, its attempts and the result of each change. RUN is a run ID from \"plumb runs list\". Without -remote, the records are searched first, and RUN can also be a plan ID, or a unique prefix of either.",
+        about: "Shows a run, its attempts and the result of each change. Without -remote, the records are searched first, and RUN can also be a plan ID.",
         flags: &[REMOTE, PAGE],
         arguments: &[Candidates::None],
     },

@@ -6,6 +6,7 @@ use crate::flags::Flag;
 pub(crate) struct Command {
     /// The name as it is typed, such as `state list`.
     pub(crate) name: &'static str,
+    pub(crate) prints: Prints,
     /// A one-line summary, without a full stop.
     pub(crate) does: &'static str,
     /// The arguments as the usage line shows them: `[options] ADDRESS`.
@@ -16,6 +17,18 @@ pub(crate) struct Command {
     pub(crate) flags: &'static [&'static [FlagEntry]],
     /// What to complete for each positional argument. The last entry applies to all further ones.
     pub(crate) arguments: &'static [Candidates],
+}
+
+/// What a command writes to standard output.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Prints {
+    /// Only its result. Warnings, notes and prompts go to standard error.
+    #[default]
+    Data,
+    /// Text for people, including warnings. With `-json` it prints data.
+    Messages,
+    /// Text for people, or with `-json` Terraform's stream of messages. Both include warnings.
+    Progress,
 }
 
 impl Command {

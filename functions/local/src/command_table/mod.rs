@@ -11,7 +11,7 @@ mod shells;
 mod state_history;
 mod terminal_flags;
 
-pub(crate) use entry::{Candidates, Command, FlagEntry};
+pub(crate) use entry::{Candidates, Command, FlagEntry, Prints};
 pub(crate) use sections::sections;
 
 use crate::flags::Flag;

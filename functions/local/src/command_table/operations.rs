@@ -1,7 +1,7 @@
 //! Commands that initialize, validate, plan and apply, and the flags that other commands share.
 
 use super::deployed::REMOTE_APPLY;
-use super::entry::{Candidates, Command, FlagEntry};
+use super::entry::{Candidates, Command, FlagEntry, Prints};
 use super::terminal_flags::{DOCUMENT, NO_COLOR, NO_INPUT, STREAM};
 use crate::flags::Flag;
 
@@ -173,6 +173,7 @@ pub(super) const TESTS: FlagEntry = FlagEntry::value(
 pub(super) const COMMANDS: &[Command] = &[
     Command {
         name: "init",
+        prints: Prints::Progress,
         does: "Prepare the working directory for other commands",
         usage: "[options]",
         about: "Installs the required modules and providers, and locks the providers' versions and checksums in .terraform.lock.hcl.",
@@ -237,7 +238,8 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "validate",
-        does: "Check the configuration, or whether a saved plan can still be applied",
+        prints: Prints::Messages,
+        does: "Check the configuration, or whether a saved plan is still valid",
         usage: "[options]",
         about: "Checks the configuration and its test files for errors.\n\nWith -plan, runs the same checks on a saved plan as \"plumb apply\" does, against the current state and real infrastructure. Changes nothing.",
         flags: &[
@@ -262,6 +264,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "query",
+        prints: Prints::Progress,
         does: "Search for existing infrastructure, managed or not",
         usage: "[options]",
         about: "Runs the list blocks in the *.tfquery.hcl and *.tfquery.json files of the working directory, and shows the identity and name of each object found. Changes nothing.",
@@ -283,6 +286,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "test",
+        prints: Prints::Progress,
         does: "Run the tests of a module",
         usage: "[options]",
         about: "Executes the run blocks in the *.tftest.hcl and *.tftest.json files of the working directory and of tests/, in order.\n\nTests create real infrastructure unless providers are mocked. It is tracked only in memory, and destroyed at the end of each test file.",
@@ -314,6 +318,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "plan",
+        prints: Prints::Progress,
         does: "Show changes required by the current configuration",
         usage: "[options]",
         about: "",
@@ -351,6 +356,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "apply",
+        prints: Prints::Progress,
         does: "Create or update infrastructure",
         usage: "[options] [PLAN]",
         about: "Creates a plan, asks for approval, and applies it.\n\nIf PLAN is a file saved by \"plumb plan -out=FILE\", checks that the plan is still valid and applies exactly its changes, without a prompt.",
@@ -370,6 +376,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "destroy",
+        prints: Prints::Progress,
         does: "Destroy previously-created infrastructure",
         usage: "[options]",
         about: "",
@@ -386,6 +393,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "explain",
+        prints: Prints::Data,
         does: "Explain why a resource instance is changed, replaced or read",
         usage: "[options] ADDRESS [PLAN]",
         about: "Explains the planned action for a resource instance, or why there is none: which attributes differ, where their values come from in the configuration, what else changes as a result, and what is checked before the apply.\n\nExplains the saved plan PLAN if one is given, and a new, unsaved plan otherwise. Changes nothing.",
@@ -394,6 +402,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "refresh",
+        prints: Prints::Progress,
         does: "Update the state to match real infrastructure",
         usage: "[options]",
         about: "Updates the state to match real infrastructure, like \"plumb apply -refresh-only -auto-approve\", and shows the outputs.",
@@ -402,6 +411,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "show",
+        prints: Prints::Data,
         does: "Show the current state or a saved plan",
         usage: "[options] [FILE]",
         about: "Shows the saved plan or state file in FILE, or the current state. In a terminal, long output goes through the pager set in PAGER (less by default).",
@@ -433,6 +443,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "output",
+        prints: Prints::Data,
         does: "Show output values of the root module",
         usage: "[options] [NAME]",
         about: "",
@@ -453,6 +464,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "console",
+        prints: Prints::Data,
         does: "Evaluate expressions interactively",
         usage: "[options]",
         about: "Evaluates expressions against the configuration and the current state. If input is piped, evaluates every line and prints the last result. Changes nothing.",

@@ -1,6 +1,6 @@
 //! Commands for formatting, modules, providers and registry logins.
 
-use super::entry::{Candidates, Command, FlagEntry};
+use super::entry::{Candidates, Command, FlagEntry, Prints};
 use super::operations::{TESTS, VARIABLES};
 use super::terminal_flags::{DOCUMENT, NO_COLOR, QUIET};
 use crate::flags::Flag;
@@ -22,6 +22,7 @@ const PLATFORM: FlagEntry = FlagEntry::value(
 pub(super) const COMMANDS: &[Command] = &[
     Command {
         name: "login",
+        prints: Prints::Messages,
         does: "Save an API token for a host",
         usage: "[HOST]",
         about: "Prompts for an API token for a host (app.terraform.io by default). Saves it in ~/.terraform.d/credentials.tfrc.json, or with the credentials helper set in the CLI configuration.",
@@ -30,6 +31,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "logout",
+        prints: Prints::Messages,
         does: "Remove the saved API token for a host",
         usage: "[HOST]",
         about: "Removes the API token that \"plumb login\" or \"terraform login\" saved for a host (app.terraform.io by default). The token stays valid until you revoke it on that host.",
@@ -38,6 +40,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "fmt",
+        prints: Prints::Data,
         does: "Format configuration files in the canonical style",
         usage: "[options] [FILE | DIRECTORY | -]...",
         about: "Formats .tf, .tfvars, .tftest.hcl, .tfmock.hcl and .tfquery.hcl files in the canonical style. Formats the working directory unless you name files or directories; \"-\" reads standard input. JSON files are not changed.",
@@ -56,6 +59,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "get",
+        prints: Prints::Messages,
         does: "Install the modules that the configuration calls",
         usage: "[options]",
         about: "",
@@ -74,6 +78,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "graph",
+        prints: Prints::Data,
         does: "Print the dependency graph in DOT format",
         usage: "[options]",
         about: "Prints the resources of the configuration and their dependencies in the DOT format of Graphviz.",
@@ -104,6 +109,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "metadata functions",
+        prints: Prints::Data,
         does: "Print the signatures of all functions as JSON",
         usage: "-json",
         about: "",
@@ -112,6 +118,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "modules",
+        prints: Prints::Data,
         does: "Show which modules the configuration calls, and their versions",
         usage: "[options]",
         about: "",
@@ -120,6 +127,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "providers",
+        prints: Prints::Data,
         does: "Show which modules require which providers",
         usage: "[options]",
         about: "",
@@ -128,6 +136,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "providers lock",
+        prints: Prints::Messages,
         does: "Add provider checksums to the lock file, for any platform",
         usage: "[options] [PROVIDER]...",
         about: "Fetches the signed checksums of the required providers from their origin registries and writes them to .terraform.lock.hcl. Ignores the installation methods in the CLI configuration, and installs nothing.",
@@ -156,6 +165,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "providers mirror",
+        prints: Prints::Messages,
         does: "Copy the required providers into a directory",
         usage: "[options] DIRECTORY",
         about: "Downloads the required providers from their origin registries into a directory. Use the directory as a filesystem mirror, or serve it over HTTPS as a network mirror.\n\nTo fill the mirror of a deployment, give s3://BUCKET/providers as DIRECTORY and add -platform=linux_arm64.",
@@ -174,6 +184,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "providers schema",
+        prints: Prints::Data,
         does: "Print the schemas of the required providers as JSON",
         usage: "-json",
         about: "",

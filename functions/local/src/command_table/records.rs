@@ -1,6 +1,6 @@
 //! Commands that read, edit and migrate the state, and manage workspaces.
 
-use super::entry::{Candidates, Command, FlagEntry};
+use super::entry::{Candidates, Command, FlagEntry, Prints};
 use super::operations::{BACKEND_VARIABLES, LOCKS, STATE_FILE, VARIABLES};
 use super::state_history;
 use super::terminal_flags::{DOCUMENT, NO_COLOR, NO_INPUT, QUIET};
@@ -29,6 +29,7 @@ const PLAIN: &[FlagEntry] = &[NO_COLOR];
 pub(super) const COMMANDS: &[Command] = &[
     Command {
         name: "adopt",
+        prints: Prints::Messages,
         does: "Record an object that an interrupted run left untracked",
         usage: "[options] ADDRESS [ID]",
         about: "Adds an object to the state after an apply was interrupted or conflicted with another run.\n\nIf a create is in doubt (it was interrupted, and the object may exist), give the ID of the object. Without an ID, records a conflicting result: one that a run stored separately because another run had changed the record. To discard instead, use \"plumb dismiss\".",
@@ -55,6 +56,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "dismiss",
+        prints: Prints::Messages,
         does: "Discard an in-doubt create or a conflicting result",
         usage: "[options] ADDRESS",
         about: "Confirms that an interrupted create left no object to manage. Also discards conflicting results: those that a run stored separately because another run had changed the record.\n\nNo infrastructure is deleted: if an object exists, it stays untracked. To track it instead, use \"plumb adopt\". Fails while the create could still complete.",
@@ -71,6 +73,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "contract check",
+        prints: Prints::Messages,
         does: "Check that the record store is configured safely",
         usage: "[options]",
         about: "Checks every required setting of the record store in plumb.toml, and shows what each protects and how to fix it. Exits with 1 if any check fails, including one that allow_insecure waives.",
@@ -79,6 +82,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "force-release",
+        prints: Prints::Messages,
         does: "Release the claims of a crashed run without waiting",
         usage: "[options] PLAN",
         about: "Releases the resource instances that a crashed run has claimed, without waiting for its lease to expire. Use it only if you are sure that the run has stopped. This replaces \"terraform force-unlock\".\n\nPLAN is the plan ID or run ID from the error message, or a unique prefix. If the run is in fact still active, it starts no more changes, and its results are stored as conflicting results for \"plumb adopt\".",
@@ -87,6 +91,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "import",
+        prints: Prints::Messages,
         does: "Import an existing object into the state",
         usage: "[options] ADDRESS ID",
         about: "Reads the existing object with this ID through its provider, and records it as the resource instance ADDRESS. The resource must be declared in the configuration.",
@@ -104,6 +109,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "migrate",
+        prints: Prints::Messages,
         does: "Migrate a Terraform state into Plumbline",
         usage: "[options]",
         about: "Copies the Terraform state of the selected workspace into the record store and verifies the copy. Reads the local state file, or the configuration's cloud block or s3, gcs, azurerm, remote, http or kubernetes backend. There, it holds Terraform's lock, keeps a backup, and leaves a pointer to the records in the state. Other states are not modified.\n\nIt is safe to run again, which also adds a missing pointer. To go back to Terraform, use -back.",
@@ -134,6 +140,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "migrate-store",
+        prints: Prints::Messages,
         does: "Move an estate's records to another record store",
         usage: "-from=PLACE [options]",
         about: "Copies an estate's records from the store given with -from to the store set in plumb.toml, verifies the copy, and seals the old store against further use. It is safe to run again after an interruption.",
@@ -158,6 +165,7 @@ pub(super) const COMMANDS: &[Command] = &[
     state_history::HISTORY,
     Command {
         name: "state list",
+        prints: Prints::Data,
         does: "List resource instances in the state",
         usage: "[options] [ADDRESS]...",
         about: "Lists the resource instances in the state. Give addresses to list only those modules or resources.",
@@ -178,6 +186,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "state mv",
+        prints: Prints::Messages,
         does: "Move an item in the state to another address",
         usage: "[options] SOURCE DESTINATION",
         about: "Moves a resource instance, a resource or a whole module to another address in the state. Real infrastructure is not changed.",
@@ -191,6 +200,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "state pull",
+        prints: Prints::Data,
         does: "Print the state as a Terraform state file",
         usage: "[options]",
         about: "",
@@ -211,6 +221,7 @@ pub(super) const COMMANDS: &[Command] = &[
     state_history::PURGE,
     Command {
         name: "state push",
+        prints: Prints::Messages,
         does: "Replace the state with a Terraform state file",
         usage: "[options] FILE",
         about: "Replaces all records of the estate with the contents of a Terraform state file; \"-\" reads standard input. Fails if the file has a different lineage or is older than the current state. It is safe to run again after an interruption.",
@@ -230,6 +241,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "state replace-provider",
+        prints: Prints::Messages,
         does: "Replace a provider in the state",
         usage: "[options] FROM TO",
         about: "Changes the provider source address from FROM to TO for all resources in the state.",
@@ -245,6 +257,7 @@ pub(super) const COMMANDS: &[Command] = &[
     state_history::RETENTION,
     Command {
         name: "state rm",
+        prints: Prints::Messages,
         does: "Remove instances from the state without destroying them",
         usage: "[options] ADDRESS...",
         about: "Removes resource instances, resources or modules from the state. The real objects are not destroyed, and are no longer managed.",
@@ -258,6 +271,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "state show",
+        prints: Prints::Data,
         does: "Show a resource instance in the state",
         usage: "[options] ADDRESS",
         about: "",
@@ -266,6 +280,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "taint",
+        prints: Prints::Messages,
         does: "Mark a resource instance for replacement",
         usage: "[options] ADDRESS",
         about: "Marks a resource instance as tainted, so that the next apply replaces it.",
@@ -274,6 +289,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "untaint",
+        prints: Prints::Messages,
         does: "Remove the tainted mark from a resource instance",
         usage: "[options] ADDRESS",
         about: "Removes the tainted mark from a resource instance, so that the next apply does not replace it for that reason.",
@@ -282,6 +298,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "workspace delete",
+        prints: Prints::Messages,
         does: "Delete a workspace",
         usage: "[options] NAME",
         about: "Deletes a workspace and its records.",
@@ -298,6 +315,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "workspace list",
+        prints: Prints::Data,
         does: "List workspaces",
         usage: "",
         about: "",
@@ -306,6 +324,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "workspace new",
+        prints: Prints::Messages,
         does: "Create a workspace and switch to it",
         usage: "[options] NAME",
         about: "Creates a workspace and switches to it. Each workspace is a separate estate that uses the same configuration.",
@@ -324,6 +343,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "workspace select",
+        prints: Prints::Messages,
         does: "Switch to another workspace",
         usage: "[options] NAME",
         about: "",
@@ -337,6 +357,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "workspace show",
+        prints: Prints::Data,
         does: "Show the name of the current workspace",
         usage: "",
         about: "",

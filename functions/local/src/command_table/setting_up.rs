@@ -1,11 +1,12 @@
 //! The commands that set up a deployment and check it.
 
-use super::entry::{Candidates, Command, FlagEntry};
+use super::entry::{Candidates, Command, FlagEntry, Prints};
 use super::terminal_flags::{DOCUMENT, NO_COLOR};
 
 pub(super) const COMMANDS: &[Command] = &[
     Command {
         name: "setup",
+        prints: Prints::Messages,
         does: "Write plumb.toml and deployment.toml for a repository",
         usage: "[options]",
         about: "Finds the root modules and Terragrunt units of the git repository, their environments, backends, providers and dependencies, and writes the settings for \"plumb serve\" or, with -bucket, for a deployment on AWS. An estate whose state it can only guess is written as a comment.\n\nA file that exists is kept unless -overwrite names it. If plumb.toml is kept, deployment.toml is written for the estates in it.",
@@ -46,6 +47,7 @@ pub(super) const COMMANDS: &[Command] = &[
     },
     Command {
         name: "doctor",
+        prints: Prints::Messages,
         does: "Check the set-up of a deployment",
         usage: "[options]",
         about: "Checks the settings, secrets, repository tokens, providers, tools and record store of \"plumb serve\" or of a stack. Fetches each estate from its branch, loads it and checks its state, without starting a run. Prints a fix for each problem, and exits with 1 if a check fails.\n\nA stack's bucket, secrets and states are read with your AWS credentials, not with the roles of its functions.",

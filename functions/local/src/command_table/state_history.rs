@@ -1,6 +1,6 @@
 //! Commands that show, restore and purge the history of the state.
 
-use super::entry::{Candidates, Command, FlagEntry};
+use super::entry::{Candidates, Command, FlagEntry, Prints};
 use super::operations::{BACKEND_VARIABLES, LOCKS};
 use super::terminal_flags::{DOCUMENT, NO_COLOR};
 
@@ -8,6 +8,7 @@ const AUTO_APPROVE: FlagEntry = FlagEntry::switch("auto-approve", "Skip the appr
 
 pub(super) const HISTORY: Command = Command {
     name: "state history",
+    prints: Prints::Data,
     does: "Show how the state has changed",
     usage: "[options] [ADDRESS]...",
     about: "Lists the runs that the history keeps, oldest first, with who started each, its commit, and the records and attributes that it changed. Values are never shown. Give modules, resources, instances or output.NAME to list only their changes.",
@@ -17,6 +18,7 @@ pub(super) const HISTORY: Command = Command {
 
 pub(super) const PURGE: Command = Command {
     name: "state purge",
+    prints: Prints::Messages,
     does: "Remove earlier values from the history",
     usage: "[options] [ADDRESS]...",
     about: "Removes the earlier values of the given modules, resources, instances or outputs (output.NAME) from the history, for example after a secret has leaked. Without an address, removes the whole history. Current values are kept. This cannot be undone.",
@@ -26,6 +28,7 @@ pub(super) const PURGE: Command = Command {
 
 pub(super) const RESTORE: Command = Command {
     name: "state restore",
+    prints: Prints::Messages,
     does: "Put the state back as it was after an earlier run",
     usage: "-to=RUN [options] [ADDRESS]...",
     about: "Shows how the records differ from an earlier state and, once approved, puts them back. Give modules, resources, instances or output.NAME to restore only those. Damaged and vanished records are repaired. Real infrastructure is not changed.\n\nA restore is a run in the history, so it can be undone. It is safe to run again after an interruption.",
@@ -49,6 +52,7 @@ pub(super) const RESTORE: Command = Command {
 
 pub(super) const RETENTION: Command = Command {
     name: "state retention",
+    prints: Prints::Messages,
     does: "Show or set how long the history keeps replaced values",
     usage: "[options] [DURATION]",
     about: "Shows how long the history keeps a value after it was replaced, or sets it to a duration such as 30d. The default is 90d. The setting is stored with the estate's records.",

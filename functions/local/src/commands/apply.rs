@@ -402,7 +402,13 @@ async fn approved(
         let detail = "The plan has changes, but Plumbline cannot ask for approval because input is disabled (-input=false or TF_INPUT). Nothing was changed. Apply a saved plan file, or use the -auto-approve option.";
         return Err(Diagnostic::error("Approval required", detail).into());
     }
-    let answer = prompt::ask(&session.stop, title.to_owned(), description.to_owned()).await;
+    let answer = prompt::ask(
+        &session.stop,
+        session.reporter.messages,
+        title.to_owned(),
+        description.to_owned(),
+    )
+    .await;
     let answer = answer.map_err(|error| {
         let detail = format!("Could not read the answer: {error}. Nothing was changed. To apply without a prompt, use -auto-approve.");
         Diagnostic::error("Error asking for approval", detail)

@@ -30,7 +30,9 @@ async fn release(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             found.run, found.principal
         );
         let description = "Other runs will be able to change these resources, even if that run is still active.\nIf it has updates or deletes in flight, Plumbline first waits for up to transactions.margin.\nOnly 'yes' will be accepted to confirm.";
-        let answer = prompt::ask(&session.stop, title, description.to_owned()).await;
+        let answer =
+            prompt::ask(&session.stop, session.reporter.messages, title, description.to_owned())
+                .await;
         let answer = answer.map_err(|error| {
             let detail = format!("Could not read the answer: {error}. Nothing was changed. To skip the prompt, use -force.");
             Failure::error("Error asking for confirmation", detail)

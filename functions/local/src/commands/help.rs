@@ -2,6 +2,7 @@
 
 use crate::command_table::{self, Command, FlagEntry, GLOBAL};
 use crate::reporter::{to_stderr, usage_error};
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::io::Write as _;
 
@@ -10,7 +11,11 @@ const WIDTH: usize = 110;
 /// The column at which a flag's description starts.
 const COLUMN: usize = 25;
 
-/// The end of the overview: the terms that Terraform does not have.
+/// The width of the overview, and the column of its descriptions.
+const OVERVIEW_WIDTH: usize = 80;
+const OVERVIEW_COLUMN: usize = 14;
+
+/// The end of the list of all commands: the terms that Terraform does not have.
 const TERMS: &str = "
 An estate is a root module with its variables and its state. The state is kept in a record store, as one record
 for each resource instance. A deployment is a Plumbline service, on AWS or started with \"plumb serve\".
@@ -18,10 +23,11 @@ for each resource instance. A deployment is a Plumbline service, on AWS or start
 For the options of a command, run: plumb COMMAND -help
 ";
 
-/// Prints the help for a command, or the list of all commands.
+/// Prints the help for a command, or the overview.
 pub(super) fn run(words: &[&str]) -> u8 {
     let text = match (command_table::command(words), words) {
-        (_, [] | ["help"]) => overview(),
+        (_, []) => overview(),
+        (_, ["help"]) => all_commands(),
         (Some(command), _) => about(command),
         (None, [group]) if command_table::is_group(group) => {
             format!(
@@ -50,6 +56,9 @@ fn about(command: &Command) -> String {
     let description = wrapped(&command.description(), WIDTH, 0);
     let mut text =
         format!("Usage: plumb [global options] {}\n\n{description}\n", command.synopsis());
+    if command.usage.ends_with(" RUN") {
+        text.push_str("\nRUN is a run's ID, a unique prefix of it, or on a deployment its commit, such as HEAD.\n");
+    }
     let flags = command.shown_flags();
     if !flags.is_empty() {
         text.push_str("\nOptions:\n\n");
@@ -70,8 +79,35 @@ fn flag(entry: &FlagEntry, text: &mut String) {
     };
 }
 
-/// All commands, by section.
+/// One screen that describes the main commands, and names the others.
 fn overview() -> String {
+    let row = |label: &str, text: &str| {
+        let text = wrapped(text, OVERVIEW_WIDTH - OVERVIEW_COLUMN, OVERVIEW_COLUMN);
+        format!("{label:<OVERVIEW_COLUMN$}{text}\n")
+    };
+    let [main, sections @ ..] = command_table::sections();
+    let (mut groups, mut others) = (BTreeMap::<&str, Vec<&str>>::new(), String::new());
+    for section in sections {
+        let mut names = Vec::new();
+        for command in section.commands {
+            match command.name.split_once(' ') {
+                Some((group, name)) => groups.entry(group).or_default().push(name),
+                None => names.push(command.name),
+            }
+        }
+        others += &row(&section.title.replace(" commands", ":"), &names.join(", "));
+    }
+    let mut text = "Usage: plumb [-chdir=DIR] [-estate=NAME] <command> [args]\n\n".to_owned();
+    text.extend(main.commands.iter().map(|it| row(&format!("  {}", it.name), it.does)));
+    text.push('\n');
+    text.extend(groups.iter().map(|(group, names)| row(&format!("  {group}"), &names.join(" | "))));
+    format!(
+        "{text}\n{others}\"plumb help\" describes every command, and \"plumb COMMAND -help\" its options.\n"
+    )
+}
+
+/// All commands, by section.
+fn all_commands() -> String {
     let mut text = "Usage: plumb [global options] <command> [args]\n".to_owned();
     for section in command_table::sections() {
         text.push_str(&listing(section.title, section.commands.into_iter()));

@@ -62,6 +62,7 @@ async fn login(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     ));
     let consent = prompt::ask(
         &session.stop,
+        session.reporter.messages,
         "Do you want to proceed?".to_owned(),
         "Only 'yes' will be accepted to confirm.".to_owned(),
     );
@@ -69,7 +70,13 @@ async fn login(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         return Err(Failure::error("Login cancelled", "Nothing was stored."));
     }
     let title = format!("Token for {host}:");
-    let token = prompt::ask_secret(&session.stop, title, "Your input is hidden.".to_owned()).await;
+    let token = prompt::ask_secret(
+        &session.stop,
+        session.reporter.messages,
+        title,
+        "Your input is hidden.".to_owned(),
+    )
+    .await;
     let token = token.map_err(|error| unanswered(&error))?;
     if token.is_empty() || !token.bytes().all(|byte| byte.is_ascii_graphic()) {
         let detail = "A token must consist of printable ASCII characters, without spaces. Nothing was stored.";

@@ -62,7 +62,7 @@ mod waivers;
 mod workspace;
 mod workspace_state;
 
-use crate::command_table;
+use crate::command_table::{self, Prints};
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::Flags;
@@ -71,6 +71,7 @@ use crate::mirror;
 use crate::reporter::{self, OutputOptions};
 use crate::resolver::saved_answer;
 use crate::session::Session;
+use crate::terminal::Channel;
 use language::diagnostics::Diagnostic;
 use values::remedy::PLUMB;
 
@@ -175,7 +176,8 @@ pub(crate) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u
             ["version"] => version::run(invocation, environment),
             ["help"] => {
                 let words = invocation.arguments.iter().map(String::as_str);
-                help::run(&words.filter(|word| !word.starts_with('-')).collect::<Vec<_>>())
+                let words: Vec<_> = words.filter(|word| !word.starts_with('-')).collect();
+                help::run(if words.is_empty() { &["help"] } else { &words })
             }
             ["completions"] => completions::run(invocation),
             ["install-autocomplete"] => completions::install(&environment),
@@ -228,11 +230,14 @@ fn begin(invocation: &Invocation, environment: ProcessEnvironment) -> Result<(Se
         };
         reporter::to_stderr(&format!("Note: -{ignored} has no effect: {why}.\n"));
     }
+    let prints =
+        command_table::command(&invocation.command).map(|it| it.prints).unwrap_or_default();
+    let json = flags.switch("json", false);
     let output_options = OutputOptions {
-        json: flags.switch("json", false) && has_stream(&name),
-        no_colour: flags.switch("no-color", false) || flags.switch("json", false),
+        json: json && prints == Prints::Progress,
+        no_colour: flags.switch("no-color", false) || json,
         compact_warnings: flags.switch("compact-warnings", false),
-        answers_only: matches!(&*name, "explain" | "drift"),
+        messages: if json || prints == Prints::Data { Channel::Stderr } else { Channel::Stdout },
         works: matches!(&*name, "plan" | "apply" | "destroy" | "refresh"),
     };
     let estate_directory = estate_directory::find(invocation, &flags, &environment);
@@ -286,11 +291,6 @@ async fn finish(session: &Session, command: &str) {
         Box::pin(crate::handover::mark_new_unit(session)).await;
     }
     Box::pin(saved_answer::save(session, command)).await;
-}
-
-/// Whether `-json` makes a command print a stream of messages instead of one document.
-fn has_stream(name: &str) -> bool {
-    matches!(name, "init" | "plan" | "apply" | "destroy" | "test" | "query")
 }
 
 /// The error for a directory without configuration files.

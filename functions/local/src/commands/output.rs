@@ -46,7 +46,7 @@ async fn output(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         return Ok(0);
     };
     let Some(value) = all.get(&**name) else {
-        if all.is_empty() {
+        if all.is_empty() && !json {
             reporter.report([no_outputs()]);
             return Ok(0);
         }

@@ -86,9 +86,8 @@ impl Editable {
     }
 }
 
-/// Reports an edit's warnings and errors. Returns its result, and whether all of it was recorded.
+/// Reports an edit's errors. Returns its result, and whether all of it was recorded.
 pub(super) fn report<T>(session: &Session, edited: Edited<T>) -> (T, bool) {
-    session.reporter.report(edited.warnings);
     let complete = edited.errors.is_empty();
     let errors = edited.errors.into_iter();
     session.reporter.report(errors.map(|error| Diagnostic::error(error.summary, error.detail)));
@@ -102,7 +101,9 @@ pub(super) async fn approved(session: &Session, flags: &Flags) -> Result<bool, F
     }
     let (title, description) =
         ("\nDo you want to make these changes?", "Only 'yes' will be accepted to continue.");
-    let answer = prompt::ask(&session.stop, title.into(), description.into()).await;
+    let answer =
+        prompt::ask(&session.stop, session.reporter.messages, title.into(), description.into())
+            .await;
     let answer = answer.map_err(|error| {
         let detail = format!("Could not read the answer: {error}. Nothing was changed. To skip the prompt, use -auto-approve.");
         Failure::error("Error asking for approval", detail)

@@ -17,7 +17,7 @@ plumb [global options] <command> [options] [arguments]
 ```
 
 Options take one dash or two, and go before the arguments. `plumb COMMAND -help` prints the same text as this page.
-The [glossary](../concepts/glossary.md) defines the terms.
+The [glossary](../concepts/glossary.md) defines the terms. See also [how to name runs and commits](terminal.md#runs-and-commits).
 ";
 
 pub(super) fn run() -> u8 {

@@ -85,7 +85,7 @@ fn bash_completes_words_as_it_splits_them() {
 fn every_command_has_help_and_a_manual_page() {
     let scene = Scene::new(&[]);
     scene.succeed(&["man", "pages"]);
-    let overview = scene.succeed(&["-help"]).stdout;
+    let overview = scene.succeed(&["help"]).stdout;
     let groups = overview.split("\n\n").filter_map(|group| group.split_once(" commands:\n"));
     let mut count = 0;
     for line in groups.flat_map(|(_, listed)| listed.lines()) {

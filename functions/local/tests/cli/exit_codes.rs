@@ -68,7 +68,11 @@ fn another_directory_is_worked_in() {
 #[test]
 fn without_outputs_or_records_there_is_a_warning_and_no_failure() {
     let scene = Scene::new(&[]);
-    assert!(scene.succeed(&["output"]).stdout.contains("No outputs found"));
+    for arguments in [&["output"][..], &["output", "a"], &["output", "-raw", "a"]] {
+        let ran = scene.succeed(arguments);
+        assert!(ran.stdout.is_empty() && ran.stderr.contains("No outputs found"), "{}", ran.stdout);
+    }
+    scene.run(&["output", "-json", "a"]).assert_refused("not found");
     assert_eq!(scene.succeed(&["output", "-json"]).stdout, "{}\n");
     assert_eq!(scene.succeed(&["show"]).stdout, "No state.\n");
     assert_eq!(scene.succeed(&["show", "-json"]).json()["format_version"], "1.0");

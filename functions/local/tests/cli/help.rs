@@ -4,8 +4,8 @@ use crate::scene::Scene;
 use std::collections::BTreeSet;
 
 #[test]
-fn the_overview_lists_each_command_once_in_four_groups() {
-    let overview = Scene::new(&[]).succeed(&["-help"]).stdout;
+fn help_lists_each_command_once_and_one_screen_names_them_all() {
+    let overview = Scene::new(&[]).succeed(&["help"]).stdout;
     let groups: Vec<(&str, Vec<&str>)> = overview
         .split("\n\n")
         .filter_map(|paragraph| paragraph.split_once(" commands:\n"))
@@ -19,6 +19,12 @@ fn the_overview_lists_each_command_once_in_four_groups() {
     }
     let all: Vec<&str> = groups.into_iter().flat_map(|(_, commands)| commands).collect();
     assert_eq!(all.len(), all.iter().collect::<BTreeSet<_>>().len(), "{overview}");
+
+    let screen = Scene::new(&[]).succeed(&["-help"]).stdout;
+    assert!(screen.lines().count() <= 24 && screen.lines().all(|it| it.len() <= 80), "{screen}");
+    let words: BTreeSet<&str> = screen.split([' ', ',', '\n']).collect();
+    assert!(all.iter().flat_map(|it| it.split(' ')).all(|it| words.contains(it)), "{screen}");
+    assert!(screen.contains("\n  runs        list | show\n"), "{screen}");
 }
 
 #[test]

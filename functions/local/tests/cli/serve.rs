@@ -16,6 +16,7 @@ mod released;
 mod rollouts;
 mod schedules;
 mod secrets;
+mod standard_output;
 pub(crate) mod team;
 
 use crate::scene::Scene;

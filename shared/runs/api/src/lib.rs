@@ -20,6 +20,7 @@ mod login;
 mod login_error;
 mod names;
 mod pages;
+mod prefixes;
 mod reading;
 mod resources;
 mod response_size;
@@ -52,6 +53,7 @@ use run_store::states::RunStates;
 use serde::de::DeserializeOwned;
 use state_machine::executions::Executions;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use views::page::Sends;
 
 /// The size limit of an uploaded source archive, in bytes. In base64 it must fit into Lambda's 6 MB
@@ -142,7 +144,7 @@ pub struct Api<'a> {
     environment: FunctionEnvironment,
     executions: &'a dyn Executions,
     secrets: &'a dyn Secrets,
-    deployment: Deployment,
+    deployment: Arc<Deployment>,
     states: RunStates,
 }
 

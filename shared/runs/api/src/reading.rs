@@ -33,8 +33,7 @@ impl Api<'_> {
         request: &ApiRequest,
         run: &str,
     ) -> Result<ApiResponse, ApiError> {
-        let run = RunId::from_stored(run);
-        let estate = self.estate_of_run(request, &run).await?;
+        let (estate, run) = self.find_run(request, run).await?;
         let state = self.states.read_with_rendering(&estate, &run).await?;
         // A failure here must not hide the run. The next request retries the work.
         let _ = self.finish_one(&state).await;
@@ -55,19 +54,32 @@ impl Api<'_> {
         Ok(ApiResponse::json(200, &body))
     }
 
-    /// The estate that the query names, or else the one that has the run. Checks that the principal may read it.
-    async fn estate_of_run(
+    /// The run with this ID or prefix, and its estate.
+    async fn find_run(
         &self,
         request: &ApiRequest,
-        run: &RunId,
-    ) -> Result<EstateReference, ApiError> {
-        if request.query.contains_key("estate") {
-            let estate = request.estate()?;
-            self.permitted(request, Action::Read, &estate)?;
-            return Ok(estate);
+        name: &str,
+    ) -> Result<(EstateReference, RunId), ApiError> {
+        let mut estates = self.queried_estates(request)?;
+        let run = self.expand_run(name, &estates).await?;
+        let estate = match request.query.contains_key("estate") {
+            true => estates.pop(),
+            false => self.states.estate_of(&run, &estates).await?,
+        };
+        Ok((estate.ok_or_else(|| ApiError::UnknownRun { run: run.to_string() })?, run))
+    }
+
+    /// The estate that the query names, which the principal must be allowed to read, or else all readable ones.
+    pub(super) fn queried_estates(
+        &self,
+        request: &ApiRequest,
+    ) -> Result<Vec<EstateReference>, ApiError> {
+        if !request.query.contains_key("estate") {
+            return self.readable_estates(request);
         }
-        let estate = self.states.estate_of(run, &self.readable_estates(request)?).await?;
-        estate.ok_or_else(|| ApiError::UnknownRun { run: run.to_string() })
+        let estate = request.estate()?;
+        self.permitted(request, Action::Read, &estate)?;
+        Ok(vec![estate])
     }
 
     /// The estates that the principal may read, by name.

@@ -5,6 +5,27 @@ use crate::source::Commit;
 use engine_model::environment::identifiers::RunId;
 use sha2::{Digest, Sha256};
 
+const RUN_ID_DIGITS: usize = 32;
+
+fn is_hexadecimal(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
+/// Whether a text has the form of a run's whole ID.
+pub fn is_run_id(text: &str) -> bool {
+    text.len() == RUN_ID_DIGITS && is_hexadecimal(text)
+}
+
+/// Whether a text can be the start of a run's ID, but not all of it.
+pub fn is_run_prefix(text: &str) -> bool {
+    (1..RUN_ID_DIGITS).contains(&text.len()) && is_hexadecimal(text)
+}
+
+/// Whether a text can be an abbreviated commit hash. As in Git, that has at least four digits.
+pub fn is_commit_prefix(text: &str) -> bool {
+    (4..40).contains(&text.len()) && is_hexadecimal(text)
+}
+
 /// A deterministic ID, so that a repeated request or step does not start a second run.
 pub fn derived_id(parts: &[&str]) -> RunId {
     let mut hash = Sha256::new();

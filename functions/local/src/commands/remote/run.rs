@@ -1,10 +1,14 @@
 //! The run that a command names, and the look-up of its estate.
 
+use super::commit::{estate_query, hash_or_prefix};
+use super::output::parse;
 use super::refused;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::session::Session;
 use run_api::client::{RemoteApi, RemoteApiError, in_query};
+use run_api::responses::{RolloutView, RunDetails};
+use run_model::ids::{is_run_id, is_run_prefix};
 use values::remedy::PLUMB;
 
 /// A run of a deployment.
@@ -14,12 +18,57 @@ pub(super) struct RemoteRun {
 }
 
 impl RemoteRun {
-    /// The run in the estate that `-estate` names, or else in the estate that has it. That takes one request.
+    /// The run with this ID or prefix, or else the run of this commit.
     pub(super) async fn find(
         session: &Session,
         api: &RemoteApi,
-        id: String,
+        name: String,
     ) -> Result<RemoteRun, Failure> {
+        let (query, mut unknown_run) = (estate_query(session)?, None);
+        if is_run_prefix(&name) {
+            match api.get(&format!("/runs/{name}{query}")).await {
+                Ok(found) => {
+                    let RunDetails { run, .. } = parse(&found)?;
+                    return Ok(RemoteRun { id: run.run, estate: run.estate });
+                }
+                Err(error) if is_not_found(&error) => unknown_run = Some(error),
+                Err(error) => return Err(refused(error)),
+            }
+        }
+        let commit = if is_run_id(&name) { None } else { hash_or_prefix(session, &name) };
+        match (commit, unknown_run) {
+            (Some(commit), unknown_run) => match api
+                .get(&format!("/rollouts/{commit}{query}"))
+                .await
+            {
+                Ok(found) => RemoteRun::only_one_of(parse(&found)?),
+                Err(error) if is_not_found(&error) => Err(refused(unknown_run.unwrap_or(error))),
+                Err(error) => Err(refused(error)),
+            },
+            (None, Some(error)) => Err(refused(error)),
+            (None, None) => RemoteRun::with_id(session, api, name).await,
+        }
+    }
+
+    fn only_one_of(rollout: RolloutView) -> Result<RemoteRun, Failure> {
+        if let [only] = &rollout.estates[..]
+            && let Some(run) = &only.run
+        {
+            return Ok(RemoteRun { id: run.run.clone(), estate: only.estate.clone() });
+        }
+        let detail = format!(
+            "Add -estate=NAME before the command, or give a run ID. To list the commit's runs: {PLUMB} rollout {}",
+            rollout.commit
+        );
+        Err(Failure::error("The commit does not have exactly one run", detail))
+    }
+
+    /// The run in the estate that `-estate` names, or else in the estate that has it. That takes one request.
+    async fn with_id(session: &Session, api: &RemoteApi, id: String) -> Result<RemoteRun, Failure> {
+        // Other characters would need escaping in a URL.
+        if !id.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte)) {
+            return Err(no_run());
+        }
         if session.names_estate() {
             return Ok(RemoteRun { id, estate: super::estate(session)?.to_string() });
         }
@@ -46,14 +95,21 @@ impl RemoteRun {
     }
 }
 
-/// The run ID from the command line. Only characters that need no escaping in a URL are accepted.
+/// The argument that names the run.
 pub(super) fn run_of(flags: &Flags) -> Result<String, Failure> {
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
     match flags.positional.as_slice() {
-        [run] if !run.is_empty() && run.bytes().all(is_plain) => Ok(run.clone()),
-        _ => {
-            let detail = format!("Give one run ID, as shown by \"{PLUMB} runs list\".");
-            Err(UsageError::other("Exactly one run expected", detail).into())
-        }
+        [run] if !run.is_empty() => Ok(run.clone()),
+        _ => Err(no_run()),
     }
+}
+
+fn no_run() -> Failure {
+    let detail = format!(
+        "Give one run ID, as shown by \"{PLUMB} runs list\", a unique prefix of one, or a commit."
+    );
+    UsageError::other("Exactly one run expected", detail).into()
+}
+
+fn is_not_found(error: &RemoteApiError) -> bool {
+    matches!(error, RemoteApiError::Refused { status, .. } if status.as_u16() == 404)
 }

@@ -27,16 +27,16 @@ pub(super) struct RunRequest {
 }
 
 impl RunRequest {
-    /// `branch` is the revision to plan if the command line names none.
+    /// `revision` is the full hash, branch or tag to plan.
     pub(super) fn new(
         session: &Session,
         flags: &Flags,
         estate: &str,
-        branch: Option<&str>,
+        revision: Option<&str>,
     ) -> Result<RunRequest, Failure> {
         let (path, mut body) = match flags.switch("drift", false) {
             true => (drift_path(flags, estate)?, json!({})),
-            false => ("/runs".to_owned(), run_body(flags, estate, branch)?),
+            false => ("/runs".to_owned(), run_body(flags, estate, revision)?),
         };
         // An idempotency key, so that retries start only one run.
         body["request"] = json!(RunId::new(&*session.random).as_str());
@@ -76,20 +76,18 @@ fn drift_path(flags: &Flags, estate: &str) -> Result<String, Failure> {
     Ok(format!("/estates/{}/drift", percent_encoded(estate)))
 }
 
-fn run_body(flags: &Flags, estate: &str, branch: Option<&str>) -> Result<Value, Failure> {
+fn run_body(flags: &Flags, estate: &str, revision: Option<&str>) -> Result<Value, Failure> {
     let mut body = options(flags)?;
-    let source = match (flags.positional.as_slice(), flags.value("bundle")) {
-        ([commit], None) if RevisionName::of_hash(commit).is_some() => {
-            Some(("commit", commit.clone()))
+    let source = match (flags.positional.as_slice(), revision, flags.value("bundle")) {
+        ([] | [_], Some(name), None) => {
+            Some((RevisionName::of_hash(name).map_or("ref", |_| "commit"), name.to_owned()))
         }
-        ([reference], None) => Some(("ref", reference.clone())),
-        ([], Some(path)) => Some(("bundle", encoded_bundle(path)?)),
-        ([], None) if branch.is_some() => branch.map(|branch| ("ref", branch.to_owned())),
+        ([], _, Some(path)) => Some(("bundle", encoded_bundle(path)?)),
         // The deployment defaults to the estate's branch.
-        ([], None) if !body.is_empty() => None,
+        ([], None, None) if !body.is_empty() => None,
         _ => {
             let detail = format!(
-                "Give a branch, a tag or a full commit hash (as in \"{PLUMB} submit main\"), or a source archive with -bundle=FILE."
+                "Give a branch, a tag or a commit (as in \"{PLUMB} submit main\"), or a source archive with -bundle=FILE."
             );
             return Err(UsageError::other(
                 "Exactly one revision or source archive expected",

@@ -1,5 +1,6 @@
 //! `plumb submit`: starts a run on a deployment.
 
+use super::commit::submitted_revision;
 use super::logs::follow;
 use super::output::{parse, show};
 use super::run_request::RunRequest;
@@ -24,7 +25,8 @@ async fn begin_run(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         return submit_all::submit(session, flags).await;
     }
     let estate = super::estate(session)?.to_string();
-    let request = RunRequest::new(session, flags, &estate, None)?;
+    let revision = submitted_revision(session, flags).await?;
+    let request = RunRequest::new(session, flags, &estate, revision.as_deref())?;
     let api = api(session, flags).await?;
     let begun = request.send(session, &api).await?;
     let Started { run } = parse(&begun)?;

@@ -235,6 +235,7 @@ table! {
     }
 
     "runs/~summaries/*" write [api report] {
+        fn estates_of_runs() -> String = "~summaries/runs/";
         fn estate_of_run(run: &RunId) -> Key = "~summaries/runs/{run}.json";
         fn summaries_cache() -> Key = "~summaries/caches/estates.json";
         fn findings_cache() -> Key = "~summaries/caches/findings.json";

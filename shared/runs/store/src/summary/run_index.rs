@@ -19,6 +19,14 @@ impl RunStates {
         stored::write(self.store(), &key, &state.estate, &Version::absent()).await.map(drop)
     }
 
+    /// The indexed runs of all estates whose IDs start with `prefix`.
+    pub async fn runs_starting_with(&self, prefix: &str) -> Result<Vec<RunId>, RunStateError> {
+        let index = keys::estates_of_runs();
+        let entries = self.store().list(&format!("{index}{prefix}")).await?;
+        let names = entries.iter().filter_map(|it| it.key.as_str().strip_prefix(&index));
+        Ok(names.filter_map(|it| it.strip_suffix(".json")).map(RunId::from_stored).collect())
+    }
+
     /// The estate of a run, if it is one of `candidates`. Runs of earlier releases have no entry, and are searched for.
     pub async fn estate_of(
         &self,
