@@ -300,7 +300,10 @@ fn environments(
     api: &str,
 ) -> impl Fn(&str) -> FunctionEnvironment + Send + Sync + use<> {
     let schemas = Arc::new(SchemaCache::default());
-    let (environment, local) = (session.environment.clone(), local.clone());
+    let (environment, mut local) = (session.environment.clone(), local.clone());
+    // As in Lambda, a step takes the estates from its commit. It copies this project whenever it opens a store.
+    local.project.estates.clear();
+    local.project.matched_paths.clear();
     let (store_environment, clock, random) =
         (session.store_environment(), session.clock.clone(), session.random.clone());
     let variables = environment.variables().chain([(API_VARIABLE, api)]);

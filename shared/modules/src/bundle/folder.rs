@@ -7,7 +7,6 @@ use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
 
 impl BundleFiles {
     /// Replaces a folder's whole content with these files. Those that are already there, unchanged, are not written again.
@@ -15,9 +14,9 @@ impl BundleFiles {
     /// # Errors
     /// If files cannot be removed or written.
     pub fn replace(&self, folder: &Path) -> Result<(), BundleError> {
-        let intact = self.prune(folder).or_else(|_| remove(folder).map(|()| BTreeSet::new()));
+        let kept = self.prune(folder).or_else(|_| remove(folder).map(|()| BTreeSet::new()));
         let failed = |source| BundleError::Files { path: folder.display().to_string(), source };
-        self.write_except(folder, &intact.map_err(failed)?)
+        self.write_except(folder, &kept.map_err(failed)?)
     }
 
     /// The files in `folder` that are new or changed, compared with these files.
@@ -52,11 +51,10 @@ impl BundleFiles {
         for (path, file) in self.iter() {
             let to = folder.join(path);
             if present.contains(path) {
-                // Programs such as make must see the same times as in a fresh checkout.
-                let touched =
-                    fs::File::open(&to).and_then(|kept| kept.set_modified(SystemTime::now()));
-                touched.map_err(|e| failed(&to, e))?;
-                continue;
+                if file.reuse(&to).unwrap_or(false) {
+                    continue;
+                }
+                fs::remove_file(&to).map_err(|e| failed(&to, e))?;
             }
             let written = to.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| {
                 let mut out =

@@ -3,15 +3,17 @@
 use super::{BundleFile, BundleFiles};
 use std::collections::BTreeSet;
 use std::fs::{self, Metadata};
-use std::io;
+use std::io::{self, Read};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+use std::time::SystemTime;
 
 /// A directory that is created to learn the umask.
 const PROBE: &str = ".plumb-umask";
 
 impl BundleFiles {
-    /// Removes everything from `folder` that writing these files would not produce, and returns the paths of the files that remain.
+    /// Removes everything from `folder` that writing these files would not produce, and returns the paths of the files that remain,
+    /// whose contents [`BundleFile::reuse`] has yet to compare.
     /// Providers may have changed the folder, so only contents and modes are trusted, and links are never followed.
     ///
     /// # Errors
@@ -26,7 +28,7 @@ impl BundleFiles {
         if root.mode() != directory_mode {
             return Err(io::ErrorKind::PermissionDenied.into());
         }
-        let (mut intact, mut unread) = (BTreeSet::new(), vec![String::new()]);
+        let (mut kept, mut unread) = (BTreeSet::new(), vec![String::new()]);
         while let Some(prefix) = unread.pop() {
             for entry in fs::read_dir(folder.join(&prefix))? {
                 let entry = entry?;
@@ -40,16 +42,16 @@ impl BundleFiles {
                     }
                     continue;
                 }
-                let is_intact = |file: &BundleFile| file.is_at(&location, &found, directory_mode);
-                match path.filter(|path| self.get(path).is_some_and(is_intact)) {
+                let fits = |file: &BundleFile| file.fits(&found, directory_mode);
+                match path.filter(|path| self.get(path).is_some_and(fits)) {
                     Some(path) => {
-                        intact.insert(path);
+                        kept.insert(path);
                     }
                     None => fs::remove_file(&location)?,
                 }
             }
         }
-        Ok(intact)
+        Ok(kept)
     }
 
     fn has_below(&self, prefix: &str) -> bool {
@@ -64,13 +66,21 @@ impl BundleFile {
         if self.executable { 0o755 } else { 0o644 }
     }
 
-    /// Whether the file at `location` has this content and mode. A file with a second hard link does not
+    /// Whether a file has this size and mode. A file with a second hard link does not
     /// count, because a write through that link would change it.
-    fn is_at(&self, location: &Path, found: &Metadata, allowed_permissions: u32) -> bool {
+    fn fits(&self, found: &Metadata, allowed_permissions: u32) -> bool {
         found.is_file()
             && found.nlink() == 1
             && found.mode() & 0o7777 == self.mode() & allowed_permissions
             && found.len() == self.content.len() as u64
-            && fs::read(location).is_ok_and(|content| content == *self.content)
+    }
+
+    /// Returns whether a file of the same size has this content, and gives it the current time: programs such as make must see the
+    /// same times as in a fresh checkout.
+    pub(super) fn reuse(&self, location: &Path) -> io::Result<bool> {
+        let (mut file, mut content) = (fs::File::open(location)?, vec![0; self.content.len()]);
+        file.read_exact(&mut content)?;
+        file.set_modified(SystemTime::now())?;
+        Ok(content == *self.content)
     }
 }

@@ -40,7 +40,7 @@ impl Api<'_> {
         if !grant.is_some_and(|grant| grant.admits(secret, now)) {
             return Err(ApiError::NoTrialGrant);
         }
-        let deployment = Deployment::of_trial(principal);
+        let deployment = Deployment::of_trial(principal).into();
         let (environment, states) = (self.environment.clone(), self.states.clone());
         let trial = Api { environment, deployment, states, ..*self };
         match route {

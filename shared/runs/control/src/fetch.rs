@@ -148,6 +148,7 @@ async fn make_bundle(
     let gaps = files.take_gaps();
     let root = step.environment.scratch.join("bundle");
     files.replace(&root)?;
+    let on_disk = files.clone();
     let unpacked = find_estate(root, &step.run.estate.0)?;
     let run_settings = step.run_settings(&unpacked).await?;
     let settings = &run_settings.estate;
@@ -170,7 +171,7 @@ async fn make_bundle(
     let artifacts = &*step.stores.artifacts;
     let reference = artifact::put_by_digest(artifacts, &keys::source_archives(), stored).await?;
     step.run.bundle = Some(reference);
-    let bundle = step.bundle().await?;
+    let bundle = if files == on_disk { unpacked } else { step.bundle().await? };
     let (source, mut diagnostics) = {
         let disk = bundle.files();
         let environment = &step.environment.variables;
@@ -220,7 +221,7 @@ async fn refusals(
     gaps: &[Gap],
     oversized: Option<&Oversized>,
 ) -> Result<Diagnostics, StepError> {
-    let deployment = step.environment.shared_deployment().await?;
+    let deployment = step.environment.deployment().await?;
     let mut found = gaps::check(gaps, used, bundle, source, step.settings(&deployment)?);
     found.extend(oversized.and_then(|oversized| oversized.check(&bundle.settings, source)));
     if let Some(name) = &bundle.settings.prepare {

@@ -43,8 +43,10 @@ impl Outbox {
         let (environment, mut hosts) = (environment.working(), hosts.working());
         let states = environment.run_states().await?;
         // The released settings have no `combined_status`, so it comes from the deployment's file.
-        for (name, stored) in environment.deployment().await?.repositories {
-            if let Some(repository) = hosts.deployment.repositories.get_mut(&name) {
+        for (name, stored) in &environment.deployment().await?.repositories {
+            if let Some(repository) =
+                Arc::make_mut(&mut hosts.deployment).repositories.get_mut(name)
+            {
                 repository.combined_status = stored.combined_status;
             }
         }

@@ -26,7 +26,7 @@ impl<'a> Coordinator<'a> {
         deployment: Deployment,
         executions: &'a dyn Executions,
     ) -> Coordinator<'a> {
-        Coordinator(working::Coordinator::new(states, deployment.working(), executions))
+        Coordinator(working::Coordinator::new(states, deployment.working().into(), executions))
     }
 
     /// Carries out the action that the state machine requests for a run.

@@ -33,7 +33,7 @@ impl RepositoryHosts {
     pub(super) fn working(&self) -> vcs::host::RepositoryHosts {
         vcs::host::RepositoryHosts {
             app_tokens: vcs::host::AppTokens::default(),
-            deployment: self.deployment.working(),
+            deployment: self.deployment.working().into(),
             secrets: self.secrets.clone(),
             https: self.https.clone(),
             clock: self.clock.clone(),

@@ -148,7 +148,7 @@ impl Step<'_> {
 
     /// The settings of the run's estate before the apply, from `deployment.toml` and the source archive.
     pub async fn run_settings(&self, bundle: &OpenBundle) -> Result<RunSettings, StepError> {
-        let deployment = self.environment.shared_deployment().await?;
+        let deployment = self.environment.deployment().await?;
         Ok(RunSettings::new(&deployment, bundle, &self.run.estate.0, Phase::Plan)?)
     }
 

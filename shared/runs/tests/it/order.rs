@@ -166,7 +166,7 @@ impl World {
         let task_token = (order == OrderAction::Wait).then(|| run.run.to_string());
         let invocation =
             OrderInvocation { order, run: run.reference(), machine: String::new(), task_token };
-        let coordinator = Coordinator::new(states, self.deployment.clone(), &self.machine);
+        let coordinator = Coordinator::new(states, self.deployment.clone().into(), &self.machine);
         coordinator.handle(invocation).await.unwrap()
     }
 
@@ -304,7 +304,8 @@ async fn an_upstream_run_that_does_not_succeed_blocks_until_one_does() {
         assert!(world.was_woken(&service));
         assert_eq!(world.check(&service).await, blocked());
         let why = world.explanation(&service).await;
-        assert!(why.contains(network.run.as_str()) && why.contains(&status.to_string()), "{why}");
+        let ending = run_model::plain_status::PlainStatus::with_code(status, None).to_string();
+        assert!(why.contains(network.run.as_str()) && why.contains(&ending), "{why}");
         world.end_with_code(&service, Failed, "blocked").await;
 
         let fix = world.admitted("network", "c2").await;

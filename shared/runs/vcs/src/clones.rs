@@ -8,7 +8,8 @@ use modules::bundle::TreeEntry;
 use run_model::deployment::Deployment;
 use run_model::host_error::{HostError, HostErrorKind, RepositoryError};
 use std::ffi::OsString;
-use std::path::Path;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::Arc;
 use tokio::io::AsyncReadExt;
@@ -171,12 +172,22 @@ impl LocalClone {
         HostError { host: format!("the clone {}", self.folder), problem, kind }
     }
 
+    /// The path of git. Given only its name and another `PATH`, the standard library forks, at a cost that grows with this process's
+    /// memory.
+    fn program(&self) -> PathBuf {
+        let path = self.environment.iter().rfind(|(name, _)| name == "PATH");
+        let folders = path.into_iter().flat_map(|(_, value)| std::env::split_paths(value));
+        let is_executable =
+            |git: &PathBuf| git.metadata().is_ok_and(|it| it.is_file() && it.mode() & 0o111 != 0);
+        folders.map(|folder| folder.join("git")).find(is_executable).unwrap_or_else(|| "git".into())
+    }
+
     /// Runs git and returns its output. It is an error if that exceeds `limit` bytes.
     async fn git(&self, arguments: &[&str], limit: u64) -> Result<Bytes, HostError> {
         let failed =
             |why: String| self.failed(format!("cannot be read: {why}"), HostErrorKind::Permanent);
         let io = |error: std::io::Error| failed(format!("cannot run git: {error}"));
-        let mut git = Command::new("git")
+        let mut git = Command::new(self.program())
             .args(["-C", &self.folder])
             .args(arguments)
             .env_clear()

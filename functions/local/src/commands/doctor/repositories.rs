@@ -26,7 +26,7 @@ pub(super) type Heads = Vec<Commit>;
 pub(super) fn hosts(session: &Session, target: &Target) -> RepositoryHosts {
     RepositoryHosts {
         app_tokens: vcs::host::AppTokens::default(),
-        deployment: target.deployment.clone(),
+        deployment: target.deployment.clone().into(),
         secrets: target.secrets.clone(),
         https: Arc::new(session.https(TIMEOUT)),
         clock: session.clock.clone(),

@@ -20,6 +20,7 @@ use issuer::Issuer;
 use providers::https::Https;
 use run_model::deployment::{Identity, LoginTable};
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 use views::page::Sends;
 
 const START: &str = "/login";
@@ -71,7 +72,7 @@ impl Api<'_> {
         let Some(identity) = login.session().await? else { return login.challenge().map(Some) };
         request.principal = Some(identity.principal.clone());
         request.authentication = Authentication::Ambient;
-        self.deployment.caller = Some(identity);
+        Arc::make_mut(&mut self.deployment).caller = Some(identity);
         Ok(None)
     }
 
@@ -81,7 +82,7 @@ impl Api<'_> {
         let token = request.header("authorization").and_then(|value| value.rsplit(' ').next());
         let claims = token.and_then(|token| jsonwebtoken::dangerous::insecure_decode(token).ok());
         let identity = claims.and_then(|token| self.deployment.identity(&token.claims));
-        self.deployment.caller =
+        Arc::make_mut(&mut self.deployment).caller =
             identity.filter(|identity| Some(&identity.principal) == request.principal.as_ref());
     }
 

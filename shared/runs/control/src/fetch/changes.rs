@@ -9,6 +9,7 @@ use run_step::error::StepError;
 use run_step::step::Step;
 use run_store::ledger::used_paths::{self, Impact, Previews};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::{Mutex, PoisonError};
 use vcs::range::CommitRange;
 use vcs::repository::{self, Repository};
@@ -21,7 +22,7 @@ pub(super) struct History<'a> {
     pub(super) step: &'a Step<'a>,
     pub(super) repository: &'a dyn Repository,
     pub(super) commit: &'a Commit,
-    pub(super) deployment: Deployment,
+    pub(super) deployment: Arc<Deployment>,
     pub(super) settings: DeployedEstate,
     /// The comparisons of two commits that were already fetched, by base and head. The same pair is often needed several times, because
     /// the estate's latest, last planned and last applied commits are usually the same.

@@ -64,7 +64,7 @@ impl WholeCommit {
         commit: &Commit,
         files: BundleFiles,
     ) -> Result<WholeCommit, StepError> {
-        let deployment = step.environment.shared_deployment().await?;
+        let deployment = step.environment.deployment().await?;
         let settings = deployment.repositories.get(&commit.repository).cloned().unwrap_or_default();
         let (hosts, source) = ((repositories, &*deployment), (repository, commit));
         let CommitTree { files, origins, refused } =
@@ -98,7 +98,7 @@ impl WholeCommit {
     }
 
     async fn select(&self, step: &Step<'_>) -> Result<BundleFiles, StepError> {
-        let deployment = step.environment.shared_deployment().await?;
+        let deployment = step.environment.deployment().await?;
         let paths = &step.settings(&deployment)?.paths;
         let mut definitions = self.definitions(step).await?;
         definitions.take_gaps();

@@ -70,7 +70,7 @@ async fn package_sources(
     network: &ModuleNetwork,
 ) -> Result<PackageSources<'static>, FunctionEnvironmentError> {
     let environment = step.environment;
-    let deployment = environment.shared_deployment().await?;
+    let deployment = environment.deployment().await?;
     let credentials = registry_credentials(step, &deployment).await?;
     let table = &step.settings(&deployment)?.modules;
     let mut reader = InputReader::new(environment);

@@ -148,7 +148,7 @@ impl<'a> PinnedSources<'a> {
         else {
             return Ok(false);
         };
-        let deployment = step.environment.shared_deployment().await?;
+        let deployment = step.environment.deployment().await?;
         let name = &own.commit.repository;
         let named = SubmoduleSource::parse(url, name);
         Ok(named.is_some_and(|it| it.among(std::slice::from_ref(name), &deployment).is_some()))

@@ -40,6 +40,7 @@ use run_step::error::StepError;
 use run_store::states::{RunStateError, RunStates};
 use serde::{Deserialize, Serialize};
 use state_machine::executions::{ExecutionError, Executions};
+use std::sync::Arc;
 use vcs::repository::Repositories;
 
 /// How many estates are read or written at once.
@@ -95,7 +96,7 @@ pub enum OrderAnswer {
 /// Makes runs wait for their upstream estates and earlier stages, and starts the runs that follow from a finished run.
 pub struct Coordinator<'a> {
     states: RunStates,
-    deployment: Deployment,
+    deployment: Arc<Deployment>,
     executions: &'a dyn Executions,
     repositories: Option<&'a dyn Repositories>,
 }
@@ -116,7 +117,7 @@ impl<'a> Coordinator<'a> {
     /// Creates a coordinator from a store of runs that is already open.
     pub fn new(
         states: RunStates,
-        deployment: Deployment,
+        deployment: Arc<Deployment>,
         executions: &'a dyn Executions,
     ) -> Coordinator<'a> {
         Coordinator { states, deployment, executions, repositories: None }

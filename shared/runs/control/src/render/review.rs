@@ -21,7 +21,7 @@ pub(super) async fn remember(
     plan: &SavedPlan,
     masks: &Masks,
 ) -> Result<(), StepError> {
-    if !review_rules::is_enabled(&step.environment.deployment().await?, &step.run.estate.0) {
+    if !review_rules::is_enabled(&*step.environment.deployment().await?, &step.run.estate.0) {
         return Ok(());
     }
     let plan = RenderedPlan { saved: plan, masked: &masks.applied_to(&plan.plan) };

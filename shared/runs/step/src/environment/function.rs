@@ -278,12 +278,7 @@ impl FunctionEnvironment {
     ///
     /// # Errors
     /// If the settings are missing or invalid.
-    pub async fn deployment(&self) -> Result<Deployment, FunctionEnvironmentError> {
-        self.shared_deployment().await.map(Arc::unwrap_or_clone)
-    }
-
-    /// Like [`FunctionEnvironment::deployment`], without copying the settings of every estate.
-    pub async fn shared_deployment(&self) -> Result<Arc<Deployment>, FunctionEnvironmentError> {
+    pub async fn deployment(&self) -> Result<Arc<Deployment>, FunctionEnvironmentError> {
         static PARSED: ParseCache<Arc<Deployment>> = ParseCache::new();
         let parse = |text: &str| Deployment::parse(text).map(Arc::new);
         Ok(PARSED.get_or_parse(&self.deployment_text().await?, parse)?)

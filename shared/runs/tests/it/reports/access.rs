@@ -45,7 +45,7 @@ async fn an_app_that_delivers_pushes_needs_the_other_events_too() {
     let (rig, name) = (rig(GITLAB).await, "github.com/acme/infra");
     let mut hosts = rig.host.hosts(&rig.scene.environment).await;
     let settings = format!("[repositories.'{name}']\napp = {{ id = 1, private_key = 'key' }}");
-    hosts.deployment = Deployment::parse(&settings).unwrap();
+    hosts.deployment = Deployment::parse(&settings).unwrap().into();
     let key = KeyPair::generate(KeySize::Rsa2048).unwrap().as_der().unwrap();
     hosts.secrets = Arc::new(AppKey(STANDARD.encode(key.as_ref())));
     let events = ["push", "pull_request", "merge_group"];
@@ -61,7 +61,7 @@ async fn the_token_of_an_app_is_reused_until_it_is_old_or_refused() {
     let (rig, name) = (rig(GITLAB).await, "github.com/acme/infra");
     let mut hosts = rig.host.hosts(&rig.scene.environment).await;
     let settings = format!("[repositories.'{name}']\napp = {{ id = 1, private_key = 'key' }}");
-    hosts.deployment = Deployment::parse(&settings).unwrap();
+    hosts.deployment = Deployment::parse(&settings).unwrap().into();
     let key = KeyPair::generate(KeySize::Rsa2048).unwrap().as_der().unwrap();
     hosts.secrets = Arc::new(AppKey(STANDARD.encode(key.as_ref())));
     let clock = Arc::new(SetClock::at(1_000_000));

@@ -110,7 +110,7 @@ pub trait RepositoryHost: Repository {
 #[derive(Clone)]
 pub struct RepositoryHosts {
     /// The settings that define the repositories.
-    pub deployment: Deployment,
+    pub deployment: Arc<Deployment>,
     /// The source of tokens and app keys.
     pub secrets: Arc<dyn Secrets>,
     /// The HTTP client.
