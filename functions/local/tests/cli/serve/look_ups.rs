@@ -69,8 +69,11 @@ removed {
     let waiting = format!("Change ada waiting_for_approval {new} 1 to forget, 1 to move");
     assert_eq!(row(id(&second)), waiting);
     for (name, run) in [("HEAD", &second), ("HEAD~1", &first), (&*old, &first)] {
-        assert_eq!(succeed(&team, &["logs", "-json", name]).json()["run"], run["run"], "{name}");
+        let found = succeed(&team, &["-estate=network", "logs", "-json", name]).json();
+        assert_eq!(found["run"], run["run"], "{name}");
     }
+    // The first push has planned both estates.
+    plumb(&team, "grace", &["logs", "HEAD~1"]).assert_refused("Add -estate=NAME");
     let prefix = &id(&second)[..8];
     plumb(&team, "grace", &["-estate=app", "cancel", prefix]).assert_refused("not found");
     assert!(succeed(&team, &["-estate=network", "cancel", prefix]).stdout.contains(id(&second)));
