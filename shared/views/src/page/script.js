@@ -192,3 +192,24 @@
   document.addEventListener('updated', setUp);
   setUp();
 })();
+
+// In a narrow window, a long address or ARN wraps after its punctuation instead of within a word.
+(() => {
+  'use strict';
+  const [MOST_TEXTS, LONGEST_TEXT] = [5000, 4000];
+  const narrow = matchMedia('(max-width: 40rem)');
+  function allowBreaks() {
+    if (!narrow.matches) return;
+    const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+    const texts = [];
+    while (texts.length < MOST_TEXTS && walker.nextNode()) texts.push(walker.currentNode);
+    for (const text of texts.filter((it) => it.length < LONGEST_TEXT && /\S{24}/.test(it.data))) {
+      if (!text.parentElement.closest('h1, h3, code, small, .message, .rows')) continue;
+      const [first, ...rest] = text.data.match(/[^._:/]*[._:/]+|[^._:/]+/g);
+      text.replaceWith(first, ...rest.flatMap((part) => [document.createElement('wbr'), part]));
+    }
+  }
+  allowBreaks();
+  narrow.addEventListener('change', allowBreaks);
+  document.addEventListener('updated', allowBreaks);
+})();

@@ -54,9 +54,10 @@ fn each_operation_is_approved_applied_and_journalled() {
     let replaced = operate(&team, &["-replace=terraform_data.b", "-var=size=large"]);
     assert_eq!(replaced["changes"], json!({"add": 1, "change": 0, "destroy": 1, "import": 0}));
     // The drift check finds that the size on the branch differs from the one that was applied.
-    for (options, ending) in
-        [(&["-refresh-only", "-apply"][..], " nothing_to_do\n"), (&["-drift"], " told\n")]
-    {
+    for (options, ending) in [
+        (&["-refresh-only", "-apply"][..], ": no changes\n"),
+        (&["-drift"], ": planned only (drift found)\n"),
+    ] {
         let followed = team.succeed("olga", "app", &[&["submit", "-follow"], options].concat());
         assert!(followed.stdout.ends_with(ending), "{}", followed.stdout);
     }

@@ -209,7 +209,8 @@ async fn a_thousand_estates_take_a_handful_of_requests() {
     }
     fleet.get(GRACE, "/", HTML).await;
     let (page, requests) = fleet.get(GRACE, "/", HTML).await;
-    assert_eq!((waiting(&page).matches("class=\"review\"").count(), requests), (1_001, 15));
+    assert_eq!((waiting(&page).matches("class=\"review\"").count(), requests), (1, 15));
+    assert!(waiting(&page).contains("and 994 more"), "the runs of one commit are one rollout");
 }
 
 #[tokio::test]

@@ -7,6 +7,7 @@ use engine_model::environment::identifiers::RunId;
 use run_api::client::{RemoteApiError, in_query};
 use run_api::responses::{Open, RunDetails, Started};
 use run_model::codes::BUILD_QUOTA;
+use run_model::plain_status::PlainStatus;
 use run_model::status::Status;
 use run_model::trial::{ESTATE, Probe, Stage};
 use serde::de::DeserializeOwned;
@@ -214,7 +215,7 @@ fn has_failed_outside(RunDetails { run, .. }: &RunDetails) -> bool {
 
 fn standing(RunDetails { run, .. }: &RunDetails) -> String {
     let status = match &run.status {
-        Open::Known(status) => status.to_string(),
+        Open::Known(status) => PlainStatus::with_code(*status, None).to_string(),
         Open::Newer(status) => status.clone(),
     };
     let code = run.code.iter().map(|code| format!(" ({code})")).collect::<String>();

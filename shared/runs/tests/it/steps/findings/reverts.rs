@@ -68,7 +68,12 @@ async fn a_plan_that_only_restores_recorded_values_is_applied_without_a_person()
     assert!(!report.text.contains("not for routine use"), "{}", report.text);
     let journal = estate.get("/estates/network/journal").await;
     assert_eq!(journal.to_string().matches("automatic-revert").count(), 1, "{journal}");
-    assert!(estate.page("/estates/network").await.contains("<td>automatic revert</td>"));
+    assert!(
+        estate
+            .page("/estates/network")
+            .await
+            .contains("Automatic revert of drift in terraform_data.a")
+    );
 
     assert_eq!(estate.follow_up(&revert).await.unwrap().mode, Mode::Drift);
     let push = estate.scene.state(&push).await;
