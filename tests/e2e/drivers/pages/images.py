@@ -15,8 +15,8 @@ def main():
     IMAGES.mkdir(parents=True, exist_ok=True)
     with chromium() as browser:
         for name, file, scheme, height in [
-            ("rollout", "rollout.html", "light", 1080),
-            ("rollout-dark", "rollout.html", "dark", 1080),
+            ("rollout", "rollout.html", "light", 950),
+            ("rollout-dark", "rollout.html", "dark", 950),
             ("plan-page", "demo-second.html", "light", 1100),
             ("drift-page", "findings.html", "light", 820),
             ("dashboard", "dashboard.html", "light", 900),
