@@ -186,7 +186,8 @@ fn read_files(
         }
         let (module, more) = assemble(directory.to_owned(), decoded, sources, dialect);
         diagnostics.extend(more);
-        if diagnostics.has_errors() {
+        // Terraform's newer syntax is refused by name, but OpenTofu's is not known.
+        if dialect == Dialect::OpenTofu && diagnostics.has_errors() {
             diagnostics.extend(required_version::cause_of_errors(&module, sources));
         }
         (module, diagnostics)

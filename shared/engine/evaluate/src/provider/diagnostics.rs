@@ -126,7 +126,8 @@ pub fn failed_call(error: &ProviderError, place: Option<Span>, address: &str) ->
     };
     let detail = match error {
         ProviderError::Died { provider, detail, stderr, .. } => format!(
-            "The plugin of provider {provider} stopped responding ({detail}). All of its calls failed at once, so the resource or block named here may not be the cause.\n\n{stderr}"
+            "The plugin of provider {provider} stopped responding ({detail}). All of its calls failed at once, so the resource or block named here may not be the cause.\n\n{}",
+            with_indented_trace(stderr)
         ),
         _ => error.to_string(),
     };
@@ -135,6 +136,12 @@ pub fn failed_call(error: &ProviderError, place: Option<Span>, address: &str) ->
         Some(place) => diagnostic.at(place),
         None => diagnostic,
     }
+}
+
+/// Indents the stack trace in a crash report, so that its lines are not wrapped.
+fn with_indented_trace(report: &str) -> String {
+    let (reason, trace) = report.split_at(report.find("\ngoroutine ").unwrap_or(report.len()));
+    reason.to_owned() + &trace.replace('\n', "\n  ")
 }
 
 /// The span of the argument at a path, or of the deepest block on that path that the body has.
