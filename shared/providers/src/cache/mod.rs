@@ -1,7 +1,7 @@
 //! Caches facts about a provider package that are costly to compute: its schema, and the checksum of its files.
 //!
-//! Every entry carries a checksum over its key and content. One that is damaged, or was written for another key or by
-//! another version of Plumbline, counts as absent and is written again.
+//! Every entry carries a checksum over its key and content. One that is damaged, or was written for another key or in
+//! another format, counts as absent and is written again.
 
 mod directory;
 
@@ -12,9 +12,9 @@ use aws_lc_rs::digest::{Context, SHA256, SHA256_OUTPUT_LEN};
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// Part of every cache key. Increment the number when the format of an entry changes, for example if the protocol's
+/// Part of every cache key. Increment the last number when the format of an entry changes, for example if the protocol's
 /// messages do.
-const FORMAT: &str = concat!("plumbline ", env!("CARGO_PKG_VERSION"), " cache 1\n");
+const FORMAT: &str = "plumbline 0.1.0 cache 1\n";
 
 /// Storage for cache entries. Anyone who can write to it can forge a package's cached schema or checksum.
 #[async_trait]

@@ -36,7 +36,7 @@ const TAIL: u64 = 128 << 10;
 pub struct PackageArchive<'a> {
     source: Box<dyn ArchiveSource + 'a>,
     /// The entries, sorted by their position in the archive.
-    entries: Vec<Entry>,
+    pub(super) entries: Vec<Entry>,
     /// The end of the archive, which has been read already.
     tail: Bytes,
     unpacked_size: u64,

@@ -1,5 +1,6 @@
 //! The description of a package's parts.
 
+use crate::install::archive::{Entry, PackageArchive};
 use crate::install::hash::PackageHash;
 use crate::install::lock::ProviderLock;
 use aws_lc_rs::digest::{SHA256, digest};
@@ -20,11 +21,17 @@ pub struct PartList {
 }
 
 /// A file, or a directory if its name ends with a slash.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct ListedEntry {
     pub(super) name: String,
     pub(super) mode: Option<u32>,
     pub(super) size: u64,
+}
+
+impl ListedEntry {
+    pub(super) fn of(entry: &Entry) -> ListedEntry {
+        ListedEntry { name: entry.name.clone(), mode: entry.mode, size: entry.size }
+    }
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -41,9 +48,9 @@ impl PartList {
         lock.hashes.iter().any(|hash| self.checksums.contains(hash.as_str()))
     }
 
-    /// The total size of the files in bytes.
-    pub fn unpacked_size(&self) -> u64 {
-        self.entries.iter().map(|entry| entry.size).sum()
+    /// Whether the archive has the same entries. An `h1:` checksum stays the same if an archive is replaced to correct a file's mode.
+    pub fn describes(&self, archive: &PackageArchive<'_>) -> bool {
+        archive.entries.iter().map(ListedEntry::of).eq(self.entries.iter().cloned())
     }
 
     pub(in crate::install) fn files_hash(&self) -> Option<PackageHash> {

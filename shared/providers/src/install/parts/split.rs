@@ -18,18 +18,17 @@ pub(in crate::install) async fn split(
     let read = archive.read(move |entries, reader| {
         let compressor = Compressor::new(zstd::DEFAULT_COMPRESSION_LEVEL)?;
         let mut frames = Frames { to, compressor, pending: Vec::new(), parts: Vec::new() };
-        let (mut listed, mut digests) = (Vec::new(), Vec::new());
+        let mut digests = Vec::new();
         for entry in entries {
             let destination = Destination::of(entry)?;
-            let (digest, size) = match destination.file_mode {
-                Some(_) => (extract(entry, reader, &mut frames)?, entry.size),
-                None => (extract(entry, reader, io::sink())?, 0),
+            let digest = match destination.file_mode {
+                Some(_) => extract(entry, reader, &mut frames)?,
+                None => extract(entry, reader, io::sink())?,
             };
-            listed.push(ListedEntry { name: entry.name.clone(), mode: entry.mode, size });
             digests.push((destination, digest));
         }
         frames.flush()?;
-        Ok((listed, digests, frames.parts))
+        Ok((entries.iter().map(ListedEntry::of).collect(), digests, frames.parts))
     });
     let ((entries, digests, parts), archive_hash) = read.await?;
     let found = Checksums::of(&digests, archive_hash);

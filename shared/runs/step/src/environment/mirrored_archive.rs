@@ -12,6 +12,7 @@ use std::ops::Range;
 /// Bytes in one read while hashing.
 const PART: u64 = 8 << 20;
 
+#[derive(Clone)]
 pub struct MirroredArchive<'a> {
     pub(super) mirror: &'a dyn ArtifactStore,
     pub(super) key: Key,

@@ -6,8 +6,8 @@
 use super::mirror_error::MirrorError;
 use super::mirrored_archive::{MirroredArchive, mirror_error};
 use providers::install::{
-    ArchiveSource, InstallError, PackageHash, PartList, ProviderLock, StreamingInstaller,
-    UnpackError,
+    ArchiveSource, InstallError, PackageArchive, PackageHash, PartList, ProviderLock,
+    StreamingInstaller, UnpackError,
 };
 use records::{Key, PutMode, RecordStore, StoreError, Version};
 use run_store::keys;
@@ -21,23 +21,24 @@ const LARGE: u64 = 8 << 20;
 
 /// The parts of a locked package.
 pub(super) struct StoredParts<'a> {
-    pub(super) list: PartList,
+    list: PartList,
     object: MirroredArchive<'a>,
 }
 
 impl<'a> StoredParts<'a> {
     pub(super) async fn find(
-        archive: &MirroredArchive<'a>,
+        source: &MirroredArchive<'a>,
+        archive: &PackageArchive<'_>,
         lists: &dyn RecordStore,
         lock: &ProviderLock,
     ) -> Result<Option<StoredParts<'a>>, MirrorError> {
-        for (suffix, object) in archive.companions() {
+        for (suffix, object) in source.companions() {
             let Some(digest) = suffix.strip_prefix(INFIX) else { continue };
             let Some(record) = lists.get(&keys::part_list(digest)?).await? else { continue };
             let list = serde_json::from_slice::<PartList>(&record.body).ok();
             let list = list.filter(|_| digest_of(&record.body) == digest);
             let list = list.ok_or_else(|| changed(&object))?;
-            if list.matches(lock) {
+            if list.matches(lock) && list.describes(archive) {
                 return Ok(Some(StoredParts { list, object }));
             }
         }
@@ -64,29 +65,30 @@ impl<'a> StoredParts<'a> {
 /// A failure is only logged: the step that needs the package then unpacks the archive, or reports what is wrong with it.
 pub async fn add(
     installer: &StreamingInstaller,
-    archive: MirroredArchive<'_>,
+    source: MirroredArchive<'_>,
     lists: &dyn RecordStore,
     provider: &ProviderAddress,
     lock: &ProviderLock,
 ) {
-    if let Err(error) = store(installer, archive, lists, provider, lock).await {
+    if let Err(error) = store(installer, source, lists, provider, lock).await {
         tracing::warn!(%provider, %error, "the package could not be stored in parts");
     }
 }
 
 async fn store(
     installer: &StreamingInstaller,
-    archive: MirroredArchive<'_>,
+    source: MirroredArchive<'_>,
     lists: &dyn RecordStore,
     provider: &ProviderAddress,
     lock: &ProviderLock,
 ) -> Result<(), MirrorError> {
-    let (mirror, key, size) = (archive.mirror, archive.key.clone(), archive.size());
-    if size < LARGE || StoredParts::find(&archive, lists, lock).await?.is_some() {
+    let (mirror, key, size) = (source.mirror, &source.key, source.size());
+    if size < LARGE {
         return Ok(());
     }
-    let archive = installer.open(provider, lock, archive).await.map_err(mirror_error)?;
-    if archive.unpacked_size() <= size {
+    let archive = installer.open(provider, lock, source.clone()).await.map_err(mirror_error)?;
+    let is_compressed = archive.unpacked_size() > size;
+    if !is_compressed || StoredParts::find(&source, &archive, lists, lock).await?.is_some() {
         return Ok(());
     }
     let folder = &installer.directory;

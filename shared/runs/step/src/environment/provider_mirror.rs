@@ -151,12 +151,10 @@ pub async fn install(
             _ => {}
         }
     }
-    for Download { provider, lock, content } in missing {
-        let hash = match content {
-            Content::Parts(parts) => parts.install(&installer, provider, lock).await?,
-            Content::Archive(archive) => {
-                installer.install(provider, lock, archive).await.map_err(mirror_error)?
-            }
+    for Download { provider, lock, archive, parts } in missing {
+        let hash = match parts {
+            Some(parts) => parts.install(&installer, provider, lock).await?,
+            None => installer.install(provider, lock, archive).await.map_err(mirror_error)?,
         };
         folder.checksums.learn(provider, lock, hash);
     }
@@ -167,12 +165,8 @@ pub async fn install(
 struct Download<'a> {
     provider: &'a ProviderAddress,
     lock: &'a ProviderLock,
-    content: Content<'a>,
-}
-
-enum Content<'a> {
-    Parts(StoredParts<'a>),
-    Archive(PackageArchive<'a>),
+    archive: PackageArchive<'a>,
+    parts: Option<StoredParts<'a>>,
 }
 
 impl<'a> Download<'a> {
@@ -185,22 +179,14 @@ impl<'a> Download<'a> {
     ) -> Result<Download<'a>, MirrorError> {
         let key = Key::new(package_key(provider, &lock.version.to_string(), &installer.platform))?;
         let source = MirroredArchive::find(mirror, key).await?;
-        let content = match StoredParts::find(&source, lists, lock).await? {
-            Some(parts) => Content::Parts(parts),
-            None => Content::Archive(
-                installer.open(provider, lock, source).await.map_err(mirror_error)?,
-            ),
-        };
-        Ok(Download { provider, lock, content })
+        let archive = installer.open(provider, lock, source.clone()).await.map_err(mirror_error)?;
+        let parts = StoredParts::find(&source, &archive, lists, lock).await?;
+        Ok(Download { provider, lock, archive, parts })
     }
 }
 
 fn unpacked_size(downloads: &[Download<'_>]) -> u64 {
-    let size = |download: &Download<'_>| match &download.content {
-        Content::Parts(parts) => parts.list.unpacked_size(),
-        Content::Archive(archive) => archive.unpacked_size(),
-    };
-    downloads.iter().map(size).sum()
+    downloads.iter().map(|download| download.archive.unpacked_size()).sum()
 }
 
 /// Bytes of all files below a folder.

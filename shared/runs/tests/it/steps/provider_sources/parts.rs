@@ -15,12 +15,16 @@ const PROGRAM: &str = "terraform-provider-x_v1.0.0";
 
 /// An archive whose program spans two parts, and shares each with other files.
 fn large(word: &str) -> Vec<u8> {
+    with_mode(word, 0o755)
+}
+
+fn with_mode(word: &str, program_mode: u32) -> Vec<u8> {
     let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
     zip.add_directory("docs", SimpleFileOptions::default()).unwrap();
     for (name, method, mode, content) in [
         ("docs/LICENSE", Deflated, 0o644, "text".repeat(1000)),
         ("empty", Stored, 0o644, String::new()),
-        (PROGRAM, Stored, 0o755, word.repeat((9 << 20) / word.len())),
+        (PROGRAM, Stored, program_mode, word.repeat((9 << 20) / word.len())),
         ("last", Stored, 0o644, "the end".to_owned()),
     ] {
         let options = SimpleFileOptions::default().compression_method(method);
@@ -73,11 +77,11 @@ impl Registered {
 }
 
 #[tokio::test]
-async fn parts_give_the_files_of_the_archive_without_reading_it() {
+async fn parts_give_the_files_of_the_archive_without_reading_its_content() {
     let it = Registered::with_room();
     let lock = it.publish_large("first");
     let run = it.fetched("r1", Mode::Deploy, Some(&lock)).await;
-    it.overwrite(&it.key("1.0.0"), b"not read".to_vec()).await;
+    it.overwrite(&it.key("1.0.0"), large("other")).await;
     it.scene.plan(&run).await;
 
     let archive = it.scene.folder.path().join("archive.zip");
@@ -91,6 +95,11 @@ async fn parts_give_the_files_of_the_archive_without_reading_it() {
 
     let preview = it.fetched("r2", Mode::Plan, Some(&it.lock(hash.as_str()))).await;
     assert_eq!(it.cold_program(&preview).await, "first");
+
+    // This archive matches the same lock, but the parts are not a copy of it.
+    it.overwrite(&it.key("1.0.0"), with_mode("first", 0o644)).await;
+    it.cold_program(&it.fetched("r3", Mode::Deploy, Some(&it.lock(hash.as_str()))).await).await;
+    assert!(!is_program(PROGRAM));
 }
 
 #[tokio::test]
