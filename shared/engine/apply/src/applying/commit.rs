@@ -8,6 +8,7 @@ use engine_model::object::concealment::mark_like;
 use engine_model::plan::PlanMode;
 use engine_model::plan::changes::Action;
 use engine_model::state::InstanceState;
+use futures::{StreamExt, stream};
 use language::diagnostics::Diagnostic;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,8 +20,8 @@ pub(crate) async fn commit(
     walk: &Arc<ApplyWalk>,
     ending: Ending,
 ) -> Option<BTreeMap<Arc<str>, Value>> {
-    write_refreshed(walk).await;
-    follow_moves(walk).await;
+    write_all(walk, refreshed_records(walk)).await;
+    write_all(walk, records_after_moves(walk)).await;
     let parents = match &walk.parents {
         Some(parents) => Box::pin(parents.commit(walk)).await,
         None => Vec::new(),
@@ -28,15 +29,25 @@ pub(crate) async fn commit(
     outputs::write(walk, ending, &parents).await
 }
 
-/// Updates the recorded dependencies of instances that a partial plan left out. Otherwise they
+/// New contents of records, at most one for each instance.
+type Records<'a> = Vec<(&'a ResourceInstance, InstanceState)>;
+
+/// A provider upgrade can change every record, so the writes do not wait for each other.
+async fn write_all(walk: &ApplyWalk, records: Records<'_>) {
+    let writes: Vec<_> = records.into_iter().map(|(at, state)| refresh(walk, at, state)).collect();
+    let parallelism = walk.context.environment.parallelism.max(1);
+    stream::iter(writes).buffer_unordered(parallelism).collect::<()>().await;
+}
+
+/// The instances that a partial plan left out, with updated dependencies. Otherwise they
 /// would name a moved resource by its old address, and would not keep it from being deleted.
-async fn follow_moves(walk: &ApplyWalk) {
-    let plan = &walk.plan;
+fn records_after_moves(walk: &ApplyWalk) -> Records<'_> {
+    let (plan, mut records) = (&walk.plan, Vec::new());
     if !plan.is_partial()
         || plan.moves.is_empty()
         || plan.moves.keys().any(|now| walk.is_unmoved(now))
     {
-        return;
+        return records;
     }
     for (address, renamed) in &plan.prior.instances {
         let left_out = !plan.refreshed.contains_key(address) && !walk.records.is_touched(address);
@@ -44,13 +55,14 @@ async fn follow_moves(walk: &ApplyWalk) {
             recorded.current != renamed.current || recorded.deposed != renamed.deposed
         };
         if left_out && plan.recorded(address).is_some_and(differs) {
-            refresh(walk, address, (**renamed).clone()).await;
+            records.push((address, (**renamed).clone()));
         }
     }
+    records
 }
 
-async fn write_refreshed(walk: &ApplyWalk) {
-    let plan = &walk.plan;
+fn refreshed_records(walk: &ApplyWalk) -> Records<'_> {
+    let (plan, mut records) = (&walk.plan, Vec::new());
     let needed = (plan.mode == PlanMode::Destroy).then(|| dependencies_of_survivors(walk));
     let is_dropped = |address: &ResourceInstance| {
         address.resource.mode == ResourceMode::Data
@@ -63,7 +75,7 @@ async fn write_refreshed(walk: &ApplyWalk) {
     // Drop the records of data sources that are no longer read. They have no remote object.
     for address in walk.plan.prior.instances.keys().filter(|address| is_dropped(address)) {
         if !walk.records.is_touched(address) {
-            refresh(walk, address, InstanceState::default()).await;
+            records.push((address, InstanceState::default()));
         }
     }
     for (address, refreshed) in &walk.plan.refreshed {
@@ -113,9 +125,10 @@ async fn write_refreshed(walk: &ApplyWalk) {
         let same =
             recorded.is_some_and(|r| r.current == state.current && r.deposed == state.deposed);
         if encoded && !same {
-            refresh(walk, address, state).await;
+            records.push((address, state));
         }
     }
+    records
 }
 
 /// The transitive dependencies of the objects that survived a destroy. Their records are kept,

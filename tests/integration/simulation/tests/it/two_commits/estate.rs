@@ -153,6 +153,11 @@ impl MemoryEstate {
         copy
     }
 
+    /// The keys of the successful writes, in the order in which they ended.
+    pub(super) fn written(&self) -> Vec<Key> {
+        self.0.writes.lock().unwrap().iter().map(|(key, ..)| key.clone()).collect()
+    }
+
     fn context(&self, files: Memory) -> OperationContext {
         let (clock, random) = (Arc::new(StoppedClock), self.0.random.clone());
         let name = EstateName::new("default").unwrap();

@@ -102,3 +102,19 @@ async fn each_plan_is_refused_or_does_what_it_showed() {
     println!("{reached:#?}");
     assert!(given.is_some() || reached.len() == oracle::SITUATIONS, "{reached:#?}");
 }
+
+#[tokio::test]
+async fn a_slow_write_of_an_unchanged_instance_does_not_delay_the_others() {
+    let blocks = |body: &str| {
+        let block = |name| format!("resource \"terraform_data\" \"{name}\" {{\n{body}\n}}\n");
+        ('a'..='j').map(block).collect::<String>()
+    };
+    let estate = MemoryEstate::new(Dice::new(0));
+    assert!(estate.apply(&estate.plan(&blocks("")).await).await.is_empty());
+    let earlier = estate.written().len();
+    let plan = estate.plan(&blocks("lifecycle { create_before_destroy = true }")).await;
+    assert!(estate.apply(&plan).await.is_empty());
+    let mut written = estate.written().split_off(earlier);
+    written.retain(|key| key.as_str().contains("r/i/"));
+    assert!(written.len() == 10 && !written.is_sorted(), "{written:?}");
+}
