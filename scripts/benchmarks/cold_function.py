@@ -34,22 +34,28 @@ class Phases:
     cpu: float
 
 
-def mirror_provider(setup: Setup, directory: pathlib.Path) -> str:
-    """Puts a compressed archive of the provider into `MIRROR`, and returns a lock file that has its checksum, as a registry's does."""
-    directory.mkdir()
-    (directory / "main.tf").write_text(CONFIGURATION % 0)
-    output([setup.plumb, "init", "-input=false"], directory, setup.environment)
-    (package,) = (directory / ".terraform/providers" / PROVIDER / AWS_VERSION).iterdir()
+def packed(package: pathlib.Path) -> pathlib.Path:
+    """A compressed archive of the provider's folder, which is kept in `MIRROR`."""
     archive = MIRROR / PROVIDER / f"terraform-provider-aws_{AWS_VERSION}_{package.name}.zip"
     if not archive.exists():
         print(f"Packing {archive} (once)", file=sys.stderr)
         archive.parent.mkdir(parents=True, exist_ok=True)
-        with zipfile.ZipFile(archive.with_suffix(".partial"), "w", zipfile.ZIP_DEFLATED) as packed:
+        with zipfile.ZipFile(archive.with_suffix(".partial"), "w", zipfile.ZIP_DEFLATED) as entries:
             for file in package.iterdir():
-                packed.write(file, file.name)
+                entries.write(file, file.name)
         archive.with_suffix(".partial").rename(archive)
-    with zipfile.ZipFile(archive) as packed, archive.open("rb") as content:
-        unpacked_size = sum(entry.file_size for entry in packed.infolist())
+    return archive
+
+
+def mirror_provider(setup: Setup, directory: pathlib.Path) -> str:
+    """Packs the provider, and returns a lock file that has the archive's checksum, as a registry's does."""
+    directory.mkdir()
+    (directory / "main.tf").write_text(CONFIGURATION % 0)
+    output([setup.plumb, "init", "-input=false"], directory, setup.environment)
+    (package,) = (directory / ".terraform/providers" / PROVIDER / AWS_VERSION).iterdir()
+    archive = packed(package)
+    with zipfile.ZipFile(archive) as entries, archive.open("rb") as content:
+        unpacked_size = sum(entry.file_size for entry in entries.infolist())
         checksum = hashlib.file_digest(content, "sha256").hexdigest()
     print(f"\nThe provider's archive has {archive.stat().st_size / 1e6:.0f} MB, and {unpacked_size / 1e6:.0f} MB when unpacked.")
     return (directory / ".terraform.lock.hcl").read_text().replace("hashes = [", f'hashes = [\n    "zh:{checksum}",')

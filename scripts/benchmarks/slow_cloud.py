@@ -58,9 +58,11 @@ def throttling_error(request: Request) -> Response:
 
 
 class SlowCloud:
-    """Passes requests to moto until `replay` is called. From then on nothing may be changed, because each response is fetched once."""
+    """Passes requests to moto until `replay` is called. From then on each response is fetched once, unless the request names the object
+    that is `changing`."""
 
-    def __init__(self, moto: str) -> None:
+    def __init__(self, moto: str, changing: bytes | None = None) -> None:
+        self.changing = changing
         self.moto = urllib.parse.urlsplit(moto).netloc
         self.conditions: Conditions | None = None
         self.responses: dict[Request, Response] = {}
@@ -85,7 +87,7 @@ class SlowCloud:
             self.traffic.requests += 1
             self.traffic.throttled += not is_accepted
             self.traffic.most_at_once = max(self.traffic.most_at_once, self.open_requests)
-        if is_accepted and request not in self.responses:
+        if is_accepted and (request not in self.responses or (self.changing and self.changing in request.body)):
             self.responses[request] = self.ask_moto(request, headers)
         time.sleep(self.conditions.latency)
         with self.lock:

@@ -82,7 +82,7 @@ class Counted(Scene):
 
     def count(self, cause):
         """What the stack does, from `cause` until no execution is left."""
-        cloud, log = self.cloud, pathlib.Path(os.environ["COUNTED_REQUESTS"])
+        cloud, log = self.cloud, pathlib.Path(os.environ["TIMELINE"])
         cloud.wait_until_idle()
         earlier = {execution["name"] for execution in cloud.executions()}
         log.write_text("")
@@ -94,9 +94,9 @@ class Counted(Scene):
             counts["Executions"] += 1
             counts["Transitions"] += len(cloud.visited(name)) + 2 + 4 * len(cloud.maps(name))
         for line in log.read_text().splitlines():
-            caller, action, resource = line.split(" ", 2)
+            _, caller, action, resource = line.split(" ", 3)
             function = re.search(r"-(\w+)Role-", caller)
-            if not function or function[1] not in self.gigabytes or "~probe/" in resource:
+            if not function or function[1] not in self.gigabytes or "~probe/" in resource or action == "response":
                 continue
             if action == "invocation":
                 counts["Invocations"] += 1

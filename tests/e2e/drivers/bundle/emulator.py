@@ -170,13 +170,13 @@ def evaluate_lists_in_conditions():
             module._evaluate_conditions = with_lists
 
 
-def count_requests(path):
-    """Lists every invocation of a function, and every request with its caller, in a file."""
+def write_timeline(path):
+    """Lists every invocation of a function, its response, and every request with its caller, in a file."""
     enforce, invoke = iam_evaluator.enforce, lambda_runtime.ProvidedWorker.invoke
 
     def note(*words):
         with open(path, "a") as file:
-            print(*words, file=file)
+            print(time.time(), *words, file=file)
 
     def enforce_and_note(key, action, *arguments, **named):
         note(iam_evaluator.caller_arn() or "-", action, named.get("resource_arn", "-"))
@@ -184,7 +184,9 @@ def count_requests(path):
 
     def invoke_and_note(worker, *arguments, **named):
         note(worker.config["Role"], "invocation", "-")
-        return invoke(worker, *arguments, **named)
+        response = invoke(worker, *arguments, **named)
+        note(worker.config["Role"], "response", "-")
+        return response
 
     iam_evaluator.enforce, lambda_runtime.ProvidedWorker.invoke = enforce_and_note, invoke_and_note
 
@@ -247,8 +249,8 @@ def fail_waiting_tasks():
 if __name__ == "__main__":
     # Suites that break connections on purpose keep MiniStack's own server.
     emulator_speed.install(own_server="EMULATOR_PLAIN_HTTP" in os.environ)
-    if "COUNTED_REQUESTS" in os.environ:
-        count_requests(os.environ["COUNTED_REQUESTS"])
+    if "TIMELINE" in os.environ:
+        write_timeline(os.environ["TIMELINE"])
     report_lambda_quota()
     adjust_bucket_policies()
     evaluate_lists_in_conditions()

@@ -5,6 +5,7 @@ import functools
 import gc
 import http
 import json
+import os
 import queue
 import socket
 import socketserver
@@ -13,6 +14,9 @@ import urllib.parse
 
 import hypercorn.asyncio
 from ministack.core import iam_evaluator, lambda_runtime
+
+# Seconds that a benchmark adds to each request to S3.
+STORE_LATENCY = float(os.environ.get("STORE_LATENCY", "0"))
 
 
 def cache_policies():
@@ -90,6 +94,8 @@ async def exchange(app, reader, writer):
     if b"expect" in headers:
         writer.write(b"HTTP/1.1 100 Continue\r\n\r\n")
     body = await read_body(reader, headers)
+    if STORE_LATENCY and b"/s3/aws4_request" in headers.get(b"authorization", b""):
+        await asyncio.sleep(STORE_LATENCY)
 
     async def receive():
         return {"type": "http.request", "body": body}
