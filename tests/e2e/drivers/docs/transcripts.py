@@ -15,7 +15,6 @@ Comments add steps that the reader does not see:
 
 - `<!-- transcript: COMMANDS -->` runs set-up commands.
 - `<!-- transcript await: REGEX -->` waits for a line of the server. Each line ends one wait.
-- `<!-- transcript include: PAGE -->` runs another page in the same terminal.
 - `<!-- transcript providers -->` offers hashicorp/local, from the mirror in PROVIDERS_MIRROR.
 
 Outside the reference, a page with console blocks must run, or have `<!-- no transcript: REASON -->`.
@@ -34,7 +33,6 @@ from pathlib import Path
 STEP = re.compile(
     r"^<!-- transcript:(?P<setup>.*?)-->"
     r"|^<!-- transcript await: (?P<awaited>.*?) -->"
-    r"|^<!-- transcript include: (?P<included>\S+) -->"
     r"|^<!-- transcript (?P<providers>providers) -->"
     r"|^```(?:hcl|toml|python)\n# (?P<path>[\w./-]+\.\w+)\n(?P<content>.*?)^```$"
     r"|^```console\n(?P<console>.*?)^```$",
@@ -207,8 +205,6 @@ class Terminal:
                 if self.server is None:
                     raise TranscriptError(f"no server is running to print {step['awaited']!r}")
                 self.server.await_line(step["awaited"])
-            elif step["included"]:
-                self.check_page(page.parent / step["included"])
             elif step["providers"]:
                 self.offer_providers()
             elif step["path"]:
