@@ -24,8 +24,7 @@ use std::path::PathBuf;
 pub struct Project {
     /// The store for records: one of `dir`, `s3` and `kubernetes`.
     pub store: StoreTable,
-    /// The store for plans, source archives and snapshots, if they are not kept with the records: `dir` or `s3`. A Kubernetes store
-    /// needs one.
+    /// The store for plans and source archives, if they are not kept with the records: `dir` or `s3`. A Kubernetes store needs one.
     pub artifacts: Option<ArtifactsTable>,
     /// The store in the bucket of an `s3` backend, which is used if `store` is not set.
     pub backend_store: BackendStoreTable,
@@ -47,7 +46,8 @@ pub struct Project {
     #[serde(deserialize_with = "call_limits")]
     #[schemars(with = "Vec<crate::limit_table::Written>")]
     pub limits: Vec<CallLimit>,
-    /// The estates, by name. With a shared store, every estate needs a table.
+    /// The estates, by name. With a shared store, every estate needs a table, and
+    /// [renaming it](docs/guides/migrate.md#one-owner-for-each-state) means moving its records.
     #[serde(rename = "estates")]
     pub entries: BTreeMap<String, Entry>,
     /// The estates, which [`Project::parse`] makes from `entries`.

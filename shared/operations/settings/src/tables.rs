@@ -101,7 +101,7 @@ pub struct KubernetesTable {
     pub allow_insecure: Vec<String>,
 }
 
-/// The store for plans, source archives and snapshots: exactly one of the tables `artifacts.dir`
+/// The store for plans and source archives: exactly one of the tables `artifacts.dir`
 /// and `artifacts.s3`.
 #[derive(Clone, Debug, PartialEq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
@@ -203,15 +203,15 @@ impl Default for Approvals {
 pub struct Transactions {
     /// How long a dead or disconnected apply counts as running; more than twice `skew`. A directory store uses an OS lock instead.
     pub lease: Seconds,
-    /// For how many seconds a request may still take effect after its sender has died.
+    /// How long a request may still take effect after its sender has died.
     #[serde(deserialize_with = "zero_or_more", serialize_with = "with_unit")]
     #[schemars(with = "Seconds")]
     pub margin: i64,
-    /// The maximum difference between two clocks, in seconds.
+    /// How far the clocks of two machines may differ.
     #[serde(deserialize_with = "zero_or_more", serialize_with = "with_unit")]
     #[schemars(with = "Seconds")]
     pub skew: i64,
-    /// How many seconds to wait for another transaction that is still claiming records.
+    /// How long an apply waits for another that has claimed the same records and not yet started.
     #[serde(deserialize_with = "zero_or_more", serialize_with = "with_unit")]
     #[schemars(with = "Seconds")]
     pub wait_for_busy: i64,
