@@ -1,6 +1,6 @@
 //! The snapshot, and the requests that it saves in a store that reads bodies one by one.
 
-use crate::support::{NOW, address, clock, estate_with, executing, instance};
+use crate::support::{NOW, address, clock, estate_with, executing, instance, request, undecided};
 use async_trait::async_trait;
 use bytes::Bytes;
 use engine_model::environment::identifiers::Principal;
@@ -264,26 +264,52 @@ async fn looking_back_after_600_runs_takes_at_most_60_requests() {
         counts.total()
     };
     // Each record's value is in another entry, and the snapshots end up as far behind as they get.
-    for run in 1..=607 {
+    for run in 1..=608 {
         apply(&estate, &format!("p{run}"), [run % 12]).await;
     }
     requests();
-    assert_eq!(estate.history().await.unwrap().len(), 607);
-    assert_eq!(requests(), 18);
+    assert_eq!(estate.history().await.unwrap().len(), 608);
+    assert_eq!(requests(), 16);
 
     let (outline, mut one) = (estate.history_outline().await.unwrap(), Selection::default());
     one.add("test_thing.a[0]").unwrap();
     let points = outline.points(&Selection::default());
-    assert_eq!((points.len(), outline.points(&one).len(), requests()), (607, 50, 16));
+    assert_eq!((points.len(), outline.points(&one).len(), requests()), (608, 50, 14));
 
     estate.read().await.unwrap();
-    let fixed = requests() + 9;
-    for (run, changed_since) in [(607, 0), (605, 2), (598, 9), (100, 12)] {
+    let fixed = requests() + 8;
+    for (run, changed_since) in [(608, 0), (606, 2), (599, 9), (100, 12)] {
         let past = estate.past_state(&points[run - 1].name).await.unwrap();
         let last = &past.state.instances[&address(&format!("test_thing.a[{}]", run % 12))];
         assert!(last.same_objects(&instance(&format!("p{run}-{}", run % 12))));
         assert_eq!((past.state.instances.len(), requests()), (12, fixed + changed_since));
     }
+}
+
+#[tokio::test]
+async fn looking_back_stays_cheap_after_postponed_runs_a_purge_and_a_copy() {
+    async fn looking_back(counted: &Counted) -> String {
+        counted.records.reset();
+        counted.estate(9).history().await.unwrap();
+        counted.estate(9).history_outline().await.unwrap();
+        counted.trips()
+    }
+    let (source, copied) = (Counted::new(), Counted::new());
+    let estate = source.estate(1);
+    for run in 1..=7 {
+        let postponed = format!("w{run}");
+        undecided(&estate, request(&postponed, &postponed)).await.put_off().await.unwrap();
+        apply(&estate, &format!("p{run}"), [run]).await;
+    }
+    assert_eq!(looking_back(&source).await, "get 3, list 3");
+
+    let mut one = Selection::default();
+    one.add("test_thing.a[1]").unwrap();
+    estate.purge_history(&one, &Principal::from_stored("ada")).await.unwrap();
+    assert_eq!(looking_back(&source).await, "get 3, list 3");
+
+    estate.copy_to(&copied.estate(2)).await.unwrap();
+    assert_eq!(looking_back(&copied).await, "get 3, list 3");
 }
 
 #[tokio::test]
@@ -300,8 +326,9 @@ async fn the_snapshot_of_the_history_hides_no_change_to_an_entry() {
     let mut one = Selection::default();
     one.add("test_thing.a[1]").unwrap();
     estate.purge_history(&one, &Principal::from_stored("ada")).await.unwrap();
-    // The purge has deleted it.
-    store.put_if_absent(&key, snapshot).await.unwrap();
+    // A purge by an earlier release leaves the snapshot as it was.
+    let rewritten = store.get(&key).await.unwrap().unwrap().version;
+    store.put_if_version(&key, snapshot, &rewritten).await.unwrap();
     assert_same_as_the_entries(&estate).await;
 
     apply(&estate, "large", 0..6).await;

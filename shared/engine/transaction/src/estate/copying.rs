@@ -1,7 +1,6 @@
 //! Copies an estate to another store. Both ends are sealed during the copy, the target is verified before it is unsealed,
 //! and an interrupted copy can be resumed.
 
-use super::snapshot::Part;
 use super::{Estate, EstateError, EstateHeader, Journals, Swapped, swap, swap_instance};
 use bytes::Bytes;
 use engine_model::environment::identifiers::{PlanId, WriteId};
@@ -128,7 +127,7 @@ impl Estate {
             target.note_workspace(&name).await?;
         }
         target.set_seal(arriving, None).await?;
-        target.write_snapshot(Part::Records).await;
+        target.write_snapshots(source.newest_history_entry()).await;
         Ok(Some(bodies.len() + journals.len()))
     }
 

@@ -2,7 +2,6 @@
 //! unsealed. Records that already match are not rewritten.
 
 use super::reading::OnDamage;
-use super::snapshot::Part;
 use super::{
     Estate, EstateError, EstateHeader, EstateReading, Swapped, TakeOverError, swap, swap_instance,
 };
@@ -182,7 +181,7 @@ impl Estate {
         let history = self.record_end(Some(history), &end).await?;
         history.note_in(&mut header);
         self.set_seal(header, None).await?;
-        self.write_snapshot(Part::Records).await;
+        self.write_snapshots(history.number()).await;
         Ok(writes.len())
     }
 

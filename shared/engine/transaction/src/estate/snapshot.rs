@@ -56,8 +56,10 @@ impl Part {
     /// A transaction that has begun to execute and has not committed may hold the seed of a secret, which no copy may outlast.
     fn may_copy(self, key: &Key, record: &Record) -> bool {
         self != Part::Transactions
-            || decode::<TransactionBody>(key, &record.body)
-                .is_ok_and(|body| matches!(body.phase, Phase::Done | Phase::Rejected))
+            || decode::<TransactionBody>(key, &record.body).is_ok_and(|body| match body.phase {
+                Phase::Claiming | Phase::Waiting | Phase::Rejected | Phase::Done => true,
+                Phase::Executing | Phase::Fenced => false,
+            })
     }
 }
 

@@ -5,8 +5,9 @@ use super::snapshot::Part;
 use super::{Estate, EstateError, EstateReading};
 use futures::future::join_all;
 
-/// The snapshots of past runs are written with every history entry whose number is a multiple of this.
-const INTERVAL: u64 = 8;
+/// A run writes the snapshots of past runs if the number of its history entry is a multiple of this. It is a prime, so that runs
+/// still get such numbers if every second or third entry is another writer's, such as an earlier release.
+const INTERVAL: u64 = 7;
 /// A run that writes more records than this also writes the history's snapshot, because each of them may cost readers a request.
 const FEW_RECORDS: usize = 4;
 
@@ -37,6 +38,17 @@ impl Estate {
             due.push(self.write_snapshot(Part::Journals));
         }
         join_all(due).await;
+    }
+
+    /// Writes all snapshots that an estate needs if its newest history entry has this `number`.
+    pub(super) async fn write_snapshots(&self, number: u64) {
+        let mut parts = vec![Part::Records];
+        if number >= INTERVAL {
+            parts.extend([Part::History, Part::Transactions, Part::Journals]);
+        }
+        for part in parts {
+            self.write_snapshot(part).await;
+        }
     }
 
     /// Writes a snapshot, if the store needs one. A cache is not worth failing a run for, so errors are only logged.

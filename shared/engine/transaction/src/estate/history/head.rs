@@ -46,6 +46,13 @@ impl Summary {
     }
 }
 
+impl EstateHeader {
+    /// The number of the newest history entry that this record knows of, or zero.
+    pub(in crate::estate) fn newest_history_entry(&self) -> u64 {
+        Summary::of(Some(self)).map_or(0, |summary| summary.number)
+    }
+}
+
 pub(super) fn address_checksum<'s>(subjects: impl Iterator<Item = &'s Subject>) -> Digest {
     let managed = subjects.filter(|subject| subject.managed().is_some());
     Digest::sum(managed.map(|subject| Digest::of(subject, "")))

@@ -5,7 +5,6 @@ use super::head::{Head, Summary, number_of};
 use super::log::{HistoryLog, Replay, StoredEntry};
 use super::recording::{Checkpoint, Extent};
 use super::{HistoryError, Selection};
-use crate::estate::snapshot::Part;
 use crate::estate::{Estate, EstateError, EstateHeader, Swapped, swap_instance};
 use engine_model::environment::identifiers::{Principal, RunId, WriteId};
 use engine_model::record_format::body::{WrittenBy, encode};
@@ -99,7 +98,7 @@ impl Estate {
         };
         // The snapshot may still have replaced bodies.
         self.delete_snapshot().await?;
-        self.write_snapshot(Part::Records).await;
+        self.write_snapshots(head.number).await;
         Ok(purged)
     }
 
