@@ -8,7 +8,7 @@ use flate2::write::GzEncoder;
 use flate2::{Compression, GzBuilder};
 use language::files::FileKind;
 use std::collections::BTreeMap;
-use std::io::{self, Cursor, Read};
+use std::io::{self, BufReader, Cursor, Read};
 use tar::{Archive, Entry, EntryType, Header};
 use zip::ZipArchive;
 use zip::result::ZipError;
@@ -67,6 +67,11 @@ impl<R: Read> Read for Bounded<R> {
             .ok_or_else(|| io::Error::new(io::ErrorKind::FileTooLarge, Exceeded))?;
         Ok(read)
     }
+}
+
+/// Buffered, because tar reads every header and padding separately, and each read from the decoder has a fixed cost.
+pub(super) fn gunzip(archive: impl Read) -> impl Read {
+    BufReader::new(MultiGzDecoder::new(archive))
 }
 
 fn is_exceeded(error: &io::Error) -> bool {
@@ -173,7 +178,7 @@ impl BundleFiles {
         layout: ArchiveLayout,
         bounds: Bounds,
     ) -> Result<BundleFiles, BundleError> {
-        BundleFiles::from_tar(&mut MultiGzDecoder::new(archive), layout, bounds)
+        BundleFiles::from_tar(&mut gunzip(archive), layout, bounds)
     }
 
     /// Unpacks a decompressed tar stream in memory.

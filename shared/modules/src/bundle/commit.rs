@@ -4,11 +4,10 @@
 //! shows what is missing. What the caller does not restore becomes a placeholder file, which links copy like any other file.
 //! [`BundleFiles::take_gaps`] removes the placeholders and reports them.
 
-use super::archive::{Entries, bundled_path, read_entries};
+use super::archive::{Entries, bundled_path, gunzip, read_entries};
 use super::links::Link;
 use super::{ArchiveLayout, Bounds, BundleError, BundleFile, BundleFiles, Mount};
 use bytes::Bytes;
-use flate2::read::MultiGzDecoder;
 use language::Dialect;
 use language::files::FileKind;
 use serde::Deserialize;
@@ -123,7 +122,7 @@ impl CommitFiles {
     /// # Errors
     /// If the archive is damaged, too large or unsafe.
     pub fn from_archive(archive: &[u8], bounds: Bounds) -> Result<CommitFiles, BundleError> {
-        let tar = &mut MultiGzDecoder::new(archive);
+        let tar = &mut gunzip(archive);
         Ok(CommitFiles { entries: read_entries(tar, ArchiveLayout::OneFolder, bounds)?, bounds })
     }
 

@@ -4,9 +4,11 @@
 
 use modules::bundle::{BundleFiles, is_configuration};
 use project_settings::paths::normalize;
+use run_step::parse_cache::ParseCache;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::sync::Arc;
 
 /// The placeholder that a path in `plumb.toml` uses for the name of an environment.
 const ENVIRONMENT: &str = "{env}";
@@ -30,8 +32,10 @@ struct EstatePaths {
 
 /// The estates in the text of `plumb.toml`. An invalid file has none, and its error is reported when the estate is
 /// looked up.
-fn estates(project: &str) -> BTreeMap<String, EstatePaths> {
-    toml::from_str::<ProjectPaths>(project).unwrap_or_default().estates
+fn estates(project: &str) -> Arc<BTreeMap<String, EstatePaths>> {
+    static PARSED: ParseCache<Arc<BTreeMap<String, EstatePaths>>> = ParseCache::new();
+    let parse = |text: &str| toml::from_str::<ProjectPaths>(text).map(|it| Arc::new(it.estates));
+    PARSED.get_or_parse(project, parse).unwrap_or_default()
 }
 
 /// Whether `plumb.toml` (given as text) has an estate that uses a `prepare` command or Terragrunt. Which files such an estate reads
