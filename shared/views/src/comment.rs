@@ -30,14 +30,25 @@ pub struct CommentOptions<'a> {
 
 /// The maximum number of entries in a list of changes or verdicts.
 const LISTED: usize = 20;
-/// The maximum number of lines of one error, warning or change.
-const LINES: usize = 60;
 /// The maximum number of characters of a name or sentence within a line.
 const MAX_CHARS: usize = 240;
-/// The maximum number of characters of one value. The run's page shows longer ones.
-const VALUE: usize = 1_000;
 /// Bytes reserved for headings and truncation notes.
 const RESERVE: usize = 600;
+
+/// How much of a run a comment shows. The run's page has the rest.
+#[derive(Clone, Copy)]
+struct Limits {
+    /// The bytes of the comment.
+    room: usize,
+    /// The verdicts with one outcome.
+    verdicts: usize,
+    /// The characters of each part of a verdict.
+    sentence: usize,
+    /// The lines of one error, warning or change.
+    lines: usize,
+    /// The characters of one value.
+    value: usize,
+}
 
 /// The comment on a run: a summary, dangerous changes and next steps, then as many changes as fit, in a collapsed section.
 pub fn comment(report: &RunReport, options: CommentOptions<'_>) -> String {
@@ -50,23 +61,37 @@ pub fn comment(report: &RunReport, options: CommentOptions<'_>) -> String {
 /// Appends everything below a comment's heading, until `out` has about `room` bytes.
 #[doc(hidden)]
 pub fn push_body(report: &RunReport, room: usize, out: &mut String) {
+    let room = room.saturating_sub(RESERVE);
+    let limits = Limits { room, verdicts: LISTED, sentence: MAX_CHARS, lines: 60, value: 1_000 };
+    push_within(report, limits, out);
+}
+
+/// Everything below a comment's heading, with no change, value or warning shortened.
+#[doc(hidden)]
+pub fn whole_body(report: &RunReport) -> String {
+    let (all, mut out) = (usize::MAX, String::new());
+    let limits = Limits { room: all, verdicts: all, sentence: all, lines: all, value: all };
+    push_within(report, limits, &mut out);
+    out
+}
+
+fn push_within(report: &RunReport, limits: Limits, out: &mut String) {
     push_standings(report, out);
     if let Some(plan) = &report.plan {
         push_dangerous(plan, out);
     }
-    let room = room.saturating_sub(RESERVE);
     // Leave half of the room for the rest, especially the commands.
-    push_verdicts(&report.verdicts, room / 2, out);
+    push_verdicts(&report.verdicts, Limits { room: limits.room / 2, ..limits }, out);
     if let Some(next) = &report.next {
         out.push_str(&format!("{}\n\n", next.sentence));
         for (what, command) in &next.commands {
             out.push_str(&format!("{what}:\n\n{}\n", fenced("sh", &named(command))));
         }
     }
-    push_messages(report, room, out);
+    push_messages(report, limits, out);
     if let Some(plan) = &report.plan {
-        push_changes(plan, room, out);
-        push_drift(plan, room, out);
+        push_changes(plan, limits, out);
+        push_drift(plan, limits, out);
     }
 }
 
@@ -136,7 +161,7 @@ fn push_dangerous(plan: &PlanReport, out: &mut String) {
 }
 
 /// Rejections and warnings. An approver accepts the warnings too, so they must be shown.
-fn push_verdicts(verdicts: &[Verdict], room: usize, out: &mut String) {
+fn push_verdicts(verdicts: &[Verdict], limits: Limits, out: &mut String) {
     for (outcome, title) in [
         (Outcome::Reject, "The plan failed validation, so nothing was changed"),
         (Outcome::Warn, "Validation warnings"),
@@ -148,9 +173,9 @@ fn push_verdicts(verdicts: &[Verdict], room: usize, out: &mut String) {
         }
         out.push_str(&format!("**{title}**\n\n"));
         let mut left = found.len();
-        for verdict in found.into_iter().take(LISTED) {
-            let line = finding(verdict);
-            if out.len() + line.len() > room {
+        for verdict in found.into_iter().take(limits.verdicts) {
+            let line = finding(verdict, limits);
+            if out.len() + line.len() > limits.room {
                 break;
             }
             out.push_str(&line);
@@ -163,7 +188,8 @@ fn push_verdicts(verdicts: &[Verdict], room: usize, out: &mut String) {
     }
 }
 
-fn finding(verdict: &Verdict) -> String {
+fn finding(verdict: &Verdict, limits: Limits) -> String {
+    let code = |text: &str| code_within(text, limits.sentence);
     let mut line = format!("- **{}** ", verdict.stage);
     if let Some(at) = &verdict.address {
         let path = verdict.path.as_deref().unwrap_or_default();
@@ -183,15 +209,15 @@ fn finding(verdict: &Verdict) -> String {
     line
 }
 
-fn push_messages(report: &RunReport, room: usize, out: &mut String) {
+fn push_messages(report: &RunReport, limits: Limits, out: &mut String) {
     for message in &report.messages {
         let lines: Vec<&str> = message.text.trim().lines().collect();
-        let mut text = lines.iter().take(LINES).copied().collect::<Vec<_>>().join("\n");
-        if lines.len() > LINES {
+        let mut text = lines.iter().take(limits.lines).copied().collect::<Vec<_>>().join("\n");
+        if lines.len() > limits.lines {
             text.push_str("\n…");
         }
         let text = fenced("", &named(&text));
-        if out.len() + text.len() > room {
+        if out.len() + text.len() > limits.room {
             out.push_str("More errors and warnings are omitted. See the run page.\n\n");
             return;
         }
@@ -200,7 +226,7 @@ fn push_messages(report: &RunReport, room: usize, out: &mut String) {
     }
 }
 
-fn push_changes(plan: &PlanReport, room: usize, out: &mut String) {
+fn push_changes(plan: &PlanReport, limits: Limits, out: &mut String) {
     if plan.changes.is_empty() && plan.outputs.is_empty() {
         return;
     }
@@ -210,12 +236,12 @@ fn push_changes(plan: &PlanReport, room: usize, out: &mut String) {
         n => format!("All {n} changes"),
     };
     out.push_str(&format!("<details><summary>{title}</summary>\n\n"));
-    push_by_module(&plan.changes, room, out);
+    push_by_module(&plan.changes, limits, out);
     for output in &plan.outputs {
         let mut text = format!("# output {}\n", visible_line(&output.name));
-        push_rows(&output.rows, &mut text);
+        push_rows(&output.rows, limits, &mut text);
         let text = fenced("diff", &text);
-        if out.len() + text.len() > room {
+        if out.len() + text.len() > limits.room {
             out.push_str("More outputs are omitted. See the run page.\n\n");
             break;
         }
@@ -226,7 +252,7 @@ fn push_changes(plan: &PlanReport, room: usize, out: &mut String) {
 }
 
 /// Changes made outside Plumbline. They have their own section, so that they are not mistaken for planned ones.
-fn push_drift(plan: &PlanReport, room: usize, out: &mut String) {
+fn push_drift(plan: &PlanReport, limits: Limits, out: &mut String) {
     let count = match plan.drift.len() {
         0 => return,
         1 => "1 object".to_owned(),
@@ -235,12 +261,12 @@ fn push_drift(plan: &PlanReport, room: usize, out: &mut String) {
     out.push_str(&format!(
         "\n<details><summary>Changed outside of Plumbline: {count}</summary>\n\n"
     ));
-    push_by_module(&plan.drift, room, out);
+    push_by_module(&plan.drift, limits, out);
     out.push_str("</details>\n");
 }
 
 /// Changes grouped by module, the most dangerous first in each.
-fn push_by_module(changes: &[ChangeReport], room: usize, out: &mut String) {
+fn push_by_module(changes: &[ChangeReport], limits: Limits, out: &mut String) {
     let mut modules = BTreeMap::<&str, Vec<&ChangeReport>>::new();
     for change in changes {
         modules.entry(&change.module).or_default().push(change);
@@ -253,9 +279,9 @@ fn push_by_module(changes: &[ChangeReport], room: usize, out: &mut String) {
             false => format!("#### {}\n\n", code(module)),
         };
         for change in changes {
-            let text = format!("{heading}{}\n", fenced("diff", &difference(change)));
+            let text = format!("{heading}{}\n", fenced("diff", &difference(change, limits)));
             // Skip a change that does not fit, since later ones may.
-            if out.len() + text.len() > room {
+            if out.len() + text.len() > limits.room {
                 continue;
             }
             out.push_str(&text);
@@ -270,7 +296,7 @@ fn push_by_module(changes: &[ChangeReport], room: usize, out: &mut String) {
     }
 }
 
-fn difference(change: &ChangeReport) -> String {
+fn difference(change: &ChangeReport, limits: Limits) -> String {
     let mut text = format!("# {} {}\n", change.verb(), visible_line(&change.name()));
     if let Some(from) = &change.moved_from {
         text.push_str(&format!("# moved from {}\n", visible_line(from)));
@@ -283,13 +309,13 @@ fn difference(change: &ChangeReport) -> String {
     }
     // Each action has its own limit of lines, so that a large resource does not hide it.
     for rows in change.rows.chunk_by(|_, next| !opens_invocation(next)) {
-        push_rows(rows, &mut text);
+        push_rows(rows, limits, &mut text);
     }
     text
 }
 
-fn push_rows(rows: &[DiffRow], out: &mut String) {
-    for row in rows.iter().take(LINES) {
+fn push_rows(rows: &[DiffRow], limits: Limits, out: &mut String) {
+    for row in rows.iter().take(limits.lines) {
         // Repository hosts colour diff lines by these prefixes. They recognize only `!` for a
         // modification.
         out.push(match row.mark {
@@ -308,9 +334,10 @@ fn push_rows(rows: &[DiffRow], out: &mut String) {
             RowValue::Text(text)
             | RowValue::Open(text)
             | RowValue::Close(text)
-            | RowValue::Line(text) => out.push_str(&short_line(text, VALUE)),
+            | RowValue::Line(text) => out.push_str(&short_line(text, limits.value)),
             RowValue::Change(before, after) => {
-                let (before, after) = (short_line(before, VALUE), short_line(after, VALUE));
+                let (before, after) =
+                    (short_line(before, limits.value), short_line(after, limits.value));
                 out.push_str(&format!("{before} -> {after}"));
             }
             RowValue::Hidden(count, part) => out.push_str(&format!("# {}", part.unchanged(*count))),
@@ -321,8 +348,8 @@ fn push_rows(rows: &[DiffRow], out: &mut String) {
         }
         out.push('\n');
     }
-    if rows.len() > LINES {
-        out.push_str(&format!("  # {} more lines\n", rows.len() - LINES));
+    if rows.len() > limits.lines {
+        out.push_str(&format!("  # {} more lines\n", rows.len() - limits.lines));
     }
 }
 
@@ -337,7 +364,11 @@ pub fn fenced(language: &str, text: &str) -> String {
 /// A code span that no backtick in the text can end.
 #[doc(hidden)]
 pub fn code(text: &str) -> String {
-    let text = short_line(text, MAX_CHARS);
+    code_within(text, MAX_CHARS)
+}
+
+fn code_within(text: &str, letters: usize) -> String {
+    let text = short_line(text, letters);
     let longest = text.split(|c| c != '`').map(str::len).max().unwrap_or_default();
     let fence = "`".repeat(longest + 1);
     // Padding separates a leading or trailing backtick from the fence. Markdown strips it.

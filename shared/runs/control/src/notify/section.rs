@@ -14,7 +14,7 @@ use run_model::run::Run;
 use run_model::source::Commit;
 use run_model::status::Status;
 use serde::{Deserialize, Serialize};
-use views::comment::push_body;
+use views::comment::{push_body, whole_body};
 use views::headline::Headline;
 use views::run_report::{RunReport, summary_line};
 
@@ -55,7 +55,7 @@ pub(super) struct Section {
     /// Whether that is the plan of a run that still waits for other estates.
     #[serde(default)]
     pub(super) is_early: bool,
-    /// Whether `text` omits changes or messages to stay within the size limit.
+    /// Whether `text` may omit a part of a change or message.
     #[serde(default)]
     pub(super) is_shortened: bool,
     /// Whether the waiting plan can be approved only through the API, and not by a comment.
@@ -150,13 +150,13 @@ fn result(report: &Report, state: &Run, details: &RunReport) -> String {
     result
 }
 
-/// The text of a section, and whether it had to be shortened.
+/// The text of a section, and whether it is the short form. A plan that a comment could approve is whole if it fits. Others
+/// leave room for more estates.
 fn text(report: &Report, details: &RunReport) -> (String, bool) {
-    let mut text = String::new();
-    push_body(details, usize::MAX, &mut text);
-    let is_shortened = text.len() > LONGEST;
+    let is_pending = report.mode != Mode::Plan && !report.status.is_final();
+    let whole = is_pending.then(|| whole_body(details)).filter(|text| text.len() <= LONGEST);
+    let (is_shortened, mut text) = (whole.is_none(), whole.unwrap_or_default());
     if is_shortened {
-        text.clear();
         push_body(details, LONGEST, &mut text);
     }
     // Without a structured report, show the raw output of the steps.
