@@ -29,7 +29,7 @@ pub enum ProviderError {
         call: &'static str,
         /// How the process ended.
         detail: String,
-        /// The start of the plugin's crash report, or else the last lines of its standard error.
+        /// The start of the plugin's crash report, or its last line of standard error if it chose to exit.
         stderr: String,
     },
     /// The response violates the plugin protocol, which is a bug in the provider.

@@ -1,3 +1,4 @@
+use super::output::cause_of_exit;
 use super::process::Process;
 use super::stdio::StdioReader;
 use crate::ProviderError;
@@ -152,7 +153,7 @@ impl Client {
                             provider,
                             call,
                             detail: exit.to_string(),
-                            stderr: process.stderr_tail().await,
+                            stderr: cause_of_exit(&process.stderr_tail().await, exit).to_owned(),
                         };
                     }
                 }

@@ -1,4 +1,5 @@
 use std::collections::VecDeque;
+use std::process::ExitStatus;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::io::{AsyncBufRead, AsyncBufReadExt};
 use values::address::ProviderAddress;
@@ -6,7 +7,6 @@ use values::address::ProviderAddress;
 /// Longer lines are cut into several.
 const MAX_LINE: usize = 64 * 1024;
 const TAIL_LINES: usize = 20;
-const TAIL_LINE_LENGTH: usize = 500;
 /// How the Go runtime starts the report of a crash.
 const CRASH_PREFIXES: [&str; 4] = ["panic: ", "fatal error: ", "SIGSEGV: ", "SIGABRT: "];
 /// Enough for the stack of the goroutine that crashed, which the report lists first.
@@ -45,7 +45,6 @@ pub(super) struct Tail(Arc<Mutex<VecDeque<String>>>);
 impl Tail {
     fn push(&self, line: &str) {
         let mut lines = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let starts_crash = |line: &str| CRASH_PREFIXES.iter().any(|it| line.starts_with(it));
         let has_crashed = lines.front().is_some_and(|first| starts_crash(first));
         if starts_crash(line) {
             lines.clear();
@@ -54,11 +53,26 @@ impl Tail {
         } else if !has_crashed && lines.len() == TAIL_LINES {
             lines.pop_front();
         }
-        lines.push_back(line.chars().take(TAIL_LINE_LENGTH).collect());
+        // A secret in a shortened line would no longer be recognized and masked.
+        lines.push_back(line.to_owned());
     }
     pub(super) fn text(&self) -> String {
         let mut lines = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         lines.make_contiguous().join("\n")
+    }
+}
+
+fn starts_crash(text: &str) -> bool {
+    CRASH_PREFIXES.iter().any(|prefix| text.starts_with(prefix))
+}
+
+/// The part of a [`Tail`] that says why a plugin ended during a call: its crash report, or its last line if it chose to exit. The
+/// rest is its debug log, which may hold secrets.
+pub(super) fn cause_of_exit(tail: &str, exit: ExitStatus) -> &str {
+    match exit.code() {
+        _ if starts_crash(tail) => tail,
+        Some(_) => tail.trim_end().lines().next_back().unwrap_or_default(),
+        None => "",
     }
 }
 

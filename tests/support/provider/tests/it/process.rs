@@ -41,7 +41,8 @@ async fn one_that_exits_says_why() {
 
 #[tokio::test]
 async fn a_crash_is_quoted_from_its_reason_on() {
-    for reason in ["panic: index out of range", "fatal error: concurrent map writes"] {
+    let long = format!("panic: invalid key {}", "k".repeat(2_000));
+    for reason in [&*long, "fatal error: concurrent map writes"] {
         let script = format!(
             "{{ echo noise; echo '{reason}'; i=0; while [ $((i += 1)) -lt 500 ]; do echo frame $i; done; }} >&2; exit 2"
         );
@@ -111,13 +112,21 @@ async fn an_impostor_is_refused() {
 }
 
 #[tokio::test]
-async fn one_that_dies_is_reported_by_the_call() {
-    let host = host();
-    let provider = start(&host, &[]).await.unwrap();
-    kill_process(Pid::from_raw(provider.process_id().unwrap()).unwrap(), Signal::KILL).unwrap();
-    let error = provider.schema().await.unwrap_err();
-    assert!(matches!(error, ProviderError::Died { .. }), "{error}");
-    provider.close().await;
+async fn one_that_dies_is_reported_by_the_call_without_its_debug_log() {
+    for (last, quoted) in [("[DEBUG] waiting", ""), ("panic: no memory", "panic: no memory")] {
+        let (host, program) = (host(), command(&[]).program);
+        let script = format!("echo '[DEBUG] password: hunter2\n{last}' >&2; exec {program:?}");
+        let logging =
+            PluginCommand { program: "/bin/sh".into(), args: vec!["-c".into(), script.into()] };
+        let provider = host.start(&address(), &logging, Arc::default()).await.unwrap();
+        kill_process(Pid::from_raw(provider.process_id().unwrap()).unwrap(), Signal::KILL).unwrap();
+        let error = provider.schema().await.unwrap_err();
+        assert!(
+            matches!(&error, ProviderError::Died { stderr, .. } if stderr == quoted),
+            "{error}"
+        );
+        provider.close().await;
+    }
 }
 
 #[tokio::test]
