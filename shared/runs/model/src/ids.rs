@@ -6,6 +6,8 @@ use engine_model::environment::identifiers::RunId;
 use sha2::{Digest, Sha256};
 
 const RUN_ID_DIGITS: usize = 32;
+/// As in Git. A shorter text is more likely a mistake, such as the estate `db` or pull request 42.
+const SHORTEST_PREFIX: usize = 4;
 
 fn is_hexadecimal(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_hexdigit())
@@ -18,12 +20,12 @@ pub fn is_run_id(text: &str) -> bool {
 
 /// Whether a text can be the start of a run's ID, but not all of it.
 pub fn is_run_prefix(text: &str) -> bool {
-    (1..RUN_ID_DIGITS).contains(&text.len()) && is_hexadecimal(text)
+    (SHORTEST_PREFIX..RUN_ID_DIGITS).contains(&text.len()) && is_hexadecimal(text)
 }
 
-/// Whether a text can be an abbreviated commit hash. As in Git, that has at least four digits.
+/// Whether a text can be an abbreviated commit hash.
 pub fn is_commit_prefix(text: &str) -> bool {
-    (4..40).contains(&text.len()) && is_hexadecimal(text)
+    (SHORTEST_PREFIX..40).contains(&text.len()) && is_hexadecimal(text)
 }
 
 /// A deterministic ID, so that a repeated request or step does not start a second run.

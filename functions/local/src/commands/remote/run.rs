@@ -1,15 +1,19 @@
 //! The run that a command names, and the look-up of its estate.
 
 use super::commit::{estate_query, hash_or_prefix};
-use super::output::parse;
+use super::output::{line, parse};
 use super::refused;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::session::Session;
 use run_api::client::{RemoteApi, RemoteApiError, in_query};
-use run_api::responses::{RolloutView, RunDetails};
+use run_api::responses::{Open, RolloutView, RunDetails, RunList, RunView};
 use run_model::ids::{is_run_id, is_run_prefix};
+use run_model::reference::Mode;
+use std::collections::BTreeMap;
 use values::remedy::PLUMB;
+
+const NOT_ONE_RUN: &str = "The commit does not have exactly one run";
 
 /// A run of a deployment.
 pub(super) struct RemoteRun {
@@ -37,30 +41,58 @@ impl RemoteRun {
         }
         let commit = if is_run_id(&name) { None } else { hash_or_prefix(session, &name) };
         match (commit, unknown_run) {
-            (Some(commit), unknown_run) => match api
-                .get(&format!("/rollouts/{commit}{query}"))
-                .await
-            {
-                Ok(found) => RemoteRun::only_one_of(parse(&found)?),
-                Err(error) if is_not_found(&error) => Err(refused(unknown_run.unwrap_or(error))),
-                Err(error) => Err(refused(error)),
-            },
+            (Some(commit), unknown_run) => {
+                let in_rollout = match api.get(&format!("/rollouts/{commit}{query}")).await {
+                    Ok(found) => only_run_of(parse(&found)?),
+                    Err(error) if is_not_found(&error) => {
+                        Err(refused(unknown_run.unwrap_or(error)))
+                    }
+                    Err(error) => return Err(refused(error)),
+                };
+                RemoteRun::of_commit(session, api, &commit, in_rollout).await
+            }
             (None, Some(error)) => Err(refused(error)),
             (None, None) => RemoteRun::with_id(session, api, name).await,
         }
     }
 
-    fn only_one_of(rollout: RolloutView) -> Result<RemoteRun, Failure> {
-        if let [only] = &rollout.estates[..]
-            && let Some(run) = &only.run
-        {
-            return Ok(RemoteRun { id: run.run.clone(), estate: only.estate.clone() });
+    /// A commit can mean the run in its rollout, its newest run or an unfinished one, so these must be the same. A rollout lacks
+    /// submitted previews and runs with options.
+    async fn of_commit(
+        session: &Session,
+        api: &RemoteApi,
+        commit: &str,
+        in_rollout: Result<RunView, Failure>,
+    ) -> Result<RemoteRun, Failure> {
+        let named = |run: &RunView| RemoteRun { id: run.run.clone(), estate: run.estate.clone() };
+        let query = match in_rollout {
+            Ok(ref run) => format!("?estate={}", in_query(&run.estate)),
+            Err(_) if session.names_estate() => estate_query(session)?,
+            Err(failure) => return Err(failure),
+        };
+        let RunList { mut runs, .. } =
+            parse(&api.get(&format!("/runs{query}")).await.map_err(refused)?)?;
+        runs.retain(|run| {
+            run.mode != Mode::Drift
+                && run.commit.as_ref().is_some_and(|it| it.sha.starts_with(commit))
+        });
+        let unfinished =
+            runs.iter().filter(|run| !matches!(run.status, Open::Known(it) if it.is_final()));
+        let meant = in_rollout.iter().chain(runs.first()).chain(unfinished);
+        let meant: BTreeMap<_, _> = meant.map(|run| (&run.run, run)).collect();
+        let meant: Vec<&RunView> = meant.into_values().collect();
+        match meant[..] {
+            [] => in_rollout.map(|run| named(&run)),
+            [only] => Ok(named(only)),
+            _ => {
+                let list: String =
+                    meant.into_iter().map(|run| "  ".to_owned() + &line(run)).collect();
+                Err(Failure::error(
+                    NOT_ONE_RUN,
+                    format!("Give one of these IDs:\n\n{}", list.trim_end()),
+                ))
+            }
         }
-        let detail = format!(
-            "Add -estate=NAME before the command, or give a run ID. To list the commit's runs: {PLUMB} rollout {}",
-            rollout.commit
-        );
-        Err(Failure::error("The commit does not have exactly one run", detail))
     }
 
     /// The run in the estate that `-estate` names, or else in the estate that has it. That takes one request.
@@ -93,6 +125,19 @@ impl RemoteRun {
     pub(super) fn path(&self) -> String {
         format!("/runs/{}?estate={}", self.id, in_query(&self.estate))
     }
+}
+
+fn only_run_of(mut rollout: RolloutView) -> Result<RunView, Failure> {
+    if let [only] = &mut rollout.estates[..]
+        && let Some(run) = only.run.take()
+    {
+        return Ok(run);
+    }
+    let detail = format!(
+        "Add -estate=NAME before the command, or give a run ID. To list the commit's runs: {PLUMB} rollout {}",
+        rollout.commit
+    );
+    Err(Failure::error(NOT_ONE_RUN, detail))
 }
 
 /// The argument that names the run.

@@ -74,7 +74,13 @@ removed {
     }
     // The first push has planned both estates.
     plumb(&team, "grace", &["logs", "HEAD~1"]).assert_refused("Add -estate=NAME");
+    let submit = ["-estate=network", "submit", "-json", "-apply", "-destroy"];
+    let destroy = plumb(&team, "olga", &submit).json();
+    team.run_where("network", |run| run["run"] == destroy["run"] && run["commit"].is_object());
+    plumb(&team, "grace", &["-estate=network", "cancel", "HEAD"]).assert_refused(id(&destroy));
+    succeed(&team, &["cancel", id(&destroy)]);
     let prefix = &id(&second)[..8];
+    plumb(&team, "grace", &["cancel", &prefix[..3]]).assert_refused("404");
     plumb(&team, "grace", &["-estate=app", "cancel", prefix]).assert_refused("not found");
     assert!(succeed(&team, &["-estate=network", "cancel", prefix]).stdout.contains(id(&second)));
     let twin = format!("{prefix:0<32}");
