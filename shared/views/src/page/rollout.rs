@@ -204,8 +204,13 @@ impl Site {
         let mut stages: Vec<&str> = plain.iter().filter_map(|it| it.0.stage.as_deref()).collect();
         stages.dedup();
         let mut all_changes = offers.iter().flat_map(|(.., plan)| &plan.changes);
-        let caution = offers.iter().find_map(|(estate, ..)| estate.caution.as_ref());
-        let is_dangerous = caution.is_some()
+        let mut cautions = BTreeMap::<&str, Vec<&str>>::new();
+        for (estate, ..) in &offers {
+            if let Some(caution) = &estate.caution {
+                cautions.entry(caution).or_default().push(&estate.name);
+            }
+        }
+        let is_dangerous = !cautions.is_empty()
             || all_changes.any(|it| it.danger > Danger::None)
             || !overrides.is_empty();
         html! {
@@ -229,7 +234,7 @@ impl Site {
                             }
                         }
                         button type="submit" class={ "approve" @if is_dangerous { " bad" } } {
-                            "Approve " @if let Some(caution) = caution { (caution) " of " }
+                            "Approve "
                             @if plain.is_empty() {
                                 "the selected estates"
                             } @else {
@@ -237,6 +242,7 @@ impl Site {
                                 @if !stages.is_empty() { " in " (names(stages)) }
                                 ": " (total(plain.iter().map(|it| it.2)))
                             }
+                            @for (caution, estates) in cautions { " " small { "Includes the " (caution) " of " (names(estates)) } }
                             (data_loss(offers.iter().map(|it| it.2)))
                         }
                     }

@@ -73,6 +73,29 @@ fn a_commit_is_approved_once_for_each_stage() {
 }
 
 #[test]
+fn a_rollback_neither_waits_for_a_newer_rollout_nor_renames_an_unfinished_one() {
+    let team = team();
+    team.push(&[("app", ONE), ("live", ONE)]);
+    let good = team.git(&["rev-parse", "HEAD"]);
+    team.apply("app");
+    team.waiting("live");
+    team.push(&[("app", TWO)]);
+    team.apply("app");
+    team.push(&[("network", ONE), ("app", "")]);
+    team.run_where("app", |run| run["waits_for"] == "network");
+
+    team.succeed("olga", "app", &["submit", "-apply", &good]);
+    assert!(team.apply("app")["rollback_of"].is_string());
+    let rollout = plumb(&team, "grace", &["rollout", "-json", &good], "").json();
+    assert_eq!(rollout["headline"], json!({"what": "Change", "who": "ada"}));
+
+    // The next commit includes the waiting change, and so still waits for its upstream run.
+    team.push(&[("app", "# Empty.")]);
+    let head = team.git(&["rev-parse", "HEAD"]);
+    team.run_where("app", |run| run["commit"]["sha"] == head && run["waits_for"] == "network");
+}
+
+#[test]
 fn going_ahead_of_a_stage_takes_the_option_override() {
     let team = team();
     team.push(&[("network", ONE), ("live", ONE)]);

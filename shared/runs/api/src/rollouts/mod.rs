@@ -11,6 +11,7 @@ use run_control::order::Graph;
 use run_model::deployment::Action;
 use run_model::explanation::awaited;
 use run_model::headline::headline;
+use run_model::order::Reason;
 use run_model::promotion::Promotion;
 use run_model::reference::{EstateReference, Mode};
 use run_model::run::{AnyRequest, Run, StoredRun};
@@ -257,10 +258,17 @@ impl Member {
     }
 }
 
-/// The headline of a rollout: that of its first run. A rollback to the commit joins its rollout, and then takes precedence.
+/// The headline of a rollout: that of its first run. A rollback to the commit joins its rollout, and takes precedence unless the commit
+/// is still on its way to other estates.
 pub(crate) fn rollout_headline(members: &[Member]) -> Option<Headline> {
-    let requests = members.iter().filter_map(|member| Some(&member.run.as_ref()?.request));
-    requests
-        .min_by_key(|it| (it.rollback.is_none(), it.cause.is_some(), it.requested))
+    let runs = || members.iter().filter_map(|member| member.run.as_ref());
+    let is_advancing = runs().any(|run| {
+        let follows_output =
+            run.request.cause.as_ref().is_some_and(|it| it.reason == Reason::OutputsChanged);
+        !run.status().is_final() && run.request.rollback.is_none() && !follows_output
+    });
+    runs()
+        .map(|run| &run.request)
+        .min_by_key(|it| (it.rollback.is_some() == is_advancing, it.cause.is_some(), it.requested))
         .map(headline)
 }

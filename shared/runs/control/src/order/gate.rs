@@ -3,12 +3,11 @@
 use super::estate_record::{EstateRecord, HeldEstate, Obstacle};
 use super::graph::Graph;
 use super::rollout::{Ending, Entry, MOST_ROLLOUTS, Phase, Waiter, own_rollouts};
-use super::stage_gate::StageVerdict;
+use super::stage_gate::{StageVerdict, is_requested};
 use super::{Coordinator, OrderAnswer, PARALLELISM};
 use crate::effects::unless_woken;
 use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
-use run_model::author::Author;
 use run_model::codes::{BLOCKED, STOPPED};
 use run_model::kind::RunKind;
 use run_model::ledger::{Ledger, OpenRun, Scope};
@@ -219,8 +218,9 @@ impl Coordinator<'_> {
     ) -> Result<Candidate<'s>, RunStateError> {
         let own = own_rollouts(state);
         let mut rollouts = own.clone();
-        if let Some(Obstacle::Waiting(older)) =
-            EstateRecord::read(&self.states, &state.estate).await?.obstacle
+        if takes_over_waiting(state)
+            && let Some(Obstacle::Waiting(older)) =
+                EstateRecord::read(&self.states, &state.estate).await?.obstacle
         {
             rollouts.extend(older.into_iter().take(MOST_ROLLOUTS));
         }
@@ -332,7 +332,10 @@ impl Coordinator<'_> {
         change: impl Fn(&mut RunProgress) + Send + Sync,
     ) -> Result<(), RunStateError> {
         let record = |record: &mut EstateRecord| {
-            (record.uses, record.obstacle) = (state.progress.uses.clone(), obstacle.clone());
+            record.uses.clone_from(&state.progress.uses);
+            if takes_over_waiting(state) || !matches!(record.obstacle, Some(Obstacle::Waiting(_))) {
+                record.obstacle.clone_from(&obstacle);
+            }
         };
         EstateRecord::change(&self.states, &state.estate, record).await?;
         let change = |state: &mut StoredRun| {
@@ -343,6 +346,11 @@ impl Coordinator<'_> {
         };
         self.states.change_run(&state.estate, &state.id, change).await.map(drop)
     }
+}
+
+/// Whether the run includes the changes of its estate's waiting run, and so waits in its place. A submitted rollback leaves them out.
+fn takes_over_waiting(run: &Run) -> bool {
+    run.request.rollback.is_none() || !is_requested(run)
 }
 
 /// Whether the run is for the head of its branch and has no plan options, so that an automatic run of the head would do the same.
@@ -376,10 +384,7 @@ impl Candidate<'_> {
     /// Whether an upstream run's unsuccessful end blocks this run. It does not if the upstream run ended before this run was requested,
     /// and either this run is deliberate (a person submitted it, or it repeats a stale plan) or the upstream run is in another rollout.
     fn is_blocked_by(&self, upstream: &UpstreamRun, ending: &Ending) -> bool {
-        let is_deliberate = match &self.state.request.cause {
-            Some(cause) => cause.reason == Reason::Stale,
-            None => matches!(self.state.request.author, Author::Principal(_)),
-        };
+        let is_deliberate = is_requested(self.state);
         let is_known = ending.at <= self.state.request.requested;
         let is_waived = is_known && (is_deliberate || !self.own.contains(&upstream.rollout));
         ending.blocks() && !is_waived

@@ -262,7 +262,8 @@ fn blocker(estate: &EstateReference, run: RunId, ending: &Ending) -> Blocker {
     Blocker::new(estate.clone(), run, Some(ending.status), ending.code.clone())
 }
 
-fn is_requested(run: &Run) -> bool {
+/// Whether a person has submitted the run, or it repeats a stale plan.
+pub(super) fn is_requested(run: &Run) -> bool {
     match &run.request.cause {
         Some(cause) => cause.reason == Reason::Stale,
         None => matches!(run.request.author, Author::Principal(_)),

@@ -124,5 +124,6 @@ fn errors_come_first_and_the_button_repeats_what_is_dangerous() {
     let (before, rest) = page.split_once("class=\"approve bad\">").unwrap();
     let button = rest.split_once("</button>").unwrap().0;
     assert!(before.contains("No such role"));
-    assert!(button.contains("rollback") && button.contains("Deletes the data of"), "{button}");
+    assert!(button.contains("rollback of staging-network<"), "{button}");
+    assert!(button.contains("Deletes the data of"), "{button}");
 }
