@@ -44,6 +44,14 @@ impl Json {
     pub fn is_true(&self) -> bool {
         matches!(self, Json::Bool(true))
     }
+    /// Whether it is a mask that marks a value or any part of it.
+    pub(crate) fn marks_any(&self) -> bool {
+        deep(|| match self {
+            Json::Array(elements) => elements.iter().any(Json::marks_any),
+            Json::Object(members) => members.values().any(Json::marks_any),
+            _ => self.is_true(),
+        })
+    }
     /// The string, if it is one.
     pub fn as_str(&self) -> Option<&str> {
         match self {

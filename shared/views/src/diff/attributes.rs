@@ -131,11 +131,8 @@ fn of_list(change: &Change, element: &Type) -> Diff {
     let mut action = change.container_action();
     let mut elements = Vec::new();
     let objects = matches!(element, Type::Object(_));
-    let before = change.before.as_array().unwrap_or_default();
-    let after = change.after.as_array().unwrap_or_default();
     align_elements(
-        before,
-        after,
+        change,
         |_| objects,
         |b, a| {
             // If a list is relevant, all its elements are.

@@ -85,11 +85,8 @@ fn object(change: &Change) -> Diff {
 fn array(change: &Change) -> Diff {
     let mut action = change.container_action();
     let mut elements = Vec::new();
-    let before = change.before.as_array().unwrap_or_default();
-    let after = change.after.as_array().unwrap_or_default();
     align_elements(
-        before,
-        after,
+        change,
         |json| matches!(json, Json::Object(_)),
         |b, a| {
             let diff = transform(&change.elements(b, a));

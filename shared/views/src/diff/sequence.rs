@@ -1,5 +1,6 @@
 //! Pairs the elements of two sequences along a longest common subsequence.
 
+use super::change::Change;
 use crate::json::{Escape, Json};
 use std::collections::{BTreeSet, VecDeque};
 
@@ -9,14 +10,19 @@ const LARGE_TABLE: usize = 4_000_000;
 /// Like [`align`], for list elements. Lists of equal length are paired by position, unless they are reordered or contain a
 /// null, which may stand for an unknown value.
 pub(super) fn align_elements(
-    before: &[Json],
-    after: &[Json],
+    change: &Change,
     is_object: impl Fn(&Json) -> bool,
     mut pair: impl FnMut(Option<usize>, Option<usize>),
 ) {
+    let before = change.before.as_array().unwrap_or_default();
+    let after = change.after.as_array().unwrap_or_default();
+    // A move shows each side alone, which would reveal a value that only the other side marks as sensitive.
+    let has_secret = || change.before_sensitive.marks_any() || change.after_sensitive.marks_any();
     let placed = before.len() == after.len() && !before.iter().chain(after).any(Json::is_null);
     match placed {
-        true if is_reordered(before, after) => align(before, after, |_| false, pair),
+        true if is_reordered(before, after) && !has_secret() => {
+            align(before, after, |_| false, pair)
+        }
         true => (0..before.len()).for_each(|i| pair(Some(i), Some(i))),
         false => align(before, after, is_object, pair),
     }

@@ -67,7 +67,7 @@ fn add(name: &str, change: &Change, extent: Extent, hash: &mut Sha256) -> Option
         Extent::Changed => before == after && before_sensitive == after_sensitive,
         Extent::All => change.is_null(),
     };
-    if is_left_out && change.before_explicit == change.after_explicit && !marks_any(unknown) {
+    if is_left_out && change.before_explicit == change.after_explicit && !unknown.marks_any() {
         return Some(());
     }
     // A schema marks a sensitive attribute even if it is not set.
@@ -101,12 +101,4 @@ fn add(name: &str, change: &Change, extent: Extent, hash: &mut Sha256) -> Option
     }
     hash.update(")");
     Some(())
-}
-
-fn marks_any(mask: &Json) -> bool {
-    deep(|| match mask {
-        Json::Array(elements) => elements.iter().any(marks_any),
-        Json::Object(members) => members.values().any(marks_any),
-        _ => mask.is_true(),
-    })
 }

@@ -133,6 +133,20 @@ fn a_reordered_list_shows_moves_instead_of_edits() {
 }
 
 #[test]
+fn a_move_does_not_reveal_a_value_that_becomes_sensitive() {
+    let block = json!({"attributes": {"keys": {"type": ["list", "string"], "optional": true}}});
+    let provider = json!({"resource_schemas": {"x_vm": {"version": 0, "block": block}}});
+    let schema = json!({"provider_schemas": {"registry.terraform.io/hashicorp/x": provider}});
+    let [before, after] =
+        [["hunter1", "hunter2"], ["hunter2", "hunter1"]].map(|it| json!({"keys": it}));
+    let mut change = change(json!(["update"]), before, after, json!({}));
+    change["change"]["after_sensitive"] = json!({"keys": [true, true]});
+    let plan = json!({"timestamp": "2026-01-01T00:00:00Z", "resource_changes": [change], "resource_drift": []});
+    let shown = text(&PlanView::new(&read_plan(&plan, &schema)));
+    assert!(shown.contains("(sensitive value)") && !shown.contains("hunter"), "{shown}");
+}
+
+#[test]
 fn drift_is_shown_where_it_matters() {
     let mut drifted = change(
         json!(["update"]),
