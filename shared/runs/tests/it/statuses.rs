@@ -11,7 +11,7 @@ const INTRODUCTION: &str = "\
 # Statuses of runs
 
 Pages, comments, chat and the CLI show a deployment's run with one of these statuses, and at most one reason: `failed (stale)`. CODE is one of [the codes](api.md#codes).
-`plumb runs list` joins the words of a status with underscores. Scripts should read `status` and `code` from the JSON.
+In a pipe, `plumb runs list` joins their words with underscores. Scripts should read `status` and `code` from the JSON.
 
 | Status | Meaning | Reasons, for example | `status` in JSON |
 |---|---|---|---|

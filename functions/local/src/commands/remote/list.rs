@@ -10,6 +10,7 @@ use run_api::responses::{RunList, RunView};
 use run_model::reference::Mode;
 use serde_json::Value;
 use std::collections::BTreeSet;
+use std::io::{IsTerminal, stdout};
 use views::run_table::{ListedRun, write_table};
 
 /// An estate's newest runs, oldest first, and its applied commit.
@@ -43,13 +44,14 @@ impl DeployedRuns {
 fn listed(run: &RunView) -> ListedRun {
     let (counts, headline, status) = (run.counts(), headline(run), run.plain_status());
     // Scripts search this table for a status as one word.
+    let space = if stdout().is_terminal() { " " } else { "_" };
     let (label, reason) = status.split_at(status.find(" (").unwrap_or(status.len()));
     ListedRun {
         run: run.run.clone(),
         started: Some(run.requested),
         purpose: headline.what,
         by: headline.who,
-        outcome: label.replace(' ', "_") + reason,
+        outcome: label.replace(' ', space) + reason,
         commit: run.commit.as_ref().map(|commit| commit.sha.clone()),
         pull_request: run.commit.as_ref().and_then(|commit| commit.pull_request),
         changes: counts.filter(|_| run.mode != Mode::Drift).unwrap_or_default().line(),
