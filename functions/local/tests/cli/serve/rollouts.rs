@@ -96,6 +96,21 @@ fn a_rollback_neither_waits_for_a_newer_rollout_nor_renames_an_unfinished_one() 
 }
 
 #[test]
+fn a_rollback_that_brings_a_waiting_change_waits_for_its_upstream_run() {
+    let team = team();
+    let commits = [&[("network", ONE), ("app", ONE)][..], &[("app", TWO)], &[("app", "")]];
+    let [_, second, _] = commits.map(|files| {
+        team.push(files);
+        let head = team.git(&["rev-parse", "HEAD"]);
+        team.run_where("app", |run| run["commit"]["sha"] == head && run["waits_for"] == "network");
+        head
+    });
+
+    team.succeed("olga", "app", &["submit", "-apply", &second]);
+    team.run_where("app", |run| run["rollback_of"].is_string() && run["waits_for"] == "network");
+}
+
+#[test]
 fn going_ahead_of_a_stage_takes_the_option_override() {
     let team = team();
     team.push(&[("network", ONE), ("live", ONE)]);

@@ -54,6 +54,7 @@ struct Candidate<'s> {
     own: BTreeSet<Rollout>,
     /// The rollouts in which the run waits for upstream runs: its own, and those in which an older run of the estate was waiting.
     rollouts: BTreeSet<Rollout>,
+    takes_over_waiting: bool,
 }
 
 impl Coordinator<'_> {
@@ -81,7 +82,7 @@ impl Coordinator<'_> {
         self.enter(&state).await?;
         let learn = |read: &mut BTreeSet<_>| read.extend(state.progress.read.iter().cloned());
         let graph = Graph::change_read(&self.states, &self.deployment, estate, learn).await?;
-        let candidate = self.candidate(&state, &graph).await?;
+        let candidate = self.candidate(&state, &ledger, &graph).await?;
         let (promotion, held) = match Box::pin(self.judge_stages(&state, &ledger, &graph)).await? {
             StageVerdict::Pass(promotion) => (promotion, None),
             StageVerdict::Wait(run) => (None, Some((run.estate.clone(), Verdict::Wait(run)))),
@@ -102,7 +103,7 @@ impl Coordinator<'_> {
             Verdict::Admit => {
                 let gap = promotion.and_then(|promotion| promotion.gaps.into_iter().next());
                 let behind = gap.map(|gap| gap.estate).filter(|_| is_of_head(&state, &ledger));
-                self.admit(&state, &graph, behind).await
+                self.admit(&candidate, &graph, behind).await
             }
             Verdict::Wait(upstream) if self.now() - state.request.requested < LONGEST_WAIT => {
                 let obstacle = Obstacle::Waiting(candidate.rollouts.clone());
@@ -110,13 +111,13 @@ impl Coordinator<'_> {
                     (progress.waiting_for, progress.held_by_stage) =
                         (Some(upstream.clone()), stage.clone());
                 };
-                self.record(&state, Some(obstacle), wait).await?;
+                self.record(&candidate, Some(obstacle), wait).await?;
                 Ok(OrderAnswer::Waiting)
             }
             Verdict::Wait(UpstreamRun { estate, run, .. }) => {
-                self.block(&state, Blocker::new(estate, run, None, None), stage).await
+                self.block(&candidate, Blocker::new(estate, run, None, None), stage).await
             }
-            Verdict::Block(blocker) => self.block(&state, blocker, stage).await,
+            Verdict::Block(blocker) => self.block(&candidate, blocker, stage).await,
         }
     }
 
@@ -214,17 +215,20 @@ impl Coordinator<'_> {
     async fn candidate<'s>(
         &self,
         state: &'s Run,
+        ledger: &Ledger,
         graph: &Graph,
     ) -> Result<Candidate<'s>, RunStateError> {
         let own = own_rollouts(state);
         let mut rollouts = own.clone();
-        if takes_over_waiting(state)
+        let takes_over_waiting = takes_over_waiting(state, ledger);
+        if takes_over_waiting
             && let Some(Obstacle::Waiting(older)) =
                 EstateRecord::read(&self.states, &state.estate).await?.obstacle
         {
             rollouts.extend(older.into_iter().take(MOST_ROLLOUTS));
         }
-        Ok(Candidate { state, predecessors: graph.predecessors(&state.estate), own, rollouts })
+        let predecessors = graph.predecessors(&state.estate);
+        Ok(Candidate { state, predecessors, own, rollouts, takes_over_waiting })
     }
 
     /// Decides from the runs of the upstream estates whether this run may plan. Those runs are read one by one, and meanwhile one can
@@ -282,10 +286,11 @@ impl Coordinator<'_> {
     /// override.
     async fn admit(
         &self,
-        state: &Run,
+        candidate: &Candidate<'_>,
         graph: &Graph,
         behind: Option<EstateReference>,
     ) -> Result<OrderAnswer, StepError> {
+        let state = candidate.state;
         let admit = |entry: &mut Option<Entry>| {
             if let Some(entry) = entry.as_mut().filter(|entry| entry.run == state.id) {
                 (entry.phase, entry.owed) = (Phase::Admitted, None);
@@ -298,16 +303,18 @@ impl Coordinator<'_> {
             HeldEstate::register(&self.states, behind, (&state.estate, &state.id)).await?;
         }
         let obstacle = behind.map(|estate| Obstacle::AheadOf { estate, run: state.id.clone() });
-        self.record(state, obstacle, |progress| progress.awaited = Some(awaited.clone())).await?;
+        self.record(candidate, obstacle, |progress| progress.awaited = Some(awaited.clone()))
+            .await?;
         Ok(OrderAnswer::Success)
     }
 
     async fn block(
         &self,
-        state: &Run,
+        candidate: &Candidate<'_>,
         blocker: Blocker,
         stage: Option<String>,
     ) -> Result<OrderAnswer, StepError> {
+        let state = candidate.state;
         if blocker.code.as_deref() == Some(STOPPED) {
             let now = self.now();
             self.states
@@ -320,20 +327,23 @@ impl Coordinator<'_> {
         let block = |progress: &mut RunProgress| {
             (progress.blocked_by, progress.held_by_stage) = (Some(blocker.clone()), stage.clone());
         };
-        self.record(state, Some(Obstacle::BlockedBy(blocker.estate.clone())), block).await?;
+        self.record(candidate, Some(Obstacle::BlockedBy(blocker.estate.clone())), block).await?;
         Ok(OrderAnswer::Failed { code: BLOCKED.to_owned() })
     }
 
     /// Stores whether the run may plan, waits or is blocked, in the estate's record and the run's state.
     async fn record(
         &self,
-        state: &Run,
+        candidate: &Candidate<'_>,
         obstacle: Option<Obstacle>,
         change: impl Fn(&mut RunProgress) + Send + Sync,
     ) -> Result<(), RunStateError> {
+        let state = candidate.state;
         let record = |record: &mut EstateRecord| {
             record.uses.clone_from(&state.progress.uses);
-            if takes_over_waiting(state) || !matches!(record.obstacle, Some(Obstacle::Waiting(_))) {
+            if candidate.takes_over_waiting
+                || !matches!(record.obstacle, Some(Obstacle::Waiting(_)))
+            {
                 record.obstacle.clone_from(&obstacle);
             }
         };
@@ -348,9 +358,14 @@ impl Coordinator<'_> {
     }
 }
 
-/// Whether the run includes the changes of its estate's waiting run, and so waits in its place. A submitted rollback leaves them out.
-fn takes_over_waiting(run: &Run) -> bool {
-    run.request.rollback.is_none() || !is_requested(run)
+/// Whether the run may include the changes of its estate's waiting run, and so waits in its place. Only a submitted rollback to the
+/// applied commit or an ancestor of it is known to leave them out. Other rollbacks, as after a force push, can also bring new commits.
+fn takes_over_waiting(run: &Run, ledger: &Ledger) -> bool {
+    let only_goes_back = ledger.open_run(&run.id).is_some_and(|open| {
+        !open.undoes.is_empty() || open.commit.as_deref() == ledger.applied_commit()
+    });
+    let is_submitted_rollback = run.request.rollback.is_some() && is_requested(run);
+    !is_submitted_rollback || !only_goes_back || is_of_head(run, ledger)
 }
 
 /// Whether the run is for the head of its branch and has no plan options, so that an automatic run of the head would do the same.
