@@ -18,7 +18,7 @@ from .table import print_header, print_row
 
 WORKLOADS = ("cold-function",)
 PROVIDER = "registry.terraform.io/hashicorp/aws"
-MIRROR = pathlib.Path(__file__).resolve().parents[2] / ".cache/benchmark/mirror"
+MIRRORS = pathlib.Path(__file__).resolve().parents[2] / ".cache/benchmark/mirrors"
 # Later commits change only the comment, so their runs end with the plan.
 CONFIGURATION = AWS + 'resource "aws_sns_topic" "one" { name = "one" }\n# Commit %d\n'
 
@@ -34,9 +34,12 @@ class Phases:
     cpu: float
 
 
-def packed(package: pathlib.Path) -> pathlib.Path:
-    """A compressed archive of the provider's folder, which is kept in `MIRROR`."""
-    archive = MIRROR / PROVIDER / f"terraform-provider-aws_{AWS_VERSION}_{package.name}.zip"
+def packed(package: pathlib.Path) -> tuple[pathlib.Path, pathlib.Path]:
+    """A mirror, and the compressed archive of the provider's folder in it. Builds of one version differ, so each has its own mirror."""
+    (program,) = package.glob("terraform-provider-*")
+    with program.open("rb") as content:
+        mirror = MIRRORS / hashlib.file_digest(content, "sha256").hexdigest()
+    archive = mirror / PROVIDER / f"terraform-provider-aws_{AWS_VERSION}_{package.name}.zip"
     if not archive.exists():
         print(f"Packing {archive} (once)", file=sys.stderr)
         archive.parent.mkdir(parents=True, exist_ok=True)
@@ -44,21 +47,21 @@ def packed(package: pathlib.Path) -> pathlib.Path:
             for file in package.iterdir():
                 entries.write(file, file.name)
         archive.with_suffix(".partial").rename(archive)
-    return archive
+    return mirror, archive
 
 
-def mirror_provider(setup: Setup, directory: pathlib.Path) -> str:
-    """Packs the provider, and returns a lock file that has the archive's checksum, as a registry's does."""
+def mirror_provider(setup: Setup, directory: pathlib.Path) -> tuple[pathlib.Path, str]:
+    """Packs the provider, and returns its mirror and a lock file that has the archive's checksum, as a registry's does."""
     directory.mkdir()
     (directory / "main.tf").write_text(CONFIGURATION % 0)
     output([setup.plumb, "init", "-input=false"], directory, setup.environment)
     (package,) = (directory / ".terraform/providers" / PROVIDER / AWS_VERSION).iterdir()
-    archive = packed(package)
+    mirror, archive = packed(package)
     with zipfile.ZipFile(archive) as entries, archive.open("rb") as content:
         unpacked_size = sum(entry.file_size for entry in entries.infolist())
         checksum = hashlib.file_digest(content, "sha256").hexdigest()
     print(f"\nThe provider's archive has {archive.stat().st_size / 1e6:.0f} MB, and {unpacked_size / 1e6:.0f} MB when unpacked.")
-    return (directory / ".terraform.lock.hcl").read_text().replace("hashes = [", f'hashes = [\n    "zh:{checksum}",')
+    return mirror, (directory / ".terraform.lock.hcl").read_text().replace("hashes = [", f'hashes = [\n    "zh:{checksum}",')
 
 
 def store_schema(setup: Setup, initialized: pathlib.Path, deployment: Deployment) -> None:
@@ -88,8 +91,8 @@ def push_to_plan(deployment: Deployment, server: Server, files: dict[str, str]) 
 def report(setup: Setup, _chosen: list[str]) -> None:
     with tempfile.TemporaryDirectory() as temporary, moto(setup.moto) as endpoint:
         root = pathlib.Path(temporary)
-        lock_file = mirror_provider(setup, root / "init")
-        source = f'[[provider_sources]]\ninclude = ["{PROVIDER}"]\nmirror = "{MIRROR.as_uri()}"\n'
+        mirror, lock_file = mirror_provider(setup, root / "init")
+        source = f'[[provider_sources]]\ninclude = ["{PROVIDER}"]\nmirror = "{mirror.as_uri()}"\n'
         deployment = Deployment(setup.plumb, root / "repository", {**setup.environment, "AWS_ENDPOINT_URL": endpoint}, ["app"], source)
         commits = ({"app/main.tf": CONFIGURATION % number, "app/.terraform.lock.hcl": lock_file} for number in itertools.count())
         store_schema(setup, root / "init", deployment)

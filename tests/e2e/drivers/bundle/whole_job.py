@@ -18,7 +18,7 @@ from cloud import ROOT, client
 from scene import Scene, main
 
 sys.path.append(str(ROOT / "scripts"))
-from benchmarks.cold_function import MIRROR, PROVIDER, packed
+from benchmarks.cold_function import PROVIDER, packed
 from benchmarks.configurations import AWS_VERSION, applications
 from benchmarks.processes import output
 from benchmarks.slow_cloud import Conditions, SlowCloud, served
@@ -54,11 +54,11 @@ class Job:
         self.cloud.configure("Apply", timeout=900)
         for schedule in ("DriftSchedule", "EstateSchedules"):
             client("scheduler").delete_schedule(Name=self.cloud.resources[schedule])
-        archive = packed(pathlib.Path(os.environ["AWS_PROVIDER"]).parent)
+        mirror, archive = packed(pathlib.Path(os.environ["AWS_PROVIDER"]).parent)
         content = archive.read_bytes()
         self.cloud.s3.put_object(Bucket=self.cloud.bucket, Key=f"providers/{PROVIDER}/{archive.name}", Body=content)
         self.lock = f'provider "{PROVIDER}" {{\n  version = "{AWS_VERSION}"\n  hashes = ["zh:{hashlib.sha256(content).hexdigest()}"]\n}}\n'
-        (self.folder / "cli.tfrc").write_text(f'provider_installation {{\n  filesystem_mirror {{\n    path = "{MIRROR}"\n  }}\n}}\n')
+        (self.folder / "cli.tfrc").write_text(f'provider_installation {{\n  filesystem_mirror {{\n    path = "{mirror}"\n  }}\n}}\n')
         self.environment = variables | {
             "PATH": os.environ["PATH"], "HOME": folder, "TF_CLI_CONFIG_FILE": str(self.folder / "cli.tfrc"), "CHECKPOINT_DISABLE": "1",
             "AWS_REGION": "us-east-1", "AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "test"}
