@@ -8,15 +8,15 @@ const SEEDS: u64 = 200;
 /// Seeds that are tried first, to save time. A change in the engine can alter what a seed does: then run the test with
 /// `--nocapture`, and paste its output here.
 const LIKELY: &[(Breakage, u64)] = &[
-    (Breakage::AdoptSlowTypes, 6),
+    (Breakage::AdoptSlowTypes, 9),
     (Breakage::ClearClaimWithResult, 1),
     (Breakage::ForgetDoubt, 1),
     (Breakage::IgnoreCreationTime, 18),
-    (Breakage::SettleWithinMargin, 16),
-    (Breakage::SkipDependentsCheck, 41),
+    (Breakage::SettleWithinMargin, 75),
+    (Breakage::SkipDependentsCheck, 107),
     (Breakage::SkipLeaseCheck, 44),
     (Breakage::TakeOverLiveLease, 56),
-    (Breakage::WriteUnconditionally, 4),
+    (Breakage::WriteUnconditionally, 8),
 ];
 
 #[test]
