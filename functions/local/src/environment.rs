@@ -24,7 +24,9 @@ impl ProcessEnvironment {
         let text = inherited.iter().filter_map(|(k, v)| Some((k.to_str()?, v.to_str()?)));
         let variables = text.map(|(k, v)| (k.to_owned(), v.to_owned())).collect();
         let invoked_as = Path::new(&program).file_name().unwrap_or_default().to_owned();
-        let program = std::env::current_exe().unwrap_or_else(|_| program.into());
+        // Not every system resolves a link, such as one named `terraform`.
+        let resolved = std::env::current_exe().and_then(std::fs::canonicalize);
+        let program = resolved.unwrap_or_else(|_| program.into());
         let started_in = std::env::current_dir().unwrap_or_default();
         ProcessEnvironment { program, invoked_as, started_in, variables, inherited }
     }

@@ -39,15 +39,11 @@ pub(crate) fn is_chosen(root: &Path, project: &Project) -> bool {
         || folder(root).join(OBJECT).exists() && !root.join(STORE).join(OBJECT).exists()
 }
 
-/// The user's name as a principal of the server. Falls back to `/etc/passwd`, because containers
+/// The user's name as a principal of the server. Falls back to the account's, because containers
 /// and cron jobs often set neither `USER` nor `LOGNAME`.
 pub(crate) fn principal(session: &Session) -> String {
-    let uid = rustix::process::getuid().as_raw().to_string();
-    let account = || {
-        let accounts = std::fs::read_to_string("/etc/passwd").ok()?;
-        let line = accounts.lines().find(|line| line.split(':').nth(2) == Some(uid.as_str()))?;
-        line.split(':').next().map(str::to_owned)
-    };
+    let uid = rustix::process::getuid().as_raw();
+    let account = || operating_system::user_name(uid);
     let named = session.environment.get("USER").or_else(|| session.environment.get("LOGNAME"));
     named.map(str::to_owned).or_else(account).unwrap_or_else(|| format!("uid-{uid}"))
 }

@@ -70,6 +70,7 @@ fn main() -> ExitCode {
     {
         return run_built_in(rest, &environment);
     }
+    operating_system::raise_open_file_limit();
     logging::start(&environment);
     match Invocation::parse(arguments, &environment) {
         Ok(invocation) => {

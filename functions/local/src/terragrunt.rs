@@ -90,7 +90,7 @@ fn unit_of(directory: &Path, cache: &Path) -> Option<PathBuf> {
 
 /// Whether Terragrunt may have started this process. It sets no variable, and asks for the version in the unit's directory.
 pub(crate) fn may_be_caller(directory: &Path) -> bool {
-    let parent = format!("/proc/{}/comm", std::os::unix::process::parent_id());
+    let parent = std::os::unix::process::parent_id();
     CONFIGURATIONS.iter().any(|name| directory.join(name).is_file())
-        || std::fs::read_to_string(parent).is_ok_and(|name| name.starts_with("terragrunt"))
+        || operating_system::process_name(parent).is_some_and(|name| name.starts_with("terragrunt"))
 }

@@ -33,7 +33,7 @@ pub(crate) fn write(path: &Path, content: &[u8], readers: Readers) -> io::Result
         staged.as_file().set_permissions(std::fs::metadata(path)?.permissions())?;
     }
     staged.write_all(content)?;
-    staged.as_file().sync_all()?;
+    operating_system::make_durable(staged.as_file())?;
     staged.persist(path)?;
-    File::open(folder)?.sync_all()
+    operating_system::make_durable(&File::open(folder)?)
 }

@@ -3,7 +3,6 @@
 use engine_model::environment::clock::Clock;
 use engine_model::environment::random::Random;
 use jiff::Timestamp;
-use rustix::time::{ClockId, clock_gettime};
 use std::time::Duration;
 
 /// The system's wall clock, and a monotonic clock that keeps counting while the machine is suspended.
@@ -14,9 +13,7 @@ impl Clock for WallClock {
         Timestamp::now()
     }
     fn elapsed(&self) -> Duration {
-        let now = clock_gettime(ClockId::Boottime);
-        let (seconds, nanoseconds) = (now.tv_sec.unsigned_abs(), now.tv_nsec.unsigned_abs());
-        Duration::from_secs(seconds) + Duration::from_nanos(nanoseconds)
+        operating_system::time_since_boot()
     }
 }
 

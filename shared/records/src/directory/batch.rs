@@ -200,7 +200,9 @@ impl Commit<'_> {
             self.folders.into_iter().map(|path| (File::open(&path), path)).collect();
         drop(self.lock);
         opened.into_iter().try_for_each(|(folder, path)| {
-            folder.and_then(|folder| folder.sync_all()).map_err(|error| (path, error))
+            folder
+                .and_then(|folder| operating_system::make_durable(&folder))
+                .map_err(|error| (path, error))
         })
     }
 }

@@ -158,6 +158,6 @@ fn create_folder(path: &Path) -> Result<(), StoreError> {
 
 fn sync_folder(path: &Path) -> Result<(), StoreError> {
     File::open(path)
-        .and_then(|folder| folder.sync_all())
+        .and_then(|folder| operating_system::make_durable(&folder))
         .map_err(|error| StoreError::io(FileOperation::Sync, path, error))
 }

@@ -34,14 +34,13 @@ impl Staged {
 
     /// Hints that the body should go to disk now. Files that are then synced one after another share their metadata writes.
     pub(super) fn start_writeback(&self) {
-        // This advice makes Linux start writing the dirty pages to disk. They stay in the page cache.
-        #[cfg(target_os = "linux")]
-        let _ = rustix::fs::fadvise(&self.file, 0, None, rustix::fs::Advice::DontNeed);
+        operating_system::start_writeback(&self.file);
     }
 
     /// Makes the body durable. This must precede [`Self::place`].
     pub(super) fn sync(&self) -> Result<(), StoreError> {
-        self.file.sync_all().map_err(|error| StoreError::io(FileOperation::Sync, &self.path, error))
+        operating_system::make_durable(&self.file)
+            .map_err(|error| StoreError::io(FileOperation::Sync, &self.path, error))
     }
 
     fn create(folder: &Path) -> Result<Self, StoreError> {

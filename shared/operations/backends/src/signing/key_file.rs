@@ -86,7 +86,7 @@ fn create(path: &Path, random: &dyn Random) -> io::Result<()> {
     let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&staged)?;
     let linked = file
         .write_all(&key)
-        .and_then(|()| file.sync_all())
+        .and_then(|()| operating_system::make_durable(&file))
         .and_then(|()| std::fs::hard_link(&staged, path));
     std::fs::remove_file(&staged)?;
     match linked {

@@ -63,7 +63,7 @@ fn write(path: &Path, mut content: impl Read, mode: PutMode) -> io::Result<()> {
     std::fs::create_dir_all(folder)?;
     let mut staged = NamedTempFile::new_in(folder)?;
     io::copy(&mut content, staged.as_file_mut())?;
-    staged.as_file().sync_all()?;
+    operating_system::make_durable(staged.as_file())?;
     let persisted = match mode {
         PutMode::Create => staged.persist_noclobber(path),
         PutMode::Overwrite => staged.persist(path),

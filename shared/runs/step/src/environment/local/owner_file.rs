@@ -62,7 +62,7 @@ pub(super) fn create(path: &Path, text: &str, random: &dyn Random) -> Result<(),
         let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&staged)?;
         let linked = file
             .write_all(text.as_bytes())
-            .and_then(|()| file.sync_all())
+            .and_then(|()| operating_system::make_durable(&file))
             .and_then(|()| std::fs::hard_link(&staged, path));
         std::fs::remove_file(&staged)?;
         match linked {

@@ -1,0 +1,83 @@
+//! Everything that differs between Linux and macOS.
+
+#[cfg(target_os = "linux")]
+mod linux;
+#[cfg(target_os = "macos")]
+mod macos;
+#[cfg(not(any(target_os = "linux", target_os = "macos")))]
+compile_error!("Plumbline runs on Linux and macOS. On Windows, use WSL 2.");
+
+#[cfg(target_os = "linux")]
+use linux as native;
+#[cfg(target_os = "macos")]
+use macos as native;
+
+use std::fs::File;
+use std::io;
+use std::path::Path;
+use std::time::Duration;
+
+/// Reads a monotonic clock that keeps counting while the machine sleeps, unlike `Instant`.
+pub fn time_since_boot() -> Duration {
+    let now = rustix::time::clock_gettime(native::CLOCK_THAT_COUNTS_SLEEP);
+    let (seconds, nanoseconds) = (now.tv_sec.unsigned_abs(), now.tv_nsec.unsigned_abs());
+    Duration::from_secs(seconds) + Duration::from_nanos(nanoseconds)
+}
+
+/// The type of an existing folder's file system, if it is known to be a network file system.
+pub fn network_file_system(folder: &Path) -> Option<String> {
+    native::network_file_system(folder)
+}
+
+/// The file name of the program that a process runs. It may be truncated to 15 bytes.
+pub fn process_name(id: u32) -> Option<String> {
+    native::process_name(id)
+}
+
+/// The name of the account with this user ID.
+pub fn user_name(id: u32) -> Option<String> {
+    native::user_name(id)
+}
+
+/// Hints that a file should go to disk now, without waiting for it.
+pub fn start_writeback(file: &File) {
+    native::start_writeback(file);
+}
+
+/// Waits until a file or folder is on permanent storage. Use it instead of `File::sync_all`.
+///
+/// # Errors
+/// If the data may not have been stored.
+pub fn make_durable(file: &File) -> io::Result<()> {
+    native::make_durable(file)
+}
+
+/// Raises this process's limit of open files, on a system whose default is too low.
+pub fn raise_open_file_limit() {
+    native::raise_open_file_limit();
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_clock_advances() {
+        let start = time_since_boot();
+        std::thread::sleep(Duration::from_millis(20));
+        assert!(time_since_boot() - start >= Duration::from_millis(10));
+    }
+
+    #[test]
+    fn a_process_is_named_after_its_program() {
+        let name = process_name(std::process::id()).unwrap();
+        assert!(name.starts_with("operating_syste") && !name.ends_with('\n'), "{name:?}");
+        assert_eq!(process_name(2_000_000_000), None);
+    }
+
+    #[test]
+    fn only_an_existing_account_has_a_name() {
+        assert_eq!(user_name(0).as_deref(), Some("root"));
+        assert_eq!(user_name(2_000_000_001), None);
+    }
+}

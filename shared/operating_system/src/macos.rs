@@ -1,0 +1,62 @@
+//! The implementation for macOS.
+
+use rustix::fs::{fsync, statfs};
+use rustix::io::{Errno, retry_on_intr};
+use rustix::process::{Resource, getrlimit, setrlimit};
+use rustix::time::ClockId;
+use std::fs::File;
+use std::io;
+use std::path::Path;
+use std::process::Command;
+
+/// Unlike Linux's clock of this name, it advances while the machine sleeps.
+pub(crate) const CLOCK_THAT_COUNTS_SLEEP: ClockId = ClockId::Monotonic;
+
+/// The flag of a local file system, from `<sys/mount.h>`.
+const MNT_LOCAL: u32 = 0x1000;
+
+/// The default limit of open files on Linux. That of macOS is 256.
+const OPEN_FILES: u64 = 1024;
+
+pub(crate) fn process_name(id: u32) -> Option<String> {
+    output_of("/bin/ps", &["-o", "ucomm=", "-p", &id.to_string()])
+}
+
+/// People's accounts are in Open Directory, not in `/etc/passwd`.
+pub(crate) fn user_name(id: u32) -> Option<String> {
+    output_of("/usr/bin/id", &["-un", &id.to_string()])
+}
+
+fn output_of(program: &str, arguments: &[&str]) -> Option<String> {
+    let output = Command::new(program).args(arguments).env_clear().output().ok()?;
+    let text = str::from_utf8(&output.stdout).ok()?.trim();
+    (output.status.success() && !text.is_empty()).then(|| text.to_owned())
+}
+
+/// macOS has no such hint.
+pub(crate) fn start_writeback(_: &File) {}
+
+/// `sync_all` uses `F_FULLFSYNC`, which also flushes the drive's cache. Some file systems, such
+/// as SMB, support only `fsync`.
+pub(crate) fn make_durable(file: &File) -> io::Result<()> {
+    file.sync_all().or_else(|error| match Errno::from_io_error(&error) {
+        Some(Errno::NOTSUP | Errno::NOTTY | Errno::INVAL) => Ok(retry_on_intr(|| fsync(file))?),
+        _ => Err(error),
+    })
+}
+
+pub(crate) fn raise_open_file_limit() {
+    let mut limit = getrlimit(Resource::Nofile);
+    if limit.current.is_some_and(|current| current < OPEN_FILES) {
+        limit.current = Some(limit.maximum.unwrap_or(OPEN_FILES).min(OPEN_FILES));
+        // Most commands also work with the old limit.
+        let _ = setrlimit(Resource::Nofile, limit);
+    }
+}
+
+pub(crate) fn network_file_system(folder: &Path) -> Option<String> {
+    let file_system = statfs(folder).ok()?;
+    let name = file_system.f_fstypename.iter().take_while(|byte| **byte != 0);
+    let is_remote = file_system.f_flags & MNT_LOCAL == 0;
+    is_remote.then(|| name.map(|byte| char::from(byte.cast_unsigned())).collect())
+}
