@@ -193,16 +193,18 @@ async fn long_keys(subject: Subject<Store>) -> Outcome {
     for key in [&longest, &shorter] {
         match store.put_if_absent(key, Bytes::from(key.as_str().to_owned())).await {
             Ok(version) => expect_record(store, key, key.as_str().as_bytes(), &version).await?,
-            Err(StoreError::InvalidKey { .. }) => expect_none_listed(store, key).await?,
+            Err(StoreError::InvalidKey { .. }) => expect_none_listed(&subject, key).await?,
             Err(other) => return Err(other.into()),
         }
     }
     Ok(())
 }
 
-async fn expect_none_listed(store: &Store, key: &Key) -> Outcome {
-    let listed = store.list(key.as_str()).await?;
-    require!(listed.is_empty(), "a key that was refused is listed");
+async fn expect_none_listed(subject: &Subject<Store>, key: &Key) -> Outcome {
+    // The key may also be too long as a prefix: a path on macOS has at most 1 024 bytes.
+    let entries = subject.store.list(&subject.prefix).await?;
+    let is_listed = entries.iter().any(|entry| entry.key.as_str().starts_with(key.as_str()));
+    require!(!is_listed, "a key that was refused is listed");
     Ok(())
 }
 

@@ -196,7 +196,9 @@ async fn names_that_no_file_can_have_are_refused() {
     let deep = ["É".repeat(41).as_str(); 12].join("/");
     let nested = tempfile::tempdir().unwrap();
     let mut root = nested.path().to_owned();
-    for _ in 0..5 {
+    // A path has at most 1 024 bytes on macOS, and 4 096 on Linux.
+    let depth = if cfg!(target_os = "macos") { 1 } else { 5 };
+    for _ in 0..depth {
         root.push("d".repeat(250));
     }
     let store = created(&root).await;

@@ -49,7 +49,8 @@ impl Listener {
                 Socket::Tcp(listener, address)
             }
             false => {
-                let name = format!("plugin-test-{}", uuid::Uuid::new_v4().simple());
+                // The host leaves room for a name as long as go-plugin's: 16 bytes.
+                let name = format!("test{:.12}", uuid::Uuid::new_v4().simple().to_string());
                 let directory = std::env::var_os("PLUGIN_UNIX_SOCKET_DIR");
                 let path = directory.map_or_else(std::env::temp_dir, Into::into).join(name);
                 Socket::Unix(UnixListener::bind(&path)?, path.display().to_string())

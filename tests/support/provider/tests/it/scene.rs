@@ -41,6 +41,11 @@ pub(crate) async fn start(
 
 /// Whether a process is running. A zombie is not.
 pub(crate) fn runs(pid: i32) -> bool {
+    if cfg!(target_os = "macos") {
+        let mut ps = std::process::Command::new("/bin/ps");
+        let output = ps.args(["-o", "state=", "-p", &pid.to_string()]).output().unwrap();
+        return output.stdout.trim_ascii().first().is_some_and(|state| *state != b'Z');
+    }
     std::fs::read_to_string(format!("/proc/{pid}/stat"))
         .ok()
         .and_then(|stat| Some(stat.rsplit_once(')')?.1.trim().starts_with(['Z', 'X'])))

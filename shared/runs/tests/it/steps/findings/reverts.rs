@@ -234,7 +234,7 @@ async fn a_run_state_cannot_make_a_run_automatic() {
 #[tokio::test]
 async fn a_policy_can_reject_a_revert() {
     let estate = Estate::applied("", REAL).await;
-    estate.configure("auto_revert = true\npolicy = { command = ['/bin/false'] }").await;
+    estate.configure("auto_revert = true\npolicy = { command = ['/usr/bin/false'] }").await;
     let revert = estate.finds(&[changed("a")]).await.unwrap();
     let answer = estate.try_to_plan(&revert, &branch()).await;
     assert!(matches!(answer, Answer::Rejected { .. }), "{answer:?}");
