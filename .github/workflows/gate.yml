@@ -24,3 +24,15 @@ jobs:
       - uses: ./.github/actions/toolchain
       # GitHub sets CI=true, so a suite that is skipped fails the gate.
       - run: scripts/test
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@d23441a48e516b6c34aea4fa41551a30e30af803 # v6.1.0
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/toolchain
+      # /bin/bash is the version 3.2 that every Mac has.
+      - run: /bin/bash scripts/demo
+      - run: /bin/bash scripts/test quick

@@ -5,6 +5,7 @@ runs:
   using: composite
   steps:
     - name: Free disk space
+      if: runner.os == 'Linux'
       shell: bash
       run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet /usr/local/.ghcup
     - name: Install the Rust version in Cargo.toml
@@ -17,9 +18,11 @@ runs:
       with:
         python-version: "3.11"
     - uses: actions/setup-node@249970729cb0ef3589644e2896645e5dc5ba9c38 # v6.5.0
+      if: runner.os == 'Linux'
       with:
         node-version: "20"
     - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
+      if: runner.os == 'Linux'
       with:
         go-version: "1.26"
         cache: false
