@@ -17,7 +17,9 @@ from clouds import Azure, Cloud, Google
 from front import Front, reply
 
 sys.path.append(str(pathlib.Path(__file__).parent.parent / "pages"))
-from server import LISTENING, Server
+sys.path.append(str(pathlib.Path(__file__).parent.parent))
+import plumb_serve
+from server import Server
 
 PLUMB = str(pathlib.Path(sys.argv[1]).resolve())
 TERRAFORM = f"{os.environ['TERRAFORM_PROGRAMS']}/terraform"
@@ -69,11 +71,13 @@ class Team:
     def configure(self, block):
         self.write("repository/net/main.tf", f"terraform {{\n{block}\n}}\n{NET}")
 
-    def start(self, program, *arguments, cwd=None, env=None):
+    def environment(self, program, env):
         credentials = self.cloud.plumb if program == PLUMB else self.cloud.terraform
-        environment = {"PATH": os.environ["PATH"], "HOME": str(self.folder), "USER": "ada", "NO_COLOR": "1", "CHECKPOINT_DISABLE": "1",
-                       "TF_CLI_ARGS": "" if program == PLUMB else "-no-color", **self.front.environment, **credentials, **(env or {})}
-        return subprocess.Popen([program, *arguments], cwd=cwd or self.net, env=environment, text=True,
+        return {"PATH": os.environ["PATH"], "HOME": str(self.folder), "USER": "ada", "NO_COLOR": "1", "CHECKPOINT_DISABLE": "1",
+                "TF_CLI_ARGS": "" if program == PLUMB else "-no-color", **self.front.environment, **credentials, **(env or {})}
+
+    def start(self, program, *arguments, cwd=None, env=None):
+        return subprocess.Popen([program, *arguments], cwd=cwd or self.net, env=self.environment(program, env), text=True,
                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
     def run(self, program, *arguments, code=0, says="", **options):
@@ -188,18 +192,9 @@ def in_the_service(team):
     environment = {**team.cloud.plumb, **team.cloud.deployed, "HTTPS_PROXY": team.front.environment["HTTPS_PROXY"]}
     settings = DEPLOYMENT.format(root=root) + "".join(f"{name} = {json.dumps(value)}\n" for name, value in environment.items())
     team.write("repository/.plumb/serve/deployment.toml", settings)
-    process = team.start(PLUMB, "serve", "-listen=127.0.0.1:0", cwd=root, env=dict.fromkeys(environment, ""))
-    try:
-        lines = []
-        while not (line := process.stdout.readline()).startswith(LISTENING):
-            assert line, lines
-            lines.append(line)
-        threading.Thread(target=process.stdout.read, daemon=True).start()
-        server = Server(root, line.removeprefix(LISTENING).strip())
+    with plumb_serve.running(PLUMB, root, team.environment(PLUMB, dict.fromkeys(environment, ""))) as running:
+        server = Server(root, running.address)
         server.wait_for(server.submit("net"), "applied")
-    finally:
-        process.terminate()
-        process.wait()
     team.run(TERRAFORM, "output", "-raw", "vpc", says="served")
     if isinstance(team.cloud, Google):
         requests, outside = [], team.folder / "outside"

@@ -10,6 +10,9 @@ import sys
 import tempfile
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).parents[1]))
+import plumb_serve
+
 CONFIGURATION = """
 resource "local_file" "inside" {
   filename = "${path.module}/out/report.json"
@@ -66,18 +69,13 @@ def check(plumb: Path, mirror: Path, home: Path) -> None:
     run(plumb, "setup", "-commit")
     settings = clone / ".plumb/serve/deployment.toml"
     settings.write_text(settings.read_text().replace("author_may_approve = true", "required = false"))
-    serve = [str(plumb), "serve", "-listen=127.0.0.1:0"]
-    with subprocess.Popen(serve, cwd=clone, env=environment, text=True, stdout=subprocess.PIPE) as server:
-        try:
-            assert server.stdout and any("Listening on" in line for line in server.stdout), "the server did not start"
-            run(plumb, "-estate=default", "submit", "-follow", "-apply", "main")
-            assert (found := findings()) == [], found
-            outside.unlink()
-            commit("second")
-            expected = ["local_file.outside (deleted outside)", "local_file.inside (pending, an apply replaces it)"]
-            assert (found := findings())[:2] == expected, found
-        finally:
-            server.terminate()
+    with plumb_serve.running(plumb, clone, environment):
+        run(plumb, "-estate=default", "submit", "-follow", "-apply", "main")
+        assert (found := findings()) == [], found
+        outside.unlink()
+        commit("second")
+        expected = ["local_file.outside (deleted outside)", "local_file.inside (pending, an apply replaces it)"]
+        assert (found := findings())[:2] == expected, found
 
 
 def main() -> None:

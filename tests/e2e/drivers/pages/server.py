@@ -6,14 +6,17 @@ import os
 import pathlib
 import platform
 import subprocess
+import sys
 import tempfile
 import time
 import urllib.request
 import zipfile
 
+sys.path.append(str(pathlib.Path(__file__).parents[1]))
+import plumb_serve
+
 # Longer than anything here takes on a busy machine.
 TIMEOUT = 600
-LISTENING = "Listening on "
 
 
 class Server:
@@ -74,20 +77,5 @@ def serving(plumb, committed, settings):
         for arguments in [["init", "-q", "-b", "main"], ["add", "."], [*identity, "commit", "-qm", "Add the estates"]]:
             subprocess.run(["git", *arguments], cwd=root, check=True)
         write(root / ".plumb/serve", {name: text.replace("@ROOT@", str(root)) for name, text in settings.items()})
-        log = root / ".plumb/log"
-        environment = {"PATH": os.environ["PATH"], "HOME": str(root)}
-        command = [plumb, "serve", "-listen=127.0.0.1:0"]
-        with log.open("w") as output, subprocess.Popen(command, cwd=root, env=environment, stdout=output, stderr=output) as process:
-
-            def address():
-                assert process.poll() is None, "the server has exited"
-                lines = log.read_text().splitlines()
-                return next((line.removeprefix(LISTENING) for line in lines if line.startswith(LISTENING)), None)
-
-            try:
-                yield Server(root, until(address))
-            except BaseException:
-                print(log.read_text())
-                raise
-            finally:
-                process.terminate()
+        with plumb_serve.running(plumb, root, {"PATH": os.environ["PATH"], "HOME": str(root)}) as server:
+            yield Server(root, server.address)

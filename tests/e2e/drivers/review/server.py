@@ -5,10 +5,14 @@ import os
 import pathlib
 import re
 import subprocess
+import sys
 import time
 import urllib.request
 
 from host import WEBHOOK_SECRET
+
+sys.path.append(str(pathlib.Path(__file__).parents[1]))
+import plumb_serve
 
 APPROVER = ["read", "plan", "resources", "approve"]
 PEOPLE = {"ada": APPROVER, "grace": APPROVER, "lin": APPROVER, "intern": ["read", "plan"]}
@@ -23,7 +27,6 @@ class Server:
         self.environment = {"PATH": os.environ["PATH"], "HOME": folder, "NO_COLOR": "1"}
         self.opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         self.estates = re.findall(r"\[estates\.(\w+)\]", host.commits[host.main].files["plumb.toml"])
-        self.log = self.root / ".plumb/serve/log"
         self.check_out()
         for estate in self.estates:
             self.plumb(estate, "init")
@@ -31,19 +34,13 @@ class Server:
         self.configure()
 
     def __enter__(self):
-        with self.log.open("w") as log:
-            command = [self.program, "serve", "-listen=127.0.0.1:0"]
-            self.process = subprocess.Popen(command, cwd=self.root, env=self.environment, stdout=log, stderr=log)
-        try:
-            self.address = self.until("the server", lambda: re.search(r"Listening on (\S+)\n", self.log.read_text()))[1]
-        except BaseException:
-            self.__exit__()
-            raise
+        self.running = plumb_serve.running(self.program, self.root, self.environment)
+        server = self.running.__enter__()
+        self.address, self.process, self.log = server.address, server.process, server.log
         return self
 
     def __exit__(self, *_):
-        self.process.kill()
-        self.process.wait()
+        self.running.__exit__(None, None, None)
 
     def write(self, name, text):
         path = self.root / name

@@ -14,6 +14,9 @@ import time
 import boto3
 import github
 
+sys.path.append(str(pathlib.Path(__file__).parents[1]))
+import plumb_serve
+
 PLUMB = str(pathlib.Path(sys.argv[1]).resolve())
 PROGRAMS = os.environ["TERRAFORM_PROGRAMS"]
 ENDPOINT = os.environ["MINISTACK_ENDPOINT"]
@@ -257,22 +260,17 @@ def main(folder):
     repository.run(PLUMB, "migrate", "-all")
     certificate = folder / "github.pem"
     proxy = github.start(certificate, {"thing/main.tf": MODULE + 'resource "terraform_data" "from_github" {}\n'})
-    serve, environment = [PLUMB, "serve", "-listen=127.0.0.1:0"], {**repository.environment, "SSL_CERT_FILE": str(certificate)}
-    with subprocess.Popen(serve, cwd=repository.root, env=environment, stdout=subprocess.PIPE, text=True) as server:
-        try:
-            assert any("Listening on" in line for line in server.stdout), "the server did not start"
-            for check, *arguments in [
-                (a_changed_output_reaches_the_last_unit,),
-                (a_plan_is_rejected_if_a_dependency_has_changed,),
-                (mock_outputs_are_previewed_and_never_applied,),
-                (what_needs_terragrunt_during_the_apply_is_refused,),
-                (a_source_on_github_needs_no_git, proxy),
-                (a_source_that_pins_the_own_repository_is_fetched_from_it,),
-            ]:
-                check(repository, *arguments)
-                print(f"ok: {check.__name__.replace('_', ' ')}", flush=True)
-        finally:
-            server.kill()
+    with plumb_serve.running(PLUMB, repository.root, {**repository.environment, "SSL_CERT_FILE": str(certificate)}):
+        for check, *arguments in [
+            (a_changed_output_reaches_the_last_unit,),
+            (a_plan_is_rejected_if_a_dependency_has_changed,),
+            (mock_outputs_are_previewed_and_never_applied,),
+            (what_needs_terragrunt_during_the_apply_is_refused,),
+            (a_source_on_github_needs_no_git, proxy),
+            (a_source_that_pins_the_own_repository_is_fetched_from_it,),
+        ]:
+            check(repository, *arguments)
+            print(f"ok: {check.__name__.replace('_', ' ')}", flush=True)
 
 
 with tempfile.TemporaryDirectory() as temporary:
