@@ -52,12 +52,9 @@ fn keeps_every_invariant(case: Case) {
 /// The most states that are explored for one large case, to limit memory and time.
 const MOST: u64 = 150_000_000;
 
-/// This takes hours, so only `scripts/soak` runs it.
 #[test]
+#[ignore = "takes hours, so only scripts/soak runs it"]
 fn every_large_case_keeps_every_invariant() {
-    if std::env::var_os("PLUMBLINE_LARGE_MODEL").is_none() {
-        return;
-    }
     for case in large_cases() {
         let name = case.name;
         let outcome = Model::new(case, None).explore_up_to(MOST);
