@@ -55,6 +55,9 @@ def terraform_json(plans):
 def main(arguments):
     status = 0
     for name, variable, read in (("checkov", "CHECKOV", checkov), ("terraform-json", "PLAN_READER", terraform_json)):
+        if name == "checkov" and variable not in os.environ and "PLUMB_TEST_SOAK" not in os.environ:
+            print("only in scripts/soak: checkov")
+            continue
         if variable not in os.environ:
             print(f"skipped: {name} reads no plans: {os.environ.get('STAND_INS_MISSING')}")
             status = 77

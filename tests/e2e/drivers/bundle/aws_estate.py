@@ -16,7 +16,7 @@ import aws_events
 import boto3
 import cloudtrail
 import credentials
-from cloud import ACCOUNT, REGION, ROOT
+from cloud import ACCOUNT, REGION, ROOT, SOAK, launcher, write_zip
 from long_runner import handed_over, runners
 from scene import FAST, Scene, main
 from slow_rds import SlowRds
@@ -95,9 +95,16 @@ def provider_package():
     return package
 
 
-def publish_provider(scene):
+def launcher_package(folder):
+    """A package that only starts the provider, so that no function has to unpack and hash a gigabyte."""
+    package = pathlib.Path(folder) / f"terraform-provider-aws_{VERSION}_{PLATFORM}.zip"
+    write_zip(package, PROVIDER.name, launcher(PROVIDER))
+    return package
+
+
+def publish_provider(scene, package=None):
     """Puts the provider into the stack's mirror and returns a lock file for it."""
-    package = provider_package()
+    package = package or provider_package()
     content = package.read_bytes()
     scene.cloud.s3.put_object(Bucket=scene.cloud.bucket, Key=f"providers/registry.terraform.io/hashicorp/aws/{package.name}", Body=content)
     digest = hashlib.sha256(content).hexdigest()
@@ -172,7 +179,8 @@ CASES = {"database": slow_database, "events": events}
 
 
 def run(programs, folder):
-    cases = [CASES[name] for name in sys.argv[2:] or CASES]
+    # In the gate, tests/e2e/deployed-bundle covers the long runner.
+    cases = [CASES[name] for name in sys.argv[2:] or (CASES if SOAK else ["events"])]
     aws = SlowRds(int(os.environ["MOTO_PORT"]), CREATING)
     settings = f"""
 plan.role = "arn:aws:iam::{ACCOUNT}:role/reader"
@@ -183,7 +191,7 @@ environment = {{ AWS_ENDPOINT_URL = "{aws.url}", AWS_EC2_METADATA_DISABLED = "tr
     scene = Scene(programs, folder, estates, parameters=cloudtrail.PARAMETERS)
     try:
         credentials.create_roles(scene)
-        lock = publish_provider(scene)
+        lock = publish_provider(scene, None if SOAK else launcher_package(folder))
         for case in cases:
             case(scene, aws, lock)
     except Exception:

@@ -179,13 +179,15 @@ def main():
     assert len(TYPES) == 30, len(TYPES)
     with tempfile.TemporaryDirectory() as folder:
         estate = Estate(os.path.abspath(sys.argv[1]), pathlib.Path(folder))
-        for check in [
-            a_plan_with_slow_calls_is_refused,
-            the_same_plan_finds_what_a_killed_apply_made,
-            the_apply_finds_what_its_dead_provider_made,
-            another_plan_finds_what_a_killed_apply_made,
-            an_interrupt_lets_creates_finish,
-        ]:
+        checks = [a_plan_with_slow_calls_is_refused, the_same_plan_finds_what_a_killed_apply_made]
+        # In the gate, workflow-tests covers these with the test provider.
+        if "PLUMB_TEST_SOAK" in os.environ:
+            checks += [
+                the_apply_finds_what_its_dead_provider_made,
+                another_plan_finds_what_a_killed_apply_made,
+                an_interrupt_lets_creates_finish,
+            ]
+        for check in checks:
             began = time.monotonic()
             check(estate)
             print(f"ok: {check.__name__.replace('_', ' ')} ({time.monotonic() - began:.0f} s)", flush=True)
