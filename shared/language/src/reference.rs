@@ -8,10 +8,10 @@ use std::sync::Arc;
 use values::address::{Resource, ResourceMode};
 
 use crate::diagnostics::Diagnostic;
-use crate::module::newer_syntax::needs_newer_terraform;
 use crate::source::Span;
 use crate::syntax::ast::{IndexKey, Traversal, TraversalStep};
 use crate::syntax::suggest;
+use crate::version::needs_newer_terraform;
 
 pub(crate) use walk::{Bound, Visit, visit_traversals};
 pub use walk::{references_in, traversals_in};

@@ -2,12 +2,12 @@
 //!
 //! A [`Span`] is a pair of byte offsets. Lines and columns are computed only when they are displayed.
 
+use std::any::Any;
 use std::collections::{HashMap, HashSet};
+use std::panic::{AssertUnwindSafe, RefUnwindSafe};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 
 use unicode_segmentation::UnicodeSegmentation;
-
-use crate::module::cache::ModuleCache;
 
 /// Names one text in a [`Sources`] registry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -162,7 +162,8 @@ pub(crate) fn graphemes(text: &[u8]) -> usize {
 #[derive(Debug, Default)]
 pub struct Sources {
     registry: RwLock<Registry>,
-    pub(crate) modules: Option<ModuleCache>,
+    /// What was decoded from these texts. The code that decodes them chooses the type.
+    cache: Option<AssertUnwindSafe<Box<dyn Any + Send + Sync>>>,
 }
 
 #[derive(Debug, Default)]
@@ -178,10 +179,14 @@ impl Sources {
         Self::default()
     }
 
-    /// An empty registry for many configurations, in which a module that they share is decoded only once.
-    #[doc(hidden)]
-    pub fn with_module_cache() -> Self {
-        Sources { modules: Some(ModuleCache::default()), ..Sources::default() }
+    /// An empty registry with a cache of results whose spans refer to it.
+    pub(crate) fn with_cache(cache: impl Any + Send + Sync + RefUnwindSafe) -> Self {
+        Sources { cache: Some(AssertUnwindSafe(Box::new(cache))), ..Sources::default() }
+    }
+
+    /// The registry's cache, if it has one of this type.
+    pub(crate) fn cache<T: Any>(&self) -> Option<&T> {
+        self.cache.as_ref()?.0.downcast_ref()
     }
 
     /// Registers a text. The same name with the same text gives the same id again; a changed text

@@ -16,9 +16,9 @@ pub(crate) use json::parse_json_arguments;
 pub use json::{JsonString, parse_json_body};
 pub(crate) use lexer::tokens_with_comments;
 pub(crate) use literal::escape_literal;
-pub use literal::quote;
+pub use literal::{is_identifier, quote};
 pub use parser::{
-    is_identifier, is_unfinished, parse_body, parse_expression, parse_partial_traversal,
-    parse_template, parse_traversal,
+    is_unfinished, parse_body, parse_expression, parse_partial_traversal, parse_template,
+    parse_traversal,
 };
 pub use suggestion::suggest;

@@ -291,3 +291,10 @@ impl VersionConstraint {
         }
     }
 }
+
+/// The sentence that says why `feature` is refused.
+pub(crate) fn needs_newer_terraform(feature: &str) -> String {
+    format!(
+        "{feature} requires Terraform 1.16, and Plumbline implements Terraform {COMPATIBLE_TERRAFORM_VERSION}."
+    )
+}

@@ -10,7 +10,7 @@ mod references;
 use values::schema::Block;
 use values::{Marks, Value};
 
-use crate::evaluate::{Evaluator, Locals, ReferenceCheck};
+use crate::evaluate::{Evaluation, Evaluator, Locals, ReferenceCheck};
 use crate::source::Sources;
 use crate::syntax::ast::{Body, with_stack};
 
@@ -49,6 +49,17 @@ impl Place<'_> {
 
     fn is_generated(self) -> bool {
         matches!(self.locals, Locals::Within(_))
+    }
+}
+
+impl Evaluation<'_> {
+    /// Decodes a body into an object according to a schema, expanding `dynamic` blocks. The result is an unknown value
+    /// of the schema's type if a reference in the body is invalid.
+    pub fn body(&mut self, body: &Body, schema: &Block) -> Value {
+        let mut evaluator = Evaluator::new(Some(self.scope()));
+        let value = self::body(&mut evaluator, body, schema);
+        self.take(evaluator);
+        value
     }
 }
 

@@ -1,10 +1,11 @@
 //! Function calls.
 
+mod provider;
+
 use values::convert::convert;
 use values::json::type_to_json;
 use values::{Marks, Type, Value};
 
-use super::provider_call::provider_function;
 use super::{Evaluator, Locals, Tracked};
 use crate::Dialect;
 use crate::diagnostics::{Diagnostic, FunctionCallNote, FunctionParameter, FunctionSignature};
@@ -17,6 +18,7 @@ use crate::source::Span;
 use crate::syntax::ast::{Expression, FunctionCall};
 use crate::syntax::suggest;
 use crate::typeexpr::type_constraint;
+use provider::provider_function;
 
 /// An argument of a call: an expression, or an element of the expanded last one.
 pub(super) enum Argument<'e> {

@@ -14,7 +14,6 @@ mod memo;
 mod object;
 mod operators;
 mod postponed;
-mod provider_call;
 mod reference_check;
 #[doc(hidden)]
 pub mod residual;
@@ -34,7 +33,7 @@ use crate::reads::{OpenRead, PartReads, ReadLog};
 use crate::reference::{Visit, visit_traversals};
 use crate::scope::Scope;
 use crate::syntax::JsonString;
-use crate::syntax::ast::{Body, Expression, ExpressionKind, Literal, with_stack};
+use crate::syntax::ast::{Expression, ExpressionKind, Literal, with_stack};
 
 pub(crate) use for_expression::elements;
 pub(crate) use locals::{Binding, Frame, Locals, Origin};
@@ -105,15 +104,6 @@ impl<'a> Evaluation<'a> {
         (if failed { Value::dynamic() } else { value }, reads)
     }
 
-    /// Decodes a body into an object according to a schema, expanding `dynamic` blocks. The result is an unknown value
-    /// of the schema's type if a reference in the body is invalid.
-    pub fn body(&mut self, body: &Body, schema: &values::schema::Block) -> Value {
-        let mut evaluator = Evaluator::new(Some(self.scope));
-        let value = crate::decode::body(&mut evaluator, body, schema);
-        self.take(evaluator);
-        value
-    }
-
     /// Evaluates a line of `plumb console`, where the function `type` is also available. Returns `None` after an error.
     pub fn console(&mut self, expression: &Expression) -> Option<ConsoleResult> {
         let mut evaluator = Evaluator::new(Some(self.scope));
@@ -133,7 +123,7 @@ impl<'a> Evaluation<'a> {
         self.scope
     }
 
-    fn take(&mut self, evaluator: Evaluator<'a>) {
+    pub(crate) fn take(&mut self, evaluator: Evaluator<'a>) {
         self.scope.observe(&evaluator.reads);
         self.reads.append(evaluator.reads);
         if evaluator.refused.is_empty() {

@@ -5,9 +5,6 @@ use super::call::CallError;
 use values::quote::quoted;
 use values::{Marks, Number, Value};
 
-/// The longest string that a function may return, in bytes. A longer one is almost certainly a mistake, such as a huge
-/// width, and could exhaust memory.
-pub(super) const LONGEST_STRING: usize = 64 << 20;
 /// The most elements that a function may generate from smaller arguments.
 pub(super) const MAX_ELEMENTS: usize = 1 << 20;
 
@@ -37,16 +34,6 @@ pub(super) fn integer(arguments: &[Value], index: usize) -> Result<i64, CallErro
 /// The elements of the list, set or tuple at `index`. Empty if it is null or unknown.
 pub(super) fn elements(arguments: &[Value], index: usize) -> &[Value] {
     arguments.get(index).and_then(Value::as_slice).unwrap_or_default()
-}
-
-/// Fails if a string result of this length would exceed the limit.
-pub(super) fn check_length(bytes: usize) -> Result<(), CallError> {
-    match bytes > LONGEST_STRING {
-        true => Err(CallError::other(format!(
-            "the result would be {bytes} bytes long, but the limit for strings is {LONGEST_STRING} bytes"
-        ))),
-        false => Ok(()),
-    }
 }
 
 /// Fails if a result with this many elements would exceed the limit.

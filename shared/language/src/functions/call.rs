@@ -1,9 +1,12 @@
 //! The definition of a built-in function, and the calling rules that all of them share.
 
 use super::FunctionContext;
-use super::arguments::check_length;
 use values::convert::convert;
 use values::{Marks, Type, Value};
+
+/// The longest string that a function may return, in bytes. A longer one is almost certainly a mistake, such as a huge
+/// width, and could exhaust memory.
+pub(super) const LONGEST_STRING: usize = 64 << 20;
 
 /// A built-in function: its signature and its implementation.
 pub struct Function {
@@ -422,4 +425,14 @@ impl ArityError {
             ArityError::TooMany { .. } => "Too many function arguments",
         }
     }
+}
+
+/// Fails if a string result of this length would exceed the limit.
+pub(super) fn check_length(bytes: usize) -> Result<(), CallError> {
+    if bytes > LONGEST_STRING {
+        return Err(CallError::other(format!(
+            "the result would be {bytes} bytes long, but the limit for strings is {LONGEST_STRING} bytes"
+        )));
+    }
+    Ok(())
 }

@@ -1,8 +1,8 @@
 //! `format` and `formatlist`, which use verbs like those of C's `printf`.
 
 use super::FunctionContext;
-use super::arguments::{LONGEST_STRING, check_length, text};
-use super::call::{CallError, Function, Parameter, ParameterType};
+use super::arguments::text;
+use super::call::{CallError, Function, LONGEST_STRING, Parameter, ParameterType, check_length};
 use dashu_int::IBig;
 use unicode_segmentation::UnicodeSegmentation;
 use values::convert::convert;

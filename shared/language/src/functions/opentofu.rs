@@ -1,8 +1,8 @@
 //! The functions that OpenTofu has and Terraform does not.
 
 use super::FunctionContext;
-use super::arguments::{LONGEST_STRING, check_length, text};
-use super::call::{CallError, Function, Parameter, ParameterType};
+use super::arguments::text;
+use super::call::{CallError, Function, LONGEST_STRING, Parameter, ParameterType, check_length};
 use super::encoding::decode_base64;
 use super::network::cidrcontains;
 use flate2::read::MultiGzDecoder;

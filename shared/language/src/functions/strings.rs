@@ -1,7 +1,7 @@
 //! String functions. Lengths and offsets count grapheme clusters, but case is mapped for each code point.
 
-use super::arguments::{check_count, check_length, integer, text};
-use super::call::{CallError, Function, Parameter, ParameterType};
+use super::arguments::{check_count, integer, text};
+use super::call::{CallError, Function, Parameter, ParameterType, check_length};
 use super::{FunctionContext, expressions};
 use ParameterType as T;
 use unicode_segmentation::UnicodeSegmentation;

@@ -4,18 +4,18 @@ use std::sync::Arc;
 
 use values::address::{Action, InstanceKey};
 
+use super::Repetition;
 use super::decoder::{
     BlockSchema, Decoder, block, merge_override, optional, required, static_traversal, take_body,
 };
-use super::newer_syntax::needs_newer_terraform;
 use super::provider::{LocalProviderConfig, ProviderReference};
-use super::{Lifecycle, Repetition};
 use crate::diagnostics::Diagnostic;
 use crate::reference::{Subject, references_in};
 use crate::source::Span;
 use crate::syntax::ast::{
     Attribute, Block, Body, Expression, ExpressionKind, IndexKey, Syntax, TraversalStep,
 };
+use crate::version::needs_newer_terraform;
 
 /// An `action` block.
 #[derive(Clone, Debug)]
@@ -301,10 +301,10 @@ fn triggered_action(expression: &Expression, span: Span) -> Option<TriggeredActi
 
 /// Returns an error for each action that a resource's triggers name but the module does not declare.
 pub(super) fn undeclared(
-    lifecycle: &Lifecycle,
+    triggers: &[ActionTrigger],
     is_declared: impl Fn(&Action) -> bool,
 ) -> Vec<Diagnostic> {
-    let named = lifecycle.action_triggers.iter().flat_map(|trigger| &trigger.actions);
+    let named = triggers.iter().flat_map(|trigger| &trigger.actions);
     let missing = named.filter(|named| !is_declared(&named.action));
     missing
         .map(|named| {

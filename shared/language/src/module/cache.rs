@@ -6,6 +6,7 @@ use std::sync::{Mutex, PoisonError};
 
 use super::Module;
 use crate::diagnostics::Diagnostics;
+use crate::source::Sources;
 
 /// Everything that a decoded module depends on.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -16,9 +17,9 @@ pub(super) struct ModuleTexts {
     pub(super) files: Vec<(String, Option<Vec<u8>>)>,
 }
 
-/// The spans in its modules refer to the [`Sources`](crate::source::Sources) that hold it.
+/// The spans in its modules refer to the [`Sources`] that hold it.
 #[derive(Debug, Default)]
-pub(crate) struct ModuleCache(Mutex<BTreeMap<ModuleTexts, (Module, Diagnostics)>>);
+pub(super) struct ModuleCache(Mutex<BTreeMap<ModuleTexts, (Module, Diagnostics)>>);
 
 impl ModuleCache {
     pub(super) fn get_or_decode(
@@ -28,5 +29,13 @@ impl ModuleCache {
     ) -> (Module, Diagnostics) {
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         known.entry(texts).or_insert_with_key(decode).clone()
+    }
+}
+
+impl Sources {
+    /// An empty registry for many configurations, which decodes a shared module only once.
+    #[doc(hidden)]
+    pub fn with_module_cache() -> Self {
+        Sources::with_cache(ModuleCache::default())
     }
 }

@@ -9,7 +9,8 @@ use indexmap::IndexMap;
 use values::address::ModulePath;
 
 use super::assemble::assemble;
-use super::cache::ModuleTexts;
+use super::cache::{ModuleCache, ModuleTexts};
+use super::directory::{file_names, shown_directory};
 use super::early::EarlyScope;
 use super::file::ModuleFile;
 use super::load_inputs::LoadInputs;
@@ -142,13 +143,6 @@ pub fn read_module_as(
     read_files(dialect, files, directory, sources, Queries::Ignored)
 }
 
-/// The names of the files in a directory; `None` if it cannot be read.
-pub(super) fn file_names(files: &dyn FileSystem, directory: &Path) -> Option<Vec<String>> {
-    let entries = files.read_directory(shown_directory(directory)).ok()?.into_iter();
-    let entries = entries.filter(|entry| entry.kind != FileKind::Directory);
-    Some(entries.filter_map(|entry| entry.name.into_string().ok()).collect())
-}
-
 fn read_files(
     dialect: Dialect,
     files: &dyn FileSystem,
@@ -192,7 +186,7 @@ fn read_files(
         }
         (module, diagnostics)
     };
-    match &sources.modules {
+    match sources.cache::<ModuleCache>() {
         Some(cache) => cache.get_or_decode(texts, decode),
         None => decode(&texts),
     }
@@ -418,14 +412,6 @@ fn changed_since(
             format!("{requirements} ({version}) is no longer acceptable."),
         ),
         _ => None,
-    }
-}
-
-/// The working directory is represented by an empty path. This turns that into `.`, to show or open it.
-fn shown_directory(directory: &Path) -> &Path {
-    match directory.as_os_str().is_empty() {
-        true => Path::new("."),
-        false => directory,
     }
 }
 

@@ -6,12 +6,13 @@
 mod action;
 mod address;
 mod assemble;
-pub(crate) mod cache;
+mod cache;
 mod check_rule;
 mod computed_backend;
 mod computed_source;
 mod declaration_order;
 mod decoder;
+mod directory;
 mod early;
 mod enabled;
 mod file;
@@ -19,7 +20,7 @@ mod load;
 mod load_inputs;
 mod manifest;
 mod module_call;
-pub(crate) mod newer_syntax;
+mod newer_syntax;
 mod output;
 mod parsing;
 mod provider;
@@ -38,6 +39,7 @@ pub mod test_file;
 mod tofu_files;
 mod tree;
 mod variable;
+mod version_requirement;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -61,8 +63,8 @@ pub use module_call::{ModuleCall, PassedProvider, SourceExpressions};
 pub use output::{Deprecation, Local, Output};
 pub use provider::{LocalProviderConfig, ProviderConfig, ProviderReference};
 pub use provider_validation::validate_passed_providers;
-pub use provisioner::{Provisioner, ProvisionerOnFailure, ProvisionerWhen};
-pub use query_file::{ListArguments, is_query_file};
+pub use provisioner::{Connection, Provisioner, ProvisionerOnFailure, ProvisionerWhen};
+pub use query_file::is_query_file;
 pub use refactoring::{
     Check, Import, ImportBy, MoveEndpoint, MoveSubject, Moved, Removed, RemovedSubject,
 };
@@ -70,15 +72,14 @@ pub use references::{Available, validate_module_arguments, validate_references};
 pub use required_version::unmet_versions;
 #[doc(hidden)]
 pub use required_version::unmet_versions_by_file;
-pub use resource::{Connection, IgnoreChanges, IgnoredPath, Lifecycle, ResourceBlock};
-pub use settings::{
-    Backend, Cloud, ProviderMeta, RequiredProvider, Settings, Storage, VersionRequirement,
-};
+pub use resource::{IgnoreChanges, IgnoredPath, Lifecycle, ListArguments, ResourceBlock};
+pub use settings::{Backend, Cloud, ProviderMeta, RequiredProvider, Settings, Storage};
 pub use source_address::{
     DEFAULT_REGISTRY, ModuleSource, RegistryModule, RemoteModule, SourceError,
 };
 pub use tree::{Configuration, ModuleNode, ProviderRequirements};
 pub use variable::{TextForm, Variable};
+pub use version_requirement::VersionRequirement;
 
 use crate::Dialect;
 use crate::syntax::ast::{Expression, Traversal};

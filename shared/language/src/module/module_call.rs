@@ -6,9 +6,9 @@ use super::decoder::{
     BlockSchema, Decoder, block, labelled, merge_override, optional, required, take_body,
 };
 use super::provider::ProviderReference;
-use super::settings::VersionRequirement;
 use super::source_address::may_hold_credentials;
 use super::source_address::{ModuleSource, SourceError};
+use super::version_requirement::VersionRequirement;
 use super::{DependsOn, Repetition};
 use crate::Dialect;
 use crate::source::Span;

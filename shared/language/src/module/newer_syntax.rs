@@ -4,14 +4,7 @@ use values::address::{Resource, ResourceMode};
 
 use super::decoder::Decoder;
 use crate::syntax::ast::Body;
-use crate::version::COMPATIBLE_TERRAFORM_VERSION;
-
-/// The sentence that says why `feature` is refused.
-pub(crate) fn needs_newer_terraform(feature: &str) -> String {
-    format!(
-        "{feature} requires Terraform 1.16, and Plumbline implements Terraform {COMPATIBLE_TERRAFORM_VERSION}."
-    )
-}
+use crate::version::needs_newer_terraform;
 
 impl Decoder<'_> {
     /// Reports and removes `destroy` in a resource's `lifecycle` block.

@@ -8,7 +8,7 @@ use super::decoder::{
     static_traversal, take_body,
 };
 use super::provider_name::normalize;
-use super::settings::VersionRequirement;
+use super::version_requirement::VersionRequirement;
 use crate::Dialect;
 use crate::diagnostics::Diagnostic;
 use crate::dialect::HOW_TO_SELECT_OPENTOFU;

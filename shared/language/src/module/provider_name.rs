@@ -2,9 +2,9 @@
 
 use values::address::ProviderAddress;
 
-use super::newer_syntax::needs_newer_terraform;
 use crate::Dialect;
 use crate::diagnostics::Diagnostic;
+use crate::version::needs_newer_terraform;
 
 const BAD_CHARACTERS: &str =
     "must contain only letters, digits, and dashes, and may not use leading or trailing dashes";

@@ -2,11 +2,25 @@
 
 use std::sync::Arc;
 
-use super::Connection;
 use super::decoder::{BlockSchema, Decoder, block, optional};
 use crate::reference::traversals_in;
 use crate::source::Span;
 use crate::syntax::ast::{Block, Body, Composition, TraversalStep};
+
+/// A `connection` block.
+#[derive(Clone, Debug)]
+pub struct Connection {
+    /// The block's body, not yet evaluated.
+    pub config: Arc<Body>,
+    /// The block's header.
+    pub span: Span,
+}
+
+impl Connection {
+    pub(super) fn new(block: Block) -> Self {
+        Self { span: block.header_span(), config: Arc::new(block.body) }
+    }
+}
 
 /// A `provisioner` block, which runs after a resource is created or before it is destroyed.
 #[derive(Clone, Debug)]

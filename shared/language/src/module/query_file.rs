@@ -7,10 +7,11 @@ use values::address::{Resource, ResourceMode};
 
 use super::decoder::{BlockSchema, Decoder, block, labelled, optional};
 use super::file::ModuleFile;
+use super::resource::ListArguments;
 use super::{Lifecycle, ResourceBlock};
 use crate::diagnostics::Diagnostics;
 use crate::source::Sources;
-use crate::syntax::ast::{Block, Body, Expression};
+use crate::syntax::ast::{Block, Body};
 
 const FILE: BlockSchema = BlockSchema {
     attributes: &[],
@@ -32,22 +33,6 @@ const LIST: BlockSchema = BlockSchema {
     ],
     blocks: &[block("config")],
 };
-
-/// The arguments that only `list` blocks have.
-#[derive(Clone, Debug, Default)]
-pub struct ListArguments {
-    /// Whether to return the full objects in addition to their identities.
-    pub include_resource: Option<Expression>,
-    /// The maximum number of results.
-    pub limit: Option<Expression>,
-}
-
-impl ListArguments {
-    /// The expressions of the arguments that are set.
-    pub fn expressions(&self) -> impl Iterator<Item = &Expression> {
-        self.include_resource.iter().chain(&self.limit)
-    }
-}
 
 /// Whether a file name is that of a query file. Hidden files and editor backups are not.
 pub fn is_query_file(name: &str) -> bool {

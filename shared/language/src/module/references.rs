@@ -5,7 +5,6 @@ use std::sync::Arc;
 use values::address::{Action, Resource, ResourceMode};
 
 use super::action::{TriggeredKey, undeclared};
-use super::newer_syntax::needs_newer_terraform;
 use super::tree::{Configuration, ModuleNode};
 use super::{CheckRule, Module, ModuleCall, Repetition, ResourceBlock};
 use crate::Dialect;
@@ -16,6 +15,7 @@ use crate::source::Span;
 use crate::syntax::ast::{Expression, Syntax, Traversal, TraversalStep};
 use crate::syntax::json::extraneous_property;
 use crate::syntax::suggest;
+use crate::version::needs_newer_terraform;
 
 /// The special objects that an expression may use, in addition to the declarations of its module.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -385,7 +385,7 @@ impl<'c> Validation<'c, '_> {
         }
         let actions = &self.node.module.actions;
         let is_declared = |action: &Action| actions.contains_key(action);
-        self.diagnostics.extend(undeclared(&resource.lifecycle, is_declared));
+        self.diagnostics.extend(undeclared(&resource.lifecycle.action_triggers, is_declared));
         self.rules(&resource.lifecycle.preconditions, available);
         self.rules(&resource.lifecycle.postconditions, available.and_self());
     }

@@ -8,13 +8,28 @@ use super::decoder::{
     Argument, BlockSchema, Content, Decoder, block, labelled, merge_override, optional, take_body,
 };
 use super::provider::{LocalProviderConfig, ProviderReference};
-use super::{
-    ActionTrigger, CheckRule, DependsOn, ListArguments, Provisioner, ProvisionerWhen, Repetition,
-};
+use super::provisioner::Connection;
+use super::{ActionTrigger, CheckRule, DependsOn, Provisioner, ProvisionerWhen, Repetition};
 use crate::diagnostics::Diagnostic;
 use crate::reference::{Reference, Subject, traversals_in};
 use crate::source::Span;
 use crate::syntax::ast::{Attribute, Block, Body, Expression, TraversalStep};
+
+/// The arguments that only `list` blocks have.
+#[derive(Clone, Debug, Default)]
+pub struct ListArguments {
+    /// Whether to return the full objects in addition to their identities.
+    pub include_resource: Option<Expression>,
+    /// The maximum number of results.
+    pub limit: Option<Expression>,
+}
+
+impl ListArguments {
+    /// The expressions of the arguments that are set.
+    pub fn expressions(&self) -> impl Iterator<Item = &Expression> {
+        self.include_resource.iter().chain(&self.limit)
+    }
+}
 
 /// A `resource`, `data` or `ephemeral` block, or a `list` block of a query file.
 #[derive(Clone, Debug)]
@@ -113,15 +128,6 @@ pub enum IgnoreChanges {
 pub struct IgnoredPath {
     /// At least one step; the first is an attribute.
     pub steps: Vec<TraversalStep>,
-    pub span: Span,
-}
-
-/// A `connection` block.
-#[derive(Clone, Debug)]
-pub struct Connection {
-    /// The block's body, not yet evaluated.
-    pub config: Arc<Body>,
-    /// The block's header.
     pub span: Span,
 }
 
@@ -491,12 +497,6 @@ impl Decoder<'_> {
             self.error(*summary, *detail, element.span);
         }
         refused.is_empty()
-    }
-}
-
-impl Connection {
-    pub(super) fn new(block: Block) -> Self {
-        Self { span: block.header_span(), config: Arc::new(block.body) }
     }
 }
 

@@ -10,6 +10,7 @@ use values::address::ProviderAddress;
 use super::decoder::{BlockSchema, Decoder, block, labelled, optional};
 use super::provider::LocalProviderConfig;
 use super::provider_name::{normalize, parse_source};
+use super::version_requirement::VersionRequirement;
 use crate::Dialect;
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::evaluate::constant;
@@ -17,7 +18,7 @@ use crate::source::Span;
 use crate::syntax::ast::{
     Attribute, Block, Body, Expression, ExpressionKind, ObjectItem, TraversalStep,
 };
-use crate::version::{COMPATIBLE_TERRAFORM_VERSION, VersionConstraints};
+use crate::version::COMPATIBLE_TERRAFORM_VERSION;
 
 /// The merged content of a module's `terraform` blocks.
 #[derive(Clone, Debug, Default)]
@@ -152,17 +153,6 @@ pub struct RequiredProvider {
     /// Configurations that the module expects from its caller.
     pub configuration_aliases: Vec<LocalProviderConfig>,
     /// The span of the entry's value.
-    pub span: Span,
-}
-
-/// A version constraint as written.
-#[derive(Clone, Debug)]
-pub struct VersionRequirement {
-    /// The constraint as written, such as `~> 1.2`.
-    pub text: Arc<str>,
-    /// The parsed constraint.
-    pub constraints: VersionConstraints,
-    /// The span of the whole argument, including its name.
     pub span: Span,
 }
 

@@ -1,6 +1,6 @@
 //! Finds `.tofu` files in the modules of a configuration that was detected as Terraform's.
 
-use super::load::file_names;
+use super::directory::file_names;
 use super::{ModuleNode, ModuleSource};
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::dialect::{HOW_TO_SELECT_OPENTOFU, MODULE_FILES};

@@ -9,7 +9,7 @@ use values::address::{
 };
 
 use super::provider::{LocalProviderConfig, ProviderConfig};
-use super::settings::VersionRequirement;
+use super::version_requirement::VersionRequirement;
 use super::{ActionBlock, Module, ModuleSource, ResourceBlock};
 use crate::Dialect;
 use crate::source::{Sources, Span};

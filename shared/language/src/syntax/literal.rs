@@ -199,3 +199,11 @@ fn backslash(rest: &str, start: usize, text: &mut String, errors: &mut Vec<Escap
     text.push_str(&rest[..length]);
     length
 }
+
+/// Whether a text is one identifier: a letter or underscore, then letters, digits, underscores and
+/// dashes, as Unicode defines letters and digits.
+pub fn is_identifier(text: &str) -> bool {
+    let mut characters = text.chars();
+    characters.next().is_some_and(|first| first == '_' || unicode_id_start::is_id_start(first))
+        && characters.all(|other| other == '-' || unicode_id_start::is_id_continue(other))
+}

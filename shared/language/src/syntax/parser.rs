@@ -113,14 +113,6 @@ pub fn is_unfinished(text: &str) -> bool {
     }
 }
 
-/// Whether a text is one identifier: a letter or underscore, then letters, digits, underscores and
-/// dashes, as Unicode defines letters and digits.
-pub fn is_identifier(text: &str) -> bool {
-    let mut characters = text.chars();
-    characters.next().is_some_and(|first| first == '_' || unicode_id_start::is_id_start(first))
-        && characters.all(|other| other == '-' || unicode_id_start::is_id_continue(other))
-}
-
 /// FNV-1a: names are short, and a file that makes them collide slows down only its own parsing.
 struct NameHasher(u64);
 

@@ -3,8 +3,8 @@
 mod re2;
 
 use super::FunctionContext;
-use super::arguments::{check_count, check_length, text};
-use super::call::{CallError, Function, Parameter, ParameterType};
+use super::arguments::{check_count, text};
+use super::call::{CallError, Function, Parameter, ParameterType, check_length};
 use regex::{Captures, Regex};
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};

@@ -11,7 +11,7 @@ use crate::Dialect;
 use crate::diagnostics::{Diagnostic, Diagnostics};
 use crate::dialect::TEST_FILES;
 use crate::files::{FileKind, FileSystem};
-use crate::module::load::file_names;
+use crate::module::directory::file_names;
 use crate::module::parsing::parse_file;
 use crate::source::{FileId, Sources};
 use crate::syntax::ast::Body;

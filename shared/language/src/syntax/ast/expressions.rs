@@ -5,7 +5,7 @@
 use super::{RelativeTraversal, Template, TemplatePart, Traversal, with_stack};
 use crate::source::Span;
 use crate::syntax::json::JsonString;
-use crate::syntax::parser::is_identifier;
+use crate::syntax::literal::is_identifier;
 use std::sync::Arc;
 
 /// An expression and its span.

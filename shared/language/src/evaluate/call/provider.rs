@@ -3,9 +3,9 @@
 use values::convert::convert;
 use values::{Marks, Type, Value};
 
-use super::call::{Argument, type_json};
-use super::{Evaluator, Locals};
+use super::{Argument, type_json};
 use crate::diagnostics::{Diagnostic, FunctionCallNote, FunctionParameter, FunctionSignature};
+use crate::evaluate::{Evaluator, Locals};
 use crate::functions::{ArityError, CallError, check_arity};
 use crate::scope::{ProviderFunction, ProviderFunctionName, ProviderParameter};
 use crate::syntax::ast::{Expression, FunctionCall};
