@@ -2,7 +2,7 @@
 
 use super::address::PackageUrl;
 use super::error::PackageError;
-use super::packages::Reach;
+use super::reach::Reach;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use project_settings::secrets::Secret;

@@ -11,10 +11,10 @@ mod copying;
 mod error;
 mod folder;
 mod git;
-mod github;
 mod http;
 mod objects;
 mod packages;
+mod reach;
 mod registry;
 mod walk;
 
@@ -23,9 +23,9 @@ pub use address::masked;
 pub use cache::PackageCache;
 pub use error::PackageError;
 pub use git::{GitLogin, GitProgram};
-pub use github::GITHUB;
 pub use objects::{ModuleObjects, ObjectLocation, S3ModuleObjects};
-pub use packages::{PackageClients, PackageSources, Reach, ReadyClients};
+pub use packages::{GITHUB, PackageClients, PackageSources, ReadyClients};
+pub use reach::Reach;
 pub use registry::RegistryError;
 
 use language::diagnostics::Diagnostics;

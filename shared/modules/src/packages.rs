@@ -1,17 +1,22 @@
 //! Fetches packages by their download method.
 
+mod github;
+
+pub use github::GITHUB;
+
 use super::address::{DownloadMethod, PackageAddress, PackageUrl, masked, problem_of};
 use super::checksum::Checksum;
 use super::error::PackageError;
 use super::folder::{self, LeftOut};
 use super::git::GitProgram;
-use super::github::GitHubRevision;
 use super::http;
 use super::objects::{ModuleObjects, ObjectLocation};
 use crate::bundle::{ArchiveLayout, Bounds, BundleFiles};
+use crate::reach::Reach;
 use bytes::Bytes;
 use bzip2::read::MultiBzDecoder;
 use futures::future::BoxFuture;
+use github::GitHubRevision;
 use language::module::RemoteModule;
 use lzma_rust2::XzReader;
 use project_settings::secrets::Secret;
@@ -23,20 +28,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// The size limit of a downloaded archive, which is held in memory.
-pub(super) const LARGEST_ARCHIVE: u64 = 128 << 20;
+const LARGEST_ARCHIVE: u64 = 128 << 20;
 /// The memory limit for decompressing xz, in KiB. A header can request 4 GiB; `xz -9` needs 65 MiB.
 const XZ_MEMORY: u32 = 96 << 10;
 /// The maximum number of `X-Terraform-Get` redirects.
 const MAX_REDIRECTS: usize = 10;
-
-/// The locations that modules may be fetched from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reach {
-    /// Remote hosts and local files, for a configuration that belongs to the local user.
-    Everything,
-    /// Only remote hosts. Use it if anyone who can push to the repository can choose the addresses.
-    Networks,
-}
 
 /// Network clients. They are requested when a package first needs them, so a configuration with only local modules
 /// needs none.

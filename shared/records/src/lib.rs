@@ -48,8 +48,10 @@ mod key;
 #[cfg(feature = "kubernetes")]
 pub mod kubernetes;
 mod memory;
+mod method;
 mod percent;
 mod record_store;
+mod remedy;
 #[cfg(feature = "s3")]
 pub mod s3;
 mod service_refusal;
@@ -58,12 +60,13 @@ mod version;
 
 pub use account::{Account, AccountError, Call};
 pub use artifact_store::{ArtifactEntry, ArtifactStore, PutMode};
-pub use counting::{Accessor, CountingStore, Counts, Method};
+pub use counting::{Accessor, CountingStore, Counts};
 pub use directory::{DirectoryArtifacts, DirectoryStore, Opening, ProcessLock};
 pub use error::{FileOperation, StoreError};
 pub use file_range::read_file_range;
 pub use key::{Key, KeyFault, MAX_KEY_LENGTH};
 pub use memory::{MemoryArtifacts, MemoryStore};
+pub use method::Method;
 pub use record_store::{BulkRead, Entry, Hold, HoldGuard, Record, RecordStore};
 pub use service_refusal::{
     Blame, BlameKind, Denial, KeyProblem, PolicyKind, RefusalCause, ServiceRefusal,

@@ -5,7 +5,7 @@
 use std::error::Error as StdError;
 use std::fmt;
 
-use crate::contract::Remedy;
+use crate::remedy::Remedy;
 
 /// A service's refusal, with its cause and remedy.
 ///

@@ -1,10 +1,13 @@
 //! The interface for starting executions and sending callbacks.
 
+#[cfg(feature = "step-functions")]
+mod step_functions;
+
 use async_trait::async_trait;
 use serde_json::Value;
 
 #[cfg(feature = "step-functions")]
-pub use crate::step_functions::StepFunctions;
+pub use step_functions::StepFunctions;
 
 /// A request to the state machine failed.
 #[derive(Debug, thiserror::Error)]

@@ -11,8 +11,6 @@ mod local_executions;
 mod path;
 mod retrying;
 pub mod schedule;
-#[cfg(feature = "step-functions")]
-mod step_functions;
 
 pub use definition::{Definition, DefinitionError};
 pub use local_executions::{ExecutionObserver, LocalExecutions, Resources, TaskError, TaskRequest};

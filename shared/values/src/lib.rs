@@ -14,7 +14,6 @@ mod marks;
 pub mod msgpack;
 mod number;
 mod operations;
-mod path;
 pub mod quote;
 mod refine;
 #[doc(hidden)]
@@ -29,7 +28,6 @@ pub mod wildcard;
 pub use marks::Marks;
 pub use number::{Number, NumberFormat};
 pub use operations::{ElementsIter, OperationError};
-pub use path::{Path, PathStep};
 pub use refine::{Contradiction, Refiner};
 pub use types::{ObjectType, Type};
-pub use value::{Bound, Elements, Extent, Kind, Refinement, Value};
+pub use value::{Bound, Elements, Extent, Kind, Path, PathStep, Refinement, Value};

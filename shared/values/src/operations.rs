@@ -1,8 +1,8 @@
 //! The language's operators. Unknown operands give unknown results, and a result inherits the marks
 //! of its operands.
 
-use crate::convert::set_order;
 use crate::stack::deep;
+use crate::value::set_order;
 use crate::{Kind, Marks, Number, Type, Value};
 use std::sync::Arc;
 

@@ -1,5 +1,6 @@
 //! Packs and unpacks archives.
 
+use super::bounds::Bounds;
 use super::links::{Link, follow};
 use super::{BundleError, BundleFile, BundleFiles};
 use bytes::Bytes;
@@ -28,23 +29,6 @@ pub enum ArchiveLayout {
     OneFolder,
     /// As Plumbline stored it, including the installed modules.
     Stored,
-}
-
-/// Limits for unpacking.
-#[derive(Clone, Copy, Debug)]
-#[allow(missing_docs, reason = "some names need no comment")]
-pub struct Bounds {
-    /// The maximum unpacked size in bytes, including headers.
-    pub bytes: u64,
-    pub entries: u64,
-    /// The maximum length of a path in bytes.
-    pub path: usize,
-}
-
-impl Default for Bounds {
-    fn default() -> Bounds {
-        Bounds { bytes: 256 << 20, entries: 50_000, path: 1024 }
-    }
 }
 
 /// A reader that fails past a size limit, so that a small archive cannot unpack to a huge one.

@@ -5,8 +5,10 @@
 //! archive's own files.
 
 mod archive;
+mod bounds;
 mod commit;
 mod folder;
+mod gaps;
 mod github;
 mod links;
 mod mounts;
@@ -14,15 +16,17 @@ mod outline;
 mod partial;
 mod pruning;
 
-pub use archive::{ArchiveLayout, Bounds};
+pub use archive::ArchiveLayout;
+pub use bounds::Bounds;
+#[doc(hidden)]
+pub use bounds::OUTLINE_BOUNDS;
 pub(crate) use commit::uses_export_ignore;
-pub use commit::{CommitFiles, Gap, GapKind, TreeEntry, TreeMode, is_configuration};
+pub use commit::{CommitFiles, Gap, TreeEntry, TreeMode, is_configuration};
 pub use folder::folder_files;
+pub use gaps::GapKind;
 pub use github::{GitHubBlob, GitHubTree};
 #[doc(hidden)]
 pub use mounts::Mount;
-#[doc(hidden)]
-pub use outline::OUTLINE_BOUNDS;
 
 use bytes::Bytes;
 use language::files::FileKind;

@@ -1,7 +1,7 @@
 //! Replaces the placeholders of Git submodules with the submodules' files.
 
 use super::archive::Entries;
-use super::commit::PLACEHOLDER_LIMIT;
+use super::gaps::PLACEHOLDER_LIMIT;
 use super::{BundleError, BundleFile, BundleFiles, GapKind, OUTLINE_BOUNDS, links};
 
 /// A path at which to insert a submodule's files, or the file or directory in a submodule that a link points to.

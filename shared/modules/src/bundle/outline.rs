@@ -4,14 +4,13 @@
 //! stubs like any other file. After a part of the outline has been chosen, [`BundleFiles::fill`] reads the content of that part.
 
 use super::archive::read_entries_with;
+use super::bounds::OUTLINE_BOUNDS;
 use super::{ArchiveLayout, Bounds, BundleError, BundleFile, BundleFiles, CommitFiles};
 use bytes::Bytes;
 use flate2::read::MultiGzDecoder;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read};
 
-/// The size limits for a commit that is read as an outline.
-pub const OUTLINE_BOUNDS: Bounds = Bounds { bytes: 4 << 30, entries: 500_000, path: 1024 };
 /// The limit on the file content that an outline keeps in memory, in bytes.
 const MAX_CONTENT_SIZE: u64 = 64 << 20;
 const STUB: &str = "\0plumbline stub\n";

@@ -5,6 +5,8 @@ use std::fmt;
 
 use serde::{Serialize, Serializer};
 
+use crate::remedy::Remedy;
+
 /// A kind of store whose configuration is checked before use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
@@ -207,43 +209,6 @@ impl fmt::Display for Outcome {
             Self::Unreadable => "unreadable",
             Self::Failed => "failed",
         })
-    }
-}
-
-/// How to fix a problem.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct Remedy {
-    /// What to do, as a sentence.
-    pub advice: String,
-    /// The commands that do it, each on one line and complete, so that it works when pasted.
-    pub commands: Vec<String>,
-}
-
-impl Remedy {
-    /// Advice without a command.
-    pub fn advice(advice: impl Into<String>) -> Self {
-        Self { advice: advice.into(), commands: Vec::new() }
-    }
-
-    /// Advice, and the command that carries it out.
-    pub fn command(advice: impl Into<String>, command: impl Into<String>) -> Self {
-        Self::advice(advice).and(command)
-    }
-
-    /// Appends the advice and commands of `other`. Identical advice is not repeated.
-    fn merge(mut self, other: Self) -> Self {
-        if self.advice != other.advice {
-            self.advice = format!("{} {}", self.advice, other.advice);
-        }
-        self.commands.extend(other.commands);
-        self
-    }
-
-    /// Appends a command.
-    #[must_use]
-    pub fn and(mut self, command: impl Into<String>) -> Self {
-        self.commands.push(command.into());
-        self
     }
 }
 

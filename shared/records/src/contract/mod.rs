@@ -20,7 +20,8 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use bytes::Bytes;
 
-pub use finding::{Finding, Outcome, Remedy, Setting, StoreKind};
+pub use crate::remedy::Remedy;
+pub use finding::{Finding, Outcome, Setting, StoreKind};
 pub use report::{Decision, Note, NoteKind, Refusal, Report, ReportedFinding};
 pub use waiver::{WaiverError, Waivers};
 

@@ -9,7 +9,7 @@ use kube::Api;
 use kube::api::PostParams;
 
 use super::Cluster;
-use super::requests::{Failure, answer};
+use super::response::{Failure, answer};
 
 /// A permission to check. An empty namespace means the whole cluster.
 #[derive(Clone, Copy, Debug)]

@@ -6,10 +6,8 @@ use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::Secret;
 
-use super::names::{
-    ESTATE, EstateLabel, KEY, MANAGED_BY, NameKind, PART_TYPE, PLUMBLINE, RECORD_TYPE, kind_of,
-    secret_name,
-};
+use super::labels::{ESTATE, KEY, MANAGED_BY, PART_TYPE, PLUMBLINE, RECORD_TYPE};
+use super::names::{EstateLabel, NameKind, kind_of, secret_name};
 use super::{Place, Refusal};
 use crate::Key;
 

@@ -16,7 +16,7 @@ use thiserror::Error;
 
 use super::Place;
 use super::kubeconfig::client_config;
-use super::requests::without_output;
+use super::response::without_output;
 
 /// How a cluster is reached.
 #[derive(Clone, Debug, PartialEq, Eq)]

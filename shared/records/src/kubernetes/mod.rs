@@ -13,16 +13,16 @@ mod body;
 mod cluster;
 mod contract;
 mod kubeconfig;
+mod labels;
 mod listing;
 mod names;
 mod objects;
-mod parts;
 mod place;
 mod refusal;
 mod requests;
+mod response;
 mod secret;
 mod store;
-mod survey;
 mod version;
 
 pub use body::{MAX_CLAIMED_SIZE, MAX_STORED_SIZE};
@@ -34,7 +34,7 @@ pub use contract::{
     ProviderAnswer, ProviderApi, ProviderCredentials, ProviderFailure, ProviderHttps,
     UnknownManagedCluster, VerbAccess,
 };
-pub use names::{DIGEST, ESTATE, KEY, MANAGED_BY, PART_TYPE, PARTS, PLUMBLINE, RECORD_TYPE};
+pub use labels::{DIGEST, ESTATE, KEY, MANAGED_BY, PART_TYPE, PARTS, PLUMBLINE, RECORD_TYPE};
 #[doc(hidden)]
 pub use objects::{ClusterObject, ObjectError, ObjectKind};
 pub use place::Place;

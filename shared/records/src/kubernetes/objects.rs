@@ -10,7 +10,8 @@ use kube::api::{ApiResource, DynamicObject, ListParams, PostParams};
 use serde_json::Value as Json;
 
 use super::Cluster;
-use super::requests::{Failure, answer, is_of_kind};
+use super::requests::is_of_kind;
+use super::response::{Failure, answer};
 
 /// How long one request may take.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);

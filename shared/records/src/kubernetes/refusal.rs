@@ -6,7 +6,7 @@ use std::sync::Arc;
 use thiserror::Error;
 
 use super::Place;
-use super::names::{ESTATE, KEY, MANAGED_BY, PLUMBLINE};
+use super::labels::{ESTATE, KEY, MANAGED_BY, PLUMBLINE};
 use crate::Key;
 
 /// Something in a cluster that would make records ambiguous, or lose them.

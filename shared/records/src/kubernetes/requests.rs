@@ -1,40 +1,26 @@
 //! Individual requests for Secrets, and the interpretation of their responses.
 
-use std::error::Error as StdError;
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::{Namespace, Secret};
 use kube::api::{DeleteParams, ListParams, ObjectList, PostParams, Preconditions};
-use kube::client::AuthError;
 use kube::core::Status;
 use kube::{Api, Error};
 use retries::{ADVICE, causes};
 use thiserror::Error as ThisError;
 
 use super::access::{AccessRequest, review};
+use super::response::{Cause, Failure, answer};
 use super::version::SecretVersion;
 use super::{Cluster, Place, Refusal};
 use crate::StoreError;
-
-pub(super) type Cause = Box<dyn StdError + Send + Sync>;
 
 /// How many times a request is sent before its failure is reported.
 pub(super) const ATTEMPTS: u32 = 4;
 /// The cap on the retry delay that a server can request.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(10);
-
-/// Why a request failed.
-#[derive(Debug)]
-pub(super) enum Failure {
-    /// The API server returned an error status.
-    Status(Box<Status>),
-    /// The request was not sent, because no credentials could be obtained.
-    Credentials(String),
-    /// No usable response arrived, so the request may have taken effect.
-    NoAnswer(Cause),
-}
 
 /// Why a write failed.
 #[derive(Debug)]
@@ -57,47 +43,10 @@ pub(super) enum PageFailure {
     Store(StoreError),
 }
 
-#[derive(Debug, ThisError)]
-#[error("no response within {} seconds", .0.as_secs_f32())]
-struct TimedOut(Duration);
-
 /// A cause with the advice to try again.
 #[derive(Debug, ThisError)]
 #[error("{cause}{ADVICE}", cause = causes(&**.0))]
 struct Temporary(#[source] Cause);
-
-/// Awaits one response with a timeout, and classifies any error.
-pub(super) async fn answer<T>(
-    time_out: Duration,
-    request: impl Future<Output = Result<T, Error>>,
-) -> Result<T, Failure> {
-    match tokio::time::timeout(time_out, request).await {
-        Err(_) => Err(Failure::NoAnswer(TimedOut(time_out).into())),
-        Ok(Ok(answered)) => Ok(answered),
-        Ok(Err(Error::Api(status))) => Err(Failure::Status(status)),
-        Ok(Err(Error::Auth(error))) => Err(Failure::Credentials(without_output(&error))),
-        Ok(Err(Error::Service(cause))) => match cause.downcast_ref::<AuthError>() {
-            Some(error) => Err(Failure::Credentials(without_output(error))),
-            None => Err(Failure::NoAnswer(cause)),
-        },
-        Ok(Err(error)) => Err(Failure::NoAnswer(error.into())),
-    }
-}
-
-/// Describes an authentication error without the credential command's output or arguments, which may contain
-/// credentials.
-pub(super) fn without_output(error: &AuthError) -> String {
-    match error {
-        AuthError::AuthExecRun { out, .. } => {
-            format!("the credential command failed with {}", out.status)
-        }
-        AuthError::AuthExecStart(cause) => {
-            format!("the credential command could not be started: {cause}")
-        }
-        AuthError::AuthExecParse(_) => "the credential command's output is not JSON".to_owned(),
-        other => other.to_string(),
-    }
-}
 
 /// Sends the requests of one store.
 #[derive(Clone, Debug)]

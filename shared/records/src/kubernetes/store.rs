@@ -1,5 +1,8 @@
 //! Records as Secrets of a namespace.
 
+mod parts;
+mod survey;
+
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -13,12 +16,10 @@ use kube::api::ObjectMeta;
 
 use super::attribution::Estate;
 use super::body::{MAX_CLAIMED_SIZE, MAX_PARTS, MAX_STORED_SIZE, Packed, stored_value, unpack};
-use super::names::{
-    DIGEST, ESTATE, EstateLabel, KEY, MANAGED_BY, PARTS, PLUMBLINE, RECORD_TYPE, check_namespace,
-    secret_name,
-};
-use super::parts;
-use super::requests::{ATTEMPTS, Cause, Failure, Requests, WriteFailure, back_off, is_of_kind};
+use super::labels::{DIGEST, ESTATE, KEY, MANAGED_BY, PARTS, PLUMBLINE, RECORD_TYPE};
+use super::names::{EstateLabel, check_namespace, secret_name};
+use super::requests::{ATTEMPTS, Requests, WriteFailure, back_off, is_of_kind};
+use super::response::{Cause, Failure};
 use super::version::{PartsOf, SecretVersion};
 use super::{Cluster, Refusal};
 use crate::{BulkRead, Entry, Key, Record, RecordStore, StoreError, Version};

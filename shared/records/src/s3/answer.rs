@@ -129,3 +129,7 @@ fn meaning_of<E>(error: &SdkError<E>, status: Option<u16>, code: Option<&str>) -
         _ => Meaning::Refused,
     }
 }
+
+pub(super) fn unquoted(etag: &str) -> &str {
+    etag.trim_start_matches("W/").trim_matches('"')
+}

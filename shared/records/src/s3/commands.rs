@@ -1,6 +1,5 @@
 //! Builds the AWS CLI commands for remedies, complete and quoted for a POSIX shell.
 
-use super::connection::S3Connection;
 use super::settings::S3Settings;
 
 /// The bucket that commands are for, and how to reach it.
@@ -18,13 +17,6 @@ pub struct Commands {
 }
 
 impl Commands {
-    /// The commands for a connection's bucket.
-    #[must_use]
-    pub(super) fn for_connection(connection: &S3Connection) -> Self {
-        Self::for_settings(connection.settings())
-    }
-
-    /// The commands for a bucket that has no connection yet.
     pub(super) fn for_settings(settings: &S3Settings) -> Self {
         Self {
             bucket: settings.bucket.clone(),

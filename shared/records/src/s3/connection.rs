@@ -11,8 +11,8 @@ use aws_sdk_s3::config::{Region, RequestChecksumCalculation, ResponseChecksumVal
 use aws_types::service_config::ServiceConfigKey;
 use tokio::sync::OnceCell;
 
-use super::failure;
 use super::pacing::Pace;
+use super::region::no_region;
 use super::server_clock::ServerClock;
 use super::settings::S3Settings;
 use crate::StoreError;
@@ -84,7 +84,7 @@ impl S3Connection {
             (Some(region), _) => region,
             // S3-compatible servers have a single region, so its name does not matter.
             (None, Some(_)) => "us-east-1".to_owned(),
-            (None, None) => return Err(failure::no_region(&settings)),
+            (None, None) => return Err(no_region(&settings)),
         };
         // This crate does its own retries. Before it repeats a conditional write it must check whether the first
         // attempt succeeded, and a throttled response must slow down the other requests too.

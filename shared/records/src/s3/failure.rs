@@ -19,7 +19,7 @@ use super::connection::S3Connection;
 use super::denial;
 use super::denied_remedy::{bucket_remedy, key_remedy};
 use super::key_remedy::remedy as unusable_key_remedy;
-use super::settings::S3Settings;
+use super::region::no_region_remedy;
 use crate::contract::Remedy;
 use crate::service_refusal::{Denial, KeyProblem, RefusalCause, ServiceRefusal};
 use crate::{Key, StoreError};
@@ -46,7 +46,7 @@ pub(crate) fn named(
 ) -> StoreError {
     if failure.has_code("NoSuchBucket") {
         let region = connection.region().unwrap_or_else(|| "us-east-1".to_owned());
-        let remedy = Commands::for_connection(connection).create_bucket(&region);
+        let remedy = Commands::for_settings(connection.settings()).create_bucket(&region);
         let root = format!("s3://{} ({remedy})", connection.bucket());
         return StoreError::RootMissing { root };
     }
@@ -82,18 +82,6 @@ fn address(connection: &S3Connection, request: Request<'_>) -> String {
 
 fn unanswered(key: &Key, source: Box<dyn StdError + Send + Sync>) -> StoreError {
     StoreError::Unanswered { key: key.clone(), source: Some(source) }
-}
-
-/// The error for a connection that has no region to sign requests for.
-pub(crate) fn no_region(settings: &S3Settings) -> StoreError {
-    StoreError::Refused(Box::new(ServiceRefusal {
-        location: settings.location(),
-        operation: "Connecting".to_owned(),
-        cause: RefusalCause::NoRegion,
-        remedy: no_region_remedy(&Commands::for_settings(settings)),
-        said: None,
-        source: None,
-    }))
 }
 
 fn cause(
@@ -208,7 +196,7 @@ fn denied(connection: &S3Connection, request: Request<'_>, words: &str) -> Refus
             RefusalCause::OwnerMismatch { bucket: connection.bucket().to_owned(), pinned }
         }
         _ => {
-            let bucket = Commands::for_connection(connection).bucket_arn();
+            let bucket = Commands::for_settings(connection.settings()).bucket_arn();
             let resource = match request.key {
                 Some(key) => format!("{bucket}/{}{key}", connection.settings().prefix),
                 None => bucket,
@@ -271,7 +259,7 @@ fn refusal(
     cause: RefusalCause,
     failure: Failure,
 ) -> ServiceRefusal {
-    let commands = Commands::for_connection(connection);
+    let commands = Commands::for_settings(connection.settings());
     ServiceRefusal {
         location: match cause {
             RefusalCause::Throttled => address(connection, request),
@@ -375,11 +363,4 @@ fn remedy(cause: &RefusalCause, commands: &Commands) -> Remedy {
             commands.s3api("get-bucket-location", ""),
         ),
     }
-}
-
-fn no_region_remedy(commands: &Commands) -> Remedy {
-    Remedy::command(
-        "Set the bucket's region in the store's configuration, or set AWS_REGION. This command shows the region.",
-        format!("{} --region us-east-1", commands.s3api("get-bucket-location", "")),
-    )
 }

@@ -3,9 +3,9 @@
 use aws_sdk_s3::operation::list_objects_v2::ListObjectsV2Output;
 use aws_sdk_s3::types::EncodingType;
 
+use super::answer::unquoted;
 use super::connection::S3Connection;
-use super::objects::unquoted;
-use super::probing;
+use super::probe_keys::is_probe;
 use crate::key::segment_fault;
 use crate::{Key, MAX_KEY_LENGTH, StoreError, Version};
 
@@ -49,7 +49,7 @@ impl<'a> Pages<'a> {
             };
             // Skip objects that no store writes, such as the empty folder markers of other tools.
             let Ok(key) = Key::new(text) else { continue };
-            if probing::is_probe(&key) {
+            if is_probe(&key) {
                 continue;
             }
             let etag = unquoted(object.e_tag().unwrap_or_default());

@@ -11,7 +11,7 @@ use aws_sdk_s3::operation::get_object::builders::GetObjectFluentBuilder;
 use aws_sdk_s3::types::EncodingType;
 use bytes::Bytes;
 
-use super::answer::{Failure, Meaning};
+use super::answer::{Failure, Meaning, unquoted};
 use super::connection::S3Connection;
 use super::failure::{self, Request};
 use super::listing::{self, Listed};
@@ -342,10 +342,6 @@ pub(super) fn version_of(etag: Option<&str>) -> Result<Version, Failure> {
         Some(etag) if !etag.is_empty() => Ok(Version::new(etag)),
         _ => Err(Failure::unreadable(NoVersion)),
     }
-}
-
-pub(super) fn unquoted(etag: &str) -> &str {
-    etag.trim_start_matches("W/").trim_matches('"')
 }
 
 pub(super) fn quoted(version: &Version) -> String {

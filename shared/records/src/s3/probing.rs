@@ -11,19 +11,12 @@ use tokio::task::JoinSet;
 
 use super::answer::{Failure, Meaning};
 use super::objects::{Condition, Objects};
+use super::probe_keys::{FOLDER, PASSED};
 use crate::{Key, StoreError, Version};
 
-/// The prefix of probe objects, and the key of the marker that says that the server passed.
-const FOLDER: &str = "~probe/";
-const PASSED: &str = "~probe/passed";
 /// How many writers race to create one object, and how many races are run.
 const RACERS: usize = 12;
 const RACES: usize = 4;
-
-/// Whether a key belongs to a probe, and is therefore not a record.
-pub(super) fn is_probe(key: &Key) -> bool {
-    key.as_str().starts_with(FOLDER)
-}
 
 /// Refuses a server that does not enforce conditions. The probe runs once, and a marker next to the
 /// records remembers that it passed.

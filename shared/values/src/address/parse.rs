@@ -3,7 +3,6 @@ use super::{
     ModulePath, ProviderAddress, ProviderConfigAddress, Resource, ResourceInstance, ResourceMode,
     Spelling, WrittenInstance,
 };
-use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
@@ -15,27 +14,6 @@ pub struct AddressError {
     /// The text that was parsed.
     pub text: String,
     pub reason: String,
-}
-
-/// Writes a string in quotes with HCL's escapes.
-pub(crate) fn write_quoted(f: &mut impl fmt::Write, s: &str) -> fmt::Result {
-    f.write_str("\"")?;
-    let mut chars = s.chars().peekable();
-    while let Some(c) = chars.next() {
-        match c {
-            '\n' => f.write_str("\\n")?,
-            '\r' => f.write_str("\\r")?,
-            '\t' => f.write_str("\\t")?,
-            '"' => f.write_str("\\\"")?,
-            '\\' => f.write_str("\\\\")?,
-            '$' | '%' if chars.peek() == Some(&'{') => {
-                f.write_char(c)?;
-                f.write_char(c)?;
-            }
-            c => f.write_char(c)?,
-        }
-    }
-    f.write_str("\"")
 }
 
 /// A reader of traversals: names, `.`, `[0]`, `["key"]`.

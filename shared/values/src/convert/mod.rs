@@ -3,7 +3,6 @@
 mod apply;
 mod exists;
 mod mismatch;
-pub(crate) mod set_order;
 mod unify;
 mod unknown;
 

@@ -1,12 +1,15 @@
 //! Values, which may be unknown or carry marks.
 
 mod extent;
+mod path;
+pub(crate) mod set_order;
 mod structure;
 
 pub use extent::Extent;
+pub use path::{Path, PathStep};
 
 use crate::stack::deep;
-use crate::{Marks, Number, Path, PathStep, Type};
+use crate::{Marks, Number, Type};
 use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
@@ -194,7 +197,7 @@ impl Value {
             true => items,
             false => items.iter().map(Value::unmark_deep).collect(),
         };
-        let items = crate::convert::set_order::sort_and_dedup(items);
+        let items = set_order::sort_and_dedup(items);
         Value { kind: Kind::Set(element, Elements::<Vec<Value>>::new(items)), marks }
     }
     /// A map. Every element must be of the element type.

@@ -192,7 +192,7 @@ impl Model {
                 return Err(Invariant::ClaimedForever);
             }
         }
-        crate::invariants::settled(self, &state)
+        crate::model::invariants::settled(self, &state)
     }
 
     /// Runs a probe: a transaction that plans and claims one record while nothing else runs.

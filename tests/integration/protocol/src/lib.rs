@@ -12,7 +12,6 @@ mod cases;
 mod event;
 mod execution;
 mod explore;
-mod invariants;
 mod invocation;
 mod model;
 mod names;

@@ -1,5 +1,7 @@
 //! The model: a case, the protocol rules that are enabled, and the sequence of steps that each transaction follows.
 
+pub(crate) mod invariants;
+
 use crate::case::{Action, Case, Member, Plan};
 use crate::rules::{Invariant, Mutation};
 use crate::state::{
@@ -130,7 +132,7 @@ impl Model {
                 if (write.plan as usize) < PLANS {
                     self.observe(state, write, key, record)?;
                 }
-                crate::invariants::one_record_per_object(state)?;
+                invariants::one_record_per_object(state)?;
             }
         }
         Ok(true)
@@ -210,7 +212,7 @@ impl Model {
             state.changes[key] += 1;
             state.changed[transaction][key] = state.changes[key];
         }
-        crate::invariants::serializable(self, state)
+        invariants::serializable(self, state)
     }
 }
 

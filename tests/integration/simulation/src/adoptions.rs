@@ -4,7 +4,7 @@ use crate::ownership::{Ownership, Provenance};
 use crate::scenario::{MadePlan, Scene};
 use crate::situation::Situation;
 use crate::storage::Written;
-use crate::things::PlanNumber;
+use crate::thing::PlanNumber;
 use records::Key;
 use serde_json::Value as Json;
 use std::collections::{BTreeMap, BTreeSet};

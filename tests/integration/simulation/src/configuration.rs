@@ -2,7 +2,7 @@
 
 use crate::dice::Dice;
 use crate::focus::Focus;
-use crate::provider::{NAMED, THING};
+use crate::thing::{NAMED, THING};
 use std::collections::BTreeMap;
 use std::fmt::Write;
 

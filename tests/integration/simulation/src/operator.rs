@@ -4,7 +4,7 @@ use crate::adoptions::{holds_objects, objects_in};
 use crate::configuration::Configuration;
 use crate::dice::Dice;
 use crate::process::new_context;
-use crate::request::ProcessId;
+use crate::process_id::ProcessId;
 use crate::scenario::{Scene, read_source, seconds};
 use crate::scheduler::Ended;
 use backends::RunError;

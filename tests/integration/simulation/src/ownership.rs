@@ -2,8 +2,7 @@
 //!
 //! This is the ground truth. It comes from the requests that the provider receives, and uses nothing of the engine.
 
-use crate::provider::NAMED;
-use crate::things::{Facts, PlanNumber, Thing};
+use crate::thing::{Facts, NAMED, PlanNumber, Thing};
 use std::collections::BTreeMap;
 use std::time::Duration;
 

@@ -1,12 +1,12 @@
 //! Builds the context of a simulated process: its clock, randomness, stores and providers.
 
-use crate::breakage::Breakage;
 use crate::dice::Dice;
+use crate::process_id::ProcessId;
 use crate::provider::SimulatedProviders;
-use crate::request::ProcessId;
 use crate::scheduler::Scheduler;
 use crate::store::SimulatedStore;
-use crate::things::PlanNumber;
+use crate::thing::PlanNumber;
+use crate::time::BEGINNING;
 use engine_model::durations::DurationSettings;
 use engine_model::environment::Environment;
 use engine_model::environment::clock::Clock;
@@ -24,15 +24,6 @@ use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
-
-/// The start time of every simulation, in seconds since the epoch.
-const BEGINNING: i64 = 1_700_000_000;
-
-/// Converts a time since the start of the simulation to a timestamp.
-pub(crate) fn moment(since: Duration) -> Timestamp {
-    let seconds = i64::try_from(since.as_secs()).unwrap_or_default();
-    Timestamp::from_second(BEGINNING + seconds).unwrap_or(Timestamp::MAX)
-}
 
 struct SimulatedClock {
     scheduler: Scheduler,
@@ -116,10 +107,4 @@ pub fn new_context(
         terms: process_config.terms,
         locked: BTreeMap::new(),
     })
-}
-
-/// Whether a process's clock stops while the process is suspended.
-#[must_use]
-pub(crate) fn clocks_stand(breakage: Option<Breakage>) -> bool {
-    breakage == Some(Breakage::SkipLeaseCheck)
 }

@@ -2,11 +2,13 @@
 //! scheduler.
 
 use crate::breakage::Breakage;
-use crate::process::moment;
-use crate::request::{Kind, ProcessId};
+use crate::process_id::ProcessId;
+use crate::request::Kind;
 use crate::scheduler::Scheduler;
 use crate::situation::Situation;
-use crate::things::{Change, Facts, Outcome, PlanNumber};
+use crate::thing::{Facts, NAMED, PlanNumber, THING};
+use crate::things::{Change, Outcome};
+use crate::time::moment;
 use crate::world::World;
 use async_trait::async_trait;
 use engine_model::environment::random::Random;
@@ -25,11 +27,6 @@ use std::time::Duration;
 use values::address::ProviderAddress;
 use values::schema::{Attribute, Block, Schema};
 use values::{Path, Type, Value};
-
-/// A resource type whose objects are identified only by the id that their create returns.
-pub const THING: &str = "sim_thing";
-/// A resource type whose objects have unique names, by which they can be imported.
-pub const NAMED: &str = "sim_named";
 
 const TOKEN: &str = "plumbline_request_token";
 const CREATED: &str = "created_at";

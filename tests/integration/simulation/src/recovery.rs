@@ -3,7 +3,7 @@
 use crate::configuration::Configuration;
 use crate::dice::Dice;
 use crate::process::new_context;
-use crate::request::OUTSIDE;
+use crate::process_id::OUTSIDE;
 use crate::scenario::{Scene, seconds, summary};
 use crate::scheduler::Ended;
 use engine_transaction::estate::EstateReading;

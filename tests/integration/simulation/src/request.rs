@@ -1,15 +1,9 @@
 //! A request from a simulated process: its sender, its progress, and how its response is delivered.
 
+use crate::process_id::ProcessId;
 use crate::world::World;
 use std::time::Duration;
 use tokio::sync::oneshot;
-
-/// A process: one invocation, or [`OUTSIDE`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ProcessId(pub(crate) usize);
-
-/// The test driver, which starts processes. It is never killed or suspended.
-pub const OUTSIDE: ProcessId = ProcessId(0);
 
 /// The kind of a request, which decides the faults that it can suffer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,15 +1,16 @@
 //! The workload of one simulation. Teams plan and apply concurrently on one estate, dead applies are resumed or taken
 //! over, and an operator resolves strays and doubts.
 
+mod interrupts;
+
 use crate::configuration::Configuration;
 use crate::dice::Dice;
 use crate::focus::Focus;
-use crate::interrupts::Interrupts;
 use crate::process::{ProcessConfig, new_context};
-use crate::provider::{NAMED, facts};
-use crate::request::{OUTSIDE, ProcessId};
+use crate::process_id::{OUTSIDE, ProcessId};
+use crate::provider::facts;
 use crate::scheduler::{Ended, Scheduler};
-use crate::things::PlanNumber;
+use crate::thing::{NAMED, PlanNumber};
 use backends::RunError;
 use engine_apply::context::Variables;
 use engine_model::applied::Ending;
@@ -23,6 +24,7 @@ use handlers::apply::{ApplyRequest, CallTiming, PlanToApply};
 use handlers::plan::PlanRequest;
 use handlers::refresh::{RefreshSettings, SuspectedDrift};
 use handlers::source::{self, Modules, Source};
+use interrupts::Interrupts;
 use jiff::SignedDuration;
 use language::files::Memory;
 use std::collections::{BTreeMap, BTreeSet};

@@ -3,8 +3,9 @@
 
 use crate::dice::Dice;
 use crate::faults::Faults;
-use crate::process::clocks_stand;
-use crate::request::{Kind, OUTSIDE, ProcessId, Request, Stage, Typed};
+use crate::process_id::{OUTSIDE, ProcessId};
+use crate::request::{Kind, Request, Stage, Typed};
+use crate::time::clocks_stand;
 use crate::trace::Trace;
 use crate::world::World;
 use std::collections::BTreeMap;

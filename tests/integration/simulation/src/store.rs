@@ -1,6 +1,7 @@
 //! The stores as a process sees them. Each request waits for the scheduler, and may be lost.
 
-use crate::request::{Kind, ProcessId};
+use crate::process_id::ProcessId;
+use crate::request::Kind;
 use crate::scheduler::Scheduler;
 use async_trait::async_trait;
 use bytes::Bytes;

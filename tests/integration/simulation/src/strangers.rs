@@ -1,7 +1,8 @@
 //! Other people, who create objects with the names that configurations use.
 
 use crate::dice::Dice;
-use crate::things::{Facts, Things};
+use crate::thing::Facts;
+use crate::things::Things;
 use std::time::Duration;
 
 /// Simulates other users (strangers), and holds the objects that they are about to create.

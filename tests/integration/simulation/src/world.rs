@@ -4,7 +4,7 @@ use crate::breakage::Breakage;
 use crate::dice::Dice;
 use crate::faults::Faults;
 use crate::ownership::NamedType;
-use crate::request::ProcessId;
+use crate::process_id::ProcessId;
 use crate::storage::Storage;
 use crate::strangers::Strangers;
 use crate::things::{Change, Extent, Outcome, Things};

@@ -1,8 +1,10 @@
 //! Converts values, paths and errors to and from the plugin protocol.
 
-use crate::{schemas, thing};
+use crate::schemas::{attributes, plain};
+use crate::{request_tokens, thing};
 use providers::protocol::{from_dynamic_value, tfplugin6 as wire, to_dynamic_value};
 use tonic::Status;
+use values::schema::{Block, Schema};
 use values::{Path, PathStep, Type, Value};
 
 pub(crate) fn internal(e: impl std::fmt::Display) -> Status {
@@ -35,7 +37,7 @@ pub(crate) fn decode(value: Option<&wire::DynamicValue>, ty: &Type) -> Result<Va
 }
 
 pub(crate) fn meta(value: Option<&wire::DynamicValue>) -> Result<Value, Status> {
-    decode(value, &schemas::provider_meta().block.implied_type())
+    decode(value, &provider_meta().block.implied_type())
 }
 
 /// The module name in a `provider_meta` value.
@@ -55,4 +57,11 @@ pub(crate) fn path_to_wire(path: &Path) -> wire::AttributePath {
     });
     let steps = steps.map(|s| Step { selector: Some(s) }).collect();
     wire::AttributePath { steps }
+}
+
+/// The schema of `provider_meta`, in which a module can pass its name.
+pub(crate) fn provider_meta() -> Schema {
+    let mut attributes = attributes([("module", plain(Type::String).optional())]);
+    attributes.extend(request_tokens::attribute());
+    Schema { version: 0, block: Block { attributes, ..Block::default() } }
 }

@@ -30,7 +30,6 @@ mod parent_killer;
 mod request_tokens;
 mod schemas;
 mod server;
-mod service;
 mod stop;
 mod thing;
 mod unruly;

@@ -1,10 +1,13 @@
 //! The provider's schemas and capabilities.
 
+use crate::encoding::provider_meta;
+use crate::schemas::{attributes, plain};
 use crate::{action, cloud, ephemeral, functions, list, nested, schemas, thing, unruly};
 use prost::Message;
 use providers::protocol::{tfplugin5, tfplugin6 as wire};
 use values::Type;
 use values::json::type_to_json;
+use values::schema::{Attribute, Block, Description, Schema};
 
 pub(crate) fn schemas(protocol: u8) -> wire::get_provider_schema::Response {
     let capable = std::env::var_os("TEST_PROVIDER_ALL_CAPABILITIES").is_some();
@@ -14,8 +17,8 @@ pub(crate) fn schemas(protocol: u8) -> wire::get_provider_schema::Response {
     let nested = (nested::TYPE.into(), schemas::to_wire(&nested::schema()));
     let nested = (protocol >= 6).then_some(nested);
     wire::get_provider_schema::Response {
-        provider: Some(schemas::to_wire(&schemas::provider())),
-        provider_meta: Some(schemas::to_wire(&schemas::provider_meta())),
+        provider: Some(schemas::to_wire(&provider_schema())),
+        provider_meta: Some(schemas::to_wire(&provider_meta())),
         resource_schemas: [thing, unruly].into_iter().chain(nested).collect(),
         data_source_schemas: cloud::data_sources()
             .map(|name| (name, cloud::data_schema()))
@@ -75,4 +78,18 @@ pub(crate) fn identities() -> wire::get_resource_identity_schemas::Response {
         identity_schemas: all.into(),
         diagnostics: Vec::new(),
     }
+}
+
+/// The schema of the provider block.
+pub(crate) fn provider_schema() -> Schema {
+    let world = Attribute {
+        description: Some(Description::Plain("The folder that stands for the world.".into())),
+        ..plain(Type::String).required()
+    };
+    // Like the default tags of hashicorp/aws, this reaches planned values through the provider.
+    let default_zone = plain(Type::String).optional();
+    let mut attributes = attributes([("world", world), ("default_zone", default_zone)]);
+    attributes.extend(cloud::provider_arguments());
+    let block = Block { attributes, ..Block::default() };
+    Schema { version: 0, block }
 }

@@ -1,6 +1,5 @@
 //! The provider's schemas, and their conversion to protocol messages.
 
-use crate::{cloud, request_tokens};
 use providers::protocol::tfplugin6 as wire;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,27 +17,6 @@ pub(crate) fn attributes<const N: usize>(
 
 pub(crate) fn plain(ty: Type) -> Attribute {
     Attribute::plain(ty)
-}
-
-/// The schema of the provider block.
-pub(crate) fn provider() -> Schema {
-    let world = Attribute {
-        description: Some(Description::Plain("The folder that stands for the world.".into())),
-        ..plain(Type::String).required()
-    };
-    // Like the default tags of hashicorp/aws, this reaches planned values through the provider.
-    let default_zone = plain(Type::String).optional();
-    let mut attributes = attributes([("world", world), ("default_zone", default_zone)]);
-    attributes.extend(cloud::provider_arguments());
-    let block = Block { attributes, ..Block::default() };
-    Schema { version: 0, block }
-}
-
-/// The schema of `provider_meta`, in which a module can pass its name.
-pub(crate) fn provider_meta() -> Schema {
-    let mut attributes = attributes([("module", plain(Type::String).optional())]);
-    attributes.extend(request_tokens::attribute());
-    Schema { version: 0, block: Block { attributes, ..Block::default() } }
 }
 
 pub(crate) fn to_wire(schema: &Schema) -> wire::Schema {

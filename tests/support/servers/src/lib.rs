@@ -20,5 +20,5 @@ pub use cluster::{ClusterRequest, ClusterServer, Fault, Phase, World};
 pub use http_backend::HttpBackend;
 pub use provider_registry::{AuthorKey, ProviderRegistry, Release, package, sha256};
 pub use proxy::{ProxyServer, ProxyVisit};
-pub use site::{BodyEnd, Page, Site, Visit};
-pub use wire::Answer;
+pub use site::{Page, Site, Visit};
+pub use wire::{Answer, BodyEnd};

@@ -10,7 +10,7 @@ use rustls::ServerConfig;
 use rustls::pki_types::PrivateKeyDer;
 use tokio_rustls::TlsAcceptor;
 
-use crate::wire::{self, Answer, Outcome};
+use crate::wire::{self, Answer, BodyEnd, Outcome};
 
 /// The response for a path.
 #[derive(Clone, Debug)]
@@ -22,15 +22,6 @@ pub struct Page {
     pub body: Vec<u8>,
     /// Ends the body early, after this many bytes.
     pub ends_after: Option<(usize, BodyEnd)>,
-}
-
-/// How a body ends early.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum BodyEnd {
-    /// The connection is closed.
-    Cut,
-    /// The connection stays open, but no more data is sent.
-    Stall,
 }
 
 /// A request that the server has received.

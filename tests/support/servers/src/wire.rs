@@ -18,7 +18,14 @@ use hyper_util::rt::TokioIo;
 use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
 
-use crate::site::BodyEnd;
+/// How a body ends early.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum BodyEnd {
+    /// The connection is closed.
+    Cut,
+    /// The connection stays open, but no more data is sent.
+    Stall,
+}
 
 /// An HTTP response.
 #[derive(Clone, Debug)]

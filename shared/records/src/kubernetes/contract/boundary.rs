@@ -15,7 +15,7 @@ use super::{is_denial, unanswered};
 use crate::contract::{Access, Finding, Remedy, Setting};
 use crate::kubernetes::KubernetesStore;
 use crate::kubernetes::access::{AccessRequest, review};
-use crate::kubernetes::requests::{Failure, answer};
+use crate::kubernetes::response::{Failure, answer};
 
 /// The name of the admission policy that Plumbline ships.
 pub const POLICY_NAME: &str = "plumbline-estate-boundary";

@@ -9,7 +9,7 @@ use kube::api::ListParams;
 use super::managed::{self, ManagedCluster, ProviderApi};
 use crate::contract::{Finding, Remedy, Setting};
 use crate::kubernetes::KubernetesStore;
-use crate::kubernetes::requests::{Failure, answer};
+use crate::kubernetes::response::{Failure, answer};
 
 /// The API server flag that configures encryption.
 const OPTION: &str = "--encryption-provider-config";

@@ -16,7 +16,7 @@ use async_trait::async_trait;
 use kube::core::Status;
 
 use super::KubernetesStore;
-use super::requests::Failure;
+use super::response::Failure;
 use crate::RecordStore;
 use crate::contract::{Access, Finding, Remedy, Setting, StoreContract, StoreKind};
 

@@ -5,7 +5,7 @@ use super::unanswered;
 use crate::contract::{Access, Finding, Setting};
 use crate::kubernetes::KubernetesStore;
 use crate::kubernetes::access::{AccessRequest, review};
-use crate::kubernetes::requests::Failure;
+use crate::kubernetes::response::Failure;
 
 /// The verbs that the store uses on Secrets, each with the lowest access level that needs it.
 const VERBS: [(&str, Access); 5] = [

@@ -7,7 +7,7 @@ use kube::api::PostParams;
 use serde_json::json;
 
 use crate::contract::Remedy;
-use crate::kubernetes::requests::answer;
+use crate::kubernetes::response::answer;
 use crate::kubernetes::{KubernetesStore, Place};
 
 /// The Roles of the shipped manifests.

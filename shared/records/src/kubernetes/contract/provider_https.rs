@@ -8,7 +8,7 @@ use http::{Request, Uri};
 use kube::{Client, Config};
 
 use super::managed::{ManagedClusterAddress, ProviderAnswer, ProviderApi, ProviderFailure};
-use crate::kubernetes::requests::{Failure, answer};
+use crate::kubernetes::response::{Failure, answer};
 
 /// Authenticates requests to a cloud provider.
 #[async_trait]

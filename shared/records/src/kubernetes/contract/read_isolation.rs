@@ -14,7 +14,7 @@ use crate::StoreError;
 use crate::contract::{Finding, Remedy, Setting};
 use crate::kubernetes::KubernetesStore;
 use crate::kubernetes::access::{AccessRequest, review};
-use crate::kubernetes::requests::{Failure, answer};
+use crate::kubernetes::response::{Failure, answer};
 
 /// Groups that should never have access to Secrets: all users, authenticated or not, and all pods.
 const EVERYBODY: [&str; 3] =

@@ -38,7 +38,7 @@ impl BucketContract {
     /// Creates the contract for these prefixes of the connection's bucket. No request is sent.
     #[must_use]
     pub fn new(connection: S3Connection, prefixes: Prefixes) -> Self {
-        let commands = Commands::for_connection(&connection);
+        let commands = Commands::for_settings(connection.settings());
         Self { connection, prefixes, commands }
     }
 

@@ -3,6 +3,7 @@
 #[allow(missing_docs, unreachable_pub, clippy::all)]
 #[rustfmt::skip]
 mod controller;
+mod service;
 #[allow(missing_docs, unreachable_pub, clippy::all)]
 #[rustfmt::skip]
 mod generated;
@@ -13,7 +14,6 @@ mod stdio;
 pub(crate) use generated::provider_server::Provider;
 
 use crate::parent_killer::ParentKiller;
-use crate::service::Service;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use controller::grpc_controller_server::{GrpcController, GrpcControllerServer};
@@ -21,6 +21,7 @@ use generated::provider_server::ProviderServer;
 use listener::Listener;
 use protocol5::Protocol5;
 use providers::plugin::Identity;
+use service::Service;
 use std::io::{self, Write};
 use std::sync::Arc;
 use tokio::sync::Notify;

@@ -1,6 +1,6 @@
 //! Invariants over whole states. Individual steps check the others.
 
-use crate::model::{Model, refers_to};
+use super::{Model, refers_to};
 use crate::rules::Invariant;
 use crate::state::{GONE, NEVER, OBJECTS, PLANS, RECORDS, State, foreign_object, home};
 

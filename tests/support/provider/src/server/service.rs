@@ -1,5 +1,6 @@
 //! Implements the calls of the plugin protocol on the provider's folder of objects.
 
+use super::Provider;
 use crate::action::Act;
 use crate::cloud::{self, ArgumentLog};
 use crate::encoding::{
@@ -8,12 +9,9 @@ use crate::encoding::{
 use crate::ephemeral::Token;
 use crate::failure::Failure;
 use crate::parent_killer::ParentKiller;
-use crate::server::Provider;
 use crate::stop::Stop;
 use crate::world::{LoggedCall, World};
-use crate::{
-    action, ephemeral, functions, list, nested, offer, request_tokens, schemas, thing, unruly,
-};
+use crate::{action, ephemeral, functions, list, nested, offer, request_tokens, thing, unruly};
 use providers::protocol::tfplugin6 as wire;
 use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
@@ -183,7 +181,7 @@ impl Provider for Service {
         &self,
         request: Request<wire::configure_provider::Request>,
     ) -> Answer<wire::configure_provider::Response> {
-        let ty = schemas::provider().block.implied_type();
+        let ty = offer::provider_schema().block.implied_type();
         let config = decode(request.get_ref().config.as_ref(), &ty)?;
         let folder = config.attribute("world");
         let Some(folder) = folder.as_ref().and_then(Value::as_str) else {

@@ -1,12 +1,12 @@
 //! Downloads GitHub repositories as archives. Lambda functions have no git, and nearly all modules of the public
 //! registry are on GitHub.
 
-use super::address::PackageUrl;
-use super::error::PackageError;
-use super::packages::{LARGEST_ARCHIVE, PackageSources};
+use super::{LARGEST_ARCHIVE, PackageSources};
+use crate::address::PackageUrl;
 use crate::bundle::{
     BundleFiles, CommitFiles, GitHubBlob, GitHubTree, TreeEntry, TreeMode, uses_export_ignore,
 };
+use crate::error::PackageError;
 use bytes::Bytes;
 use http::StatusCode;
 use serde::de::DeserializeOwned;

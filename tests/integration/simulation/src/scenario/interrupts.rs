@@ -1,10 +1,10 @@
 //! A simulated user who interrupts an apply. The first interrupt lets calls in flight finish, and the second cancels
 //! them.
 
+use super::{Scene, seconds};
 use crate::dice::Dice;
 use crate::focus::Focus;
-use crate::request::ProcessId;
-use crate::scenario::{Scene, seconds};
+use crate::process_id::ProcessId;
 use engine_model::environment::stop::Stop;
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
 //! The client of AWS Step Functions.
 
-use crate::executions::{ExecutionError, Executions};
+use super::{ExecutionError, Executions};
 use async_trait::async_trait;
 use aws_sdk_sfn::Client;
 use aws_sdk_sfn::error::{DisplayErrorContext, ProvideErrorMetadata, SdkError};

@@ -12,12 +12,13 @@ use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::api::ObjectMeta;
 
-use super::body::{MAX_PARTS, MAX_STORED_SIZE, Packed};
-use super::names::{DIGEST, PART_TYPE, PARTS, part_name, secret_name};
-use super::requests::{ATTEMPTS, Requests, WriteFailure, back_off};
 use super::survey::Survey;
-use super::version::{PartsOf, SecretVersion};
-use super::{KubernetesStore, Place};
+use crate::kubernetes::body::{MAX_PARTS, MAX_STORED_SIZE, Packed};
+use crate::kubernetes::labels::{DIGEST, PART_TYPE, PARTS};
+use crate::kubernetes::names::{part_name, secret_name};
+use crate::kubernetes::requests::{ATTEMPTS, Requests, WriteFailure, back_off};
+use crate::kubernetes::version::{PartsOf, SecretVersion};
+use crate::kubernetes::{KubernetesStore, Place};
 use crate::{Key, StoreError};
 
 /// The name of the Secret value that holds a part.

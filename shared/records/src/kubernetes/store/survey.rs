@@ -5,22 +5,22 @@ use std::collections::HashMap;
 use k8s_openapi::api::core::v1::Secret;
 
 use super::KubernetesStore;
-use super::attribution::Attribution;
-use super::listing::all_secrets;
+use crate::kubernetes::attribution::Attribution;
+use crate::kubernetes::listing::all_secrets;
 use crate::{Key, StoreError};
 
 /// The classified Secrets of one listing.
 #[derive(Debug, Default)]
-pub(super) struct Survey {
-    pub(super) records: Vec<(Key, Secret)>,
-    pub(super) parts: HashMap<String, Secret>,
+pub(in crate::kubernetes) struct Survey {
+    pub(in crate::kubernetes) records: Vec<(Key, Secret)>,
+    pub(in crate::kubernetes) parts: HashMap<String, Secret>,
     /// The estate name of each record that belongs to another estate.
-    pub(super) foreign: Vec<String>,
+    pub(in crate::kubernetes) foreign: Vec<String>,
 }
 
 impl KubernetesStore {
     /// Lists the namespace and classifies every Secret in it.
-    pub(super) async fn survey(&self) -> Result<Survey, StoreError> {
+    pub(in crate::kubernetes) async fn survey(&self) -> Result<Survey, StoreError> {
         let keep = |mut secret: Secret| match self.estate.attribute(&secret) {
             Ok(Attribution::Unrelated) => None,
             Ok(Attribution::Foreign(_)) => {
