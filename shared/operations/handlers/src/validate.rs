@@ -11,7 +11,9 @@ use engine_model::saved_plan::{ENGINE_VERSION, PlanVerifier, SavedPlan, Unverifi
 use engine_model::state::State;
 use engine_model::verdict::Verdict;
 use engine_model::waiver::Waiver;
-use engine_plan::validation::{Facts, RemoteObjects, Replanning, validate_saved_plan};
+use engine_plan::validation::{
+    Facts, RemoteObjects, Replanning, conceal_unless_recorded, validate_saved_plan,
+};
 use engine_transaction::transaction::conflicts::check_records;
 use engine_transaction::transaction::{Others, Transaction, TransactionError};
 use language::diagnostics::Diagnostics;
@@ -102,7 +104,8 @@ pub async fn validate(
 }
 
 /// Masks the objects whose records may have changed since planning: another run may have put a
-/// secret in an attribute that this plan does not mark as sensitive. Returns whether there are any.
+/// secret in an attribute that this plan does not mark as sensitive. What that run recorded as
+/// plain stays visible. Returns whether there are any such objects.
 fn conceal_overtaken(
     replanning: &mut Replanning,
     saved: &SavedPlan,
@@ -114,7 +117,10 @@ fn conceal_overtaken(
         address.resource.mode == ResourceMode::Managed
             && recorded.map(revision) != Some(revision(&saved.plan.previous))
     };
-    replanning.conceal(is_overtaken);
+    conceal_unless_recorded(replanning, is_overtaken, |address| {
+        let address = saved.plan.moves.get(address).unwrap_or(address);
+        recorded?.instances.get(address)?.current.as_ref()
+    });
     saved.read_again().iter().any(is_overtaken)
 }
 

@@ -17,7 +17,7 @@ mod upstream;
 pub use lineage::check_lineage;
 pub use rebuilding::Rebuilding;
 pub use remote_objects::RemoteObjects;
-pub use replanning::Replanning;
+pub use replanning::{Replanning, conceal_unless_recorded};
 pub use resources::check_resources;
 pub use serial::check_serial;
 pub use snapshot::{check_snapshot, compare_snapshot};

@@ -17,7 +17,7 @@ use super::{input_verdicts, unexplained};
 use crate::planner::fresh_inputs::{FreshInputs, VOLATILITY_PAUSE};
 use crate::planner::replanning::{Basis, Goal, Pass, Readings, Replanned};
 use engine_evaluate::evaluation::EvalContext;
-use engine_model::object::Object;
+use engine_model::object::{Object, StoredObject};
 use engine_model::plan::RefreshedInstance;
 use engine_model::saved_plan::inputs::{PlanInputs, WrittenFile};
 use engine_model::saved_plan::{CanonicalChanges, ChangeKey, SavedPlan, with_inputs};
@@ -29,7 +29,7 @@ use language::module::Configuration;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::address::{ResourceInstance, ResourceMode};
-use values::{Path, Value};
+use values::{Path, Value, json};
 
 /// The result of planning a saved plan's changes again.
 pub struct Replanning {
@@ -62,11 +62,7 @@ impl Replanning {
 
     /// Hides the values that were read of the selected instances.
     pub fn conceal(&mut self, select: impl Fn(&ResourceInstance) -> bool) {
-        for (_, reading) in self.readings.iter_mut().filter(|(address, _)| select(address)) {
-            for object in reading.current.iter_mut().chain(reading.deposed.values_mut()) {
-                object.value = object.value.clone().sensitive();
-            }
-        }
+        conceal_unless_recorded(self, select, |_| None);
     }
 
     /// The result if nothing could be read or planned. It refuses the plan.
@@ -123,6 +119,42 @@ impl Replanning {
         }
         (Replanning { changed_files, ..replanning }, errors)
     }
+}
+
+/// Like [`Replanning::conceal`], except for the attributes that an instance's record shows
+/// to be no secret.
+pub fn conceal_unless_recorded<'r>(
+    replanning: &mut Replanning,
+    select: impl Fn(&ResourceInstance) -> bool,
+    record: impl Fn(&ResourceInstance) -> Option<&'r StoredObject>,
+) {
+    for (address, reading) in replanning.readings.iter_mut().filter(|(address, _)| select(address))
+    {
+        if let Some(object) = &mut reading.current {
+            object.value = concealed(&object.value, record(address));
+        }
+        for object in reading.deposed.values_mut() {
+            object.value = object.value.clone().sensitive();
+        }
+    }
+}
+
+/// Marks the attributes that differ from the record as sensitive. If the record has a sensitive
+/// path, marks the whole value, because providers repeat values in other attributes.
+fn concealed(value: &Value, record: Option<&StoredObject>) -> Value {
+    let plain = record.filter(|it| it.sensitive_paths.is_empty());
+    let Some(recorded) = plain.and_then(|it| json::decode(it.attributes.as_bytes()).ok()) else {
+        return value.clone().sensitive();
+    };
+    let text = |value: &Value| json::encode(&value.unmark_deep()).ok();
+    value.map_children(&mut |step, attribute| {
+        let recorded = Path(vec![step.clone()]).get(&recorded).and_then(|it| text(&it));
+        if recorded.is_some() && recorded == text(attribute) {
+            attribute.clone()
+        } else {
+            attribute.clone().sensitive()
+        }
+    })
 }
 
 /// The result of planning the changes again once, and how they differ from the saved ones.

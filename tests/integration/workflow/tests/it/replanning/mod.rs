@@ -427,6 +427,33 @@ resource "test_thing" "server" {
 }
 
 #[test]
+fn a_value_of_another_run_is_shown_only_if_that_run_recorded_it_as_plain() {
+    let thing = |arguments: &str| {
+        format!("resource \"test_thing\" \"a\" {{\nname = \"a\"\n{arguments}\n}}\n")
+    };
+    for (theirs, unrecorded, is_shown) in [
+        (r#"tags = { v = "theirs" }"#, None, true),
+        (r#"tags = { v = sensitive("theirs") }"#, None, false),
+        (r#"tags = sensitive({ theirs = "x" })"#, None, false),
+        (r#"secret = "theirs""#, None, false),
+        (r#"tags = { v = "3" }"#, Some(json!({"v": "theirs"})), false),
+    ] {
+        let estate = Estate::new(&thing(r#"tags = { v = "1" }"#));
+        estate.succeed(&["apply", "-auto-approve"]);
+        estate.configure(&thing(r#"tags = { v = "2" }"#));
+        save_plan(&estate, &[]);
+        estate.configure(&thing(theirs));
+        estate.succeed(&["apply", "-auto-approve"]);
+        if let Some(tags) = unrecorded {
+            estate.drift("a", "tags", tags);
+        }
+        let said = validate(&estate, &[]).said();
+        assert_eq!(said.contains("theirs"), is_shown, "{theirs}: {said}");
+        assert_eq!(said.contains("(sensitive value)"), !is_shown, "{theirs}: {said}");
+    }
+}
+
+#[test]
 fn neither_refusals_nor_notes_show_a_secret() {
     let estate = Estate::new(
         r#"
