@@ -87,6 +87,15 @@ impl Audience for PlanAdvice {
     }
 }
 
+/// How later findings refer to the command that accepts them all.
+const FIRST_OFFER: &str = "the command given for the first difference";
+
+/// The verdict, without its remedy if that only refers to the remedy of an earlier one.
+pub(crate) fn without_repeated_offer(verdict: &Verdict) -> Verdict {
+    let remedy = verdict.remedy.clone().filter(|it| !it.ends_with(FIRST_OFFER));
+    Verdict { remedy, ..verdict.clone() }
+}
+
 impl PlanAdvice {
     /// Runs the checks of the plan with this advice. Pass their verdicts to [`PlanAdvice::combine_offers`].
     pub(crate) fn scope<F: Future>(&self, checks: F) -> impl Future<Output = F::Output> + use<F> {
@@ -104,8 +113,7 @@ impl PlanAdvice {
         let plan_again = self.render(Remedy::PlanAgain);
         for verdict in verdicts.iter_mut().filter(|it| self.offered_finding(it).is_some()) {
             let command = command.take();
-            let command =
-                command.as_deref().unwrap_or("the command given for the first difference");
+            let command = command.as_deref().unwrap_or(FIRST_OFFER);
             verdict.remedy = Some(match findings {
                 Some(_) => format!("{plan_again}, or accept it with {command}"),
                 None => plan_again.clone(),

@@ -1,6 +1,7 @@
 //! Tracks the running operations, their durations, and the counts of finished ones.
 
 use crate::ephemeral::EphemeralSteps;
+use crate::heartbeat::{HEARTBEAT, rounded};
 use crate::object_label::Label;
 use engine_model::environment::hooks::HookObject;
 use engine_model::plan::changes::{Action, Summary};
@@ -11,9 +12,6 @@ use values::address::ResourceInstance;
 
 /// Returns the current time.
 pub type Clock = Arc<dyn Fn() -> Timestamp + Send + Sync>;
-
-/// Seconds between two progress messages for one operation.
-pub(crate) const HEARTBEAT: i64 = 10;
 
 /// One operation under way.
 #[derive(Clone, Debug)]
@@ -85,10 +83,6 @@ impl Activity {
         due.sort_by(|a, b| crate::order::by_address(&a.address, &b.address));
         due
     }
-}
-
-pub(crate) fn rounded(time: Timestamp) -> i64 {
-    (time.as_millisecond() + 500).div_euclid(1000)
 }
 
 /// Seconds as `1h2m3s`.

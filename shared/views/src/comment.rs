@@ -5,11 +5,12 @@
 
 use crate::actions::opens_invocation;
 use crate::diff::{DiffRow, Mark, RowValue};
+use crate::refusal::{Cause, Refusal, Subject, warnings};
 use crate::run_report::{
     ChangeReport, ChangeStanding, Danger, PlanReport, RunReport, standing_line, summary_line,
 };
 use crate::visible::named;
-use engine_model::verdict::{Outcome, Verdict};
+use engine_model::verdict::{Stage, Verdict};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use std::collections::BTreeMap;
 
@@ -162,50 +163,71 @@ fn push_dangerous(plan: &PlanReport, out: &mut String) {
 
 /// Rejections and warnings. An approver accepts the warnings too, so they must be shown.
 fn push_verdicts(verdicts: &[Verdict], limits: Limits, out: &mut String) {
-    for (outcome, title) in [
-        (Outcome::Reject, "The plan failed validation, so nothing was changed"),
-        (Outcome::Warn, "Validation warnings"),
-    ] {
-        let found: Vec<&Verdict> =
-            verdicts.iter().filter(|verdict| verdict.outcome == outcome).collect();
-        if found.is_empty() {
-            continue;
-        }
-        out.push_str(&format!("**{title}**\n\n"));
-        let mut left = found.len();
-        for verdict in found.into_iter().take(limits.verdicts) {
-            let line = finding(verdict, limits);
-            if out.len() + line.len() > limits.room {
-                break;
-            }
-            out.push_str(&line);
-            left -= 1;
-        }
-        if left > 0 {
-            out.push_str(&format!("- and {left} more\n"));
-        }
-        out.push('\n');
+    if let Some(refusal) = Refusal::of(verdicts) {
+        let causes = refusal.causes.iter().flat_map(|cause| cause_lines(cause, limits));
+        push_list("The plan failed validation, so nothing was changed", causes, limits, out);
+        let remedy = |text: &&str| format!("- {}", code_within(text, limits.sentence));
+        push_list("To fix this", refusal.remedies.iter().map(remedy), limits, out);
     }
+    let warnings = warnings(verdicts).map(|verdict| warning(verdict, limits));
+    push_list("Validation warnings", warnings, limits, out);
 }
 
-fn finding(verdict: &Verdict, limits: Limits) -> String {
+fn push_list(title: &str, lines: impl Iterator<Item = String>, limits: Limits, out: &mut String) {
+    let lines = Vec::from_iter(lines);
+    if lines.is_empty() {
+        return;
+    }
+    out.push_str(&format!("**{title}**\n\n"));
+    let mut left = lines.len();
+    for line in lines.iter().take(limits.verdicts) {
+        if out.len() + line.len() >= limits.room {
+            break;
+        }
+        out.push_str(line);
+        out.push('\n');
+        left -= 1;
+    }
+    if left > 0 {
+        out.push_str(&format!("- and {left} more\n"));
+    }
+    out.push('\n');
+}
+
+/// One entry for each subject. The first includes the message.
+fn cause_lines(cause: &Cause<'_>, limits: Limits) -> Vec<String> {
+    if let [only] = cause.subjects.as_slice() {
+        return vec![finding(cause.stage, cause.message, only, limits)];
+    }
     let code = |text: &str| code_within(text, limits.sentence);
-    let mut line = format!("- **{}** ", verdict.stage);
-    if let Some(at) = &verdict.address {
-        let path = verdict.path.as_deref().unwrap_or_default();
-        line.push_str(&format!("{} ", code(&format!("{at}{path}"))));
-    }
-    line.push_str(&code(&verdict.message));
-    if let (Some(planned), Some(actual)) = (&verdict.planned, &verdict.actual) {
-        line.push_str(&format!(": planned {}, found {}", code(planned), code(actual)));
-    }
+    let mut heading = format!("- **{}** {}\n", cause.stage, code(cause.message));
+    let line = |it: &Subject<'_>| {
+        format!("{}  - {}{}", std::mem::take(&mut heading), code(&it.place), compared(it, limits))
+    };
+    cause.subjects.iter().map(line).collect()
+}
+
+fn finding(stage: Stage, message: &str, subject: &Subject<'_>, limits: Limits) -> String {
+    let code = |text: &str| code_within(text, limits.sentence);
+    let place = if subject.place.is_empty() { String::new() } else { code(&subject.place) + " " };
+    format!("- **{stage}** {place}{}{}", code(message), compared(subject, limits))
+}
+
+fn compared(subject: &Subject<'_>, limits: Limits) -> String {
+    let code = |text: &str| code_within(text, limits.sentence);
+    let text = |(was, now)| format!(": was {}, now {}", code(was), code(now));
+    subject.values.map_or_else(String::new, text)
+}
+
+fn warning(verdict: &Verdict, limits: Limits) -> String {
+    let code = |text: &str| code_within(text, limits.sentence);
+    let mut line = finding(verdict.stage, &verdict.message, &Subject::of(verdict), limits);
     if let Some(by) = &verdict.waived_by {
         line.push_str(&format!("; accepted by {}", code(by.as_str())));
     }
     if let Some(remedy) = &verdict.remedy {
         line.push_str(&format!("; to fix: {}", code(remedy)));
     }
-    line.push('\n');
     line
 }
 

@@ -1,6 +1,6 @@
 //! Tracks the running steps of ephemeral resources, and names them.
 
-use crate::activity::{HEARTBEAT, rounded};
+use crate::heartbeat::{HEARTBEAT, rounded};
 use engine_model::environment::hooks::EphemeralStep;
 use jiff::Timestamp;
 use std::collections::HashMap;

@@ -40,6 +40,7 @@ pub mod findings;
 pub mod function_signatures;
 #[doc(hidden)]
 pub mod headline;
+mod heartbeat;
 mod json;
 pub mod junit;
 mod layout;
@@ -59,6 +60,8 @@ pub mod progress;
 pub mod provider_schemas;
 pub mod provider_tree;
 pub mod query_text;
+#[doc(hidden)]
+pub mod refusal;
 mod relevant_attributes;
 pub mod run_history;
 pub mod run_report;

@@ -1,27 +1,21 @@
 //! The errors that report a rejected plan.
 
+use crate::advice::without_repeated_offer;
 use engine_model::verdict::Verdict;
 use language::diagnostics::{Diagnostic, Diagnostics};
+use std::collections::BTreeMap;
+use views::refusal::Refusal;
 
-/// Converts the verdicts that reject a plan to errors.
+/// One error for each check that rejects a plan, and each kind of rejection.
 pub(super) fn rejections(verdicts: &[Verdict]) -> Diagnostics {
-    let rejects = verdicts.iter().filter(|verdict| verdict.is_reject());
-    rejects
-        .map(|verdict| {
-            let code = verdict.code.map(|code| format!(" ({})", code.as_str())).unwrap_or_default();
-            let summary = format!("Plan rejected by the {} check{code}", verdict.stage);
-            let place = verdict.address.as_deref().map(|address| {
-                format!("{address}{}: ", verdict.path.as_deref().unwrap_or_default())
-            });
-            let mut detail = format!("{}{}", place.unwrap_or_default(), verdict.message);
-            if let (Some(planned), Some(actual)) = (&verdict.planned, &verdict.actual) {
-                detail.push_str(&format!(" (planned {planned}, found {actual})"));
-            }
-            detail.push_str(". Nothing was changed.");
-            if let Some(remedy) = &verdict.remedy {
-                detail.push_str(&format!("\n\nTo fix this: {remedy}."));
-            }
-            Diagnostic::error(summary, detail)
-        })
-        .collect()
+    let mut kinds = BTreeMap::<_, Vec<Verdict>>::new();
+    for verdict in verdicts.iter().filter(|verdict| verdict.is_reject()) {
+        let code = verdict.code.map(|code| format!(" ({})", code.as_str())).unwrap_or_default();
+        kinds.entry((verdict.stage, code)).or_default().push(without_repeated_offer(verdict));
+    }
+    let errors = kinds.iter().filter_map(|((stage, code), verdicts)| {
+        let detail = Refusal::of(verdicts)?.text("Nothing was changed.");
+        Some(Diagnostic::error(format!("Plan rejected by the {stage} check{code}"), detail))
+    });
+    errors.collect()
 }

@@ -85,7 +85,7 @@ fn an_unrelated_change_leaves_a_plan_as_it_was_and_a_related_one_refuses_it() {
     scene.succeed(&["apply", "left.bin"]);
     let refused = scene.validate("later.bin", &[]);
     assert_eq!(refused.code, 3);
-    assert_verdict(&refused, "records", "reject", "has changed since the plan was made: run");
+    assert_verdict(&refused, "records", "reject", "since the plan was made, in run");
     assert_eq!(verdict(&refused, "records")["address"], "terraform_data.left");
     assert_eq!(refused.json()["code"], "stale");
     let applied = scene.run(&["apply", "-verdict-exitcode", "-json", "later.bin"]);
@@ -94,6 +94,20 @@ fn an_unrelated_change_leaves_a_plan_as_it_was_and_a_related_one_refuses_it() {
     let said = messages.iter().find(|message| message["type"] == "plan_verdicts").unwrap();
     assert_eq!((&said["code"], &said["verdicts"]["result"]), (&json!("stale"), &json!("reject")));
     assert_eq!(scene.run(&["apply", "later.bin"]).code, 1);
+}
+
+#[test]
+fn a_refusal_names_its_cause_and_its_remedy_once() {
+    let scene = applied(PARTS);
+    scene.succeed(&["plan", "-var=left=2", "-var=right=2", "-out=both.bin"]);
+    scene.succeed(&["apply", "-auto-approve", "-var=left=3", "-var=right=3"]);
+    let text = scene.run(&["apply", "both.bin"]).stderr;
+    for once in ["Error:", "changed by", "data.left", "data.right", "make a new plan"] {
+        assert_eq!(text.matches(once).count(), 1, "{once}: {text}");
+    }
+    assert!(!text.contains("revision"), "{text}");
+    let table = scene.run(&["validate", "-plan=both.bin"]).stdout;
+    assert!(table.contains("authenticity") && table.contains("revision"), "{table}");
 }
 
 #[test]
@@ -245,10 +259,7 @@ fn plans_of_others_expired_used_or_damaged() {
     scene.succeed(&["apply", "left.bin"]);
     let used = scene.validate("left.bin", &[]);
     let verdicts = used.json()["verdicts"].to_string();
-    assert!(
-        verdicts.contains("was already used") && verdicts.contains("has changed since"),
-        "{verdicts}"
-    );
+    assert!(verdicts.contains("was already used") && verdicts.contains("changed by"), "{verdicts}");
     let expiring = scene.run_with(
         &["plan", "-var=left=3", "-out=late.bin"],
         &[("PLUMB__PLANS__EXPIRY", "1s")],

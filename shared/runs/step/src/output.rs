@@ -17,6 +17,7 @@ use std::sync::Arc;
 use values::Value;
 use views::diagnostics::{DiagnosticOptions, write_text};
 use views::plan_text::{TextOptions, write_plan};
+use views::refusal::{Refusal, warnings};
 use views::run_report::{AppliedReport, Counts, Message, OutputReport, PlanReport, StepReport};
 use views::verdicts::PlanVerdicts;
 use views::{Colour, PlanView};
@@ -89,9 +90,18 @@ impl StepOutput {
         self
     }
 
+    /// Adds verdicts to the report. The text gets the refusal, or all checks if there is none.
     pub fn verdicts(mut self, plan: &str, verdicts: &[Verdict]) -> Result<StepOutput, StepError> {
-        let written = PlanVerdicts { plan, verdicts }.write_text(Colour::Plain, &mut self.text);
-        written.map_err(failed("the verdicts"))?;
+        let view = PlanVerdicts { plan, verdicts };
+        if let Some(refusal) = Refusal::of(verdicts) {
+            let code = view.code().map(|it| format!(" ({})", it.as_str())).unwrap_or_default();
+            let heading = format!("The plan is rejected{code}: nothing was changed.");
+            let warnings = warnings(verdicts).map(ToString::to_string);
+            let paragraphs = Vec::from_iter(warnings.chain([heading, refusal.text("")]));
+            self.text.extend((paragraphs.join("\n\n") + "\n").bytes());
+        } else {
+            view.write_text(Colour::Plain, &mut self.text).map_err(failed("the verdicts"))?;
+        }
         Ok(self.checked(verdicts))
     }
 

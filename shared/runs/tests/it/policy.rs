@@ -40,7 +40,7 @@ async fn an_objection_of_a_mandatory_policy_ends_the_run_before_anybody_is_asked
         // No command is suggested, because planning again would give the same result.
         let next = report.details.as_deref().unwrap().next.as_ref().unwrap();
         assert!(next.sentence.contains("policy") && next.commands.is_empty(), "{next:?}");
-        assert!(report.text.contains("REJECT"), "{}", report.text);
+        assert!(report.text.contains("rejected (policy)"), "{}", report.text);
         assert!(report.text.contains("terraform_data.a has no owner"), "{}", report.text);
         assert!(!report.text.contains("canary"), "{}", report.text);
     }

@@ -1,9 +1,8 @@
 //! Computes the differences of blocks, guided by their schema.
 
-use super::attributes::{
-    all_unknown, of_attribute, of_map, of_positions, of_set, sensitive_inner, unknown,
-};
+use super::attributes::{all_unknown, of_attribute, of_map, of_positions, of_set};
 use super::change::Change;
+use super::hidden::{sensitive_inner, unknown};
 use super::tree::{BlockItems, Blocks, Diff, DiffKind, combine};
 use crate::json::deep;
 use engine_model::plan::changes::Action;

@@ -1,7 +1,7 @@
 //! Differences of values whose type is not declared: outputs, dynamic attributes, JSON in strings.
 
-use super::attributes::{sensitive, unknown};
 use super::change::Change;
+use super::hidden::{sensitive, unknown};
 use super::paths::Paths;
 use super::sequence::align_elements;
 use super::tree::{Diff, DiffKind, combine};

@@ -6,6 +6,7 @@ mod attributes;
 mod blocks;
 mod change;
 mod dynamic;
+mod hidden;
 mod paths;
 mod render;
 mod render_block;

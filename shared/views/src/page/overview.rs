@@ -2,6 +2,7 @@
 
 use super::html::{Budget, link, omitted, section, status, time};
 use crate::headline::Headline;
+use crate::refusal::{Refusal, Subject};
 use crate::run_report::{Message, NextStep, PathStep, Progress, RunReport, Tone, summary_line};
 use engine_model::verdict::{Outcome, Stage, Verdict};
 use maud::{Markup, html};
@@ -125,6 +126,8 @@ pub(super) fn verdicts(verdicts: &[Verdict], room: usize) -> Markup {
     for verdict in verdicts {
         stages.entry(verdict.stage).or_default().push(verdict);
     }
+    let refusal = Refusal::of(verdicts);
+    let room = if refusal.is_some() { room / 2 } else { room };
     let share = room / stages.len();
     let (passed, others): (Vec<_>, Vec<_>) =
         stages.into_iter().partition(|(_, all)| all.iter().all(|it| it.outcome == Outcome::Pass));
@@ -132,14 +135,56 @@ pub(super) fn verdicts(verdicts: &[Verdict], room: usize) -> Markup {
         html! { ul class="stages" { @for (stage, verdicts) in stages { (stage_item(*stage, verdicts, Budget(share))) } } }
     };
     let content = html! {
-        @if !others.is_empty() { (list(&others)) }
-        @if !passed.is_empty() { details class="more" { summary { (passed.len()) " passed" } (list(&passed)) } }
+        @if let Some(refusal) = &refusal {
+            (causes_and_remedies(refusal, room))
+            details class="more" { summary { "All checks" } (list(&[others, passed].concat())) }
+        } @else {
+            @if !others.is_empty() { (list(&others)) }
+            @if !passed.is_empty() {
+                details class="more" { summary { (passed.len()) " passed" } (list(&passed)) }
+            }
+        }
     };
     section("stages", "Checks", content)
 }
 
+fn causes_and_remedies(refusal: &Refusal<'_>, room: usize) -> Markup {
+    let rows = refusal.causes.iter().flat_map(|cause| {
+        let subjects = cause.subjects.iter().enumerate();
+        subjects.map(move |(index, subject)| ((index == 0).then_some(cause), subject))
+    });
+    let rows = Vec::from_iter(rows);
+    let (causes, left) = Budget(room - room / 4).fit(&rows, |(cause, subject)| {
+        html! {
+            @if let Some(cause) = cause {
+                p { span class="pill bad" { (cause.stage) } " " (cause.message) }
+            }
+            div class="finding" {
+                @if !subject.place.is_empty() { code { (subject.place) } }
+                (compared(subject))
+            }
+        }
+    });
+    let (remedies, more) =
+        Budget(room / 4).fit(&refusal.remedies, |remedy| html! { p { "To fix: " (remedy) } });
+    html! { (causes) (omitted(left)) (remedies) (omitted(more)) }
+}
+
+fn compared(subject: &Subject<'_>) -> Markup {
+    html! {
+        @if let Some((was, now)) = subject.values {
+            div class="rows" {
+                div class="r d" { b { "was" } " " (was) }
+                div class="r a" { b { "now" } " " (now) }
+            }
+        }
+    }
+}
+
 fn stage_item(stage: Stage, verdicts: &[&Verdict], mut budget: Budget) -> Markup {
-    let (findings, left) = budget.fit(verdicts, |verdict| finding(verdict));
+    // Rejections are shown above the list.
+    let remarks = Vec::from_iter(verdicts.iter().filter(|it| !it.is_reject()));
+    let (findings, left) = budget.fit(&remarks, |verdict| finding(verdict));
     let worst = verdicts.iter().map(|v| v.outcome).max().unwrap_or(Outcome::NotChecked);
     let (class, sign) = match worst {
         Outcome::Pass => ("good", "✓"),
@@ -167,12 +212,7 @@ fn finding(verdict: &Verdict) -> Markup {
                 code { (address) (verdict.path.as_deref().unwrap_or_default()) } " "
             }
             (verdict.message)
-            @if let (Some(planned), Some(actual)) = (&verdict.planned, &verdict.actual) {
-                div class="rows" {
-                    div class="r d" { b { "planned" } " " (planned) }
-                    div class="r a" { b { "found" } " " (actual) }
-                }
-            }
+            (compared(&Subject::of(verdict)))
             @if let Some(by) = &verdict.waived_by { " " span class="tag" { "accepted by " (by.as_str()) } }
             @if let Some(remedy) = &verdict.remedy { p class="y" { "To fix: " (remedy) } }
         }

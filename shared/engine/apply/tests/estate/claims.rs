@@ -89,7 +89,7 @@ async fn of_two_that_meet_the_larger_is_busy_and_then_stale() {
     let mut other = undecided(&second, request("p2", "r2")).await;
     let verdicts = other.claim(members, None).await.unwrap();
     assert_eq!(verdicts[0].code, Some(RejectCode::Stale));
-    assert!(verdicts[0].to_string().contains("run run-p1 by ada wrote it"), "{}", verdicts[0]);
+    assert_eq!(verdicts[0].message, "changed by ada since the plan was made, in run run-p1");
     other.reject().await.unwrap();
     assert!(second.read_header().await.unwrap().unwrap().under_way.is_empty());
 }

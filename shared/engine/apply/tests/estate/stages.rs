@@ -211,7 +211,7 @@ async fn records_that_moved_are_named_with_run_and_principal() {
     assert_eq!(one(records().await).outcome, Outcome::Pass);
     run.recorder().write(&address("test_thing.b"), &instance("i-2"), Step::Done).await.unwrap();
     let verdict = one(records().await);
-    rejects(&verdict, RejectCode::Stale, "run-p9 by ada wrote it");
+    rejects(&verdict, RejectCode::Stale, "changed by ada since the plan was made, in run run-p9");
     assert_eq!(verdict.address.as_deref(), Some("test_thing.b"));
     run.recorder()
         .write(&address("test_thing.b"), &InstanceState::default(), Step::Done)

@@ -147,8 +147,10 @@ fn moved_since(
     }
 }
 
+const GONE: &str = "the record existed when the plan was made, but no longer exists";
+
 fn removed(address: &ResourceInstance, planned: &str) -> Verdict {
-    stale(address, planned, "", "its record was removed")
+    stale(address, planned, "", format!("{GONE}: its record was removed"))
 }
 
 /// A rejection if a record is not at its planned revision. An empty revision means that the
@@ -166,21 +168,24 @@ pub(crate) fn moved(
     if is_removed {
         return Some(removed(address, planned));
     }
-    let by = format!("run {} by {} wrote it", by.run, by.principal);
-    Some(stale(address, planned, actual, &by))
+    let WrittenBy { run, principal, .. } = by;
+    let message = match (planned, actual) {
+        ("", _) => format!(
+            "the record did not exist when the plan was made, but exists now: run {run} by \
+             {principal} wrote it"
+        ),
+        (_, "") => format!("{GONE}: run {run} by {principal} wrote it"),
+        _ => format!("changed by {principal} since the plan was made, in run {run}"),
+    };
+    Some(stale(address, planned, actual, message))
 }
 
-fn stale(address: &ResourceInstance, planned: &str, actual: &str, by: &str) -> Verdict {
-    let what = match (planned, actual) {
-        ("", _) => "the record did not exist when the plan was made, but exists now",
-        (_, "") => "the record existed when the plan was made, but no longer exists",
-        _ => "the record has changed since the plan was made",
-    };
+fn stale(address: &ResourceInstance, planned: &str, actual: &str, message: String) -> Verdict {
     let name = |revision: &str| match revision {
         "" => "absent".to_owned(),
         revision => format!("revision {revision}"),
     };
-    Verdict::reject(Stage::Records, RejectCode::Stale, format!("{what}: {by}"))
+    Verdict::reject(Stage::Records, RejectCode::Stale, message)
         .on(address)
         .compared(name(planned), name(actual))
         .remedy(PLAN_AGAIN)

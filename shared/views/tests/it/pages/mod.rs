@@ -432,6 +432,30 @@ fn an_apply_that_ended_on_its_way_shows_how_far_it_came() {
 }
 
 #[test]
+fn a_refusal_shows_each_cause_and_remedy_once() {
+    let stale = |address: &str| {
+        let verdict = Verdict::reject(Stage::Records, RejectCode::Stale, "changed by lin");
+        verdict.on(address).compared("revision 1f", "revision 2e").remedy("plan again")
+    };
+    let drifted = |address: &str, now: &str| {
+        let verdict = Verdict::reject(Stage::Resources, RejectCode::Drifted, "it has drifted");
+        let verdict = verdict.on(address).compared("tiny", now).remedy("plan again");
+        Verdict { path: Some(".size".into()), ..verdict }
+    };
+    let verdicts =
+        vec![stale("vm.a"), stale("vm.b"), drifted("vm.b", "huge"), drifted("vm.c", "vast")];
+    let text = views::refusal::Refusal::of(&verdicts).unwrap().text("");
+    let run = RunReport { verdicts, ..RunReport::default() };
+    for text in [text, comment(&run, options()), page(&run)] {
+        let parts = ["by lin", "vm.a", "vm.b", "huge", "has drifted", "vm.c", "vast", "plan again"];
+        for once in parts {
+            assert_eq!(text.matches(once).count(), 1, "{once}: {text}");
+        }
+        assert!(!text.contains("revision"), "{text}");
+    }
+}
+
+#[test]
 fn a_run_that_had_to_wait_is_not_shown_as_rejected_once_it_has_been_checked_again() {
     let busy = Verdict::reject(Stage::Records, RejectCode::Busy, "another run holds a claim");
     // A resumed apply repeats only this stage.

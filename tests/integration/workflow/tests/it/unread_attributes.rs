@@ -77,7 +77,7 @@ fn a_change_of_what_was_read_is_stale() {
     ] {
         let estate = planned(&subnet(arguments), theirs);
         estate.succeed(APPLY);
-        estate.run(&["apply", "plan"]).assert_failed(&["(stale)", says, "wrote it"]);
+        estate.run(&["apply", "plan"]).assert_failed(&["(stale)", says, "changed by"]);
     }
 }
 

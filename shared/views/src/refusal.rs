@@ -1,0 +1,114 @@
+//! Why a plan was rejected, for people: each cause once, then each remedy once.
+
+use engine_model::verdict::{Outcome, RejectCode, Stage, Verdict};
+use std::collections::{HashMap, HashSet};
+
+/// The rejections among a plan's verdicts, without their repetitions.
+pub struct Refusal<'a> {
+    pub(crate) causes: Vec<Cause<'a>>,
+    pub(crate) remedies: Vec<&'a str>,
+}
+
+/// One message, and everything that it applies to.
+pub(crate) struct Cause<'a> {
+    pub(crate) stage: Stage,
+    pub(crate) message: &'a str,
+    pub(crate) subjects: Vec<Subject<'a>>,
+}
+
+/// An instance, output or attribute.
+pub(crate) struct Subject<'a> {
+    /// Empty if the cause concerns the whole plan.
+    pub(crate) place: String,
+    /// The value when the plan was made, and the value now.
+    pub(crate) values: Option<(&'a str, &'a str)>,
+}
+
+impl<'a> Refusal<'a> {
+    /// Returns `None` if no verdict rejects the plan.
+    pub fn of(verdicts: &'a [Verdict]) -> Option<Self> {
+        let rejections = || verdicts.iter().filter(|it| it.is_reject());
+        // A run that changed a record also changed its object. Both have the same cause.
+        let stale: HashSet<&str> = rejections().filter_map(rewritten_record).collect();
+        let mut differences = HashMap::<&str, Vec<&Verdict>>::new();
+        let mut others = Vec::new();
+        for verdict in rejections() {
+            match changed_object(verdict).filter(|address| stale.contains(address)) {
+                Some(address) => differences.entry(address).or_default().push(verdict),
+                None => others.push(verdict),
+            }
+        }
+        let (mut causes, mut positions) = (Vec::new(), HashMap::new());
+        for &verdict in &others {
+            let (stage, message) = (verdict.stage, verdict.message.as_str());
+            let position = *positions.entry(message).or_insert_with(|| {
+                causes.push(Cause { stage, message, subjects: Vec::new() });
+                causes.len() - 1
+            });
+            let shown = rewritten_record(verdict).and_then(|address| differences.remove(address));
+            let shown = shown.unwrap_or_else(|| vec![verdict]);
+            causes[position].subjects.extend(shown.into_iter().map(Subject::of));
+        }
+        let mut seen = HashSet::new();
+        let remedies = others.iter().filter_map(|it| it.remedy.as_deref());
+        let remedies = remedies.filter(|it| seen.insert(*it)).collect();
+        (!causes.is_empty()).then_some(Refusal { causes, remedies })
+    }
+
+    /// The causes, `result` unless it is empty, and the remedies, as paragraphs.
+    pub fn text(&self, result: &str) -> String {
+        let causes = self.causes.iter().map(Cause::text);
+        let result = (!result.is_empty()).then(|| result.to_owned());
+        let remedies = self.remedies.iter().map(|remedy| format!("To fix this: {remedy}."));
+        Vec::from_iter(causes.chain(result).chain(remedies)).join("\n\n")
+    }
+}
+
+/// The warnings to show. Beside a rejection, the warning that other runs wrote adds nothing.
+pub fn warnings(verdicts: &[Verdict]) -> impl Iterator<Item = &Verdict> {
+    let is_rejected = verdicts.iter().any(Verdict::is_reject);
+    let warnings = verdicts.iter().filter(|it| it.outcome == Outcome::Warn);
+    warnings.filter(move |it| !is_rejected || it.stage != Stage::Serial)
+}
+
+/// The address of a record that has another revision than the planned one.
+fn rewritten_record(verdict: &Verdict) -> Option<&str> {
+    let is_stale = verdict.stage == Stage::Records && verdict.code == Some(RejectCode::Stale);
+    verdict.address.as_deref().filter(|_| is_stale && verdict.planned.is_some())
+}
+
+/// The address of a remote object that differs from the planned one.
+fn changed_object(verdict: &Verdict) -> Option<&str> {
+    let differs = verdict.stage == Stage::Resources && verdict.planned.is_some();
+    verdict.address.as_deref().filter(|_| differs)
+}
+
+impl Cause<'_> {
+    fn text(&self) -> String {
+        let message = self.message;
+        match self.subjects.as_slice() {
+            [only] if only.place.is_empty() => format!("{message}{}", only.values_text()),
+            [only] => format!("{}: {message}{}", only.place, only.values_text()),
+            several => {
+                let lines = several.iter().map(|it| it.place.clone() + &it.values_text());
+                format!("{message}:\n  {}", Vec::from_iter(lines).join("\n  "))
+            }
+        }
+    }
+}
+
+impl<'a> Subject<'a> {
+    pub(crate) fn of(verdict: &'a Verdict) -> Self {
+        let address = verdict.address.clone().unwrap_or_default();
+        let values = verdict.planned.as_deref().zip(verdict.actual.as_deref());
+        Subject {
+            place: address + verdict.path.as_deref().unwrap_or_default(),
+            // The records check compares revisions, which mean nothing to a reader.
+            values: values.filter(|_| verdict.stage != Stage::Records),
+        }
+    }
+
+    fn values_text(&self) -> String {
+        self.values.map_or_else(String::new, |(was, now)| format!(" (was {was}, now {now})"))
+    }
+}
