@@ -1,18 +1,45 @@
 //! No modules import each other. A module counts together with its submodules, which may use their parent's own items.
 
 use crate::modules::{Modules, Path};
-use crate::workspace::{crates_in, sources};
+use crate::workspace::{crates_in, root, sources};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-const CHECKED: [&str; 5] =
-    ["shared/engine", "shared/operations", "shared/runs", "shared/providers", "functions/local"];
+/// A module, and a module that it uses.
+type Import = (&'static str, &'static str);
+
+/// By crate, the imports that close a cycle because the definitions themselves are recursive.
+const RECURSIVE: [(&str, Import); 10] = [
+    // The released `StoreError` holds keys and a cluster's refusals, and their modules return it.
+    ("shared/records", ("error", "key")),
+    ("shared/records", ("error", "kubernetes::refusal")),
+    // Types unify if they convert, and a tuple converts to a list if its elements unify.
+    ("shared/values", ("convert::exists", "convert::unify")),
+    // Expressions hold templates, traversals and JSON strings, which hold expressions.
+    ("shared/language", ("syntax::ast::expressions", "syntax::ast::templates")),
+    ("shared/language", ("syntax::ast::expressions", "syntax::ast::traversals")),
+    ("shared/language", ("syntax::ast::expressions", "syntax::json::text")),
+    // `convert()` takes a type, and a type's defaults are expressions.
+    ("shared/language", ("evaluate::call", "typeexpr")),
+    // A scope keeps the results of the evaluations in it.
+    ("shared/language", ("scope", "evaluate::memo")),
+    // A module declares variables, whose values select the modules that it calls.
+    ("shared/language", ("module::early", "variables")),
+    ("shared/language", ("module::load_inputs", "variables")),
+];
 
 /// The imports between sibling modules that are part of a cycle, each with the paths that cause it.
-fn cycles(files: &[(PathBuf, String)]) -> BTreeMap<String, BTreeSet<String>> {
+fn cycles(files: &[(PathBuf, String)], allowed: &[Import]) -> BTreeMap<String, BTreeSet<String>> {
     let modules = Modules::new(files);
     let mut imports = BTreeMap::<Path<'_>, BTreeMap<Path<'_>, BTreeSet<String>>>::new();
     for (user, path, used) in modules.uses() {
+        let is_allowed = |(from, to): &Import| {
+            from.split("::").eq(user.iter().copied())
+                && used.starts_with(&Vec::from_iter(to.split("::")))
+        };
+        if allowed.iter().any(is_allowed) {
+            continue;
+        }
         let shared = user.iter().zip(&used).take_while(|(a, b)| a == b).count();
         if let (Some(from), Some(to)) = (user.get(..=shared), used.get(..=shared)) {
             let causes = imports.entry(from.to_vec()).or_default().entry(to.to_vec()).or_default();
@@ -38,16 +65,31 @@ fn cycles(files: &[(PathBuf, String)]) -> BTreeMap<String, BTreeSet<String>> {
     cycles
 }
 
+fn recursive_in(folder: &std::path::Path) -> Vec<Import> {
+    RECURSIVE.iter().filter(|(name, _)| folder.ends_with(name)).map(|(_, it)| *it).collect()
+}
+
 #[test]
 fn no_modules_import_each_other() {
     let mut report = String::new();
-    for folder in CHECKED.into_iter().flat_map(crates_in) {
-        for (import, causes) in cycles(&sources(&folder)) {
+    let crates = ["shared", "functions", "tests"].into_iter().flat_map(crates_in);
+    for folder in crates.filter(|it| it.join("src").exists()) {
+        for (import, causes) in cycles(&sources(&folder), &recursive_in(&folder)) {
             let causes = Vec::from_iter(causes).join(", ");
             report += &format!("\n{}: {import} ({causes})", folder.display());
         }
     }
     assert!(report.is_empty(), "these imports form cycles:{report}");
+}
+
+#[test]
+fn every_recursive_import_still_closes_a_cycle() {
+    for (name, import) in RECURSIVE {
+        let folder = root().join(name);
+        let mut others = recursive_in(&folder);
+        others.retain(|it| *it != import);
+        assert!(!cycles(&sources(&folder), &others).is_empty(), "remove {import:?} from the list");
+    }
 }
 
 /// The cycles of a crate in which `a` imports `b`, and `b` has this text.
@@ -59,7 +101,7 @@ fn cycles_with(b: &str) -> Vec<String> {
         ("b.rs", b),
         ("c.rs", "pub use crate::Renamed as Chained; pub struct A;"),
     ];
-    cycles(&files.map(|(path, text)| (path.into(), text.into()))).into_keys().collect()
+    cycles(&files.map(|(path, text)| (path.into(), text.into())), &[]).into_keys().collect()
 }
 
 #[test]
