@@ -16,7 +16,10 @@ runs:
         rustup default "$version"
     - uses: actions/setup-python@ece7cb06caefa5fff74198d8649806c4678c61a1 # v6.3.0
       with:
-        python-version: "3.11"
+        # LocalStack needs 3.13. The last one becomes python3.
+        python-version: |
+          3.13
+          3.11
     - uses: actions/setup-node@249970729cb0ef3589644e2896645e5dc5ba9c38 # v6.5.0
       if: runner.os == 'Linux'
       with:
