@@ -22,9 +22,10 @@ fn a_restored_branch_ends_its_rollback_and_a_revert_is_planned() {
             team.handle(reset);
             assert_eq!(team.waiting().len(), 1);
             let restore = team.move_branch("ada", new);
-            match is_delivered {
-                true => drop(team.deliver(restore)),
-                false => team.schedule(),
+            if is_delivered {
+                team.deliver(restore);
+            } else {
+                team.schedule();
             }
             team.work();
             assert_eq!(team.waiting(), []);
@@ -35,7 +36,7 @@ fn a_restored_branch_ends_its_rollback_and_a_revert_is_planned() {
 }
 
 #[test]
-fn a_failure_of_the_host_is_tried_again_by_the_next_check() {
+fn after_a_failure_of_the_host_the_next_check_plans_the_head() {
     scenario(|team| {
         for input in [3, 4, 5] {
             let before = team.head();
@@ -73,7 +74,7 @@ fn a_failure_of_the_host_is_tried_again_by_the_next_check() {
 }
 
 #[test]
-fn the_next_check_starts_the_run_that_an_outage_has_kept_an_ended_run_from_starting() {
+fn a_change_of_a_file_that_no_plan_has_read_yet_is_applied_despite_an_outage() {
     scenario(|team| {
         let mut layout = Layout::default();
         layout.places[OPEN] = Place::DataFile(1);
@@ -89,7 +90,7 @@ fn the_next_check_starts_the_run_that_an_outage_has_kept_an_ended_run_from_start
         team.host.lock().downtime = Some(Downtime::ServerError);
         team.work();
         team.host.lock().downtime = None;
-        assert_eq!(team.inputs(OPEN), [2, 2]);
+        team.clock.advance(60 * 60);
         team.schedule();
         team.work();
         assert_eq!(team.inputs(OPEN), [2, 3]);
@@ -104,6 +105,7 @@ fn no_check_repeats_a_push_that_was_cancelled_before_it_was_fetched() {
         let run = team.machine.at(&Stage::Fetch).pop().unwrap();
         let (path, body) = (format!("/runs/{}/cancel", run.run), json!({"estate": run.estate}));
         team.post(PLANNER, &path, &body).unwrap().unwrap();
+        team.oracle.allow_hold(OPEN);
         team.machine.set(
             run.run.as_str(),
             Next::Run(Box::new(run.clone()), Stage::Report(Outcome::Cancelled, None)),
@@ -124,7 +126,14 @@ fn merging_upstream_makes_no_one_an_author_downstream_although_it_needed_no_appr
             (HostKind::GitHub, vec![GUARDED, REVIEWED, OPEN], Stages::default());
         let mut team = Team::with_setup(
             0,
-            Setup { host, estates, stages, is_combined: false, has_approvals: false },
+            Setup {
+                host,
+                estates,
+                stages,
+                is_combined: false,
+                has_approvals: false,
+                has_shared_directory: false,
+            },
         );
         {
             let git = &mut team.host.lock().git;

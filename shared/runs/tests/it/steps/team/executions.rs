@@ -275,7 +275,10 @@ impl Team {
     ) -> (RunReference, Stage) {
         let next = match (stage, answer) {
             (Stage::Fetch, Answer::Success { .. }) if run.mode == Mode::Plan => Stage::Preview,
-            (Stage::Fetch, Answer::Success { .. }) => Stage::Check,
+            (Stage::Fetch, Answer::Success { .. }) => {
+                self.observe(run, Oracle::fetched);
+                Stage::Check
+            }
             (Stage::Plan, Answer::Success { .. } | Answer::ApprovalRequired { .. }) => {
                 self.observe(run, Oracle::planned);
                 return (run.clone(), Stage::Render(json!(answer)));
@@ -333,6 +336,11 @@ impl Team {
         let commit = self.state(run).commit().map(|it| position(&it.sha));
         let (mode, estate) = (run.mode, &run.estate.0);
         self.note(format!("{name}, {mode} of {estate} at {commit:?}: {outcome:?} {code:?}"));
+        let is_of_branch = mode == Mode::Deploy && commit.is_some();
+        let is_planned = matches!(outcome, Outcome::Waiting | Outcome::Planned | Outcome::Applied);
+        if is_of_branch && !is_planned {
+            self.observe(run, Oracle::failed);
+        }
         let waits = outcome == Outcome::Waiting;
         let payload = json!({
             "run": run, "machine": "", "outcome": outcome, "code": code,
@@ -341,9 +349,12 @@ impl Team {
         if let Some(delivery) = undelivered(self.dispatch("report", name, payload)?) {
             self.machine.set(&format!("{name} delivery"), Next::Deliver(delivery));
         }
+        if is_of_branch && is_planned {
+            self.observe(run, Oracle::reported);
+        }
         let has_failed =
             matches!(outcome, Outcome::Failed | Outcome::Declined | Outcome::Cancelled);
-        if has_failed && mode == Mode::Deploy && commit.is_some() {
+        if has_failed && is_of_branch {
             self.unsuccessful.push(run.clone());
         }
         Ok(if waits { Stage::WaitingForApproval } else { Stage::FollowUp })

@@ -3,9 +3,13 @@
 use super::git::{BROKEN, ESTATES, GUARDED, Git, Tree};
 use bytes::Bytes;
 use modules::bundle::BundleFiles;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-/// Where an estate's second input is written. The first is always in its `main.tf`.
+/// The root module of all estates, if they share one.
+pub(super) const SHARED_DIRECTORY: &str = "service";
+
+/// Where an estate's second input is written. The first is always in its main file: `main.tf`, or
+/// its variable file in a shared directory.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(super) enum Place {
     #[default]
@@ -30,6 +34,12 @@ pub(super) struct Names(pub(super) [usize; 3]);
 pub(super) struct Layout {
     pub(super) places: [Place; 3],
     pub(super) names: Names,
+    /// The number of an application's generated files. Hosts list them before any estate's files.
+    pub(super) generated_files: usize,
+    /// The version of a comment in `plumb.toml`.
+    pub(super) comment: usize,
+    /// The version of the settings of an estate that is in `plumb.toml`, but not in the deployment.
+    pub(super) sandbox: usize,
 }
 
 /// The paths that differ between two commits.
@@ -67,15 +77,23 @@ impl Layout {
 }
 
 impl Diff {
-    pub(super) fn paths(self) -> Vec<String> {
-        [self.added, self.modified, self.removed].concat()
+    /// Each path with its status, in the order in which hosts list them.
+    pub(super) fn statuses(self) -> BTreeMap<String, &'static str> {
+        [(self.added, "added"), (self.modified, "modified"), (self.removed, "removed")]
+            .into_iter()
+            .flat_map(|(paths, status)| paths.into_iter().map(move |path| (path, status)))
+            .collect()
     }
 }
 
 impl Git {
     /// The changes of the commits that `head` has and `base` lacks.
     pub(super) fn diff(&self, base: usize, head: usize) -> Diff {
-        let (mut before, mut diff) = (self.files(self.merge_base(base, head)), Diff::default());
+        self.straight_diff(self.merge_base(base, head), head)
+    }
+
+    pub(super) fn straight_diff(&self, base: usize, head: usize) -> Diff {
+        let (mut before, mut diff) = (self.files(base), Diff::default());
         for (path, content) in self.files(head) {
             match before.remove(&path) {
                 None => diff.added.push(path),
@@ -94,32 +112,87 @@ impl Git {
 
     /// Every commit changes the README.
     pub(super) fn files(&self, commit: usize) -> BTreeMap<String, String> {
-        let Layout { places, names } = self.layout(commit);
-        let mut files = BTreeMap::from([("README.md".to_owned(), commit.to_string())]);
-        let mut project = String::new();
-        for (estate, directory) in ESTATES.into_iter().enumerate() {
-            project += &format!("[estates.{}]\ndirectory = '{directory}'\n", names.of(estate));
-            if estate == self.downstream && self.is_chained {
-                project += &format!("depends_on = ['{}']\n", names.of(GUARDED));
-            }
-            let reads_upstream = estate == self.downstream && self.reads_upstream;
-            let [a, b] = self.tree(commit)[estate].map(literal);
-            let (b, other_file) = second_input(places[estate], directory, b);
-            let mut main = format!(
-                "resource \"terraform_data\" \"a\" {{ input = {a} }}\n\
-                 resource \"terraform_data\" \"b\" {{ input = {b} }}\n\
-                 output \"a\" {{ value = terraform_data.a.input }}\n\
-                 output \"b\" {{ value = terraform_data.b.input }}\n"
-            );
-            main += if reads_upstream { NOTE_OF_UPSTREAM } else { NOTE };
-            if places[estate] == Place::Module {
-                main += &format!("module \"b\" {{ source = \"../modules/{directory}\" }}\n");
-            }
-            files.extend(other_file.into_iter().chain([(format!("{directory}/main.tf"), main)]));
-        }
-        files.insert("plumb.toml".to_owned(), project);
+        let layout = self.layout(commit);
+        let mut files = BTreeMap::from([
+            ("README.md".to_owned(), commit.to_string()),
+            ("plumb.toml".to_owned(), self.project(layout)),
+        ]);
+        files.extend((0..layout.generated_files).map(|it| (format!("app/{it}.js"), String::new())));
+        files.extend((layout.sandbox > 0).then(|| ("sandbox/main.tf".to_owned(), NOTE.to_owned())));
+        files.extend((0..ESTATES.len()).flat_map(|estate| self.files_of(estate, commit)));
         files
     }
+
+    /// The files of these estates that differ between two commits.
+    pub(super) fn changed_files(
+        &self,
+        estates: &[usize],
+        one: usize,
+        other: usize,
+    ) -> BTreeSet<String> {
+        let changed = estates.iter().filter(|it| self.differs(**it, one, other));
+        let files = changed.flat_map(|it| &self.files_of(*it, one) ^ &self.files_of(*it, other));
+        files.map(|(path, _)| path).collect()
+    }
+
+    /// The content of `plumb.toml`.
+    fn project(&self, Layout { names, comment, sandbox, .. }: Layout) -> String {
+        let mut project = format!("# Version {comment}\n");
+        for (estate, name) in ESTATES.into_iter().enumerate() {
+            project += &format!("[estates.{}]\n", names.of(estate));
+            project += &if self.has_shared_directory {
+                format!("directory = '{SHARED_DIRECTORY}'\nvar_files = ['{name}.tfvars']\n")
+            } else {
+                format!("directory = '{name}'\n")
+            };
+            if self.has_upstream(estate) {
+                project += &format!("depends_on = ['{}']\n", names.of(GUARDED));
+            }
+        }
+        if sandbox > 0 {
+            project +=
+                &format!("[estates.sandbox]\ndirectory = 'sandbox'\nworkspace = 'w{sandbox}'\n");
+        }
+        project
+    }
+
+    /// The path and content of each file that an estate reads.
+    pub(super) fn files_of(&self, estate: usize, commit: usize) -> BTreeSet<(String, String)> {
+        let (name, place) = (ESTATES[estate], self.layout(commit).places[estate]);
+        let [a, b] = self.tree(commit)[estate].map(literal);
+        if self.has_shared_directory {
+            return files_in_shared_directory(name, place, &a, &b).into();
+        }
+        let (b, other_file) = second_input(place, name, b);
+        let reads_upstream = estate == self.downstream && self.reads_upstream;
+        let mut main = resources(&a, &b) + if reads_upstream { NOTE_OF_UPSTREAM } else { NOTE };
+        if place == Place::Module {
+            main += &format!("module \"b\" {{ source = \"../modules/{name}\" }}\n");
+        }
+        other_file.into_iter().chain([(format!("{name}/main.tf"), main)]).collect()
+    }
+}
+
+fn resources(a: &str, b: &str) -> String {
+    format!(
+        "resource \"terraform_data\" \"a\" {{ input = {a} }}\n\
+         resource \"terraform_data\" \"b\" {{ input = {b} }}\n\
+         output \"a\" {{ value = terraform_data.a.input }}\n\
+         output \"b\" {{ value = terraform_data.b.input }}\n"
+    )
+}
+
+/// The root module and an estate's variable file. All estates must have the same `place`.
+fn files_in_shared_directory(name: &str, place: Place, a: &str, b: &str) -> [(String, String); 2] {
+    let (main, variables) = if place == Place::SharedFile {
+        (resources("var.a", b), format!("a = {a}\n"))
+    } else {
+        (resources("var.a", "var.b") + "variable \"b\" {}\n", format!("a = {a}\nb = {b}\n"))
+    };
+    [
+        (format!("{SHARED_DIRECTORY}/main.tf"), main + "variable \"a\" {}\n" + NOTE),
+        (format!("{SHARED_DIRECTORY}/{name}.tfvars"), variables),
+    ]
 }
 
 const NOTE: &str = "resource \"terraform_data\" \"note\" {}\n";

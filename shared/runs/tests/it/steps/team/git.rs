@@ -43,6 +43,8 @@ pub(super) struct Git {
     pub(super) is_chained: bool,
     /// Whether its resource `note` holds the output `a` of `guarded`.
     pub(super) reads_upstream: bool,
+    /// Whether all estates have one root module, with a variable file for each.
+    pub(super) has_shared_directory: bool,
 }
 
 pub(super) fn sha(commit: usize) -> String {
@@ -72,6 +74,7 @@ impl Git {
             downstream: REVIEWED,
             is_chained: false,
             reads_upstream: false,
+            has_shared_directory: false,
         }
     }
 
@@ -90,31 +93,54 @@ impl Git {
 
     /// A commit and its ancestors, newest first.
     pub(super) fn history(&self, commit: usize) -> Vec<usize> {
-        std::iter::successors(Some(commit), |commit| self.commits[*commit].parent).collect()
+        self.ancestors(commit).collect()
+    }
+
+    fn ancestors(&self, commit: usize) -> impl Iterator<Item = usize> {
+        std::iter::successors(Some(commit), |commit| self.commits[*commit].parent)
+    }
+
+    /// Whether `commit` is in the history of `head`.
+    pub(super) fn contains(&self, head: usize, commit: usize) -> bool {
+        self.merge_base(head, commit) == commit
     }
 
     /// The commits that `head` has and `base` lacks, oldest first.
     pub(super) fn added(&self, base: usize, head: usize) -> Vec<usize> {
-        let known = self.history(base);
-        self.history(head).into_iter().rev().filter(|commit| !known.contains(commit)).collect()
+        let common = self.merge_base(base, head);
+        let mut added: Vec<usize> = self.ancestors(head).take_while(|it| *it != common).collect();
+        added.reverse();
+        added
     }
 
     /// The newest commit that both have.
-    pub(super) fn merge_base(&self, one: usize, other: usize) -> usize {
-        self.added(one, other).first().map_or(other, |first| self.parent(*first))
+    pub(super) fn merge_base(&self, mut one: usize, mut other: usize) -> usize {
+        while one != other {
+            (one, other) = (one.min(other), self.parent(one.max(other)));
+        }
+        one
     }
 
     pub(super) fn layout(&self, commit: usize) -> Layout {
-        self.history(commit).into_iter().find_map(|it| self.commits[it].layout).unwrap_or_default()
+        self.ancestors(commit).find_map(|it| self.commits[it].layout).unwrap_or_default()
     }
 
-    /// Whether any file that an estate uses differs between two commits. All estates use `plumb.toml`.
+    /// Whether an estate's files, or its own settings in `plumb.toml`, differ between two commits.
     pub(super) fn differs(&self, estate: usize, one: usize, other: usize) -> bool {
         let content = |commit: usize| {
-            let Layout { places, names } = self.layout(commit);
-            (self.tree(commit)[estate], places[estate], names)
+            let Layout { places, names, .. } = self.layout(commit);
+            (self.tree(commit)[estate], places[estate], names.0[estate])
         };
         content(one) != content(other)
+    }
+
+    /// The commits that `head` adds to `base` and that change an estate, oldest first.
+    pub(super) fn edits(&self, estate: usize, base: usize, head: usize) -> Vec<usize> {
+        self.added(base, head).into_iter().filter(|it| self.changes(*it, estate)).collect()
+    }
+
+    pub(super) fn has_upstream(&self, estate: usize) -> bool {
+        estate == self.downstream && self.is_chained
     }
 
     /// Whether a commit changes a file that an estate uses.

@@ -2,7 +2,8 @@
 
 use super::files::{Layout, Names};
 use super::git::{Commit, GUARDED, OPEN, REVIEWED, sha};
-use super::{APPROVER, PLANNER, STACK, Team};
+use super::people::Method;
+use super::{APPROVER, BYSTANDER, MERGER, PLANNER, STACK, Team};
 use serde_json::json;
 
 /// Runs a script after all estates were deployed. `open` reads an output of `guarded`.
@@ -26,6 +27,26 @@ impl Team {
         self.work();
     }
 
+    fn rename_open(&mut self) {
+        self.names = Names([0, 0, 1]);
+        self.upload_settings();
+        let layout = Some(Layout { names: self.names, ..Layout::default() });
+        let renamed =
+            self.commit(Commit { layout, ..Commit::new(self.head(), self.tree(), "ada") });
+        let push = self.move_branch("ada", renamed);
+        self.oracle.renamed(OPEN);
+        self.handle(push);
+    }
+
+    /// Checks that a request applies the head of `open`, and that the next push needs no person.
+    fn lift_by_request(&mut self) {
+        self.submit(PLANNER, OPEN, json!({"ref": "main"}));
+        self.work();
+        assert_eq!(self.inputs(OPEN), self.tree()[OPEN]);
+        self.change("ada", &[OPEN], 9);
+        assert_eq!((self.waiting(), self.inputs(OPEN)), (vec![], self.tree()[OPEN]));
+    }
+
     /// Checks that the only waiting run says `why`, and rejects it.
     fn reject_held(&mut self, why: &str) {
         let run = self.only_waiting();
@@ -36,23 +57,24 @@ impl Team {
 }
 
 #[test]
-fn a_rollback_stands_until_a_push_changes_the_estate() {
+fn a_rollback_stands_until_a_person_approves_the_head() {
     scenario(|team| {
         let good = team.head();
         team.change("ada", &[OPEN], 3);
-        // This push was made before the rollback, so it does not overrule it.
         let late = team.push("ada", "ada", team.with(OPEN, 1, 4));
         team.roll_back(OPEN, good);
         team.handle(late);
-        team.reject_held("was rolled back");
+        team.reject_held("rolled back");
         // Applying the older commit again is no decision for the newer ones.
         team.submit(PLANNER, OPEN, json!({"commit": sha(good)}));
         team.work();
         team.change_upstream(5);
-        team.reject_held("was rolled back");
+        assert_eq!(team.waiting().len(), 1);
         assert_eq!(team.inputs(OPEN), [2, 2]);
 
         team.change("ada", &[OPEN], 6);
+        assert_eq!(team.inputs(OPEN), [2, 2]);
+        team.approve_only();
         assert_eq!(team.inputs(OPEN), [6, 4]);
         team.change_upstream(7);
         assert_eq!(team.waiting(), []);
@@ -65,23 +87,9 @@ fn a_renamed_estate_is_held_until_an_approval_and_its_old_runs_end() {
         team.submit(PLANNER, OPEN, json!({"replace": ["terraform_data.note"]}));
         team.work();
         let old = team.only_waiting();
-        team.names = Names([0, 0, 1]);
-        team.upload_settings();
-        let layout = Some(Layout { names: team.names, ..Layout::default() });
-        let renamed =
-            team.commit(Commit { layout, ..Commit::new(team.head(), team.tree(), "ada") });
-        let push = team.move_branch("ada", renamed);
-        team.oracle.renamed(OPEN);
-        team.handle(push);
+        team.rename_open();
         assert!(team.state(&old).status.is_final());
-        for next in [None, Some(3)] {
-            match next {
-                None => team.submit(PLANNER, OPEN, json!({"ref": "main"})),
-                Some(input) => drop(team.change("ada", &[OPEN], input)),
-            }
-            team.work();
-            assert_eq!(team.get("/runs", OPEN)["runs"][0]["status"], "waiting_for_approval");
-        }
+        team.change("ada", &[OPEN], 3);
         let run = team.only_waiting();
         let shown = team.get(&format!("/runs/{}", run.run), OPEN);
         assert!(shown["text"].as_str().unwrap().contains("the estate open"), "{shown}");
@@ -89,5 +97,58 @@ fn a_renamed_estate_is_held_until_an_approval_and_its_old_runs_end() {
         team.work();
         team.change("ada", &[OPEN], 4);
         assert_eq!(team.inputs(OPEN), [4, 2]);
+    });
+}
+
+#[test]
+fn a_request_ends_the_hold_of_a_renamed_estate() {
+    scenario(|team| {
+        team.rename_open();
+        team.lift_by_request();
+    });
+}
+
+#[test]
+fn no_push_recreates_a_destroyed_estate() {
+    scenario(|team| {
+        team.submit(PLANNER, OPEN, json!({"destroy": true}));
+        team.work();
+        team.approve_only();
+        team.push_own(BYSTANDER, team.tree());
+        team.change("ada", &[OPEN], 3);
+        team.reject_held("destroyed");
+        team.lift_by_request();
+    });
+}
+
+#[test]
+fn a_cancellation_holds_later_pushes_until_a_plan_is_empty() {
+    scenario(|team| {
+        let original = team.tree();
+        let push = team.push("ada", "ada", team.changing(&[OPEN], 3));
+        team.deliver(push);
+        let run = team.next_apply(OPEN).unwrap();
+        team.cancel(&run, PLANNER);
+        team.work();
+        team.push_own("bob", team.with(OPEN, 1, 4));
+        assert_eq!((team.waiting().len(), team.inputs(OPEN)), (1, [2, 2]));
+        team.push_own("ada", original);
+        team.change("ada", &[OPEN], 5);
+        assert_eq!((team.waiting(), team.inputs(OPEN)), (vec![], [5, 2]));
+    });
+}
+
+#[test]
+fn a_review_does_not_approve_a_held_run() {
+    scenario(|team| {
+        team.change("ada", &[REVIEWED], 3);
+        team.reject_only();
+        let commit = Commit::new(team.head(), team.changing(&[REVIEWED], 4), "ada");
+        let number = team.reviewed(commit, MERGER);
+        let push = team.merge(&[number], MERGER, Method::Squash, 0);
+        team.handle(push);
+        assert_eq!(team.inputs(REVIEWED), [2, 2]);
+        team.approve_only();
+        assert_eq!(team.inputs(REVIEWED), [4, 2]);
     });
 }

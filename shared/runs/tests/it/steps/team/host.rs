@@ -2,6 +2,8 @@
 
 mod github;
 mod gitlab;
+mod objects;
+mod query;
 
 use super::git::{Git, Person, position, sha};
 use crate::reports::fake_host::response;
@@ -9,6 +11,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use engine_model::environment::clock::Clock;
 use http::{Request, Response};
+use objects::Blobs;
 use providers::https::{Https, HttpsError};
 use run_api::ApiRequest;
 use run_model::deployment::HostKind;
@@ -89,6 +92,7 @@ pub(super) enum Downtime {
 pub(super) struct Hosted {
     kind: HostKind,
     pub(super) git: Git,
+    blobs: Blobs,
     pub(super) pull_requests: Vec<PullRequest>,
     pub(super) comments: Vec<Comment>,
     /// The commit and the context of each successful status that has not been checked yet.
@@ -154,6 +158,7 @@ impl Host {
         let hosted = Hosted {
             kind,
             git: Git::new(),
+            blobs: Blobs::default(),
             pull_requests,
             comments,
             green,

@@ -21,7 +21,7 @@ use super::live::LOG_INTERVAL;
 use super::{Scene, scene};
 use engine_model::environment::clock::Clock;
 use engine_model::environment::identifiers::Principal;
-use files::{Names, estate_named};
+use files::{Names, SHARED_DIRECTORY, estate_named};
 use git::{ESTATES, GUARDED, Inputs, OPEN, Person, REVIEWED, position};
 use host::{Event, Host, address, repository};
 use jiff::Timestamp;
@@ -50,7 +50,9 @@ const MERGER: Person = "grace";
 const APPROVER: Person = "heidi";
 /// A person who may submit runs, but not approve them.
 const PLANNER: Person = "pat";
-const PEOPLE: [Person; 6] = ["ada", "bob", "carol", MERGER, APPROVER, PLANNER];
+/// A person who approves, and writes only what no estate uses.
+const BYSTANDER: Person = "dan";
+const PEOPLE: [Person; 7] = ["ada", "bob", "carol", BYSTANDER, MERGER, APPROVER, PLANNER];
 /// In an unoptimized build, a step needs more stack than a test thread has.
 const STACK: usize = 16 << 20;
 
@@ -97,9 +99,15 @@ struct Setup {
     is_combined: bool,
     /// Whether `guarded` and `reviewed` require approvals. `open` never does.
     has_approvals: bool,
+    has_shared_directory: bool,
 }
 
 impl Setup {
+    /// The deployment's estates in the stages before an estate's.
+    fn earlier(&self, estate: usize) -> Vec<usize> {
+        self.stages.earlier(estate).into_iter().filter(|it| self.estates.contains(it)).collect()
+    }
+
     fn requires_approval(&self, estate: usize) -> bool {
         self.has_approvals && estate != OPEN
     }
@@ -120,14 +128,15 @@ impl Setup {
                 "[estates.{}]\nrepository = '{repository}'\npaths = ['{}']\n\
                  approvals = {{ {approvals} }}\n",
                 names.of(estate),
-                ESTATES[estate]
+                if self.has_shared_directory { SHARED_DIRECTORY } else { ESTATES[estate] }
             );
         }
         for name in PEOPLE {
             let approve = if name == PLANNER { "" } else { ", 'approve', 'apply'" };
             settings += &format!(
                 "[principals.{name}]\nestates = ['*']\ngit_logins = ['{name}', '{}']\n\
-                 actions = ['read', 'plan', 'target', 'replace', 'refresh', 'outputs', 'cancel'{approve}]\n",
+                 actions = ['read', 'plan', 'target', 'replace', 'refresh', 'destroy', \
+                 'outputs', 'cancel'{approve}]\n",
                 address(name)
             );
         }
@@ -193,13 +202,24 @@ impl Team {
 
     fn with_stages(seed: u64, estates: &[usize], stages: Stages) -> Team {
         let (host, estates, is_combined) = (HostKind::GitHub, estates.to_vec(), seed % 2 == 1);
-        Team::with_setup(seed, Setup { host, estates, stages, is_combined, has_approvals: true })
+        Team::with_setup(
+            seed,
+            Setup {
+                host,
+                estates,
+                stages,
+                is_combined,
+                has_approvals: true,
+                has_shared_directory: false,
+            },
+        )
     }
 
     fn with_setup(seed: u64, setup: Setup) -> Team {
         let (mut scene, clock) = (scene(""), Arc::new(SetClock::at(1_000_000)));
         scene.environment.clock = Arc::new(PatientClock(clock.clone()));
         let host = Arc::new(Host::new(setup.host, clock.clone()));
+        host.lock().git.has_shared_directory = setup.has_shared_directory;
         let team = Team {
             scene,
             clock,
@@ -322,7 +342,8 @@ impl Team {
     /// Whether the deployment's settings still have a run's estate.
     fn is_deployed(&self, run: &RunReference) -> bool {
         let name = run.estate.0.as_str();
-        self.names.of(estate_named(name)) == name
+        let estate = estate_named(name);
+        self.oracle.setup.estates.contains(&estate) && self.names.of(estate) == name
     }
 
     /// The estate, commit and requester of a run that has been fetched.
@@ -334,6 +355,7 @@ impl Team {
             estate: estate_named(run.estate.0.as_str()),
             commit: position(&state.commit().unwrap().sha),
             is_full: state.options.is_empty(),
+            is_destroy: state.options.destroy,
             has_cause: state.order.cause.is_some(),
             is_requested,
             requester,
@@ -392,7 +414,7 @@ impl Team {
         self.work();
         while let Some(run) = self.waiting().pop() {
             // A rejection that was interrupted has to be repeated.
-            let is_decided = self.approve(&run, MERGER)
+            let is_decided = self.approve(&run, BYSTANDER) || self.approve(&run, MERGER)
                 || self.approve(&run, APPROVER)
                 // The second attempt follows a refusal that has reported a rollback in an earlier stage.
                 || (0..2).any(|_| self.approve_overriding(&run, APPROVER))
@@ -405,11 +427,8 @@ impl Team {
     }
 
     fn check_converged(&mut self, estate: usize) {
-        let mut before = self.oracle.setup.stages.earlier(estate);
-        let hosted = self.host.lock();
-        let is_downstream = estate == hosted.git.downstream && hosted.git.is_chained;
-        drop(hosted);
-        before.extend(is_downstream.then_some(GUARDED));
+        let mut before = self.oracle.setup.earlier(estate);
+        before.extend(self.host.lock().git.has_upstream(estate).then_some(GUARDED));
         let is_behind = |other: usize| self.get("/runs", other)["behind"] != 0;
         let may_be_blocked = before.iter().any(|it| is_behind(*it) || self.oracle.was_stopped(*it));
         let may_wait = self.waiting().iter().any(|run| {

@@ -1,9 +1,13 @@
 //! The test's own record of who wrote, reviewed and approved what, and the rules of the documentation in those terms.
 //!
-//! It reads no ledger, authorship or approval of the deployment. From a run it takes only the subject: see [`Run`]. The rules about
-//! what reaches an estate are in [`contents`].
+//! It reads no ledger, authorship or approval of the deployment. From a run it takes only the
+//! subject: see [`Run`]. Further rules are in [`contents`], [`holds`], [`stages`] and
+//! [`unrelated`].
 
 mod contents;
+mod holds;
+mod stages;
+mod unrelated;
 
 pub(super) use contents::Upstream;
 
@@ -12,9 +16,11 @@ use super::git::{ESTATES, Person, REVIEWED, sha};
 use super::host::{Command, Host, Hosted, Review, Verdict};
 use super::{APPROVER, MERGER, PLANNER, Setup};
 use contents::Contents;
+use holds::Holds;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use unrelated::Knowledge;
 
 #[derive(Clone, Debug)]
 pub(super) struct Run {
@@ -23,12 +29,25 @@ pub(super) struct Run {
     pub(super) commit: usize,
     /// Whether the run plans the whole estate, without options such as targets.
     pub(super) is_full: bool,
+    pub(super) is_destroy: bool,
     /// Whether another run has caused it: one upstream, or one whose plan was stale.
     pub(super) has_cause: bool,
     /// Whether a person has submitted or retried it, or the stale run that it repeats.
     pub(super) is_requested: bool,
     /// The person who has submitted it, or the run that has caused it.
     pub(super) requester: Option<Person>,
+}
+
+/// A position in the order of all events. Zero stands for never.
+type Moment = usize;
+
+/// A move of the branch, whether or not its webhook arrives.
+struct Move {
+    pusher: Person,
+    before: usize,
+    after: usize,
+    /// Whether every execution was waiting or had ended.
+    was_quiet: bool,
 }
 
 /// A push whose webhook has arrived.
@@ -42,6 +61,18 @@ struct Push {
 /// The events of one run.
 #[derive(Default)]
 struct RunHistory {
+    /// When it took its first step.
+    started: Moment,
+    /// When it was last allowed to plan.
+    admitted: Moment,
+    /// When a person last approved it or its early plan.
+    approved: Moment,
+    /// The last commit that was reported as applied when it was fetched.
+    fetched_after: usize,
+    /// Whether an earlier stage had skipped one of its changes when it was admitted or approved.
+    has_skipped_change: bool,
+    /// Whether anything could justify an override when it was admitted.
+    may_need_override: bool,
     /// The estate's applied commit when the plan was made.
     base: usize,
     /// When the plan was first shown for approval.
@@ -53,7 +84,7 @@ struct RunHistory {
     is_reviewed: bool,
     is_rejected: bool,
     may_be_rejected: bool,
-    /// Whether a stop has cancelled it.
+    /// Whether a person has cancelled it, or stopped it before its apply.
     is_cancelled: bool,
     /// Whether an earlier stage had not applied its commit when it was allowed to plan.
     is_ahead: bool,
@@ -68,7 +99,7 @@ struct EstateHistory {
     applied: usize,
     /// The commits that were applied, or whose plan had no changes.
     settled: BTreeSet<usize>,
-    /// The runs that people have rejected.
+    /// The runs that people have rejected or cancelled.
     rejected: Vec<Run>,
     /// Whether a person has requested the last apply.
     is_submitted: bool,
@@ -76,7 +107,11 @@ struct EstateHistory {
     stopped: Vec<Run>,
     /// A stop blocks the rest of its rollout even if its run succeeds.
     was_stopped: bool,
+    /// Whether it was ever rolled back, destroyed, stopped, renamed or force-pushed.
+    has_left_branch: bool,
     contents: Contents,
+    holds: Holds,
+    knowledge: Knowledge,
 }
 
 pub(super) struct Oracle {
@@ -89,8 +124,10 @@ pub(super) struct Oracle {
     used_reviews: BTreeSet<usize>,
     /// The commits that a force push has removed from the branch, or has made its head again.
     rewritten: BTreeSet<usize>,
-    /// Whether anything has happened that may hold an estate.
-    may_hold: bool,
+    moves: Vec<Move>,
+    /// The commits that a run has fetched while they were the head. Each is sure to end a push.
+    examined: BTreeSet<usize>,
+    now: Moment,
     /// How often each situation was reached.
     pub(super) counts: BTreeMap<&'static str, usize>,
 }
@@ -98,8 +135,25 @@ pub(super) struct Oracle {
 impl Oracle {
     pub(super) fn new(host: Arc<Host>, setup: Setup) -> Oracle {
         let (estates, runs, pushes, used_reviews, rewritten, counts) = Default::default();
-        let may_hold = false;
-        Oracle { host, setup, estates, runs, pushes, used_reviews, rewritten, may_hold, counts }
+        let (moves, examined, now) = Default::default();
+        Oracle {
+            host,
+            setup,
+            estates,
+            runs,
+            pushes,
+            used_reviews,
+            rewritten,
+            moves,
+            examined,
+            now,
+            counts,
+        }
+    }
+
+    fn tick(&mut self) -> Moment {
+        self.now += 1;
+        self.now
     }
 
     pub(super) fn count(&mut self, situation: &'static str) {
@@ -111,17 +165,31 @@ impl Oracle {
     }
 
     /// The branch has moved from `before` to its head.
-    pub(super) fn pushed(&mut self, before: usize) {
-        let git = &self.host.lock().git;
+    pub(super) fn pushed(&mut self, pusher: Person, before: usize, was_quiet: bool) {
+        let host = self.host.clone();
+        let git = &host.lock().git;
+        self.moves.push(Move { pusher, before, after: git.head, was_quiet });
         let removed = git.added(git.head, before);
         if !removed.is_empty() {
+            self.examined.retain(|it| !removed.contains(it));
             self.rewritten.extend(removed.into_iter().chain([git.head]));
-            self.may_hold = true;
+            (0..ESTATES.len()).for_each(|estate| self.left_branch(estate));
         }
         for (estate, history) in self.estates.iter_mut().enumerate() {
-            if git.differs(estate, before, git.head) {
-                history.contents.pushed(git.head);
-            }
+            history.holds.pushed(git.tree(git.head)[estate]);
+            history.knowledge.pushed(git, estate, before);
+        }
+    }
+
+    fn left_branch(&mut self, estate: usize) {
+        self.estates[estate].has_left_branch = true;
+        self.allow_hold(estate);
+    }
+
+    pub(super) fn fetched(&mut self, run: &Run) {
+        self.history(&run.id).fetched_after = self.estates[run.estate].knowledge.applied;
+        if run.commit == self.host.lock().git.head && !run.is_requested {
+            self.examined.insert(run.commit);
         }
     }
 
@@ -143,6 +211,9 @@ impl Oracle {
         before: &BTreeSet<String>,
         now: &BTreeSet<String>,
     ) {
+        if self.history(name).started == 0 {
+            self.history(name).started = self.tick();
+        }
         for push in self.pushes.iter_mut().filter(|push| push.unfetched.contains(name)) {
             push.unfetched.extend(now.difference(before).cloned());
             push.unfetched.retain(|it| now.contains(it));
@@ -156,7 +227,8 @@ impl Oracle {
         history.stopped.clear();
         history.rejected.clear();
         history.contents.renamed();
-        self.may_hold = true;
+        history.holds = Holds::default();
+        self.left_branch(estate);
     }
 
     /// The authors of a commit of the branch.
@@ -182,7 +254,7 @@ impl Oracle {
         let (git, base) = (&hosted.git, self.runs[&run.id].base);
         // A plan that has since been overtaken is stale, and changes nothing.
         let applied = git.history(self.estates[run.estate].applied);
-        let commits = git.added(base, run.commit);
+        let commits = git.edits(run.estate, base, run.commit);
         let inputs = |commit: usize| git.tree(commit)[run.estate];
         let is_cancelled = |index: usize| {
             let (before, after) = (&commits[..=index], &commits[index..]);
@@ -204,7 +276,7 @@ impl Oracle {
         }
         let hosted = self.host.lock();
         let is_own = |commit: &usize| self.authors_of(&hosted, *commit).contains(who);
-        // Only full runs have authors. The other runs target a resource that no commit changes.
+        // Only full runs have authors. The others apply no commit's change.
         let own =
             self.planned_commits(&hosted, run).into_iter().filter(|_| run.is_full).find(is_own);
         own.map(|commit| format!("{who} is an author of commit {commit}"))
@@ -220,7 +292,7 @@ impl Oracle {
             })
         };
         !self.estates[run.estate].settled.contains(&run.commit)
-            && !self.setup.stages.earlier(run.estate).into_iter().all(has_had)
+            && !self.setup.earlier(run.estate).into_iter().all(has_had)
     }
 
     fn has_own_approval(&self, run: &Run) -> bool {
@@ -229,6 +301,9 @@ impl Oracle {
 
     pub(super) fn admitted(&mut self, run: &Run) {
         self.history(&run.id).is_ahead = run.is_full && self.is_ahead(run);
+        self.history(&run.id).admitted = self.tick();
+        self.history(&run.id).has_skipped_change = self.skipped_change(run).is_some();
+        self.history(&run.id).may_need_override |= self.may_need_override(run);
     }
 
     pub(super) fn overridden(&mut self, run: &Run) {
@@ -242,7 +317,10 @@ impl Oracle {
         let objection =
             self.objection(run, who).or(is_premature.then(|| "its stage is not due".into()));
         match objection {
-            None => self.history(&run.id).early_approver = Some(who),
+            None => {
+                self.history(&run.id).early_approver = Some(who);
+                self.history(&run.id).approved = self.tick();
+            }
             Some(why) => {
                 assert!(!is_accepted, "an early approval was accepted although {why}: {run:?}")
             }
@@ -256,6 +334,7 @@ impl Oracle {
             |it: &Run| !it.is_requested && !it.has_cause && !self.rewritten.contains(&it.commit);
         let is_retry = estate.rejected.iter().any(|it| it.commit == run.commit && is_pushed(it));
         assert!(!(is_retry && is_pushed(run)), "a rejected commit is retried: {run:?}");
+        self.check_related(run);
         self.history(&run.id).base = self.estates[run.estate].applied;
     }
 
@@ -275,8 +354,9 @@ impl Oracle {
         let is_expected = self.setup.requires_approval(run.estate)
             || !run.is_full
             || run.is_requested
-            || self.may_hold
-            || !self.setup.stages.earlier(run.estate).is_empty();
+            || self.may_be_held(run.estate)
+            || self.has_own_approval(run)
+            || self.may_need_override(run);
         assert!(is_expected, "a run waits for an approval that it does not need: {run:?}");
         self.history(&run.id).presented.get_or_insert(now);
     }
@@ -344,10 +424,13 @@ impl Oracle {
             panic!("an approval was accepted although {objection}: {run:?}");
         }
         self.history(&run.id).is_approved = true;
+        self.history(&run.id).has_skipped_change |= self.skipped_change(run).is_some();
+        self.history(&run.id).approved = self.tick();
     }
 
     pub(super) fn may_have_approved(&mut self, run: &Run, who: Person) {
         self.history(&run.id).is_approved |= self.objection(run, who).is_none();
+        self.history(&run.id).approved = self.tick();
     }
 
     /// Neither merging nor retrying makes someone an author, unless the retry is a rollback.
@@ -358,6 +441,7 @@ impl Oracle {
         let may_be_author = run.has_cause || (run.is_requested && is_older);
         let is_innocent = who == APPROVER || (who == MERGER && !may_be_author);
         assert!(!is_innocent, "{who} is taken for an author: {run:?}");
+        self.check_involved(run, who);
     }
 
     /// A comment approves only the plans of its own pull request's merge that were shown before it. Each run comes with
@@ -407,12 +491,20 @@ impl Oracle {
         assert_ne!(who, PLANNER, "a rejection was accepted without the permission: {run:?}");
         self.count("rejections");
         self.history(&run.id).is_rejected = true;
-        self.handled(run);
+        self.declined(run, "rejected");
+        self.estates[run.estate].rejected.push(run.clone());
+    }
+
+    pub(super) fn cancelled(&mut self, run: &Run) {
+        self.count("cancellations");
+        self.history(&run.id).is_cancelled = true;
+        self.declined(run, "cancelled");
         self.estates[run.estate].rejected.push(run.clone());
     }
 
     pub(super) fn may_have_rejected(&mut self, run: &Run) {
         self.history(&run.id).may_be_rejected = true;
+        self.allow_hold(run.estate);
         self.estates[run.estate].rejected.push(run.clone());
     }
 
@@ -423,8 +515,10 @@ impl Oracle {
     pub(super) fn stopped(&mut self, run: &Run, was_applying: bool) {
         self.count(if was_applying { "stopped applies" } else { "cancelled runs" });
         self.history(&run.id).is_cancelled = !was_applying;
-        self.may_hold = true;
-        self.handled(run);
+        // A stop also holds the estates whose runs it blocks.
+        (0..ESTATES.len()).for_each(|estate| self.left_branch(estate));
+        self.declined(run, "stopped");
+        self.estates[run.estate].contents.is_destroyed |= run.is_destroy && was_applying;
         self.estates[run.estate].stopped.push(run.clone());
         self.estates[run.estate].was_stopped |= was_applying;
     }
@@ -470,7 +564,8 @@ impl Oracle {
         let is_waived = run.is_full
             && !is_rollback
             && !self.has_own_approval(run)
-            && ((!self.setup.requires_approval(run.estate) && !is_held) || is_reviewed);
+            && !is_held
+            && (!self.setup.requires_approval(run.estate) || is_reviewed);
         assert!(is_approved || is_waived, "a run is applied without a valid approval: {run:?}");
         if is_reviewed && !is_approved {
             let merge = self.last_merge(&self.host.lock(), run);
@@ -482,10 +577,23 @@ impl Oracle {
             (true, true) => "rollbacks",
             (true, false) => "full applies",
         });
-        self.may_hold |= is_labelled;
+        if is_labelled || run.is_destroy {
+            self.left_branch(run.estate);
+        }
+        if run.is_destroy {
+            self.count("destroys");
+            self.estates[run.estate].contents.is_destroyed = true;
+            self.undone_by(run, "destroyed");
+        }
         if run.is_full {
             self.check_stages(run, is_overridden);
-            self.check_holds(run, is_approved || run.is_requested);
+            self.check_renamed(run, is_approved || run.is_requested);
+            self.check_hold(run, is_approved);
+            self.end_hold(run);
+            // The rollback that follows a force push is at the head, and so ends its own hold.
+            if is_rollback && run.is_requested && !self.rewritten.contains(&run.commit) {
+                self.undone_by(run, "rolled back");
+            }
             self.record_apply(run, is_rollback);
             let estate = &mut self.estates[run.estate];
             (estate.applied, estate.is_submitted) = (run.commit, run.is_requested);
@@ -496,10 +604,15 @@ impl Oracle {
 
     /// Records a plan without changes. If it covers the whole estate, its commit counts as applied.
     pub(super) fn unchanged(&mut self, run: &Run) {
-        self.handled(run);
-        let estate = &mut self.estates[run.estate];
-        let is_older = self.host.lock().git.history(estate.applied).contains(&run.commit);
+        self.check_related(run);
+        let is_older = self.host.lock().git.contains(self.estates[run.estate].applied, run.commit);
+        if is_older && run.commit != self.estates[run.estate].applied {
+            self.left_branch(run.estate);
+        }
         if run.is_full {
+            self.end_hold(run);
+            self.record_inputs(run);
+            let estate = &mut self.estates[run.estate];
             estate.settled.insert(run.commit);
             estate.stopped.clear();
             estate.applied = if is_older { estate.applied } else { run.commit };

@@ -60,7 +60,7 @@ impl Team {
 
     fn announce_push(&mut self, pusher: Person, before: usize) -> usize {
         self.clock.advance(1);
-        self.oracle.pushed(before);
+        self.oracle.pushed(pusher, before, self.machine.ready().is_empty());
         self.emit(Event::Push { pusher, before, after: self.head() })
     }
 
@@ -187,6 +187,7 @@ impl Team {
         verb: &str,
         overrides: bool,
     ) -> Option<Result<Value, ApiError>> {
+        self.clock.advance(1);
         let digest = &run.plan.as_ref().unwrap().plan_digest;
         let body = json!({"estate": run.estate, "plan_digest": digest, "override": overrides});
         let response = self.post(who, &format!("/runs/{}/{verb}", run.run), &body);
@@ -214,9 +215,24 @@ impl Team {
             Some(Err(ApiError::Approval(ApprovalError::OwnChange { .. }))) => {
                 self.oracle.refused_as_author(&run, who);
             }
+            Some(Err(ApiError::NeedsOverride { .. })) => self.oracle.refused_without_override(&run),
             Some(Err(_)) => {}
         }
         matches!(response, Some(Ok(_)))
+    }
+
+    /// Cancels a run that has been fetched, and repeats the request until `api` responds.
+    pub(super) fn cancel(&mut self, run: &RunReference, who: Person) {
+        if self.state(run).status.is_final() {
+            return;
+        }
+        self.clock.advance(1);
+        let (path, body) = (format!("/runs/{}/cancel", run.run), json!({"estate": run.estate}));
+        let response = std::iter::repeat_with(|| self.post(who, &path, &body)).flatten().next();
+        self.note(format!("{who} cancels {}: {response:?}", run.run));
+        if response.unwrap().is_ok() {
+            self.oracle.cancelled(&self.describe(run));
+        }
     }
 
     /// Returns whether the API has accepted the rejection.

@@ -1,7 +1,7 @@
 //! Rollouts that are approved once, and commits that are promoted through stages.
 
 use super::git::{BROKEN, Commit, ESTATES, GUARDED, OPEN, Person, REVIEWED, Tree, sha};
-use super::machine::{Next, Stage};
+use super::machine::Stage;
 use super::people::Method;
 use super::{APPROVER, Faults, MERGER, PLANNER, STACK, Stages, Team, process};
 use engine_model::environment::identifiers::Principal;
@@ -387,26 +387,14 @@ fn a_stage_waits_for_an_earlier_commit_but_not_for_a_later_one() {
 }
 
 #[test]
-fn a_lost_delivery_does_not_open_a_stage() {
+fn a_later_stage_waits_for_the_earlier_stage_s_run_of_a_lost_push() {
     scenario(TWO_STAGES, |team| {
         team.push("ada", "ada", team.changing(&[GUARDED, OPEN], 3));
         let push = team.push("ada", "ada", team.with(OPEN, 1, 4));
-        team.deliver(push);
-        // The deployment has not yet looked for the lost push.
-        team.slow = team
-            .machine
-            .ready()
-            .into_iter()
-            .find(|(_, next)| matches!(next, Next::Reconcile(_)))
-            .map(|it| it.0);
-        assert!(team.slow.is_some());
-        team.work();
+        team.handle(push);
         assert_eq!(team.inputs(OPEN), [2, 2]);
-        assert!(!team.approve(&team.only_waiting(), APPROVER));
-        team.slow = None;
-        team.work();
-        assert!(team.approve(&team.waiting_of(GUARDED), APPROVER));
-        team.work();
+        assert_eq!(team.member(team.head(), OPEN)["waits_for"], "stage s0");
+        team.approve_only();
         assert_eq!(team.inputs(OPEN), [3, 4]);
     });
 }

@@ -53,6 +53,19 @@ impl Team {
         run
     }
 
+    /// Approves the only waiting run, without an override.
+    pub(super) fn approve_only(&mut self) {
+        self.approve_despite(&[], APPROVER);
+    }
+
+    /// Rejects the only waiting run, and returns it.
+    pub(super) fn reject_only(&mut self) -> RunReference {
+        let run = self.only_waiting();
+        assert!(self.reject(&run, APPROVER));
+        self.work();
+        run
+    }
+
     /// Checks that the authors cannot approve the waiting run, and has `approver` apply it.
     fn approve_despite(&mut self, authors: &[Person], approver: Person) {
         let run = self.only_waiting();
@@ -419,14 +432,14 @@ fn each_pull_request_of_a_merge_queue_approves_the_estate_that_it_has_changed() 
 }
 
 #[test]
-fn the_author_of_a_later_pull_request_in_a_merge_queue_cannot_review_an_earlier_one() {
+fn the_author_of_another_estate_s_pull_request_in_a_merge_queue_can_review() {
     scenario(REVIEWED, |team| {
         let base = team.head();
         let first = team.reviewed(Commit::new(base, team.with(REVIEWED, 0, 3), "ada"), "bob");
         let (last, _) = team.open("bob", Commit::new(base, team.with(OPEN, 0, 5), "bob"));
         let push = team.merge(&[first, last], MERGER, Method::Squash, 0);
         team.handle(push);
-        team.approve_despite(&["ada", "bob"], MERGER);
+        assert_eq!((team.waiting(), team.inputs(REVIEWED)), (vec![], [3, 2]));
     });
 }
 

@@ -3,10 +3,12 @@
 //! `TEAM_SEEDS=FIRST..END` runs other seeds.
 
 mod actions;
+mod decisions;
+mod monorepo;
 mod openings;
 
 use super::files::{Layout, Place};
-use super::git::{ESTATES, GUARDED, OPEN, REVIEWED};
+use super::git::{Commit, ESTATES, GUARDED, OPEN, REVIEWED};
 use super::machine::Stage;
 use super::{Faults, STACK, Setup, Stages, Team};
 use run_model::deployment::HostKind;
@@ -26,24 +28,30 @@ const MOST_CHECKS: usize = 4;
 const REQUIRED: &[&str] = &[
     "GitHub",
     "GitLab",
+    "a shared directory",
     "applies after a rename",
     "applies by early approval",
     "applies by review",
     "applies of an added estate",
     "approvals in comments",
-    "automatic runs that a rollback holds",
     "behind: blocked",
     "behind: broken",
     "behind: rolled back",
+    "cancellations",
+    "destroys",
     "force pushes that are undone",
+    "held runs that are approved",
     "no required approvals",
     "overrides of a change that was taken back",
+    "pushes of many commits",
+    "pushes of many files",
     "pushes outside a root module",
     "pushes to a lagging host",
     "rejections",
     "retries",
     "steps that outlast their retries",
     "stopped applies",
+    "unrelated edits of plumb.toml",
 ];
 
 impl Team {
@@ -59,15 +67,27 @@ impl Team {
             _ => (HostKind::GitLab, "GitLab"),
         };
         let (estates, has_approvals) = (vec![GUARDED, REVIEWED, OPEN], !seed.is_multiple_of(3));
-        let setup = Setup { host, estates, stages, is_combined: seed % 4 < 2, has_approvals };
+        let has_shared_directory = matches!(seed % 7, 1 | 4);
+        let setup = Setup {
+            host,
+            estates,
+            stages,
+            is_combined: seed % 4 < 2,
+            has_approvals,
+            has_shared_directory,
+        };
         // Neighbouring seeds would otherwise begin with similar choices.
         let mut team = Team::with_setup(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15), setup);
         team.oracle.count(host_name);
         if !has_approvals {
             team.oracle.count("no required approvals");
         }
+        if has_shared_directory {
+            team.oracle.count("a shared directory");
+        }
         let places = match team.pick(5) {
             0 | 1 => [Place::MainFile; 3],
+            _ if has_shared_directory => [Place::SharedFile; 3],
             2 => [Place::SharedFile, team.any_place(), Place::SharedFile],
             _ => [(); 3].map(|()| team.any_place()),
         };
@@ -75,6 +95,7 @@ impl Team {
             if stages.own_approval { REVIEWED } else { team.one_of(&[REVIEWED, OPEN, OPEN]) };
         let (is_chained, reads_upstream) =
             team.one_of(&[(false, false), (true, false), (true, true), (true, true)]);
+        let reads_upstream = reads_upstream && !has_shared_directory;
         team.note(format!(
             "{:?}, {places:?}; estate {downstream} is chained: {is_chained}, reads: {reads_upstream}",
             team.oracle.setup
@@ -115,18 +136,22 @@ impl Team {
         }
         (0..ESTATES.len()).for_each(|estate| self.check_converged(estate));
         self.oracle.check_comments();
+        self.oracle.rested();
     }
 
     /// Whatever has happened before, a push that changes everything reaches every estate.
     fn check_recovers(&mut self) {
-        let tree = [[1_000; 2]; 3];
+        let tree = [[100_000; 2]; 3];
         // This costs as much as two actions, so most seeds that have converged omit it.
         let has_head =
             |it: usize| self.oracle.has_records(it) && self.inputs(it) == self.tree()[it];
         if (0..ESTATES.len()).all(has_head) && self.pick(4) > 0 {
             return;
         }
-        self.push_own("ada", tree);
+        let layout = Some(Layout { generated_files: 0, ..self.layout() });
+        let commit = self.commit(Commit { layout, ..Commit::new(self.head(), tree, "ada") });
+        let push = self.move_branch("ada", commit);
+        self.handle(push);
         self.settle();
         let real = [GUARDED, REVIEWED, OPEN].map(|estate| self.inputs(estate));
         assert_eq!(real, tree, "the last push has not reached every estate");

@@ -1,10 +1,33 @@
-//! When a commit that an earlier stage has skipped passes with a later one.
+//! When a push that an earlier stage has missed needs an override, and what ends that need.
 
-use super::git::{Commit, GUARDED, OPEN};
+use super::files::{Layout, Place};
+use super::git::{BROKEN, Commit, GUARDED, OPEN, REVIEWED, Tree, sha};
 use super::rollouts::{TWO_STAGES, scenario};
-use super::{APPROVER, Team};
+use super::{APPROVER, MERGER, PLANNER, Stages, Team};
+use serde_json::json;
 
 impl Team {
+    /// Pushes a commit that has the earlier stage's second input in `place`.
+    fn push_with_place(&mut self, tree: Tree, place: Place) {
+        let mut layout = Layout::default();
+        layout.places[GUARDED] = place;
+        let commit = Commit { layout: Some(layout), ..Commit::new(self.head(), tree, "ada") };
+        let push = self.move_branch("ada", self.commit(commit));
+        self.handle(push);
+    }
+
+    /// Changes both stages, and takes the change back in the earlier one before that applies it.
+    fn skip_change(&mut self) {
+        self.change("ada", &[GUARDED, OPEN], 3);
+        self.change("ada", &[GUARDED], 2);
+        assert!(!self.approve(&self.only_waiting(), APPROVER));
+    }
+
+    /// Checks that the later stage has applied its branch, and that no run waits.
+    fn check_continued(&self) {
+        assert_eq!((self.waiting(), self.inputs(OPEN)), (vec![], self.tree()[OPEN]));
+    }
+
     /// Checks that the later stage has not applied its branch, and does so only with an override.
     fn override_skipped(&mut self) {
         assert_ne!(self.inputs(OPEN), self.tree()[OPEN]);
@@ -36,13 +59,13 @@ fn a_superseded_change_that_is_taken_back_in_the_earlier_stage_needs_an_override
 }
 
 #[test]
-fn a_change_that_its_own_push_takes_back_in_the_earlier_stage_needs_an_override() {
+fn a_change_that_its_own_push_takes_back_in_the_earlier_stage_needs_no_override() {
     scenario(TWO_STAGES, |team| {
         let both = team.commit(Commit::new(team.head(), team.changing(&[GUARDED, OPEN], 3), "ada"));
         let last = team.commit(Commit::new(both, team.changing(&[OPEN], 3), "ada"));
         let push = team.move_branch("ada", last);
         team.handle(push);
-        team.override_skipped();
+        team.check_continued();
     });
 }
 
@@ -61,5 +84,133 @@ fn a_skipped_commit_passes_with_a_later_one_for_both_stages() {
         team.change("ada", &[OPEN], 5);
         team.change("ada", &[GUARDED], 4);
         assert_eq!((team.waiting(), team.inputs(OPEN)), (vec![], [5, 2]));
+    });
+}
+
+#[test]
+fn a_push_passes_if_the_earlier_stage_has_nothing_to_do_or_applies_it_on_a_retry() {
+    scenario(TWO_STAGES, |team| {
+        team.push_with_place(team.changing(&[OPEN], 3), Place::SecondFile);
+        team.check_continued();
+        team.change("ada", &[GUARDED, OPEN], 4);
+        let rejected = team.reject_only();
+        team.retry(&rejected, MERGER);
+        team.work();
+        team.approve_only();
+        team.check_continued();
+    });
+}
+
+#[test]
+fn a_missed_push_passes_with_a_later_commit_that_leaves_its_files_unchanged() {
+    scenario(TWO_STAGES, |team| {
+        team.push_with_place(team.tree(), Place::SecondFile);
+        for (input, is_rejected) in [(3, true), (4, false)] {
+            team.change("ada", &[GUARDED, OPEN], input);
+            if is_rejected {
+                team.reject_only();
+            }
+            team.push_own("bob", team.with(GUARDED, 1, input));
+            team.approve_only();
+            team.check_continued();
+        }
+    });
+}
+
+#[test]
+fn a_failed_push_that_is_fixed_for_the_earlier_stage_alone_needs_an_override() {
+    scenario(TWO_STAGES, |team| {
+        let mut tree = team.changing(&[OPEN], 3);
+        tree[GUARDED][0] = BROKEN;
+        team.push_own("ada", tree);
+        team.change("ada", &[GUARDED], 3);
+        team.approve_only();
+        team.override_skipped();
+    });
+}
+
+#[test]
+fn a_missed_push_needs_an_override_if_the_earlier_stage_stops_using_its_file() {
+    scenario(TWO_STAGES, |team| {
+        let mut layout = Layout::default();
+        (layout.places[GUARDED], layout.places[OPEN]) = (Place::SharedFile, Place::SharedFile);
+        let mut tree = team.tree();
+        for (place, inputs) in
+            [(Place::SharedFile, (2, 2)), (Place::SharedFile, (3, 3)), (Place::MainFile, (4, 3))]
+        {
+            layout.places[GUARDED] = place;
+            (tree[GUARDED][1], tree[OPEN][1]) = inputs;
+            let commit = Commit { layout: Some(layout), ..Commit::new(team.head(), tree, "ada") };
+            let push = team.move_branch("ada", team.commit(commit));
+            team.handle(push);
+        }
+        team.approve_only();
+        team.override_skipped();
+    });
+}
+
+#[test]
+fn a_push_that_the_earlier_stage_has_rolled_back_and_reverted_needs_an_override() {
+    scenario(Stages { own_approval: true, ..TWO_STAGES }, |team| {
+        let before = team.head();
+        team.change("ada", &[GUARDED, OPEN], 3);
+        team.approve_only();
+        team.submit(PLANNER, GUARDED, json!({"commit": sha(before)}));
+        team.work();
+        assert!(team.approve(&team.waiting_of(GUARDED), APPROVER));
+        team.work();
+        team.change("ada", &[GUARDED], 2);
+        team.push_own("bob", team.with(OPEN, 1, 4));
+        assert!(!team.approve(&team.only_waiting(), APPROVER));
+        team.settle();
+        team.check_continued();
+    });
+}
+
+#[test]
+fn the_need_for_an_override_outlasts_later_pushes_and_ends_with_an_override() {
+    scenario(TWO_STAGES, |team| {
+        team.skip_change();
+        team.push_own("bob", team.with(OPEN, 1, 4));
+        team.override_skipped();
+        team.change("ada", &[OPEN], 5);
+        team.check_continued();
+    });
+}
+
+#[test]
+fn the_need_for_an_override_ends_with_the_later_estate_s_own_empty_plan() {
+    scenario(TWO_STAGES, |team| {
+        team.skip_change();
+        team.change("ada", &[OPEN], 2);
+        team.change("ada", &[OPEN], 5);
+        team.check_continued();
+    });
+}
+
+#[test]
+fn the_need_for_an_override_ends_when_the_earlier_stage_applies_the_change_after_all() {
+    scenario(TWO_STAGES, |team| {
+        team.skip_change();
+        team.change("ada", &[GUARDED], 3);
+        assert!(team.approve(&team.waiting_of(GUARDED), APPROVER));
+        team.work();
+        team.check_continued();
+    });
+}
+
+#[test]
+fn a_removed_estate_no_longer_blocks_a_later_stage() {
+    scenario(Stages { estates: &[&[GUARDED, REVIEWED], &[OPEN]], own_approval: false }, |team| {
+        let blocked = team.change("ada", &[REVIEWED, OPEN], 3);
+        team.reject_only();
+        assert_eq!(team.member(blocked, OPEN)["run"]["code"], "blocked");
+        team.oracle.setup.estates.retain(|estate| *estate != REVIEWED);
+        team.oracle.setup.stages = TWO_STAGES;
+        team.upload_settings();
+        team.clock.advance(5 * 60);
+        team.schedule();
+        team.work();
+        team.check_continued();
     });
 }

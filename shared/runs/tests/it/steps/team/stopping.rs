@@ -33,6 +33,7 @@ impl Team {
 
     /// Repeats the request until `api` responds.
     pub(super) fn stop(&mut self, run: &RunReference, who: Person) {
+        self.clock.advance(1);
         let (path, body) = (format!("/runs/{}/stop", run.run), json!({"estate": run.estate}));
         let response = std::iter::repeat_with(|| self.post(who, &path, &body)).flatten().next();
         let decision = response.unwrap().unwrap()["decision"].as_str().unwrap().to_owned();
@@ -104,7 +105,6 @@ fn after_a_stop_neither_a_queued_request_nor_a_retry_of_a_reverted_commit_contin
         team.slow = Some(run.run.to_string());
         team.submit(PLANNER, OPEN, json!({"ref": "main"}));
         team.work();
-        team.clock.advance(1);
         team.stop(&run, PLANNER);
         team.slow = None;
         team.work();

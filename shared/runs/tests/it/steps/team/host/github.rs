@@ -2,21 +2,41 @@
 
 use super::super::git::{position, sha};
 use super::super::machine::SECRET;
+use super::objects::blob_id;
+use super::query::Query;
 use super::{Event, Hosted, Review, Verdict, address, found, number, status};
 use crate::api::webhooks::{delivery, signature};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
 use engine_model::environment::clock::moment;
 use http::{Request, Response};
 use run_api::ApiRequest;
 use serde_json::{Value, json};
 
+/// The most files in a comparison. Paging shows no more, and nothing says that some are missing.
+const MOST_FILES: usize = 300;
+/// The most commits in a comparison without paging.
+const MOST_COMMITS: usize = 250;
+const DEFAULT_PAGE: usize = 30;
+
 pub(super) fn respond(hosted: &mut Hosted, request: &Request<Bytes>, now: i64) -> Response<Bytes> {
     let path = request.uri().path().strip_prefix("/repos/acme/infra/").unwrap();
     let path: Vec<&str> = path.split('/').collect();
     let sent: Value = serde_json::from_slice(request.body()).unwrap_or_default();
+    let query = Query::of(request);
     match (request.method().as_str(), &*path) {
         ("GET", ["tarball", commit]) => Response::new(hosted.git.archive(position(commit))),
-        ("GET", ["git", "trees", _]) => status(404),
+        ("GET", ["git", "trees", commit]) => {
+            let files = Vec::from_iter(hosted.git.files(position(commit)));
+            let tree = hosted.tree_entries(&files, "sha");
+            found(&json!({"sha": commit, "tree": tree, "truncated": false}))
+        }
+        ("GET", ["git", "blobs", id]) => blob(request, hosted.blobs.get(*id).cloned()),
+        ("GET", ["contents", path @ ..]) => {
+            blob(request, hosted.file(query.commit("ref"), &path.join("/")))
+        }
+        ("GET", ["compare", range]) => found(&comparison(hosted, range, &query)),
+        ("GET", ["commits"] | ["commits", _]) => status(404),
         ("GET", path) => found(&read(hosted, path, now)),
         ("POST", ["statuses", it]) => hosted.set_status(it, &sent["context"], &sent["state"]),
         ("POST", ["issues", it, "comments"]) => hosted.add_comment(number(it), &sent, now),
@@ -30,8 +50,11 @@ fn read(hosted: &Hosted, path: &[&str], now: i64) -> Value {
         ["git", "ref", "heads", "main"] => {
             json!({"object": {"type": "commit", "sha": hosted.reported_head()}})
         }
-        ["git", "commits", _] => json!({"message": "Edit"}),
-        ["compare", range] => comparison(hosted, range),
+        ["git", "commits", it] => json!({
+            "sha": it, "message": hosted.message(position(it)), "tree": {"sha": it},
+            "author": {"email": address(hosted.git.commits[position(it)].author)},
+            "parents": parents(hosted, position(it)),
+        }),
         ["commits", commit, "pulls"] => {
             let request = hosted.pull_request_of(commit, now);
             request.into_iter().map(|it| pull_request(hosted, it)).collect()
@@ -46,6 +69,21 @@ fn read(hosted: &Hosted, path: &[&str], now: i64) -> Value {
             .collect(),
         _ => panic!("GitHub does not serve GET {path:?}"),
     }
+}
+
+fn blob(request: &Request<Bytes>, content: Option<String>) -> Response<Bytes> {
+    let Some(content) = content else { return status(404) };
+    if request.headers().get("accept").is_some_and(|it| it.to_str().unwrap().contains("raw")) {
+        return Response::new(content.into());
+    }
+    found(&json!({
+        "type": "file", "sha": blob_id(&content), "size": content.len(),
+        "encoding": "base64", "content": BASE64_STANDARD.encode(&content),
+    }))
+}
+
+fn parents(hosted: &Hosted, commit: usize) -> Value {
+    hosted.git.commits[commit].parent.iter().map(|it| json!({"sha": sha(*it)})).collect()
 }
 
 fn state(hosted: &Hosted, number: usize) -> &'static str {
@@ -67,24 +105,31 @@ fn pull_request(hosted: &Hosted, number: usize) -> Value {
 
 fn commits(hosted: &Hosted, commits: &[usize]) -> Value {
     let describe = |commit: &usize| {
-        let (author, parent) = (hosted.git.commits[*commit].author, hosted.git.parent(*commit));
+        let author = hosted.git.commits[*commit].author;
         json!({
-            "sha": sha(*commit), "author": {"login": author}, "parents": [{"sha": sha(parent)}],
+            "sha": sha(*commit), "author": {"login": author}, "parents": parents(hosted, *commit),
             "commit": {"author": {"email": address(author)}, "message": hosted.message(*commit)},
         })
     };
     commits.iter().map(describe).collect()
 }
 
-fn comparison(hosted: &Hosted, range: &str) -> Value {
+fn comparison(hosted: &Hosted, range: &str, query: &Query) -> Value {
     let (git, (base, head)) = (&hosted.git, range.split_once("...").unwrap());
     let (base, head) = (position(base), position(head));
     let (added, removed) = (git.added(base, head), git.added(head, base));
-    let files = git.diff(base, head).paths().into_iter().map(|name| json!({"filename": name}));
+    let listed = if query.get("page").or(query.get("per_page")).is_some() {
+        query.page(&added, DEFAULT_PAGE).0
+    } else {
+        &added[added.len().saturating_sub(MOST_COMMITS)..]
+    };
+    let files = (git.diff(base, head).statuses().into_iter())
+        .take(if query.page_number() == 1 { MOST_FILES } else { 0 })
+        .map(|(name, status)| json!({"filename": name, "status": status}));
     json!({
-        "ahead_by": added.len(), "behind_by": removed.len(),
+        "ahead_by": added.len(), "behind_by": removed.len(), "total_commits": added.len(),
         "merge_base_commit": {"sha": sha(git.merge_base(base, head))},
-        "commits": commits(hosted, &added), "files": files.collect::<Value>(),
+        "commits": commits(hosted, listed), "files": files.collect::<Value>(),
     })
 }
 

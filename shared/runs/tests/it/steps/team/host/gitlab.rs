@@ -2,6 +2,7 @@
 
 use super::super::git::{position, sha};
 use super::super::machine::SECRET;
+use super::query::Query;
 use super::{Event, Hosted, Review, Verdict, address, found, number, status};
 use bytes::Bytes;
 use engine_model::environment::clock::moment;
@@ -13,6 +14,11 @@ use std::collections::BTreeMap;
 const PAGE: &str = "https://gitlab.com/acme/infra";
 /// The notes that GitLab writes have IDs from this one on.
 const FIRST_SYSTEM_NOTE: usize = 1_000;
+/// The most files in a comparison. This instance has a low limit, because files slow down runs.
+const MOST_FILES: usize = 300;
+/// A push's webhook lists only its newest commits.
+const MOST_PUSHED_COMMITS: usize = 20;
+const DEFAULT_PAGE: usize = 20;
 
 pub(super) fn respond(hosted: &mut Hosted, request: &Request<Bytes>, now: i64) -> Response<Bytes> {
     let uri = request.uri();
@@ -21,17 +27,19 @@ pub(super) fn respond(hosted: &mut Hosted, request: &Request<Bytes>, now: i64) -
     }
     let path = uri.path().strip_prefix("/api/v4/projects/acme%2Finfra/").unwrap();
     let path: Vec<&str> = path.split('/').collect();
-    let pairs = uri.query().unwrap_or_default().split('&');
-    let query: BTreeMap<&str, &str> = pairs.filter_map(|pair| pair.split_once('=')).collect();
+    let query = Query::of(request);
     let sent: Value = serde_json::from_slice(request.body()).unwrap_or_default();
     match (request.method().as_str(), &*path) {
         ("GET", ["repository", "archive.tar.gz"]) => {
-            Response::new(hosted.git.archive(position(query["sha"])))
+            Response::new(hosted.git.archive(query.commit("sha")))
         }
-        ("GET", ["repository", "tree"]) => status(404),
-        ("GET", ["repository", "compare"]) => {
-            found(&comparison(hosted, position(query["from"]), position(query["to"])))
+        ("GET", ["repository", "tree"]) => tree(hosted, &query),
+        ("GET", ["repository", "blobs", id, "raw"]) => raw(hosted.blobs.get(*id).cloned()),
+        ("GET", ["repository", "files", path, "raw"]) => {
+            raw(hosted.file(query.commit("ref"), path))
         }
+        ("GET", ["repository", "compare"]) => found(&comparison(hosted, &query)),
+        ("GET", ["repository", "commits"] | ["repository", "commits", _, "diff"]) => status(404),
         ("GET", ["merge_requests", _, "merge_ref"]) => status(400),
         ("GET", path) => found(&read(hosted, path, now)),
         ("POST", ["statuses", it]) => hosted.set_status(it, &sent["name"], &sent["state"]),
@@ -45,7 +53,7 @@ fn read(hosted: &Hosted, path: &[&str], now: i64) -> Value {
     match *path {
         ["pipelines"] => json!([]),
         ["repository", "branches", "main"] => json!({"commit": {"id": hosted.reported_head()}}),
-        ["repository", "commits", _] => json!({"message": "Edit"}),
+        ["repository", "commits", it] => commit(hosted, position(it)),
         ["repository", "commits", commit, "merge_requests"] => {
             let request = hosted.pull_request_of(commit, now);
             request.into_iter().map(|it| merge_request(hosted, it)).collect()
@@ -59,6 +67,21 @@ fn read(hosted: &Hosted, path: &[&str], now: i64) -> Value {
         ["merge_requests", it, "notes"] => notes(hosted, number(it)),
         _ => panic!("GitLab does not serve GET {path:?}"),
     }
+}
+
+fn tree(hosted: &mut Hosted, query: &Query) -> Response<Bytes> {
+    let files = Vec::from_iter(hosted.git.files(query.commit("ref")));
+    let (page, has_more) = query.page(&files, DEFAULT_PAGE);
+    let mut response = found(&hosted.tree_entries(page, "id"));
+    if has_more {
+        let link = format!("<{PAGE}?page_token={}>; rel=\"next\"", query.page_number() + 1);
+        response.headers_mut().insert("link", link.parse().unwrap());
+    }
+    response
+}
+
+fn raw(content: Option<String>) -> Response<Bytes> {
+    content.map_or_else(|| status(404), |content| Response::new(content.into()))
 }
 
 fn merge_request(hosted: &Hosted, number: usize) -> Value {
@@ -77,16 +100,22 @@ fn merge_request(hosted: &Hosted, number: usize) -> Value {
 fn commit(hosted: &Hosted, commit: usize) -> Value {
     json!({
         "id": sha(commit), "author_email": address(hosted.git.commits[commit].author),
-        "message": hosted.message(commit), "parent_ids": [sha(hosted.git.parent(commit))],
+        "message": hosted.message(commit),
+        "parent_ids": hosted.git.commits[commit].parent.map(sha).as_slice(),
     })
 }
 
-fn comparison(hosted: &Hosted, base: usize, head: usize) -> Value {
-    let commits = hosted.git.added(base, head).into_iter().map(|it| commit(hosted, it));
-    let paths = hosted.git.diff(base, head).paths().into_iter();
+/// Lists every commit. `compare_timeout` says that files are missing.
+fn comparison(hosted: &Hosted, query: &Query) -> Value {
+    let (git, base, head) = (&hosted.git, query.commit("from"), query.commit("to"));
+    let commits: Value = git.added(base, head).into_iter().map(|it| commit(hosted, it)).collect();
+    let is_straight = query.get("straight") == Some("true");
+    let diff = if is_straight { git.straight_diff(base, head) } else { git.diff(base, head) };
+    let files = diff.statuses();
+    let diffs = files.keys().take(MOST_FILES).map(|it| json!({"old_path": it, "new_path": it}));
     json!({
-        "commits": commits.collect::<Value>(), "compare_timeout": false,
-        "diffs": paths.map(|it| json!({"old_path": it, "new_path": it})).collect::<Value>(),
+        "commits": commits, "diffs": diffs.collect::<Value>(),
+        "compare_timeout": files.len() > MOST_FILES,
     })
 }
 
@@ -132,10 +161,12 @@ pub(super) fn webhook(hosted: &Hosted, event: &Event, id: usize) -> ApiRequest {
                     "added": diff.added, "modified": diff.modified, "removed": diff.removed,
                 })
             };
+            let added = git.added(*before, *after);
+            let listed = &added[added.len().saturating_sub(MOST_PUSHED_COMMITS)..];
             let payload = json!({
                 "ref": "refs/heads/main", "before": sha(*before), "after": sha(*after),
-                "user_username": pusher,
-                "commits": git.added(*before, *after).into_iter().map(describe).collect::<Value>(),
+                "user_username": pusher, "total_commits_count": added.len(),
+                "commits": listed.iter().copied().map(describe).collect::<Value>(),
             });
             ("Push Hook", payload)
         }

@@ -40,7 +40,7 @@ impl Team {
     }
 
     /// The branch's content with a new value for one input.
-    fn with_new_input(&self, estate: usize, resource: usize) -> Tree {
+    pub(super) fn with_new_input(&self, estate: usize, resource: usize) -> Tree {
         let mut tree = self.tree();
         self.layout().set(&mut tree, estate, resource, self.new_input());
         tree
@@ -48,14 +48,15 @@ impl Team {
 
     /// Changes an input of an estate to a new number, or breaks the estate. The next edit repairs it. With stages, most edits
     /// change every estate.
-    fn edit(&self, tree: Tree, estate: usize) -> Tree {
-        match !self.oracle.setup.stages.estates.is_empty() && self.pick(3) > 0 {
-            true => (0..ESTATES.len()).fold(tree, |tree, estate| self.edit_one(tree, estate)),
-            false => self.edit_one(tree, estate),
+    pub(super) fn edit(&self, tree: Tree, estate: usize) -> Tree {
+        if !self.oracle.setup.stages.estates.is_empty() && self.pick(3) > 0 {
+            (0..ESTATES.len()).fold(tree, |tree, estate| self.edit_one(tree, estate))
+        } else {
+            self.edit_one(tree, estate)
         }
     }
 
-    fn edit_one(&self, mut tree: Tree, estate: usize) -> Tree {
+    pub(super) fn edit_one(&self, mut tree: Tree, estate: usize) -> Tree {
         let broken = tree[estate].iter().position(|input| *input == BROKEN);
         let resource = broken.unwrap_or_else(|| self.pick(2));
         let input = if self.pick(12) == 0 { BROKEN } else { self.new_input() };
@@ -73,7 +74,7 @@ impl Team {
     }
 
     /// Delivers an event, unless it is lost for now.
-    fn send(&mut self, event: usize) {
+    pub(super) fn send(&mut self, event: usize) {
         if !self.fails(5) {
             self.deliver(event);
         }
@@ -166,7 +167,7 @@ impl Team {
         self.send(event);
     }
 
-    fn push_directly(&mut self, tree: Tree) {
+    pub(super) fn push_directly(&mut self, tree: Tree) {
         let (before, places) = (self.tree(), self.layout().places);
         let is_outside = |it: usize| !matches!(places[it], Place::MainFile | Place::SecondFile);
         let changes_only_outside = |it: usize| {
@@ -224,7 +225,7 @@ impl Team {
     /// Moves an estate's second input to another file, and changes it there, often before the move is planned.
     fn move_file(&mut self, estate: usize) {
         let mut layout = self.layout();
-        if layout.places[estate] != Place::SharedFile {
+        if layout.places[estate] != Place::SharedFile && !self.oracle.setup.has_shared_directory {
             layout.places[estate] = self.any_place();
             self.oracle.count("moved files");
             self.rearrange(layout);
@@ -235,6 +236,10 @@ impl Team {
 
     /// Renames an estate in the deployment's settings and in the repository. It keeps its directory.
     fn rename(&mut self, estate: usize) {
+        // An estate without records has nothing that a rename could create twice.
+        if !self.oracle.has_records(estate) {
+            return;
+        }
         self.names.0[estate] += 1;
         self.note(format!("estate {estate} is renamed"));
         self.upload_settings();
@@ -293,25 +298,12 @@ impl Team {
     }
 
     /// Approves every run until none waits, except for overrides.
-    fn approve_all(&mut self) {
+    pub(super) fn approve_all(&mut self) {
         self.work();
         while (self.waiting().iter())
             .any(|run| self.is_deployed(run) && self.approve(run, APPROVER))
         {
             self.work();
-        }
-    }
-
-    /// Applies a change and rolls it back. A colleague may then change the estate upstream.
-    pub(super) fn roll_back_change(&mut self, estate: usize) {
-        let before = self.head();
-        self.push_directly(self.with_new_input(estate, self.pick(2)));
-        self.approve_all();
-        self.submit(PLANNER, estate, json!({"commit": sha(before)}));
-        self.approve_all();
-        if estate != GUARDED && self.pick(4) > 0 {
-            self.push_directly(self.with_new_input(GUARDED, 0));
-            self.pass_time(20);
         }
     }
 
@@ -358,14 +350,14 @@ impl Team {
         let has_stages = !self.oracle.setup.stages.estates.is_empty();
         let requester = self.one_of(&[PLANNER, self.one_of(&DEVELOPERS)]);
         let note = ["terraform_data.note"];
-        match self.pick(if has_stages { 38 } else { 34 }) {
+        match self.pick(if has_stages { 55 } else { 48 }) {
             0..=2 => self.push_directly(self.edit(self.tree(), estate)),
             3 | 4 => self.revert_during_apply(self.one_of(&[estate, OPEN])),
             5 => {
                 let reverted = self.host.lock().git.tree(history[1]);
                 self.push_directly(reverted);
             }
-            6 => self.push_directly(self.tree()),
+            6 | 34..=37 => self.push_unrelated(),
             7..=10 => {
                 let number = self.propose();
                 self.land(&[number]);
@@ -393,6 +385,10 @@ impl Team {
             31 | 32 => self.move_file(estate),
             // Another estate may read the outputs of `guarded`, and could not be planned without them.
             33 => self.rename(self.one_of(&[REVIEWED, OPEN, OPEN])),
+            38..=41 => self.push_several(estate),
+            42..=44 => self.decline_change(estate),
+            45..=47 => self.destroy(self.one_of(&[REVIEWED, OPEN, OPEN]), requester),
+            48..=50 => self.roll_back_first_stage(),
             _ => self.revert_in_first_stage(),
         }
     }

@@ -1,0 +1,109 @@
+//! Only a person ends what a person has decided, and an estate is not held without a reason.
+
+use super::super::git::Inputs;
+use super::{Moment, Oracle, Run};
+use std::collections::BTreeSet;
+
+/// A decision that is sure to hold an estate.
+struct Decision {
+    verb: &'static str,
+    /// A request or an approval from before this moment does not overrule it.
+    made: Moment,
+    /// It does not affect a run that was allowed to plan before this moment.
+    effective: Moment,
+    /// The estate's inputs at each commit that may have counted as the head since.
+    heads: BTreeSet<Inputs>,
+}
+
+#[derive(Default)]
+pub(super) struct Holds {
+    decision: Option<Decision>,
+    /// The last event that may have placed a hold, unless that hold is sure to have ended.
+    possible_since: Option<Moment>,
+    /// The start of the last run that has applied the head, or has found nothing to do there.
+    head_settled: Moment,
+}
+
+impl Holds {
+    pub(super) fn pushed(&mut self, inputs: Inputs) {
+        if let Some(decision) = &mut self.decision {
+            decision.heads.insert(inputs);
+        }
+    }
+}
+
+impl Oracle {
+    /// Something has happened that may hold an estate.
+    pub(in super::super) fn allow_hold(&mut self, estate: usize) {
+        self.estates[estate].holds.possible_since = Some(self.tick());
+    }
+
+    pub(super) fn may_be_held(&self, estate: usize) -> bool {
+        self.estates[estate].holds.possible_since.is_some()
+    }
+
+    /// Every execution waits or has ended, so the deployment has recorded the end of each hold.
+    pub(in super::super) fn rested(&mut self) {
+        for holds in self.estates.iter_mut().map(|it| &mut it.holds) {
+            let settled = holds.head_settled;
+            holds.possible_since.take_if(|since| *since < settled);
+        }
+    }
+
+    /// A person has rejected, cancelled or stopped a run.
+    pub(super) fn declined(&mut self, run: &Run, verb: &'static str) {
+        self.allow_hold(run.estate);
+        let git = &self.host.lock().git;
+        let history = &mut self.estates[run.estate];
+        let applies_branch = run.is_full
+            && (!run.is_requested || run.commit == git.head)
+            && !self.rewritten.contains(&run.commit)
+            && !git.contains(history.applied, run.commit);
+        if applies_branch {
+            let heads = [run.commit, git.head].map(|it| git.tree(it)[run.estate]).into();
+            history.holds.decision =
+                Some(Decision { verb, made: self.now, effective: self.now, heads });
+        }
+    }
+
+    /// A rollback or a destroy was applied.
+    pub(super) fn undone_by(&mut self, run: &Run, verb: &'static str) {
+        let (made, effective) = (self.runs[&run.id].started, self.tick());
+        let git = &self.host.lock().git;
+        let heads = [git.tree(git.head)[run.estate]].into();
+        self.estates[run.estate].holds.decision = Some(Decision { verb, made, effective, heads });
+    }
+
+    /// Asserts that a held estate applies only what a person has since approved or requested.
+    pub(super) fn check_hold(&mut self, run: &Run, is_approved: bool) {
+        let Some(decision) = &self.estates[run.estate].holds.decision else { return };
+        let history = &self.runs[&run.id];
+        if history.admitted < decision.effective {
+            return;
+        }
+        let is_decided = (is_approved && history.approved > decision.made)
+            || (run.is_requested && history.started > decision.made);
+        let verb = decision.verb;
+        assert!(is_decided, "what a person has {verb} is applied without a person: {run:?}");
+        self.count(if run.is_requested {
+            "held runs that are requested"
+        } else {
+            "held runs that are approved"
+        });
+    }
+
+    /// A run of the whole estate was applied or was empty. That ends a hold if it is at the head.
+    pub(super) fn end_hold(&mut self, run: &Run) {
+        let (git, history) = (&self.host.lock().git, &self.runs[&run.id]);
+        let holds = &mut self.estates[run.estate].holds;
+        holds.decision.take_if(|decision| {
+            // An automatic run is at the last head that the deployment knows.
+            let is_later = history.admitted.max(history.approved) > decision.effective;
+            (is_later && !run.is_requested)
+                || decision.heads.contains(&git.tree(run.commit)[run.estate])
+        });
+        if run.commit == git.head {
+            holds.head_settled = history.started;
+        }
+    }
+}

@@ -1,0 +1,145 @@
+//! When a later stage must have an override, and when it must not need one.
+//!
+//! Pushes count as one if their webhooks had not arrived when the deployment examined the branch.
+//! A rule therefore applies only if it holds for every possible grouping.
+
+use super::super::git::{ESTATES, Git};
+use super::contents::inputs;
+use super::{Oracle, Run};
+use std::collections::BTreeSet;
+
+/// Commits that may count as one push.
+#[derive(Clone, Copy)]
+struct Span {
+    before: usize,
+    after: usize,
+}
+
+impl Span {
+    fn files(self, git: &Git, estates: &[usize]) -> BTreeSet<String> {
+        git.changed_files(estates, self.before, self.after)
+    }
+}
+
+fn files_of_commit(git: &Git, estates: &[usize], commit: usize) -> BTreeSet<String> {
+    git.changed_files(estates, git.parent(commit), commit)
+}
+
+impl Oracle {
+    /// Each span that may be the push of a commit in a run's history.
+    fn spans(&self, git: &Git, run: &Run, commit: usize) -> Vec<Span> {
+        let ends = |mut commits: Vec<usize>| {
+            let last = commits.iter().position(|it| self.examined.contains(it));
+            commits.truncate(last.map_or(commits.len(), |it| it + 1));
+            let is_end = |commit: usize| self.moves.iter().any(|it| it.after == commit);
+            commits.retain(|it| *it == 0 || *it == run.commit || is_end(*it));
+            commits
+        };
+        let head = if git.contains(git.head, run.commit) { git.head } else { run.commit };
+        let parent = git.parent(commit);
+        let (befores, afters) = (ends(git.history(parent)), ends(git.added(parent, head)));
+        let from = |before: usize| afters.iter().map(move |after| Span { before, after: *after });
+        befores.into_iter().flat_map(from).collect()
+    }
+
+    /// The estates in the stages after an estate's.
+    fn later(&self, estate: usize) -> Vec<usize> {
+        (0..ESTATES.len()).filter(|it| self.setup.earlier(*it).contains(&estate)).collect()
+    }
+
+    /// Asserts that a change that an earlier stage has skipped is applied only with an override.
+    pub(super) fn check_stages(&mut self, run: &Run, is_overridden: bool) {
+        // A rollback may come too late for a run that needs no further approval.
+        let skipped = self.skipped_change(run).filter(|_| self.runs[&run.id].has_skipped_change);
+        let Some((commit, earlier)) = skipped else { return };
+        assert!(
+            is_overridden,
+            "a change that an earlier stage has skipped or rolled back is applied without an \
+             override: {} lacks commit {commit}, {run:?}",
+            ESTATES[earlier]
+        );
+        self.count("overrides of a change that was taken back");
+    }
+
+    /// A commit whose change the run brings to its estate for the first time, and an estate of an
+    /// earlier stage that its push has not passed.
+    pub(super) fn skipped_change(&self, run: &Run) -> Option<(usize, usize)> {
+        let (git, own) = (&self.host.lock().git, &self.estates[run.estate]);
+        let own_inputs = |commit: usize| inputs(git, commit, run.estate);
+        let new = &own_inputs(run.commit) - &own.contents.applied_inputs;
+        let is_new = |it: Span| !(&own_inputs(it.after) - &own_inputs(it.before)).is_disjoint(&new);
+        for earlier in self.setup.earlier(run.estate) {
+            for commit in git.edits(run.estate, own.applied, run.commit) {
+                let is_skipped = |it: Span| is_new(it) && !self.may_have_passed(git, it, earlier);
+                if self.spans(git, run, commit).into_iter().all(is_skipped) {
+                    return Some((commit, earlier));
+                }
+            }
+        }
+        None
+    }
+
+    /// Whether an estate has had each input that a push sets without rolling it back, or has
+    /// applied a commit after the push's files have also changed for a later stage.
+    fn may_have_passed(&self, git: &Git, push: Span, estate: usize) -> bool {
+        let (contents, later) = (&self.estates[estate].contents, self.later(estate));
+        let pushed = &inputs(git, push.after, estate) - &inputs(git, push.before, estate);
+        let later_files = push.files(git, &later);
+        let is_fix = |it: usize| !files_of_commit(git, &later, it).is_disjoint(&later_files);
+        let has_fix = |applied: &usize| {
+            git.contains(*applied, push.after)
+                && git.added(push.after, *applied).into_iter().any(is_fix)
+        };
+        contents.is_renamed
+            || git.contains(contents.recreated_at, push.after)
+            || pushed.is_subset(&(&contents.applied_inputs - &contents.undone))
+            || contents.applied_commits.iter().any(has_fix)
+    }
+
+    /// Whether an estate has applied a push, or next applied a commit in which the push's files
+    /// were unchanged or were fixed for all stages.
+    fn has_surely_passed(&self, git: &Git, push: Span, estate: usize, run: &Run) -> bool {
+        let (history, later) = (&self.estates[estate], self.later(estate));
+        let (files, later_files) = (push.files(git, &[estate]), push.files(git, &later));
+        if files.is_empty() || history.settled.contains(&push.after) {
+            return true;
+        }
+        let next = history.settled.iter().copied().find(|it| git.contains(*it, push.after));
+        let Some(next) = next else { return false };
+        let is_harmless = |it: Span| {
+            let is_fix = git.contains(run.commit, it.after)
+                && it.files(git, &later).is_superset(&later_files);
+            it.files(git, &[estate]).is_disjoint(&files) || is_fix
+        };
+        let paths = |commit: usize| {
+            Vec::from_iter(git.files_of(estate, commit).into_iter().map(|(path, _)| path))
+        };
+        let edits = git.edits(estate, push.after, next).into_iter();
+        history.contents.applied_commits.contains(&next)
+            && paths(push.after) == paths(next)
+            && is_harmless(Span { before: push.after, after: next })
+            && edits.map(|after| Span { before: git.parent(after), after }).all(is_harmless)
+    }
+
+    /// Whether anything could justify an override, now or when the run was allowed to plan.
+    pub(super) fn may_need_override(&self, run: &Run) -> bool {
+        let (git, history) = (&self.host.lock().git, &self.runs[&run.id]);
+        let has_passed = |estate: usize| {
+            let edits = git.edits(run.estate, history.fetched_after, run.commit);
+            let mut pushes = edits.into_iter().flat_map(|it| self.spans(git, run, it));
+            !self.estates[estate].has_left_branch
+                && !self.estates[run.estate].has_left_branch
+                && self.estates[estate].knowledge.is_up_to_date(git, estate, run.commit)
+                && pushes.all(|push| self.has_surely_passed(git, push, estate, run))
+        };
+        history.may_need_override || !self.setup.earlier(run.estate).into_iter().all(has_passed)
+    }
+
+    /// Asserts that an automatic run needs an override only if it has a reason.
+    pub(in super::super) fn refused_without_override(&self, run: &Run) {
+        assert!(
+            run.is_requested || self.may_need_override(run),
+            "a run needs an override although its pushes have passed the earlier stages: {run:?}"
+        );
+    }
+}

@@ -1,0 +1,109 @@
+//! A commit that is known to be unrelated to an estate is not planned there, and adds no author.
+
+use super::super::git::{GUARDED, Git, Person};
+use super::{Oracle, Run};
+use std::collections::BTreeSet;
+
+/// In a longer stretch of commits, the deployment tells only the newest apart.
+const MOST_DISTINCT_COMMITS: usize = 50;
+
+/// What the deployment is sure to know about an estate, because runs have reported it.
+#[derive(Default)]
+pub(super) struct Knowledge {
+    /// The newest commit that was applied, or had nothing to do.
+    pub(super) applied: usize,
+    /// The newest commit with a complete plan.
+    planned: usize,
+    /// The newest commit whose run has not succeeded, until that commit or a later one is applied.
+    failed: Option<usize>,
+    /// The commits that may count as related, because the estate had no complete plan.
+    doubtful: BTreeSet<usize>,
+}
+
+impl Knowledge {
+    fn may_affect(&self, git: &Git, estate: usize, commit: usize) -> bool {
+        git.changes(commit, estate) || self.doubtful.contains(&commit)
+    }
+
+    pub(super) fn pushed(&mut self, git: &Git, estate: usize, before: usize) {
+        let mut unplanned = git.added(self.planned, before).into_iter();
+        if self.planned == 0
+            || self.failed.is_some()
+            || unplanned.any(|it| self.may_affect(git, estate, it))
+        {
+            self.doubtful.extend(git.added(before, git.head));
+        }
+    }
+
+    pub(super) fn is_up_to_date(&self, git: &Git, estate: usize, commit: usize) -> bool {
+        self.failed.is_none() && git.edits(estate, self.applied, commit).is_empty()
+    }
+}
+
+impl Oracle {
+    /// A run has reported that it waits for an approval, was applied or had nothing to do.
+    pub(in super::super) fn reported(&mut self, run: &Run) {
+        if !run.is_full || self.history(&run.id).admitted == 0 {
+            return;
+        }
+        let history = &mut self.estates[run.estate];
+        let knowledge = &mut history.knowledge;
+        knowledge.planned = knowledge.planned.max(run.commit);
+        if history.applied == run.commit {
+            knowledge.applied = run.commit;
+            knowledge.failed.take_if(|failed| *failed <= run.commit);
+        }
+    }
+
+    /// A run has ended without success.
+    pub(in super::super) fn failed(&mut self, run: &Run) {
+        let (git, knowledge) = (&self.host.lock().git, &mut self.estates[run.estate].knowledge);
+        knowledge.failed = knowledge.failed.max(Some(run.commit));
+        knowledge.doubtful.extend(git.added(knowledge.planned, git.head));
+    }
+
+    /// Whether only pushes explain a run and its authors.
+    fn is_ordinary(&self, run: &Run) -> bool {
+        !run.is_requested && !run.has_cause && !self.estates[run.estate].has_left_branch
+    }
+
+    /// Asserts that an unrelated push to a quiet deployment is not planned. Such a plan would apply
+    /// whatever differs from the configuration.
+    pub(super) fn check_related(&self, run: &Run) {
+        let (git, knowledge) = (&self.host.lock().git, &self.estates[run.estate].knowledge);
+        let commits = git.added(self.runs[&run.id].fetched_after, run.commit);
+        let is_unrelated = self.is_ordinary(run)
+            && !self.may_be_held(run.estate)
+            && !commits.is_empty()
+            && self.moves.iter().all(|it| it.was_quiet || !commits.contains(&it.after))
+            && !commits.iter().any(|it| knowledge.may_affect(git, run.estate, *it));
+        assert!(!is_unrelated, "an unrelated push is planned: {run:?}");
+    }
+
+    /// Asserts that a person who is refused as an author has had a part in a related commit.
+    pub(super) fn check_involved(&self, run: &Run, who: Person) {
+        let hosted = self.host.lock();
+        let git = &hosted.git;
+        let has_part = |commit: usize| {
+            let mut own = self.moves.iter().filter(|it| it.pusher == who);
+            self.authors_of(&hosted, commit).contains(who)
+                || own.any(|it| git.contains(it.after, commit) && !git.contains(it.before, commit))
+        };
+        let distinct =
+            Vec::from_iter(git.history(git.head).into_iter().take(MOST_DISTINCT_COMMITS));
+        let is_involved = |estate: usize, base: usize| {
+            let knowledge = &self.estates[estate].knowledge;
+            let counts =
+                |it: &usize| !distinct.contains(it) || knowledge.may_affect(git, estate, *it);
+            git.added(base, run.commit).into_iter().filter(counts).any(has_part)
+        };
+        // The run may have replaced one that the estate upstream has caused.
+        let may_be_author = !self.is_ordinary(run)
+            || is_involved(run.estate, self.runs[&run.id].fetched_after)
+            || (git.has_upstream(run.estate) && is_involved(GUARDED, 0));
+        assert!(
+            may_be_author,
+            "{who} is taken for an author because of an unrelated commit: {run:?}"
+        );
+    }
+}

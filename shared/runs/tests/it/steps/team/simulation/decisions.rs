@@ -1,0 +1,88 @@
+//! A person decides against the content of the branch, and colleagues go on pushing.
+
+use super::super::files::estate_named;
+use super::super::git::{ESTATES, GUARDED, Person, sha};
+use super::super::machine::Stage;
+use super::super::{APPROVER, PLANNER, Team};
+use run_model::reference::RunReference;
+use serde_json::json;
+
+impl Team {
+    /// What may follow a decision about an estate.
+    fn carry_on(&mut self, estate: usize) {
+        match self.pick(8) {
+            0 => return,
+            1 => self.submit(PLANNER, estate, json!({"ref": "main"})),
+            2 => self.push_directly(self.with_new_input(GUARDED, 0)),
+            3 | 4 => self.push_directly(self.edit(self.tree(), estate)),
+            _ => self.push_unrelated(),
+        }
+        self.pass_time(12);
+    }
+
+    fn run_at(&self, stage: &Stage, estate: usize) -> Option<RunReference> {
+        let mut runs = self.machine.at(stage).into_iter();
+        runs.find(|run| self.is_deployed(run) && estate_named(run.estate.0.as_str()) == estate)
+    }
+
+    /// Pushes a change, and rejects or cancels its run when that waits or is about to apply.
+    pub(super) fn decline_change(&mut self, estate: usize) {
+        self.push_directly(self.edit(self.tree(), estate));
+        let stages = [Stage::WaitingForApproval, Stage::WaitingForRun, Stage::Apply];
+        for _ in 0..40 {
+            if let Some(run) = stages.iter().find_map(|stage| self.run_at(stage, estate)) {
+                if self.waiting().contains(&run) && self.pick(2) == 0 {
+                    self.reject(&run, APPROVER);
+                } else {
+                    self.cancel(&run, PLANNER);
+                }
+                self.pass_time(self.one_of(&[0, 6]));
+                return self.carry_on(estate);
+            }
+            self.step();
+        }
+    }
+
+    pub(super) fn destroy(&mut self, estate: usize, requester: Person) {
+        self.submit(requester, estate, json!({"destroy": true}));
+        self.approve_runs_of(estate);
+        self.carry_on(estate);
+    }
+
+    /// Applies a change and rolls it back.
+    pub(super) fn roll_back_change(&mut self, estate: usize) {
+        let before = self.head();
+        self.push_directly(self.with_new_input(estate, self.pick(2)));
+        self.approve_all();
+        self.submit(PLANNER, estate, json!({"commit": sha(before)}));
+        self.approve_all();
+        self.carry_on(estate);
+    }
+
+    /// Changes every estate, and rolls the first stage back while later ones may still wait. The
+    /// change is often reverted for that stage too.
+    pub(super) fn roll_back_first_stage(&mut self) {
+        let (first, before, old) =
+            (self.oracle.setup.stages.estates[0][0], self.head(), self.tree());
+        let all = Vec::from_iter(0..ESTATES.len());
+        self.push_directly(self.changing(&all, self.new_input()));
+        self.approve_runs_of(first);
+        self.submit(PLANNER, first, json!({"commit": sha(before)}));
+        self.approve_runs_of(first);
+        if self.pick(2) == 0 {
+            self.push_directly(self.with(first, 0, old[first][0]));
+            self.work();
+        }
+        self.carry_on(self.one_of(&all));
+    }
+
+    fn approve_runs_of(&mut self, estate: usize) {
+        self.work();
+        while self
+            .run_at(&Stage::WaitingForApproval, estate)
+            .is_some_and(|run| self.approve(&run, APPROVER))
+        {
+            self.work();
+        }
+    }
+}
