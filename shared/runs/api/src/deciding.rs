@@ -95,6 +95,7 @@ impl Api<'_> {
         let state =
             self.decide(request, run, &DecideOnPlan::of(request)?, Decision::Declined).await?;
         let token = state.progress.task_token.as_deref().ok_or(ExecutionError::NotWaiting)?;
+        self.states.decline_in_ledger(&state).await?;
         self.executions.fail(token, DECLINED).await?;
         Ok(decided(request, &state, responses::Decision::Declined))
     }

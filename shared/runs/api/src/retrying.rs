@@ -47,9 +47,7 @@ impl Api<'_> {
         let Retry { mode, source, principal, actions } = self.permitted_retry(request, &state)?;
         if mode == Mode::Deploy {
             let ledger = self.states.ledger(&state).await?;
-            if let Some(later) =
-                state.commit().and(ledger.later_commits(&state.ledger_entry()).last())
-            {
+            if let Some(later) = ledger.later_commit(&state.facts()) {
                 let why = format!(
                     "the later commit {later} has changed the estate, and may revert this one; use `plumb submit -apply` with the branch"
                 );
@@ -63,7 +61,7 @@ impl Api<'_> {
             origin.retried = Some(Retried { requester, pushed_by: earlier.pushed_by(), rollback });
         }
         if mode != Mode::Drift {
-            (origin.options, origin.hold) = (earlier.options, earlier.hold);
+            origin.options = earlier.options;
         }
         // Those of a push are in `retried`, because they count only if its commit came from no pull request.
         if state.kind() != RunKind::Push {

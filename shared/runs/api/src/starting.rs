@@ -13,6 +13,7 @@ use run_model::options::RunOptions;
 use run_model::origin::Origin;
 use run_model::reference::{EstateReference, Mode};
 use run_model::run::StoredRun;
+use run_model::run_facts::{RunFacts, Trigger};
 use run_model::source::{Revision, RevisionName, RunSource};
 use run_model::state::NewRun;
 use run_store::approval::{self, Decision};
@@ -272,10 +273,8 @@ impl Api<'_> {
         });
         let reference = reference
             .ok_or_else(|| ApiError::NoPlan { run: body.run.clone(), plan: plan.to_owned() })?;
-        if let Some(commit) = origin.commit.as_ref().filter(|_| made.scope().is_full()) {
-            let ledger = self.states.ledger(&made).await?;
-            origin.rollback = ledger.undone_by(&commit.sha).map(str::to_owned).or(origin.rollback);
-        }
+        let facts = RunFacts { trigger: Trigger::SavedPlan, ..made.facts() };
+        origin.rollback = self.states.ledger(&made).await?.rollback_of(&facts).or(origin.rollback);
         if origin.needs_approval(self.deployment.approvals(&estate.0)) {
             self.permitted(request, Action::Approve, &estate)?;
             approval::check_author(&self.states, &self.deployment, &made, principal).await?;

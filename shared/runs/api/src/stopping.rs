@@ -9,8 +9,8 @@ use engine_model::environment::identifiers::{Principal, RunId};
 use run_control::effects;
 use run_model::deployment::Action;
 use run_model::origin::Origin;
+use run_model::run::Run;
 use run_model::run::lifecycle::Event;
-use run_model::run::{AnyRequest, Run};
 use run_model::status::Status;
 use run_store::states::RunStateError;
 
@@ -22,7 +22,7 @@ impl Api<'_> {
     ) -> Result<ApiResponse, ApiError> {
         let estate = estate_of_body(request)?;
         let principal = self.permitted(request, Action::Cancel, &estate)?;
-        let state = self.states.stored_run(&estate, &RunId::from_stored(run)).await?;
+        let state = self.states.read_run(&estate, &RunId::from_stored(run)).await?;
         match self.cancel_unless_applying(&state, principal).await? {
             true => Ok(decided(request, &state, Decision::Cancelled)),
             false => Err(ApiError::Applying { run: run.to_owned() }),
@@ -58,7 +58,7 @@ impl Api<'_> {
     /// Returns whether the run is cancelled.
     async fn cancel_unless_applying(
         &self,
-        state: &Run<impl AnyRequest>,
+        state: &Run,
         principal: &Principal,
     ) -> Result<bool, ApiError> {
         // Do not write the state of a running apply: that would only conflict with the apply's own writes.
@@ -67,7 +67,11 @@ impl Api<'_> {
         }
         let event = Event::CancelledBy(principal.clone());
         let cancelled = self.states.handle(&state.estate, &state.id, &event).await?;
+        let is_cancelled = cancelled.state.status() != Status::Applying;
+        if is_cancelled {
+            self.states.decline_in_ledger(state).await?;
+        }
         effects::perform(self.executions, cancelled.effect).await?;
-        Ok(cancelled.state.status() != Status::Applying)
+        Ok(is_cancelled)
     }
 }

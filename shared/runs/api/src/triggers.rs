@@ -88,10 +88,15 @@ impl Api<'_> {
     /// If the execution cannot be started.
     pub async fn reconcile(&self, occasion: &str) -> Result<(), ApiError> {
         let estates = self.states.estates_with_ledgers().await?;
+        let has_ledgers = !estates.is_empty();
         for effect in self.states.cancel_runs_of_removed(&self.deployment, estates).await? {
             run_control::effects::perform(self.executions, Some(effect)).await?;
         }
         if Branch::all_followed(&self.deployment).is_empty() {
+            // Otherwise the check of the branches does this.
+            if has_ledgers {
+                self.states.renew_ledgers().await?;
+            }
             return Ok(());
         }
         let id = derived_id(&["reconcile", occasion]);

@@ -1,5 +1,6 @@
 //! The fetch step: turns a commit or an upload into a stored source archive.
 
+mod admitting;
 mod cache;
 mod changes;
 mod checkout;
@@ -14,7 +15,6 @@ pub mod module_installation;
 mod named_paths;
 mod pinned_sources;
 mod provider_installation;
-mod reconciling;
 mod renames;
 mod requested_variables;
 mod selection;
@@ -81,7 +81,7 @@ async fn work(
                 step.states.enter_in_ledger(&step.state).await?;
             }
             let checkout = Checkout { files, ..Checkout::default() };
-            return make_bundle(step, network, checkout, &PinnedSources::default(), None).await;
+            return make_bundle(step, network, checkout, &PinnedSources::default()).await;
         }
         RunSource::Commit(commit) => {
             let repository = repositories.open(&commit.repository).await?;
@@ -101,11 +101,9 @@ async fn work(
     };
     if step.state.kind().plans_and_applies() {
         // Box the future: it is large, and a step has a limited stack.
-        if let Some(end) = Box::pin(reconciling::admit(step, &*repository, &commit)).await? {
+        if let Some(end) = Box::pin(admitting::admit(step, &*repository, &commit)).await? {
             return Ok(end);
         }
-        let since = |base| changes::doubtful_since(step, &*repository, &commit, base);
-        Box::pin(usage::expect_plan(step, &commit, since)).await?;
     } else if changes::is_unrelated_proposal(step, &*repository, &commit).await? {
         let why = "The pull request does not change any files that this estate uses.";
         let output = StepOutput::default().line(why);
@@ -119,7 +117,7 @@ async fn work(
             .await?;
     Box::pin(title::record(step, &*repository, &commit)).await?;
     let pinned = PinnedSources::of(repositories, repository.clone(), planned);
-    make_bundle(step, network, checkout, &pinned, Some((&*repository, &commit))).await
+    make_bundle(step, network, checkout, &pinned).await
 }
 
 /// Resolves a branch, tag or hash to a commit and records it for the run. If the step is retried after the branch has moved, it still
@@ -143,7 +141,6 @@ async fn make_bundle(
     network: &ModuleNetwork,
     Checkout { mut files, links, notes, oversized }: Checkout,
     pinned: &PinnedSources<'_>,
-    checked_out: Option<(&dyn Repository, &Commit)>,
 ) -> Result<Answer, StepError> {
     let gaps = files.take_gaps();
     let root = step.environment.scratch.join("bundle");
@@ -190,10 +187,8 @@ async fn make_bundle(
     );
     dependencies::note_fetched(step, &bundle, &source).await?;
     dependencies::note_affected_by_destroy(step).await?;
-    if let Some((repository, commit)) = checked_out {
-        Box::pin(renames::note(step, repository, commit, &bundle)).await?;
-    }
-    usage::after_fetch(step, used, &links).await?;
+    Box::pin(renames::note(step, &bundle)).await?;
+    Box::pin(usage::after_fetch(step, &bundle, used, &links)).await?;
     if !diagnostics.has_errors() {
         let configuration = &source.configuration;
         let installed =

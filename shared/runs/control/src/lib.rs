@@ -8,6 +8,7 @@ pub mod build_quota;
 pub mod dispatch;
 pub mod drift_overview;
 pub mod effects;
+mod examining;
 pub mod fetch;
 mod findings;
 pub mod network;

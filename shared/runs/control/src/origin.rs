@@ -49,18 +49,20 @@ pub(crate) async fn record_rollback(
 /// The hold that a run's plan is under: the estate's, unless the run's request decides about it, or else the one that the run has
 /// inherited.
 pub(crate) fn hold_of(origin: &Origin, ledger: &Ledger) -> Option<HoldReason> {
-    let hold = ledger.hold.as_ref();
-    let hold = hold.filter(|hold| origin.kind().plans_and_applies() && !origin.decides(hold));
-    hold.map(|hold| &hold.reason).or(origin.hold.as_ref()).cloned()
+    let hold = ledger.hold_on(&origin.facts()).filter(|_| origin.kind().plans_and_applies());
+    hold.or_else(|| origin.hold.clone())
 }
 
-/// Copies the estate's hold into the run's origin, so that `apply` insists on an approval.
+/// Copies the estate's hold into the run's origin, so that `apply` insists on an approval, or the
+/// run at least names it.
 pub(crate) async fn record_hold(step: &mut Step<'_>, ledger: &Ledger) -> Result<(), StepError> {
-    let hold = hold_of(step.origin()?, ledger);
-    if hold == step.origin()?.hold {
+    let origin = step.origin()?;
+    let hold = hold_of(origin, ledger);
+    let overruled = ledger.hold().filter(|_| hold.is_none()).cloned();
+    if (&hold, &overruled) == (&origin.hold, &origin.overruled_hold) {
         return Ok(());
     }
-    step.change_origin(|origin| origin.hold.clone_from(&hold)).await
+    step.change_origin(|it| (it.hold, it.overruled_hold) = (hold.clone(), overruled.clone())).await
 }
 
 /// Checks again which earlier stages lack the run's commit, because one may have rolled back while the run was planning.

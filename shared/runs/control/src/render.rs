@@ -16,9 +16,8 @@ use backends::RunError;
 use early_approval::FinalPlan;
 use engine_model::saved_plan::{PlanVerifier, SavedPlan, UnverifiedPlan};
 use ownership::Ownership;
-use run_model::hold::{Hold, HoldReason};
 use run_model::kind::RunKind;
-use run_model::ledger::Ledger;
+use run_model::ledger;
 use run_model::origin::OriginError;
 use run_model::reference::{Answer, Invocation, Mode, PlanReference, RunReference};
 use run_model::run::lifecycle::{self, Event, PlanResult};
@@ -101,24 +100,14 @@ async fn render_signed(
     usage::after_plan(step).await?;
     let masks = Masks::load(artifacts, &reference.artifact.key).await?;
     let deployment = &environment.deployment().await?;
-    let ledger = step.states.enter_in_ledger(&step.state).await?;
-    let mut ledger = usage::judge_doubtful(step, ledger).await?;
-    if ledger.predecessor.is_some() && has_no_objects(plan) {
-        let hold_renamed = |ledger: &mut Ledger| {
-            if let Some(reason) = ledger.predecessor.clone().map(HoldReason::Renamed) {
-                ledger.place(Hold { reason, since: None, head: None });
-            }
-        };
-        ledger = step.states.change_ledger(&step.state, hold_renamed).await?.0;
+    let mut ledger = step.states.enter_in_ledger(&step.state).await?;
+    if ledger.predecessor().is_some() && has_no_objects(plan) {
+        let event = ledger::Event::PlannedFromNothing { now: environment.clock.seconds() };
+        ledger = step.states.record_in_ledger(&step.state, event).await?;
     }
-    // Check again whether this run is a rollback, because another run may have applied a newer commit since this one was fetched.
-    let rollback = ledger.open_run(&step.run.run).and_then(|open| {
-        let commit = open
-            .commit
-            .as_deref()
-            .filter(|_| open.scope.is_full() && step.state.kind().plans_and_applies());
-        open.rollback.as_deref().or_else(|| ledger.undone_by(commit?)).map(str::to_owned)
-    });
+    // Another run may have applied a newer commit since this one was fetched.
+    let rollback = ledger.rollback_of(&step.state.facts());
+    let rollback = rollback.filter(|_| step.state.kind().plans_and_applies());
     origin::record_rollback(step, rollback).await?;
     origin::record_hold(step, &ledger).await?;
     if step.state.kind().plans_and_applies() {

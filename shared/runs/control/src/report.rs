@@ -50,7 +50,7 @@ where
         // Ignore a failure to render the plan. The apply has already happened, so it must be reported even if its plan cannot be shown.
         let _ = ensure_rendered(environment, &run).await;
     }
-    usage::at_end(environment, &states, &run, (outcome, code.as_deref())).await?;
+    usage::at_end(environment, &states, &run, outcome).await?;
     let state = run_status::record(&states, &run, outcome, code, task_token).await?;
     if outcome == Outcome::Waiting {
         refuse_stopped(&state)?;

@@ -218,7 +218,7 @@ impl<'a> Windows<'a> {
     async fn is_applying(&self, estate: &EstateReference) -> Result<bool, RunStateError> {
         let ledger = self.states.stored_ledger(estate).await?.unwrap_or_default();
         let (runs, now) =
-            (self.states.runs_in_flight(estate, ledger.runs.iter()).await?, self.now());
+            (self.states.runs_in_flight(estate, ledger.runs().iter()).await?, self.now());
         Ok(runs.iter().any(|run| {
             run.status() == Status::Applying && now - run.progress.updated < LONGEST_WAIT
         }))

@@ -1,6 +1,5 @@
 //! The unapplied commits that a run carries in addition to its own.
 
-use crate::ledger::{Change, ChangeSource};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -18,12 +17,14 @@ pub struct EarlierCommits {
 }
 
 impl EarlierCommits {
-    /// Collects the commits in `included`. `own` is the run's commit. `included` lists the changes in the run's plan, oldest
-    /// first.
-    pub fn of(included: &[Change], own: &str) -> EarlierCommits {
+    /// `included` has each commit in a run's plan with its authors, newest first. `own` is the
+    /// run's commit.
+    pub fn of<'c>(
+        included: impl Iterator<Item = (&'c String, &'c BTreeSet<String>)>,
+        own: &str,
+    ) -> EarlierCommits {
         let mut earlier = EarlierCommits::default();
-        for Change { source, authors, .. } in included.iter().rev() {
-            let ChangeSource::Commit(sha) = source else { continue };
+        for (sha, authors) in included {
             if sha != own {
                 earlier.hashes.push(sha.clone());
             }

@@ -1,5 +1,6 @@
-//! The data and rules of the hosted service that need no I/O: a run and its [lifecycle](run::lifecycle), an estate's [`ledger`], the decision
-//! to [`reconcile`] it with its branch, and the [`deployment`]'s settings.
+//! The data and rules of the hosted service that need no I/O: a run and its
+//! [lifecycle](run::lifecycle), a [`branch_log`], an estate's [`ledger`], and the [`deployment`]'s
+//! settings.
 //!
 //! This crate is internal: its interface may change in any release. `runs` re-exports the stable items.
 
@@ -8,6 +9,8 @@
 pub mod advice;
 pub mod artifact;
 pub mod author;
+pub mod branch_log;
+pub mod changed_paths;
 pub mod codes;
 pub mod counts;
 pub mod deployment;
@@ -29,12 +32,13 @@ pub mod preview_basis;
 pub mod progress;
 pub mod promotion;
 pub mod pushes;
-pub mod reconcile;
 pub mod reference;
 mod released;
 pub mod role;
 pub mod run;
+pub mod run_facts;
 pub mod runner;
+pub mod settings_change;
 pub mod source;
 pub mod state;
 pub mod status;

@@ -6,15 +6,16 @@
 use crate::artifact::ArtifactReference;
 use crate::author::{Author, Retried};
 use crate::earlier_commits::EarlierCommits;
-use crate::hold::{self, Hold, HoldReason};
+use crate::hold::{self, HoldReason};
 use crate::kind::RunKind;
 use crate::options::RunOptions;
-use crate::order::{Cause, Rollout};
+use crate::order::{Cause, Reason, Rollout};
 use crate::preview_basis::PreviewBasis;
 use crate::promotion::Promotion;
 use crate::reference::{EstateReference, Mode, PlanReference, RunReference};
+use crate::run_facts::{RunFacts, Scope, Trigger};
 use crate::source::{Commit, RunSource};
-use crate::state::NewRun;
+use crate::state::{NewRun, previous_commit};
 use crate::title::Title;
 use crate::trigger::DriftTrigger;
 use engine_model::environment::identifiers::{Principal, RunId};
@@ -79,6 +80,10 @@ pub struct Origin {
     #[serde(default, alias = "unconfirmed", deserialize_with = "hold::stored_reason")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hold: Option<HoldReason>,
+    /// The hold in spite of which a person has requested it. It is only for display.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub overruled_hold: Option<HoldReason>,
     /// Whether `fetch` still has to replace the commit with the latest one of its pull request.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub wants_latest_commit: bool,
@@ -158,6 +163,7 @@ impl Origin {
             downstream: BTreeSet::new(),
             rollback: None,
             hold: None,
+            overruled_hold: None,
             wants_latest_commit: false,
             preview_basis: None,
             title: None,
@@ -253,11 +259,41 @@ impl Origin {
         matches!(self.kind(), RunKind::Submitted | RunKind::SavedPlan)
     }
 
-    /// Whether the request is itself a person's decision about a hold. The person cannot have known of a rename without seeing a plan.
-    pub fn decides(&self, hold: &Hold) -> bool {
-        self.is_requested()
-            && hold.since.is_none_or(|since| since <= self.requested)
-            && !matches!(hold.reason, HoldReason::Renamed(_))
+    /// The run as its estate's ledger sees it.
+    #[doc(hidden)]
+    pub fn facts(&self) -> RunFacts {
+        let scope = match &self.options {
+            options if options.is_empty() => Scope::Full,
+            options if options.destroys_estate() => Scope::Destroy,
+            options if options.is_partial() => Scope::Partial,
+            _ => Scope::FullWithOptions,
+        };
+        let trigger = match (self.kind(), self.cause.as_ref().map(|cause| cause.reason)) {
+            (RunKind::Submitted, _) => Trigger::Request,
+            (RunKind::SavedPlan, _) => Trigger::SavedPlan,
+            (RunKind::FollowUp, Some(Reason::Stale)) => Trigger::Repetition,
+            (RunKind::FollowUp, _) => Trigger::Upstream,
+            (RunKind::Push, _) if previous_commit(self.before.as_deref()).is_none() => {
+                Trigger::NewBranch
+            }
+            (RunKind::Push, _) if self.author == Author::Schedule => Trigger::Check,
+            (RunKind::Push, _) => Trigger::Push,
+            _ => Trigger::Drift,
+        };
+        // A run that another has caused keeps that one's pusher, who may only have merged.
+        let authors = match self.cause {
+            Some(_) => self.authors.clone(),
+            None => self.logins().map(str::to_owned).collect(),
+        };
+        RunFacts {
+            id: self.run.clone(),
+            commit: self.commit.as_ref().map(|commit| commit.sha.clone()),
+            scope,
+            trigger,
+            authors,
+            rollback: self.rollback.clone(),
+            requested: self.requested,
+        }
     }
 
     /// Whether an earlier stage lacks the run's commit. Only a person's explicit override then approves it.

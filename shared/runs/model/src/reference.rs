@@ -37,7 +37,9 @@ impl fmt::Display for Mode {
 }
 
 /// An estate's name in a payload.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(try_from = "String", into = "String")]
 pub struct EstateReference(#[schemars(with = "String")] pub EstateName);
 

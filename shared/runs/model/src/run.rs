@@ -10,12 +10,12 @@ pub use stored::{RequestCopy, StoredRun};
 
 use crate::author::Author;
 use crate::kind::RunKind;
-use crate::ledger::{Change, ChangeSource, OpenRun, Scope};
 use crate::options::RunOptions;
 use crate::order::Rollout;
 use crate::origin::Origin;
 use crate::progress::RunProgress;
 use crate::reference::{EstateReference, RunReference};
+use crate::run_facts::{RunFacts, Scope};
 use crate::source::Commit;
 use crate::state::previous_commit;
 use crate::status::Status;
@@ -126,35 +126,17 @@ impl Run {
     }
 
     pub fn scope(&self) -> Scope {
-        match &self.request.options {
-            options if options.is_empty() => Scope::Full,
-            options if options.destroys_estate() => Scope::Destroy,
-            options if options.is_partial() => Scope::Partial,
-            _ => Scope::FullWithOptions,
-        }
+        self.facts().scope
     }
 
-    /// The run as its estate's ledger lists it.
-    pub fn ledger_entry(&self) -> OpenRun {
-        let commit = self.commit().map(|commit| commit.sha.clone());
-        let rollback = self.request.rollback.clone();
-        let is_requested = self.request.is_requested();
-        OpenRun { rollback, is_requested, ..OpenRun::new(self.id.clone(), commit, self.scope()) }
+    /// The run as its estate's ledger sees it.
+    pub fn facts(&self) -> RunFacts {
+        self.request.facts()
     }
 
-    /// The authors that the run's own push or request names. For a run that another run caused, these are the ones in `authors`.
+    /// The authors that the run's push, its request or the run that caused it names.
     pub fn named_authors(&self) -> BTreeSet<String> {
-        match self.request.cause {
-            Some(_) => self.request.authors.clone(),
-            None => self.request.logins().map(str::to_owned).collect(),
-        }
-    }
-
-    /// The ledger entry that records [`Self::named_authors`] as authors of a change, for a run that is not a push.
-    /// `None` if there are no such authors.
-    pub fn input_change(&self) -> Option<Change> {
-        let authors = Some(self.named_authors()).filter(|authors| !authors.is_empty())?;
-        Some(Change::new(&self.id, ChangeSource::Other, authors))
+        self.facts().authors
     }
 
     /// The commit that the run's push followed.

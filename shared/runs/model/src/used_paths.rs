@@ -1,5 +1,6 @@
 //! The parts of a repository that a plan depends on. All paths are relative to the repository's root.
 
+use crate::changed_paths::ChangedPaths;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
@@ -13,7 +14,7 @@ const MOST_SUBDIRECTORIES: usize = 100;
 /// The most links in a row that are followed, as when a commit is unpacked.
 const LONGEST_CHAIN: usize = 16;
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct UsedPaths {
     /// Files, and directories with everything below them. They need not exist.
     whole: BTreeSet<PathBuf>,
@@ -27,6 +28,8 @@ pub struct UsedPaths {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct PlanUsage {
     pub paths: UsedPaths,
+    /// The paths that functions have read and arguments have named. Earlier releases lack it.
+    pub read: Option<UsedPaths>,
     /// False if the plan has failed, covers only some resources, or leaves a file for the apply to find.
     pub is_complete: bool,
 }
@@ -34,41 +37,6 @@ pub struct PlanUsage {
 /// The symbolic links of a commit, each with its direct target.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Links(pub BTreeMap<PathBuf, PathBuf>);
-
-/// The files that a push or a pull request changes.
-pub struct ChangedPaths<'f> {
-    files: BTreeSet<&'f Path>,
-    /// Each directory above a changed file, with the names in it that are or contain one.
-    directories: BTreeMap<&'f Path, BTreeSet<&'f OsStr>>,
-}
-
-impl<'f> ChangedPaths<'f> {
-    pub fn of(files: &'f [String]) -> ChangedPaths<'f> {
-        let files: BTreeSet<&Path> = files.iter().map(Path::new).collect();
-        let mut directories = BTreeMap::<_, BTreeSet<_>>::new();
-        for path in files.iter().copied().flat_map(Path::ancestors) {
-            if let Some((directory, name)) = path.parent().zip(path.file_name()) {
-                directories.entry(directory).or_default().insert(name);
-            }
-        }
-        ChangedPaths { files, directories }
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.files.is_empty()
-    }
-
-    /// Whether this file, or anything below this directory, has changed.
-    pub fn contains(&self, path: &Path) -> bool {
-        let path = path.strip_prefix(".").unwrap_or(path);
-        self.directories.contains_key(path) || self.replaces(path)
-    }
-
-    /// A submodule or a link to a directory is listed as one changed file.
-    fn replaces(&self, path: &Path) -> bool {
-        path.ancestors().any(|above| self.files.contains(above))
-    }
-}
 
 impl UsedPaths {
     pub fn add(&mut self, path: PathBuf) {
@@ -138,13 +106,20 @@ impl UsedPaths {
         self
     }
 
-    pub fn has_any(&self, changed: &ChangedPaths<'_>) -> bool {
-        let changes_listing = |(directory, subdirectories): (&PathBuf, &BTreeSet<String>)| {
-            let mut names = changed.directories.get(directory.as_path()).into_iter().flatten();
-            changed.replaces(directory)
-                || names.any(|name| !name.to_str().is_some_and(|it| subdirectories.contains(it)))
-        };
-        self.whole().any(|path| changed.contains(path)) || self.listed.iter().any(changes_listing)
+    /// Those of the `changed` files that are used. A file may be returned several times.
+    pub fn among<'c>(&self, changed: &'c ChangedPaths) -> impl Iterator<Item = &'c str> {
+        let listed = self.listed.iter().flat_map(|(directory, subdirectories)| {
+            changed.at(directory).filter(move |file| {
+                let below = Path::new(file).strip_prefix(directory).ok();
+                let name = below.and_then(|it| it.iter().next()?.to_str());
+                !name.is_some_and(|name| subdirectories.contains(name))
+            })
+        });
+        self.whole().flat_map(|path| changed.at(path)).chain(listed)
+    }
+
+    pub fn has_any(&self, changed: &ChangedPaths) -> bool {
+        self.among(changed).next().is_some()
     }
 }
 

@@ -3,6 +3,7 @@
 mod observed_files;
 mod observed_providers;
 mod recorder;
+pub mod settings_files;
 
 use crate::environment::function::OpenBundle;
 use engine_model::environment::Environment;
@@ -60,6 +61,7 @@ impl Observer {
         let plan = &saved.plan;
         plan.changes.resources.iter().for_each(|change| self.0.add_arguments(&change.after));
         let has_all_files = saved.inputs().is_none_or(|inputs| !inputs.has_unknown_files);
-        PlanUsage { paths: self.0.paths(), is_complete: plan.complete && has_all_files }
+        let paths = self.0.paths();
+        PlanUsage { read: Some(paths.clone()), paths, is_complete: plan.complete && has_all_files }
     }
 }

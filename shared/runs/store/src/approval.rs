@@ -6,14 +6,13 @@
 //! not trust the run's status.
 
 use crate::keys;
+use crate::ledger::branch::Branch;
 use crate::states::{RunStateError, RunStates};
 use engine_model::environment::identifiers::{PlanId, Principal, RunId};
-use futures::future::try_join_all;
 use project_settings::Approvals;
 use records::StoreError;
-use run_model::author::Author;
 use run_model::deployment::Deployment;
-use run_model::ledger::{Change, ChangeSource};
+use run_model::ledger::Event;
 use run_model::origin::Origin;
 use run_model::person::Authorship;
 use run_model::plain_status::PlainStatus;
@@ -267,39 +266,21 @@ pub async fn authors_with(
     state: &Run,
     authorship: Option<Authorship>,
 ) -> Result<BTreeSet<String>, RunStateError> {
-    let (ledger, entry) = (states.ledger(state).await?, state.ledger_entry());
-    let included = ledger.included(&entry);
-    let Authorship { mut logins, is_merged, merged_commits } = authorship.unwrap_or_else(|| {
+    let mut ledger = states.ledger(state).await?;
+    if let Some(commit) = state.commit()
+        && let Some(log) = states.branch_log(&Branch::of(commit)).await?
+    {
+        ledger.handle(&Event::PushersRead(&log));
+    }
+    let Authorship { mut logins, merged_commits, .. } = authorship.unwrap_or_else(|| {
         // Without looked-up pull requests, every pusher counts as an author.
-        let authors = included.iter().flat_map(|change| &change.authors).map(String::as_str);
-        Authorship {
-            logins: authors.chain(state.request.logins()).map(str::to_owned).collect(),
-            ..Authorship::default()
-        }
+        let named = state.request.logins().map(str::to_owned).chain(state.request.pushed_by());
+        Authorship { logins: named.collect(), ..Authorship::default() }
     });
-    let unrelated = |change: &Change| matches!(change.source, ChangeSource::Unrelated(_));
-    let is_unrelated =
-        included.iter().any(|it| unrelated(it) && it.commit() == entry.commit.as_deref());
-    if !is_merged && !is_unrelated {
-        logins.extend(state.request.pushed_by());
-    }
-    // If a push's webhook arrives after its commit was already seen, the pusher is recorded only in the ledger or in the `Origin` of
-    // that commit's run. Check both.
+    let included = ledger.contributions(&state.facts()).into_iter();
     let direct =
-        included.iter().filter(|it| it.commit().is_some_and(|it| !merged_commits.contains(it)));
-    let mut runs = BTreeSet::new();
-    for change in direct.filter(|it| !unrelated(it)) {
-        logins.extend(change.authors.iter().cloned());
-        runs.extend(Some(&change.run).filter(|run| **run != state.id));
-    }
-    let origins: Vec<_> = runs.into_iter().map(|run| states.origin(&state.estate, run)).collect();
-    for origin in try_join_all(origins).await?.into_iter().flatten() {
-        let is_direct = origin.commit.is_some_and(|it| !merged_commits.contains(&it.sha));
-        if let (Author::Login(pusher), true) = (origin.author, is_direct && origin.cause.is_none())
-        {
-            logins.insert(pusher);
-        }
-    }
+        included.filter(|it| it.commit.as_ref().is_none_or(|it| !merged_commits.contains(it)));
+    logins.extend(direct.flat_map(|it| it.authors));
     Ok(logins)
 }
 

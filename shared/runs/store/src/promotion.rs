@@ -1,10 +1,11 @@
 //! Records a run's gaps (the estates of earlier stages that lack its commit) in the run's origin. Checks them again
 //! when the run's plan is rendered and when it is approved.
 
+use crate::ledger::branch::Branch;
 use crate::states::{RunStateError, RunStates};
-use engine_model::environment::identifiers::RunId;
+use run_model::branch_log::BranchLog;
 use run_model::deployment::Deployment;
-use run_model::ledger::{Change, CommitOutcome, Ledger};
+use run_model::ledger::{Event, Ledger};
 use run_model::origin::Origin;
 use run_model::promotion::{Gap, GapReason, MOST_GAPS, Promotion};
 use run_model::reference::EstateReference;
@@ -35,22 +36,58 @@ pub async fn add_titles(
     gaps: &mut [Gap],
     ledgers: &BTreeMap<EstateReference, Ledger>,
 ) -> Result<(), RunStateError> {
-    let mut origins: BTreeMap<&RunId, Option<Origin>> = BTreeMap::new();
+    let mut titles = BTreeMap::new();
     for gap in gaps.iter_mut().take(MOST_GAPS) {
-        let unapplied = ledgers.get(&gap.estate).map_or(&[][..], |ledger| &ledger.unapplied);
         for commit in &mut gap.commits {
-            let change = unapplied.iter().find(|change| change.commit() == Some(&commit.sha));
-            let Some(Change { run, .. }) = change else { continue };
-            if !origins.contains_key(run) {
-                origins.insert(run, states.origin(&gap.estate, run).await?);
+            let run = ledgers.get(&gap.estate).and_then(|ledger| ledger.run_of(&commit.sha));
+            if let Some(run) = run.filter(|_| !titles.contains_key(&commit.sha)) {
+                let title = states.origin(&gap.estate, run).await?.and_then(|it| it.title);
+                titles.insert(commit.sha.clone(), title.map(|it| it.to_string()));
             }
-            let origin = origins.get(run).and_then(Option::as_ref);
-            let origin =
-                origin.filter(|it| it.commit.as_ref().is_some_and(|it| it.sha == commit.sha));
-            commit.title = origin.and_then(|it| it.title.as_ref()).map(ToString::to_string);
+            commit.title = titles.get(&commit.sha).cloned().flatten();
         }
     }
     Ok(())
+}
+
+/// The estates among `earlier` that are not up to date with a commit, the earliest stage first.
+pub fn behind(
+    Deployment { stages, .. }: &Deployment,
+    earlier: &BTreeMap<EstateReference, Ledger>,
+    log: Option<&BranchLog>,
+    commit: &str,
+) -> Vec<Gap> {
+    let later = log.map(|log| log.heads_after(commit)).unwrap_or_default();
+    let gap = |(estate, ledger): (&EstateReference, &Ledger)| {
+        let (reason, commits) = ledger.lacks(&later)?;
+        Some(Gap::new(estate.clone(), stages.name_of(estate), reason, commits))
+    };
+    let mut gaps: Vec<Gap> = earlier.iter().filter_map(gap).collect();
+    gaps.sort_by_key(|gap| stages.position(&gap.estate));
+    gaps
+}
+
+/// Adds the other estates among `earlier` that have missed a push of the run, as its ledger says.
+pub fn add_missed(
+    gaps: &mut Vec<Gap>,
+    Deployment { stages, .. }: &Deployment,
+    run: &Run,
+    own: &Ledger,
+    earlier: &BTreeMap<EstateReference, Ledger>,
+) {
+    let (facts, listed) =
+        (run.facts(), BTreeSet::from_iter(gaps.iter().map(|it| it.estate.clone())));
+    for estate in earlier.keys().filter(|estate| !listed.contains(*estate)) {
+        let pushes = own.missed_by(&facts, estate);
+        if !pushes.is_empty() {
+            gaps.push(Gap::new(
+                estate.clone(),
+                stages.name_of(estate),
+                GapReason::Reverted,
+                pushes,
+            ));
+        }
+    }
 }
 
 /// Whether a run need not wait for earlier rollout stages, because it applies no new commit: its commit is already applied, or it only
@@ -78,76 +115,35 @@ pub async fn check_again(
     let earlier = deployment.earlier_estates(&run.estate);
     // If the list of estates that lack the commit is already truncated, there is no need to add to it: an approval that overrides the
     // order of stages also covers the estates that are not listed.
-    if earlier.is_empty() || unchanged.promotion.as_ref().is_some_and(|it| it.unlisted > 0) {
+    if unchanged.promotion.as_ref().map_or(earlier.is_empty(), |it| it.unlisted > 0) {
         return Ok(unchanged);
     }
-    let (own, ledgers) = futures::try_join!(states.ledger(run), states.ledgers(&earlier))?;
+    let (facts, ledgers) = (&run.facts(), states.ledgers(&earlier).await?);
+    let own =
+        states.record_in_ledger(run, Event::StagesRead { run: facts, earlier: &ledgers }).await?;
     if brings_no_commit(run, &own) {
         return Ok(unchanged);
     }
-    let mut promotion = unchanged.promotion.unwrap_or_default();
-    let (mut gaps, plan) = (Vec::new(), PlannedCommits::of(run, &own));
-    for (estate, ledger) in &ledgers {
-        let found = match run.request.promotion {
-            None => Some((GapReason::NotChecked, Vec::new())),
-            Some(_) => plan.undone_in(ledger),
-        };
-        let is_known = promotion.gaps.iter().any(|gap| gap.estate == *estate);
-        match found {
-            Some((reason, commits)) if !is_known => {
-                gaps.push(Gap::new(
-                    estate.clone(),
-                    deployment.stages.name_of(estate),
-                    reason,
-                    commits,
-                ));
-            }
-            Some(_) => {}
-            None => promotion
-                .gaps
-                .retain(|gap| gap.estate != *estate || gap.reason != GapReason::RolledBack),
-        }
+    let mut gaps = Vec::new();
+    if unchanged.promotion.is_none() {
+        let (stages, reason) = (&deployment.stages, GapReason::NotChecked);
+        gaps.extend(
+            earlier.iter().map(|it| Gap::new(it.clone(), stages.name_of(it), reason, vec![])),
+        );
+    } else if let Some(commit) = run.commit() {
+        let log = states.branch_log(&Branch::of(commit)).await?;
+        gaps = behind(deployment, &ledgers, log.as_ref(), &commit.sha);
+        gaps.retain(|gap| gap.reason == GapReason::RolledBack);
+        add_missed(&mut gaps, deployment, run, &own, &ledgers);
     }
-    let has_grown = !gaps.is_empty();
+    let mut promotion = unchanged.promotion.unwrap_or_default();
+    let has_grown = gaps.iter().any(|new| promotion.gaps.iter().all(|it| it.estate != new.estate));
+    // A plan that was made ahead of a stage stays so. The other reasons were just judged again.
+    let is_judged = |gap: &Gap| matches!(gap.reason, GapReason::RolledBack | GapReason::Reverted);
+    promotion.gaps.retain(|gap| ledgers.contains_key(&gap.estate) && !is_judged(gap));
+    gaps.retain(|new| promotion.gaps.iter().all(|it| it.estate != new.estate));
     add_titles(states, &mut gaps, &ledgers).await?;
     promotion.add(gaps);
     record(states, run, Some(&promotion)).await?;
     Ok(Checked { promotion: Some(promotion), has_grown })
-}
-
-/// The unapplied commits that a run's plan includes, and those that come after it.
-struct PlannedCommits<'a> {
-    run: &'a Run,
-    included: BTreeSet<&'a str>,
-    later: BTreeSet<&'a str>,
-}
-
-impl<'a> PlannedCommits<'a> {
-    fn of(run: &'a Run, own: &'a Ledger) -> PlannedCommits<'a> {
-        let entry = run.ledger_entry();
-        let included = own.included(&entry).iter().filter_map(Change::commit);
-        let included = included.chain(run.commit().map(|commit| &*commit.sha)).collect();
-        PlannedCommits { run, included, later: own.later_commits(&entry).collect() }
-    }
-
-    /// The commits of this plan that the estate with the ledger `other` has rolled back or reverted. A commit that changes only that
-    /// estate is not in this estate's ledger, so a rolled-back commit counts unless it is known to come after the run's.
-    fn undone_in(&self, other: &Ledger) -> Option<(GapReason, Vec<String>)> {
-        let is_at_commit =
-            self.run.commit().is_some_and(|it| other.applied_commit() == Some(&it.sha));
-        let counts = |sha: &&str| match self.run.request.rollback {
-            _ if is_at_commit => false,
-            Some(_) => self.run.commit().is_some_and(|commit| commit.sha == *sha),
-            None => !self.later.contains(sha),
-        };
-        let undone = other.unapplied_with(CommitOutcome::Undone).filter(counts).map(str::to_owned);
-        let reverted =
-            self.included.iter().filter(|sha| other.outcome(sha) == Some(CommitOutcome::Reverted));
-        [
-            (GapReason::RolledBack, undone.collect()),
-            (GapReason::Reverted, reverted.map(|sha| (*sha).to_owned()).collect()),
-        ]
-        .into_iter()
-        .find(|(_, commits): &(GapReason, Vec<String>)| !commits.is_empty())
-    }
 }

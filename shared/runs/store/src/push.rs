@@ -4,7 +4,6 @@ use crate::ledger::branch::Branch;
 use crate::states::{RunStateError, RunStates};
 use run_model::author::Author;
 use run_model::ids::repetition_of;
-use run_model::reconcile::is_due;
 use run_model::reference::Mode;
 use run_model::run::StoredRun;
 use run_model::source::RunSource;
@@ -36,13 +35,13 @@ impl RunStates {
         let (RunSource::Commit(commit), Mode::Deploy) = (&push.source, push.mode) else {
             return Ok(false);
         };
-        let Some(ledger) = self.stored_ledger(&push.estate).await? else { return Ok(false) };
-        if !is_due(&ledger, &commit.sha) {
-            return Ok(false);
+        // The deployment has just found that the estate is due.
+        if push.author == Author::Schedule {
+            return Ok(true);
         }
-        // The deployment has either just read the commit from the branch, or last saw the branch where the push begins.
-        Ok(push.author == Author::Schedule
-            || ledger.planned == push.before
-            || self.branch_progress(&Branch::of(commit)).await?.map(|it| it.seen) == push.before)
+        let Some(ledger) = self.stored_ledger(&push.estate).await? else { return Ok(false) };
+        let log = self.branch_log(&Branch::of(commit)).await?;
+        let begins_at_head = log.is_some_and(|log| Some(log.head()) == push.before.as_deref());
+        Ok(begins_at_head && !ledger.has_abandoned(&commit.sha))
     }
 }

@@ -45,6 +45,8 @@ pub struct RangeCommit {
     pub authors: BTreeSet<String>,
     /// Whether it has several parents. The author of such a commit is the person who merged.
     pub is_merge: bool,
+    /// Its first parent, if the host names it.
+    pub parent: Option<String>,
 }
 
 impl RangeCommit {
@@ -56,7 +58,7 @@ impl RangeCommit {
     ) -> RangeCommit {
         let authors = authors.into_iter().chain(co_authors(message));
         let authors = authors.filter(|author| !author.is_empty()).collect();
-        RangeCommit { sha, authors, is_merge: parents > 1 }
+        RangeCommit { sha, authors, is_merge: parents > 1, parent: None }
     }
 }
 

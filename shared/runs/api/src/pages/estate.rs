@@ -8,7 +8,7 @@ use crate::reading::LISTED;
 use crate::{Api, ApiRequest, ApiResponse};
 use run_control::order::Dependency;
 use run_model::deployment::Action;
-use run_model::ledger::{CommitOutcome, Ledger};
+use run_model::ledger::Ledger;
 use run_model::run::StoredRun;
 use run_store::summary::RunSummary;
 use views::page::{EstatePage, Link};
@@ -73,15 +73,11 @@ impl Api<'_> {
 
 /// The commits that the estate had before its applied one, newest first, each with a description.
 fn earlier_commits(ledger: &Ledger, runs: &[StoredRun]) -> Vec<(String, String)> {
-    let earlier = ledger.outcomes.iter().rev().filter(|(sha, outcome)| {
-        matches!(outcome, CommitOutcome::Applied | CommitOutcome::Unchanged)
-            && ledger.undone_by(sha).is_some()
-    });
-    let described = earlier.take(LISTED).map(|(sha, _)| {
+    let described = ledger.earlier_commits().take(LISTED).map(|sha| {
         let requests = runs.iter().map(|run| run.unverified_request());
         let mut own = requests.filter(|it| it.commit.as_ref().is_some_and(|it| it.sha == *sha));
         let title = own.find_map(|it| it.title.as_ref()).map_or("", |title| title.as_str());
-        (sha.clone(), format!("{sha:.7} {title}"))
+        (sha.to_owned(), format!("{sha:.7} {title}"))
     });
     described.collect()
 }

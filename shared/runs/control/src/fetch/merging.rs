@@ -7,15 +7,18 @@
 
 use super::changes::{History, known};
 use super::{cache, download, three_way};
+use crate::examining::Examiner;
 use crate::notify::review_rules;
 use modules::bundle::BundleFiles;
 use run_model::kind::RunKind;
+use run_model::ledger::Event;
 use run_model::origin::Origin;
 use run_model::preview_basis::{NotMerged, PreviewBasis};
 use run_model::source::Commit;
 use run_model::used_paths::Links;
 use run_step::error::StepError;
 use run_step::step::Step;
+use run_store::ledger::branch::{Branch, follower};
 use std::time::Duration;
 use vcs::range::{CommitOrder, CommitRange};
 use vcs::repository::{RefKind, Repository, TestMerge};
@@ -121,14 +124,20 @@ async fn review_would_cover_more(history: &History<'_>, base: &str) -> Result<bo
     if !review_rules::is_enabled(&history.deployment, &run.estate.0) {
         return Ok(false);
     }
-    let standing = states.standing(&run.estate).await?;
-    match standing.applied_commit.filter(|_| standing.behind == 0) {
-        None => Ok(true),
-        Some(applied) if applied == base => Ok(false),
-        // Ask the git host whether the estate's files changed since the applied commit. The estate's ledger of unapplied changes misses
-        // a push whose webhook is late or lost.
-        Some(applied) => history.affects(history.range(&applied, base).await?.as_ref()).await,
+    let ledger = states.stored_ledger(&run.estate).await?;
+    let Some(mut ledger) = ledger.filter(|it| it.applied().is_some()) else { return Ok(true) };
+    let branch = &Branch::of(history.commit);
+    let examiner = Examiner { states, repository: history.repository, branch };
+    let mut log = match states.branch_log(branch).await? {
+        Some(log) if log.head() == base => log,
+        _ => Box::pin(examiner.update(None)).await?,
+    };
+    if let Some(position) = ledger.position().filter(|it| log.since(it).is_none()) {
+        log = Box::pin(examiner.extend(&log, position, |_| false)).await?;
     }
+    let estate = follower(&history.deployment, &run.estate);
+    ledger.handle(&Event::BranchMoved { estate, log: &log });
+    Ok(ledger.behind() > 0)
 }
 
 /// Like [`merge`], but asks the host once for the runs of all estates.

@@ -90,7 +90,11 @@ pub(crate) fn rollback_warning(state: &Run) -> Option<String> {
 }
 
 fn hold_warning(state: &Run) -> Option<String> {
-    let warning = state.origin()?.hold.as_ref()?.warning();
+    let origin = state.origin()?;
+    let warning = match &origin.hold {
+        Some(hold) => hold.warning(origin.source.branch().filter(|_| origin.rollback.is_none())),
+        None => origin.overruled_hold.as_ref()?.reminder(),
+    };
     state.progress.plan.is_some().then_some(warning)
 }
 

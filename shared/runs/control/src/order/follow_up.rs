@@ -16,12 +16,13 @@ use run_model::codes::{STOPPED, UNTOUCHED};
 use run_model::hold::HoldReason;
 use run_model::ids::derived_id;
 use run_model::kind::RunKind;
-use run_model::ledger::{Ledger, Scope};
+use run_model::ledger::Ledger;
 use run_model::order::{Cause, Reason, Rollout, UpstreamRun};
 use run_model::origin::Origin;
 use run_model::reference::{EstateReference, Mode};
 use run_model::run::lifecycle::{self, may_be_superseded};
 use run_model::run::{Run, StoredRun};
+use run_model::run_facts::Scope;
 use run_model::source::{Revision, RevisionName, RunSource};
 use run_model::state::NewRun;
 use run_model::status::Status;
@@ -94,7 +95,9 @@ impl Coordinator<'_> {
         // Ignore a failure to check the branch for newer commits, because downstream runs must not wait for the git host. The next
         // comparison of branches with their estates starts any missing run.
         let caught_up = match follows_branch {
-            true => Box::pin(self.catch_up_after(&ended.state, &ledger)).await.unwrap_or_default(),
+            true => Box::pin(self.catch_up_after(&ended.state, ledger.clone()))
+                .await
+                .unwrap_or_default(),
             false => None,
         };
         let mut started = self.plan_downstream(&ended, &graph).await?;
@@ -114,12 +117,12 @@ impl Coordinator<'_> {
 
     /// Supersedes the older runs of a commit that was just applied, if they wait for an approval. The others will find nothing to do.
     async fn end_duplicates(&self, ended: &Ended, ledger: &Ledger) -> Result<(), StepError> {
-        let (state, own) = (&ended.state, ended.state.ledger_entry());
+        let (state, own) = (&ended.state, ended.state.facts());
         if !ended.is_complete() || own.scope != Scope::Full || own.commit.is_none() {
             return Ok(());
         }
         let same =
-            ledger.runs.iter().filter(|it| it.scope == Scope::Full && it.commit == own.commit);
+            ledger.runs().iter().filter(|it| it.scope == Scope::Full && it.commit == own.commit);
         let event = lifecycle::Event::SupersededBy(state.id.clone());
         for other in self.states.runs_in_flight(&state.estate, same).await? {
             let is_older = other.unverified_request().requested < state.request.requested;
@@ -201,8 +204,8 @@ impl Coordinator<'_> {
         if !cause.chain.insert(estate.clone()) || self.branch_of(estate).is_none() {
             return Ok(None);
         }
-        let hold = self.states.stored_ledger(estate).await?.and_then(|ledger| ledger.hold);
-        if hold.is_some_and(|hold| hold.reason == HoldReason::Destroyed) {
+        let ledger = self.states.stored_ledger(estate).await?;
+        if ledger.is_some_and(|ledger| ledger.hold() == Some(&HoldReason::Destroyed)) {
             return Ok(None);
         }
         let (run, now) = (follow_up_id(estate, &cause), self.now());
@@ -324,15 +327,12 @@ impl Coordinator<'_> {
         older: &Run,
         ledger: &Ledger,
     ) -> Result<Option<StoredRun>, RunStateError> {
-        let open = ledger.runs.iter().rev().filter(|open| open.scope.is_full());
-        for run in open.map(|open| &open.run).chain(ledger.applied.as_ref().map(|it| &it.run)) {
+        let open = ledger.runs().iter().rev().filter(|open| open.scope.is_full());
+        for run in open.map(|open| &open.run).chain(ledger.applied().map(|it| &it.run)) {
             let Some(state) = self.find(&older.estate, run).await? else { continue };
             let is_live = state.status().is_success() || !state.status().is_final();
-            // Request times are in whole seconds. Break a tie in favour of the run whose commit the ledger names as the last planned
-            // one.
-            let recency = |it: &Origin| {
-                (it.requested, it.commit.as_ref().map(|it| &it.sha) == ledger.planned.as_ref())
-            };
+            // Request times are in whole seconds. A tie goes to the run that lacks no later change.
+            let recency = |it: &Origin| (it.requested, ledger.is_current(&it.facts()));
             let is_newer = recency(state.unverified_request()) > recency(&older.request);
             if is_newer && is_live {
                 return Ok(Some(state));
@@ -370,7 +370,7 @@ impl Coordinator<'_> {
             return Ok(None);
         }
         let others = ledger
-            .runs
+            .runs()
             .iter()
             .rev()
             .filter(|open| open.run != ended.state.id && open.scope.is_full());

@@ -10,12 +10,13 @@ use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::codes::{BLOCKED, STOPPED};
 use run_model::kind::RunKind;
-use run_model::ledger::{Ledger, OpenRun, Scope};
+use run_model::ledger::{self, Ledger, OpenRun};
 use run_model::order::{Blocker, Reason, Rollout, UpstreamRun};
 use run_model::progress::RunProgress;
 use run_model::reference::EstateReference;
 use run_model::run::lifecycle::Event;
 use run_model::run::{Run, StoredRun};
+use run_model::run_facts::Scope;
 use run_model::status::Status;
 use run_step::error::StepError;
 use run_step::step::refuse_stopped;
@@ -161,9 +162,12 @@ impl Coordinator<'_> {
         let is_requested = state.request.cause.is_none() && state.kind() != RunKind::Push;
         let yields =
             state.request.cause.as_ref().is_some_and(|it| it.reason == Reason::OutputsChanged);
-        let commit = state.ledger_entry().commit;
+        let commit = state.facts().commit;
         let goes_first = |open: &OpenRun| {
-            yields && open.is_requested && open.scope == Scope::Full && open.commit == commit
+            yields
+                && open.trigger.is_request()
+                && open.scope == Scope::Full
+                && open.commit == commit
         };
         let is_applying = |other: &StoredRun| {
             (matches!(other.status(), Status::Approved | Status::Validated | Status::Applying)
@@ -171,7 +175,7 @@ impl Coordinator<'_> {
                 && !other.is_stopped()
                 && self.now() - other.progress.updated < SILENT_APPLY
         };
-        let others = ledger.runs.iter().filter(|other| other.run != state.id);
+        let others = ledger.runs().iter().filter(|other| other.run != state.id);
         let others = self.states.runs_in_flight(&state.estate, others).await?;
         for other in others.into_iter().filter(is_applying) {
             let may_overtake =
@@ -315,12 +319,11 @@ impl Coordinator<'_> {
         stage: Option<String>,
     ) -> Result<OrderAnswer, StepError> {
         let state = candidate.state;
-        if blocker.code.as_deref() == Some(STOPPED) {
-            let now = self.now();
-            self.states
-                .change_ledger(state, |ledger| ledger.hold_after_stop(&blocker.run, now))
-                .await?;
-        }
+        let stopped = (blocker.code.as_deref() == Some(STOPPED)).then_some(&blocker.run);
+        let (run, by, now) = (&state.id, &blocker.estate, self.now());
+        self.states
+            .record_in_ledger(state, ledger::Event::Blocked { run, by, stopped, now })
+            .await?;
         if stage.is_some() {
             HeldEstate::register(&self.states, &blocker.estate, (&state.estate, &state.id)).await?;
         }
@@ -361,17 +364,13 @@ impl Coordinator<'_> {
 /// Whether the run may include the changes of its estate's waiting run, and so waits in its place. Only a submitted rollback to the
 /// applied commit or an ancestor of it is known to leave them out. Other rollbacks, as after a force push, can also bring new commits.
 fn takes_over_waiting(run: &Run, ledger: &Ledger) -> bool {
-    let only_goes_back = ledger.open_run(&run.id).is_some_and(|open| {
-        !open.undoes.is_empty() || open.commit.as_deref() == ledger.applied_commit()
-    });
     let is_submitted_rollback = run.request.rollback.is_some() && is_requested(run);
-    !is_submitted_rollback || !only_goes_back || is_of_head(run, ledger)
+    !is_submitted_rollback || ledger.brings_changes(&run.facts()) || is_of_head(run, ledger)
 }
 
 /// Whether the run is for the head of its branch and has no plan options, so that an automatic run of the head would do the same.
 fn is_of_head(run: &Run, ledger: &Ledger) -> bool {
-    let is_head = run.commit().is_some_and(|commit| ledger.head.as_ref() == Some(&commit.sha));
-    is_head && run.request.options.is_empty()
+    ledger.is_current(&run.facts()) && run.request.options.is_empty()
 }
 
 impl Candidate<'_> {

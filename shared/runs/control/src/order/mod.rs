@@ -8,15 +8,13 @@
 //! The `report` function does all this, because it runs no providers. Every action can be repeated or interrupted.
 
 mod catch_up;
-mod comparisons;
-mod due;
 mod estate_record;
 mod follow_up;
+mod following;
 mod gate;
 mod graph;
 mod repair;
 mod rollout;
-mod skipped;
 mod stage_gaps;
 mod stage_gate;
 mod starting;
@@ -188,7 +186,7 @@ impl<'a> Coordinator<'a> {
         ledger: &Ledger,
     ) -> Result<(), StepError> {
         let mut effects = self.states.supersede_obsolete(estate, ledger).await?;
-        if let Some(name) = ledger.predecessor.as_ref().and_then(|it| it.name.clone()) {
+        if let Some(name) = ledger.predecessor().and_then(|it| it.name.clone()) {
             effects.extend(self.states.cancel_runs_of_removed(&self.deployment, vec![name]).await?);
         }
         for effect in effects {

@@ -33,7 +33,8 @@ impl Coordinator<'_> {
         // Plan the last applied commit, because the head of the branch may have changes that were rejected or still wait for approval.
         let check = self.states.read_run(&estate, &cause.after.run).await?;
         let ledger = self.states.ledger(&check).await?;
-        if let (RunSource::Revision(revision), Some(applied)) = (&mut origin.source, ledger.applied)
+        if let (RunSource::Revision(revision), Some(applied)) =
+            (&mut origin.source, ledger.applied().cloned())
         {
             revision.name = RevisionName::Hash(applied.commit);
         }

@@ -7,17 +7,16 @@
 use super::Coordinator;
 use super::graph::Graph;
 use super::rollout::{Ending, Entry, MOST_ROLLOUTS, own_rollouts};
-use super::stage_gaps::GapFinder;
 use engine_model::environment::identifiers::RunId;
 use run_model::author::Author;
 use run_model::ids::derived_id;
 use run_model::ledger::Ledger;
 use run_model::order::{Blocker, Reason, Rollout, UpstreamRun};
-use run_model::promotion::{Gap, Promotion};
+use run_model::promotion::Promotion;
 use run_model::reference::EstateReference;
 use run_model::run::Run;
 use run_step::error::StepError;
-use run_store::promotion::{add_titles, brings_no_commit};
+use run_store::promotion::brings_no_commit;
 use run_store::states::RunStateError;
 use run_store::tally::{EventKind, Phase, TallyId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -53,9 +52,8 @@ impl Coordinator<'_> {
         if earlier.is_empty() || brings_no_commit(run, ledger) {
             return Ok(None);
         }
-        let ledgers = self.states.ledgers(&earlier).await?;
-        let gaps = GapFinder::new(self, run.commit()).gaps(&ledgers).await?;
-        self.promotion(run, ledger, gaps, &ledgers).await.map(Some)
+        let (ledgers, gaps) = Box::pin(self.read_stages(run, &earlier)).await?;
+        Box::pin(self.promotion(run, gaps, &ledgers)).await.map(Some)
     }
 
     /// Decides whether the earlier stages let the run plan, make it wait or block it. Their runs can start and end while they are
@@ -84,7 +82,7 @@ impl Coordinator<'_> {
                 derived_id(&[run.estate.0.as_str(), it.0.as_str()]),
             )
         });
-        let (mut finder, mut previous) = (GapFinder::new(self, run.commit()), None);
+        let mut previous = None;
         for _ in 0..READINGS {
             let unfinished = self.unfinished(run, &awaited).await?;
             let mut open = self.first_open(&unfinished).await?;
@@ -93,8 +91,7 @@ impl Coordinator<'_> {
                 let brings_commit = !brings_no_commit(run, ledger);
                 failure = self.halted(run, &awaited, brings_commit).await?;
                 if brings_commit {
-                    ledgers = self.states.ledgers(&earlier).await?;
-                    gaps = finder.gaps(&ledgers).await?;
+                    (ledgers, gaps) = Box::pin(self.read_stages(run, &earlier)).await?;
                 }
             }
             let behind: BTreeSet<&EstateReference> = gaps.iter().map(|gap| &gap.estate).collect();
@@ -102,7 +99,8 @@ impl Coordinator<'_> {
                 let ledger = ledgers.get(estate);
                 // Once a failure in an earlier stage is known, this run is blocked unless some estate still has a run in progress to
                 // wait for. So skip the estates that have none.
-                let is_idle = ledger.is_some_and(|ledger| ledger.runs.is_empty());
+                let is_idle =
+                    ledger.is_some_and(|ledger| ledger.runs().is_empty() && !ledger.is_due());
                 if !behind.contains(estate) || (failure.is_some() && is_idle) {
                     continue;
                 }
@@ -123,30 +121,13 @@ impl Coordinator<'_> {
             if previous.replace(reading.clone()) == Some(reading) {
                 return Ok(match failure {
                     Some((blocker, _)) => StageVerdict::Block(blocker),
-                    None => {
-                        StageVerdict::Pass(Some(self.promotion(run, ledger, gaps, &ledgers).await?))
-                    }
+                    None => StageVerdict::Pass(Some(
+                        Box::pin(self.promotion(run, gaps, &ledgers)).await?,
+                    )),
                 });
             }
         }
         Err(RunStateError::Contended { run: run.id.clone() }.into())
-    }
-
-    /// Adds the estates that have skipped a commit of the run to `gaps`, those that are behind.
-    async fn promotion(
-        &self,
-        run: &Run,
-        own: &Ledger,
-        mut gaps: Vec<Gap>,
-        ledgers: &BTreeMap<EstateReference, Ledger>,
-    ) -> Result<Promotion, StepError> {
-        let behind: BTreeSet<_> = gaps.iter().map(|gap| gap.estate.clone()).collect();
-        let others = ledgers.iter().filter(|(estate, _)| !behind.contains(*estate)).collect();
-        gaps.extend(Box::pin(self.skipped_commits(run, own, &others)).await?);
-        add_titles(&self.states, &mut gaps, ledgers).await?;
-        let mut promotion = Promotion::default();
-        promotion.add(gaps);
-        Ok(promotion)
     }
 
     /// The unfinished runs that the estates in `awaited` have in the same rollouts as `run`. Runs that are themselves waiting for
@@ -220,7 +201,7 @@ impl Coordinator<'_> {
         run: &Run,
         estate: &EstateReference,
         ledger: Option<&Ledger>,
-    ) -> Result<Prospect, RunStateError> {
+    ) -> Result<Prospect, StepError> {
         let mut unread: Vec<Rollout> = own_rollouts(run).into_iter().collect();
         let (mut read, mut prospect) = (BTreeSet::new(), Prospect::default());
         while let Some(rollout) = unread.pop().filter(|_| read.len() < MOST_ROLLOUTS) {
@@ -241,7 +222,7 @@ impl Coordinator<'_> {
             }
         }
         if let Some(ledger) = ledger.filter(|_| !is_requested(run)) {
-            let full = ledger.runs.iter().filter(|open| open.scope.is_full());
+            let full = ledger.runs().iter().filter(|open| open.scope.is_full());
             let others = self.states.runs_in_flight(estate, full).await?.into_iter().rev();
             let others: Vec<_> = others
                 .map(|it| {
@@ -253,6 +234,11 @@ impl Coordinator<'_> {
                 })
                 .collect();
             prospect.open = self.first_open(&others).await?;
+        }
+        // The webhook of its push may be lost or late.
+        if let Some(ledger) = ledger.filter(|_| prospect.open.is_none()) {
+            let due = Box::pin(self.due_run(estate, ledger)).await?;
+            prospect.open = due.filter(|it| !is_requested(run) || read.contains(&it.rollout));
         }
         Ok(prospect)
     }

@@ -3,16 +3,17 @@
 //! A webhook has seconds to respond, and `api` has no token to compare commits with. So it starts only a few runs itself. For more, it
 //! stores the request and starts one execution, in which `report` compares once and starts the estates that are affected.
 
-use super::due::forget_estates;
 use super::rollout::enlist;
 use super::{PARALLELISM, ReconcileRequest};
 use crate::effects;
+use crate::examining::Examiner;
 use crate::notify::{expect_estates, pass_unaffected};
 use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::author::Author;
+use run_model::branch_log::{Delivery, Move};
 use run_model::deployment::Deployment;
-use run_model::host_error::{HostError, RepositoryError};
+use run_model::host_error::RepositoryError;
 use run_model::ids::{derived_id, run_of};
 use run_model::origin::Origin;
 use run_model::reference::{EstateReference, Mode};
@@ -23,15 +24,14 @@ use run_model::title::Title;
 use run_step::error::StepError;
 use run_store::document::Document;
 use run_store::keys;
+use run_store::ledger::affected::Edit;
 use run_store::ledger::branch::Branch;
-use run_store::ledger::used_paths::{Previews, touched_estates_with};
 use run_store::states::{RunStateError, RunStates};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use state_machine::executions::{ExecutionError, Executions};
 use std::collections::BTreeSet;
-use vcs::range::CommitRange;
-use vcs::repository::{Repositories, Repository, proposed_files};
+use vcs::repository::{Repositories, proposed_files};
 use vcs::webhook::Trigger;
 
 /// The most runs that a webhook starts if it lists the changed files.
@@ -133,11 +133,12 @@ impl Starter<'_> {
     where
         E: From<RunStateError> + From<ExecutionError>,
     {
-        let mut estates = self.touched(request, MOST_READ).await;
+        let missed = self.note_push(request).await?;
+        let mut estates = self.touched(request, None, MOST_READ).await;
         estates.retain(|estate| request.may_start(estate));
         if estates.len() <= if request.files.is_some() { MOST_STARTED } else { MOST_UNCOMPARED } {
             self.expect::<E>(request, &estates).await?;
-            return self.start(request, &estates).await.map(Some);
+            return self.start(request, &estates, missed).await.map(Some);
         }
         // The ID names the execution. It includes the time, so that delivering the webhook again helps if that execution has failed.
         let first = estates.first().map(|estate| request.run_of(estate).to_string());
@@ -161,14 +162,20 @@ impl Starter<'_> {
         let key = keys::runs_request(id).map_err(RunStateError::from)?;
         let request: Option<RunsRequest> = self.states.document(&key).await?;
         let mut request = request.ok_or(StepError::MissingReference { what: "webhook" })?;
-        if request.files.is_none() {
+        let (missed, mut moves) = (self.note_push(&request).await?, None);
+        if request.mode == Mode::Deploy {
+            match Box::pin(self.examine(repositories, &request)).await {
+                Err(error) if error.is_retryable() => return Err(error),
+                found => moves = found.ok().flatten(),
+            }
+        } else if request.files.is_none() {
             match compare(repositories, &mut request).await {
                 Err(error) if error.is_retryable() => return Err(error.into()),
                 // Without a comparison every estate gets a run, which reports the error if it has it too.
                 Ok(()) | Err(_) => {}
             }
         }
-        let touched = BTreeSet::from_iter(self.touched(&request, usize::MAX).await);
+        let touched = BTreeSet::from_iter(self.touched(&request, moves, usize::MAX).await);
         let mut estates: Vec<_> =
             touched.iter().filter(|it| request.may_start(it)).cloned().collect();
         let mut unaffected = Vec::new();
@@ -188,19 +195,35 @@ impl Starter<'_> {
         self.expect::<StepError>(&request, &estates).await?;
         let commit = (&request.commit, id);
         let statuses = pass_unaffected(self.states, self.deployment, commit, unaffected).await?;
-        self.start::<StepError>(&request, &estates).await?;
+        self.start::<StepError>(&request, &estates, missed).await?;
         if let Some(statuses) = statuses {
             statuses.start(self.executions).await?;
         }
         Ok(())
     }
 
-    async fn touched(&self, request: &RunsRequest, most_reads: usize) -> Vec<EstateReference> {
-        let (branch, files) = (Branch::of(&request.commit), request.files.as_deref());
-        // The check of the branch ignores previews, so a false one can only delay a push's run.
-        let previews = if request.mode == Mode::Plan { Previews::All } else { Previews::OfBranch };
-        touched_estates_with(previews, self.states, self.deployment, &branch, files, most_reads)
-            .await
+    /// The moves of a push, if the host shows it on the branch.
+    async fn examine(
+        &self,
+        repositories: &dyn Repositories,
+        RunsRequest { commit, before, .. }: &RunsRequest,
+    ) -> Result<Option<Vec<Move>>, StepError> {
+        let repository = &*repositories.open(&commit.repository).await?;
+        let examiner = Examiner { states: self.states, repository, branch: &Branch::of(commit) };
+        let log = examiner.update(Some(&commit.sha)).await?;
+        Ok(before.as_ref().and_then(|before| log.between(before, &commit.sha)).map(<[_]>::to_vec))
+    }
+
+    async fn touched(
+        &self,
+        request: &RunsRequest,
+        moves: Option<Vec<Move>>,
+        most_reads: usize,
+    ) -> Vec<EstateReference> {
+        let moves = moves.or_else(|| Some(vec![Move::of_files(request.files.as_ref()?)]));
+        let branch = &Branch::of(&request.commit);
+        let edit = Edit { branch, mode: request.mode, moves: moves.as_deref() };
+        self.states.affected_estates(self.deployment, edit, most_reads).await
     }
 
     /// Records which estates a commit affects. This comes before their runs, so that an interruption cannot leave the commit's
@@ -221,6 +244,7 @@ impl Starter<'_> {
         &self,
         request: &RunsRequest,
         estates: &[EstateReference],
+        missed: Option<ReconcileRequest>,
     ) -> Result<Vec<StoredRun>, E>
     where
         E: From<RunStateError> + From<ExecutionError>,
@@ -234,9 +258,7 @@ impl Starter<'_> {
             .map(|it| effects::perform(self.executions, lifecycle::start(it)))
             .collect();
         iter(starts).buffered(PARALLELISM).try_collect::<()>().await?;
-        if request.mode == Mode::Deploy
-            && let Some(missed) = self.note_push(request).await?
-        {
+        if let Some(missed) = missed {
             self.executions.start(missed.id.as_str(), &json!({"reconcile": missed})).await?;
         }
         Ok(begun)
@@ -277,18 +299,22 @@ impl Starter<'_> {
         Ok(state)
     }
 
-    /// Records that the runs of a push exist. If the push does not follow the last known commit, a delivery was missed, and this
-    /// returns the request to compare the branch with its estates.
+    /// Notes a push in its branch's log. If an earlier webhook is missing, this returns the request
+    /// to check the branch.
     async fn note_push(
         &self,
-        RunsRequest { commit, before, login, .. }: &RunsRequest,
+        RunsRequest { commit, mode, before, login, authors, .. }: &RunsRequest,
     ) -> Result<Option<ReconcileRequest>, RunStateError> {
         let (branch, before, after) = (Branch::of(commit), before.as_deref(), &*commit.sha);
-        if self.deployment.following(&branch.repository, &branch.name).is_empty() {
-            forget_estates(self.states, &branch).await?;
-            return Ok(None);
-        }
-        if self.states.advance_branch(&branch, (before, after), Some(login)).await? {
+        let delivery = Delivery {
+            before: previous_commit(before).map(str::to_owned),
+            after: after.to_owned(),
+            pusher: login.clone(),
+            authors: authors.clone(),
+        };
+        if *mode != Mode::Deploy
+            || !self.states.note_delivery(self.deployment, &branch, &delivery).await?
+        {
             return Ok(None);
         }
         let parts =
@@ -311,17 +337,6 @@ async fn compare(
             Ok(None) | Err(_) => {}
         }
     }
-    request.files = match request.mode {
-        Mode::Plan => proposed_files(&*repository, &request.commit).await?,
-        _ => pushed_files(&*repository, request).await?,
-    };
+    request.files = proposed_files(&*repository, &request.commit).await?;
     Ok(())
-}
-
-async fn pushed_files(
-    repository: &dyn Repository,
-    RunsRequest { commit, before, .. }: &RunsRequest,
-) -> Result<Option<Vec<String>>, HostError> {
-    let Some(before) = previous_commit(before.as_deref()) else { return Ok(None) };
-    Ok(CommitRange::between(repository, before, &commit.sha).await?.paths)
 }

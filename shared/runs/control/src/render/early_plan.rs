@@ -6,7 +6,6 @@ use crate::origin::hold_of;
 use crate::review::{RenderedPlan, early};
 use crate::usage;
 use engine_model::verdict::Outcome;
-use run_model::hold::HoldReason;
 use run_model::reference::{Answer, Invocation, Mode, RunReference};
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
@@ -109,10 +108,9 @@ async fn render_result(
     let mut rendering = rendering(step, plan, masks).await?;
     let (mut digest, mut problem) = (None, None);
     let ledger = step.states.ledger(&step.state).await?;
-    let ledger = usage::judge_doubtful(step, ledger).await?;
     let hold = hold_of(step.origin()?, &ledger);
     let warnings =
-        rollback_warning(&step.state).into_iter().chain(hold.as_ref().map(HoldReason::warning));
+        rollback_warning(&step.state).into_iter().chain(hold.as_ref().map(|it| it.warning(None)));
     let messages = warnings.map(|text| Message { error: false, text }).chain(messages).collect();
     if rendering.has_changes {
         let policy = hosts.deployment.approvals(&step.run.estate.0);

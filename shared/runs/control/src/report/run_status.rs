@@ -3,6 +3,8 @@
 use run_model::reference::{Mode, Outcome, RunReference};
 use run_model::run::StoredRun;
 use run_model::run::lifecycle::{self, Event};
+use run_step::error::StepError;
+use run_store::approval;
 use run_store::states::{RunStateError, RunStates};
 
 /// Sets the run's status from the state machine's outcome. If a run that can apply has ended, this also records that in its estate's
@@ -13,19 +15,24 @@ pub(super) async fn record(
     outcome: Outcome,
     code: Option<String>,
     task_token: Option<String>,
-) -> Result<StoredRun, RunStateError> {
+) -> Result<StoredRun, StepError> {
     // Update the estate's ledger (its record of what is applied) before the status, so that anyone who sees the final status also finds
     // the ledger up to date.
     if outcome != Outcome::Waiting && matches!(run.mode, Mode::Deploy | Mode::Apply) {
         let state = states.read_run(&run.estate, &run.run).await?;
         if state.origin().is_some() {
             let status = lifecycle::reported_status(&state, outcome, code.as_deref());
-            states.close_in_ledger(&state, status, code.as_deref()).await?;
+            let mut approved = None;
+            if outcome == Outcome::Applied {
+                let approval = approval::find(states, &run.estate, &run.run).await?;
+                approved = approval.filter(|it| it.reviews.is_empty()).map(|it| it.decided);
+            }
+            states.close_in_ledger(&state, status, code.as_deref(), approved).await?;
         }
     }
     let event = Event::Reported { outcome, code, task_token };
     match states.handle(&run.estate, &run.run, &event).await {
-        Err(RunStateError::Ended { .. }) => states.stored_run(&run.estate, &run.run).await,
+        Err(RunStateError::Ended { .. }) => Ok(states.stored_run(&run.estate, &run.run).await?),
         handled => Ok(handled?.state),
     }
 }

@@ -3,7 +3,7 @@
 use crate::notify::{can_write, review_rules};
 use run_model::host_error::{HostError, RepositoryError};
 use run_model::kind::RunKind;
-use run_model::ledger::{ChangeSource, CommitOutcome, Ledger};
+use run_model::ledger::Ledger;
 use run_model::person::Authorship;
 use run_model::run::Run;
 use run_model::source::Commit;
@@ -59,7 +59,7 @@ impl Contributions {
         run: &Run,
         ledger: &Ledger,
     ) -> Contributions {
-        let changes = ledger.included(&run.ledger_entry());
+        let changes = ledger.contributions(&run.facts());
         let mut found = Contributions::default();
         if let Some((hosts, commit)) = hosts.zip(run.commit()) {
             match open(hosts, run, commit).await {
@@ -70,59 +70,27 @@ impl Contributions {
         let (mut merges, mut lookups) = (BTreeMap::new(), 0);
         // Go from newest to oldest, so that the first commit seen of each pull request is the one that its merge produced.
         for change in changes.iter().rev() {
-            let commit = run.commit().zip(change.commit());
+            let commit = run.commit().zip(change.commit.as_deref());
             let commit = commit.map(|(own, sha)| Commit { sha: sha.to_owned(), ..own.clone() });
             let mut contribution = Contribution {
                 commit,
                 arrival: Arrival::Direct,
                 authors: change.authors.clone(),
-                is_refused: ledger.outcome_of(change) == Some(CommitOutcome::Refused),
-                is_undone: ledger.outcome_of(change) == Some(CommitOutcome::Undone),
+                is_refused: change.is_declined,
+                is_undone: change.is_undone,
             };
-            let is_relevant = matches!(change.source, ChangeSource::Commit(_));
-            if let Some(request) = change.commit().and_then(|sha| found.listed_by(sha)) {
+            if let Some(request) = change.commit.as_deref().and_then(|sha| found.listed_by(sha)) {
                 contribution.arrival = Arrival::PartOfMerge(request.number);
                 contribution.authors.clone_from(&request.authors);
-            } else if is_relevant && lookups < MOST_LOOKUPS && found.unread_authors.is_none() {
+            } else if lookups < MOST_LOOKUPS && found.unread_authors.is_none() {
                 lookups += 1;
                 found.unread_authors =
                     found.look_up(run, &mut contribution, &mut merges).await.err();
             }
-            // If another estate's run caused this run, the ledger has a change that stands for that cause. Leave it out, so that the
-            // authors of the upstream change may still review this estate's pull request.
-            if change.source != ChangeSource::Other
-                || change.run != run.id
-                || run.kind() == RunKind::Push
-            {
-                found.list.push(contribution);
-            }
+            found.list.push(contribution);
         }
         found.list.reverse();
-        if run.kind() == RunKind::Push
-            && !merges.is_empty()
-            && changes.last().is_some_and(|own| matches!(own.source, ChangeSource::Planned(_)))
-        {
-            // After a failure, the person who merged may count as an author, which is the safe side.
-            let _ = found.find_own_merge(run, &merges).await;
-        }
         found
-    }
-
-    /// If the schedule has found a merge before its webhook, the ledger lists the pull request's commits, but not the merge commit as
-    /// a change. The webhook then names its pusher, who has only merged.
-    async fn find_own_merge(
-        &mut self,
-        run: &Run,
-        merges: &BTreeMap<u64, BTreeSet<String>>,
-    ) -> Result<(), HostError> {
-        let own = self.list.last_mut().filter(|it| it.commit.as_ref() == run.commit());
-        if let (Some(own), Some(host), Some(commit)) = (own, &self.host, run.commit())
-            && let Some(number) = host.pull_request_of(commit).await?
-            && merges.contains_key(&number)
-        {
-            own.arrival = Arrival::PartOfMerge(number);
-        }
-        Ok(())
     }
 
     /// The merged pull request that lists a commit, among those that were already found.

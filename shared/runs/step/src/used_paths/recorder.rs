@@ -1,5 +1,6 @@
 //! Collects paths, which may be absolute or relative to the root module, as paths of the repository.
 
+use super::settings_files;
 use crate::environment::function::OpenBundle;
 use project_settings::paths::normalize;
 use run_model::used_paths::UsedPaths;
@@ -16,13 +17,19 @@ pub(super) struct Recorder {
     root: PathBuf,
     /// The root module's directory.
     directory: PathBuf,
+    /// The variable and backend files of other estates in it, and the directories above those.
+    foreign: BTreeSet<PathBuf>,
     paths: Mutex<UsedPaths>,
 }
 
 impl Recorder {
     pub(super) fn new(bundle: &OpenBundle) -> Recorder {
         let (root, directory) = (normalize(&bundle.root), normalize(&bundle.directory));
-        Recorder { root, directory, paths: Mutex::default() }
+        let (own, others) =
+            (normalize(&bundle.settings.directory), settings_files::of_others(bundle));
+        let inside = others.iter().filter_map(|file| file.strip_prefix(&own).ok());
+        let foreign = inside.flat_map(Path::ancestors).map(Path::to_owned).collect();
+        Recorder { root, directory, foreign, paths: Mutex::default() }
     }
 
     pub(super) fn paths(&self) -> UsedPaths {
@@ -53,6 +60,11 @@ impl Recorder {
     }
 
     fn add_argument(&self, text: &str) {
+        let may_be_foreign =
+            !self.foreign.is_empty() && (1..=LONGEST_ARGUMENT).contains(&text.len());
+        if may_be_foreign && self.foreign.contains(&normalize(Path::new(text))) {
+            self.add(Path::new(text));
+        }
         // Any other path is in the root module's directory, which counts as used anyway.
         let may_leave =
             |text: &str| text.contains("..") || text.contains(&*self.root.to_string_lossy());

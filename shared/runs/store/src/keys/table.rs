@@ -139,7 +139,7 @@ table! {
     }
 
     // No function that runs providers may write below ~ledger, because approvals depend on these records.
-    "runs/~ledger/estates/*" read [fetch] write [fetch report] {
+    "runs/~ledger/estates/*" read [fetch] write [api fetch report] {
         fn ledgers() -> String = "~ledger/estates/";
         fn ledger(estate: &Estate) -> Key = "~ledger/estates/{estate}.json";
     }
@@ -150,9 +150,10 @@ table! {
     "runs/~ledger/edits/*" read [fetch] write [fetch] {
         fn last_edit(id: &str) -> Key = "~ledger/edits/{id}.json";
     }
-    "runs/~ledger/branches/*" read [fetch] write [api report] {
+    "runs/~ledger/branches/*" read [fetch] write [api fetch report] {
+        fn branch_log(id: &str) -> Key = "~ledger/branches/logs/{id}.json";
+        /// Only earlier releases wrote this key and the next.
         fn branch_progress(id: &str) -> Key = "~ledger/branches/{id}.json";
-        /// The commit of a branch up to which each of its estates needs no run.
         fn compared_estates(id: &str) -> Key = "~ledger/branches/estates/{id}.json";
         /// The pushes to a pull request's branch.
         fn pushes(id: &str) -> Key = "~ledger/branches/pulls/{id}.json";
@@ -161,7 +162,7 @@ table! {
         fn pull_request(id: &str) -> Key = "~ledger/pulls/{id}.json";
     }
     "runs/~ledger/caches/*" write [api report] {
-        fn ledgers_cache() -> Key = "~ledger/caches/ledgers-2.json";
+        fn ledgers_cache() -> Key = "~ledger/caches/ledgers-3.json";
         fn standings_cache() -> Key = "~ledger/caches/estates.json";
         fn used_paths_cache() -> Key = "~ledger/caches/paths.json";
     }
@@ -171,8 +172,6 @@ table! {
         fn held_estate(by: &Estate, estate: &Estate) -> Key = "~order/held/{by}/{estate}.json";
         fn waiting_runs(upstream: &RunId) -> String = "~order/waiting/{upstream}/";
         fn waiting_run(upstream: &RunId, run: &RunId) -> Key = "~order/waiting/{upstream}/{run}.json";
-        fn stage_checkpoint(branch: &str) -> Key = "~order/checkpoints/{branch}.json";
-        fn comparison(id: &str) -> Key = "~order/comparisons/{id}.json";
     }
     // Earlier releases recorded here that an estate was destroyed, and `fetch` may be the first to upgrade its ledger.
     "runs/~order/estates/*" read [fetch] {

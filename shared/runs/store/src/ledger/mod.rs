@@ -1,40 +1,60 @@
-//! Stores each estate's [`Ledger`], and the related records of branches, pull requests and used paths.
+//! Stores each estate's [`Ledger`], and the related records of branches and pull requests.
 //!
 //! Only `api`, `fetch` and `report` can write them. They run no providers, so approvals may depend on these records.
 
+pub mod affected;
 pub mod branch;
 mod ending;
 mod last_edit;
+mod links;
+pub mod log;
+pub mod previews;
 mod pull_request;
 mod released;
 mod removed;
 pub mod standing;
 mod upgrade;
-pub mod used_paths;
 
 use crate::cache::{self, Source};
 use crate::keys;
-use crate::states::{RunStateError, RunStates, retry_for_run};
+use crate::states::{RunStateError, RunStates, retry_conflicts};
 use engine_model::record_format::key::{Decoded, decode};
-use records::Version;
-use run_model::ledger::{Ledger, OpenRun};
+use futures::stream::{StreamExt, TryStreamExt, iter};
+use records::{StoreError, Version};
+use run_model::ledger::released::ReleasedLedger;
+use run_model::ledger::{self, Ending, Ledger, OpenRun};
 use run_model::reference::EstateReference;
 use run_model::run::lifecycle::{self, Effect, Event};
 use run_model::run::{Run, StoredRun};
 use run_model::status::Status;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use std::collections::BTreeMap;
 
-const FORMAT: u32 = 2;
+const FORMAT: u32 = 3;
+/// After this many seconds a ledger is written again. The bucket deletes whatever has not been
+/// written for a year, and its rule cannot exempt a folder.
+const RENEWED_AFTER: i64 = 30 * 24 * 60 * 60;
 /// The most compare-and-swap attempts for one change.
 const ATTEMPTS: u32 = 32;
 
-#[derive(PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 struct Stored {
+    /// Zero if the estate has no ledger.
     format: u32,
-    #[serde(flatten)]
+    /// When it was written, in seconds since the epoch.
+    written: i64,
     ledger: Ledger,
+}
+
+#[derive(Deserialize)]
+struct Header {
+    format: u32,
+}
+
+impl Stored {
+    fn is_fresh(&self, now: i64) -> bool {
+        self.format == FORMAT && now - self.written < RENEWED_AFTER
+    }
 }
 
 impl RunStates {
@@ -46,18 +66,45 @@ impl RunStates {
         Ok(self.read_ledger(estate).await?.map(|(stored, _)| stored.ledger))
     }
 
-    /// The ledgers of many estates, with a few requests. An estate that has none gets an empty one.
+    /// The [abridged](Ledger::abridged) ledgers of many estates, with a few requests. An estate that
+    /// has none gets an empty one.
     pub async fn ledgers(
         &self,
         estates: &[EstateReference],
     ) -> Result<BTreeMap<EstateReference, Ledger>, RunStateError> {
-        let read = |estate, exists| async move {
-            let stored = if exists { self.stored_ledger(estate).await? } else { None };
-            Ok(stored.unwrap_or_default())
+        let all = self.some_ledgers(estates, usize::MAX).await?;
+        Ok(all.into_iter().map(|(estate, stored)| (estate, stored.ledger)).collect())
+    }
+
+    /// Like [`Self::ledgers`], for all that are stored. Rewrites the old ones, so that none expires.
+    pub async fn renew_ledgers(&self) -> Result<BTreeMap<EstateReference, Ledger>, RunStateError> {
+        let all = self.some_ledgers(&self.estates_with_ledgers().await?, usize::MAX).await?;
+        let now = self.clock().seconds();
+        let old = all.iter().filter(|(_, it)| it.format != 0 && !it.is_fresh(now));
+        let writes: Vec<_> =
+            old.map(|(estate, _)| self.change_ledger_of(estate, None, |_| ())).collect();
+        iter(writes).buffer_unordered(cache::AT_ONCE).try_collect::<Vec<_>>().await?;
+        Ok(all.into_iter().map(|(estate, stored)| (estate, stored.ledger)).collect())
+    }
+
+    /// At most `most_reads` ledgers are read whose cached copies are outdated. The other such
+    /// estates are left out.
+    async fn some_ledgers(
+        &self,
+        estates: &[EstateReference],
+        mut most_reads: usize,
+    ) -> Result<BTreeMap<EstateReference, Stored>, RunStateError> {
+        let read = |estate, exists| {
+            most_reads = most_reads.checked_sub(usize::from(exists))?;
+            Some(async move {
+                let stored = if exists { self.read_ledger(estate).await? } else { None };
+                let stored = stored.map(|(stored, _)| stored).unwrap_or_default();
+                Ok(Some(Stored { ledger: stored.ledger.abridged(), ..stored }))
+            })
         };
         let source =
             Source { cache: keys::ledgers_cache()?, prefix: keys::ledgers(), key: keys::ledger };
-        cache::read_all(self, source, estates, read).await
+        cache::read_some(self, source, estates, read).await
     }
 
     /// The estates that have a ledger, including those that the deployment no longer has. Costs one listing.
@@ -75,7 +122,7 @@ impl RunStates {
     pub async fn ledger(&self, run: &Run) -> Result<Ledger, RunStateError> {
         match self.stored_ledger(&run.estate).await? {
             Some(ledger) => Ok(ledger),
-            None => self.ledger_from_runs(run).await,
+            None => self.ledger_from_runs(&run.estate, run.request.source.branch()).await,
         }
     }
 
@@ -85,50 +132,85 @@ impl RunStates {
         run: &Run,
         change: impl Fn(&mut Ledger) -> T + Send + Sync,
     ) -> Result<(Ledger, T), RunStateError> {
-        let key = keys::ledger(&run.estate)?;
-        let attempt = || async {
-            let (before, version) = match self.read_ledger(&run.estate).await? {
-                Some(found) => found,
-                None => (
-                    Stored { format: 0, ledger: self.ledger_from_runs(run).await? },
-                    Version::absent(),
-                ),
-            };
-            let mut stored = Stored { format: FORMAT, ledger: before.ledger.clone() };
-            let result = change(&mut stored.ledger);
-            if stored == before {
-                return Ok((stored.ledger, result));
+        match self.change_ledger_of(&run.estate, run.request.source.branch(), change).await {
+            Err(RunStateError::Store(StoreError::Conflict { .. })) => {
+                Err(RunStateError::Contended { run: run.id.clone() })
             }
-            // Strings and numbers always have a JSON form.
-            let body = serde_json::to_vec(&stored).unwrap_or_default();
-            self.store().put_if_version(&key, body.into(), &version).await?;
+            result => result,
+        }
+    }
+
+    /// Like [`Self::change_ledger`]. A missing ledger is derived from the runs of `branch`.
+    pub async fn change_ledger_of<T>(
+        &self,
+        estate: &EstateReference,
+        branch: Option<&str>,
+        change: impl Fn(&mut Ledger) -> T + Send + Sync,
+    ) -> Result<(Ledger, T), RunStateError> {
+        let key = keys::ledger(estate)?;
+        let attempt = || async {
+            let (before, version) = match self.read_ledger(estate).await? {
+                Some(found) => found,
+                None => {
+                    let ledger = Box::pin(self.ledger_from_runs(estate, branch)).await?;
+                    (Stored { ledger, ..Stored::default() }, Version::absent())
+                }
+            };
+            let written = self.clock().seconds();
+            let mut stored = Stored { format: FORMAT, written, ledger: before.ledger.clone() };
+            let result = change(&mut stored.ledger);
+            if stored.ledger != before.ledger || !before.is_fresh(written) {
+                // Strings and numbers always have a JSON form.
+                let body = serde_json::to_vec(&stored).unwrap_or_default();
+                self.store().put_if_version(&key, body.into(), &version).await?;
+            }
             Ok((stored.ledger, result))
         };
-        retry_for_run(&run.id, ATTEMPTS, attempt).await
+        Box::pin(retry_conflicts(ATTEMPTS, attempt)).await
     }
 
-    /// Adds a run to its estate's ledger if `fetch` has not done so: an upload, the apply of an earlier plan, or a run that an earlier
-    /// release has fetched. For any other run, it only reads the ledger.
+    /// Records an event in the ledger of a run's estate, and returns the ledger.
+    pub async fn record_in_ledger(
+        &self,
+        run: &Run,
+        event: ledger::Event<'_>,
+    ) -> Result<Ledger, RunStateError> {
+        Ok(self.change_ledger(run, |ledger| ledger.handle(&event)).await?.0)
+    }
+
+    /// See [`ledger::Event::Entered`].
     pub async fn enter_in_ledger(&self, run: &Run) -> Result<Ledger, RunStateError> {
-        let enter = |ledger: &mut Ledger| {
-            if ledger.open_run(&run.id).is_none() {
-                upgrade::enter(ledger, run);
-            }
-        };
-        Ok(self.change_ledger(run, enter).await?.0)
+        self.record_in_ledger(run, ledger::Event::Entered(&run.facts())).await
     }
 
-    /// Records how a run has ended. `status` and `code` must come from the state machine, because providers can write the run's state.
+    /// Records at once that a person has rejected or cancelled a run, so that no other run applies
+    /// its changes before it has ended.
+    pub async fn decline_in_ledger(&self, run: &Run) -> Result<(), RunStateError> {
+        if run.origin().is_some() && run.kind().applies() {
+            let now = self.clock().seconds();
+            self.record_in_ledger(run, ledger::Event::Declined { run: &run.facts(), now }).await?;
+        }
+        Ok(())
+    }
+
+    /// Records how a run has ended. `status` and `code` must come from the state machine, because
+    /// providers can write the run's state. For `approved`, see [`Ending::approved`].
     pub async fn close_in_ledger(
         &self,
         run: &Run,
         status: Status,
         code: Option<&str>,
+        approved: Option<i64>,
     ) -> Result<(), RunStateError> {
-        let now = self.clock().seconds();
-        self.change_ledger(run, |ledger| ending::record(ledger, run, (status, code), now))
-            .await
-            .map(drop)
+        let ending = Ending { approved, ..ending::of(run, status, code, self.clock().seconds()) };
+        // A run that was fetched and is not listed has been closed before.
+        let is_unfetched = run.request.archive.is_none() && !run.status().is_final();
+        let close = |ledger: &mut Ledger| {
+            if is_unfetched || ledger.open_run(&run.id).is_some() {
+                ledger.handle(&ledger::Event::Ended { run: &run.facts(), ending });
+            }
+        };
+        self.change_ledger(run, close).await.map(drop)
     }
 
     /// The states of the runs in a ledger that have not ended, oldest first.
@@ -156,7 +238,7 @@ impl RunStates {
         ledger: &Ledger,
     ) -> Result<Vec<Effect>, RunStateError> {
         let mut effects = Vec::new();
-        let obsolete = ledger.runs.iter().filter(|it| it.superseded_by.is_some());
+        let obsolete = ledger.runs().iter().filter(|it| it.superseded_by.is_some());
         for state in self.runs_in_flight(estate, obsolete).await? {
             let by = ledger.open_run(&state.id).and_then(|open| open.superseded_by.clone());
             let Some(event) = by.map(Event::SupersededBy) else { continue };
@@ -187,22 +269,23 @@ impl RunStates {
         estate: &EstateReference,
     ) -> Result<Option<(Stored, Version)>, RunStateError> {
         let key = keys::ledger(estate)?;
-        let Some((body, version)) = self.read_json::<Value>(&key).await? else { return Ok(None) };
+        let Some(record) = self.store().get(&key).await? else { return Ok(None) };
         let unreadable = |problem| RunStateError::Unreadable { key: key.to_string(), problem };
         let damaged = |error: serde_json::Error| unreadable(error.to_string());
-        let mut stored = Stored::deserialize(&body).map_err(damaged)?;
-        match stored.format {
-            FORMAT => {}
-            released::FORMAT => {
-                let flags = released::Flags::deserialize(&body).map_err(damaged)?;
-                Box::pin(self.upgrade_flags(estate, &mut stored.ledger, flags)).await?;
+        let Header { format } = serde_json::from_slice(&record.body).map_err(damaged)?;
+        let stored = match format {
+            FORMAT => serde_json::from_slice(&record.body).map_err(damaged)?,
+            1 | 2 => {
+                let old: ReleasedLedger = serde_json::from_slice(&record.body).map_err(damaged)?;
+                let ledger = Box::pin(self.upgrade_ledger(estate, &old)).await?;
+                Stored { format, written: 0, ledger }
             }
             other => {
                 let problem =
                     format!("unsupported format {other} (this version reads up to {FORMAT})");
                 return Err(unreadable(problem));
             }
-        }
-        Ok(Some((stored, version)))
+        };
+        Ok(Some((stored, record.version)))
     }
 }

@@ -25,7 +25,7 @@ impl RunStates {
             return Ok(effects);
         }
         for (estate, ledger) in &self.ledgers(&estates).await? {
-            for state in self.runs_in_flight(estate, ledger.runs.iter()).await? {
+            for state in self.runs_in_flight(estate, ledger.runs().iter()).await? {
                 effects.extend(self.stop_unless_ended(&state, &event).await?);
             }
         }

@@ -44,7 +44,8 @@ impl RunStates {
         };
         let ledger = ledger.unwrap_or_default();
         let behind = ledger.behind();
-        let (applied_commit, applied_run) = ledger.applied.map(|it| (it.commit, it.run)).unzip();
+        let (applied_commit, applied_run) =
+            ledger.applied().cloned().map(|it| (it.commit, it.run)).unzip();
         let applied_title = match &applied_run {
             Some(run) => self.origin(estate, run).await.ok().flatten().and_then(|it| it.title),
             None => None,

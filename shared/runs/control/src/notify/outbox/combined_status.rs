@@ -7,15 +7,13 @@ use crate::notify::host_update::StatusUpdate;
 use crate::notify::shared_comment::estates;
 use async_trait::async_trait;
 use records::{Key, StoreError};
-use run_model::ledger::ChangeSource;
+use run_model::ledger::Impact;
 use run_model::reference::{EstateReference, Mode};
 use run_model::source::Commit;
 use run_store::keys;
-use run_store::ledger::branch::Branch;
-use run_store::ledger::used_paths::{self, Impact};
+use run_store::ledger::branch::{Branch, follower};
 use run_store::tally::{Event, EventKind, Phase, TallyId};
 use std::collections::{BTreeMap, BTreeSet};
-use vcs::range::CommitRange;
 use vcs::repository::CommitState;
 
 const CONTEXT: &str = "plumbline";
@@ -39,9 +37,7 @@ impl CombinedStatus<'_> {
             return Ok(false);
         }
         let ledgers = self.sender.states().ledgers(&estates).await?;
-        let mut changes = ledgers.values().flat_map(|ledger| &ledger.unapplied);
-        let own = ChangeSource::Commit(self.commit.sha.clone());
-        Ok(changes.any(|change| change.source == own))
+        Ok(ledgers.values().any(|ledger| ledger.is_unapplied(&self.commit.sha)))
     }
 
     /// The estates whose run of this commit did not succeed, and that have applied only other files in its place. That happens because
@@ -53,44 +49,34 @@ impl CombinedStatus<'_> {
             .filter(|it| matches!(it.kind, EventKind::Failed | EventKind::Stopped))
             .map(|it| it.estate.clone())
             .collect();
-        let mut changed: BTreeMap<String, Option<Vec<String>>> = BTreeMap::new();
+        if skipped.is_empty() {
+            return Ok(skipped);
+        }
+        let log = states.branch_log(&Branch::of(self.commit)).await?;
         for event in events {
             if event.kind != EventKind::Succeeded || !skipped.contains(&event.estate) {
                 continue;
             }
             let mut is_same = true;
             if let Ok(estate) = EstateReference::try_from(event.estate.clone())
-                && let Ok(settings) = deployment.estate(&estate.0)
+                && deployment.estate(&estate.0).is_ok()
                 && let Some(origin) = states.origin(&estate, &event.run).await?
                 && let Some(applied) = origin.commit
                 && applied.sha != self.commit.sha
                 && Branch::of(&applied) == Branch::of(self.commit)
             {
-                if !changed.contains_key(&applied.sha) {
-                    changed.insert(applied.sha.clone(), self.files_until(&applied.sha).await?);
-                }
-                is_same = match &changed[&applied.sha] {
-                    Some(files) => {
-                        used_paths::impact(states, &estate, settings, files).await?
-                            != Impact::Affected
-                    }
-                    None => false,
-                };
+                let ledger = states.stored_ledger(&estate).await?.unwrap_or_default();
+                let estate = follower(deployment, &estate);
+                let moves = log.as_ref().and_then(|it| it.between(&self.commit.sha, &applied.sha));
+                is_same = moves.is_some_and(|moves| {
+                    moves.iter().all(|it| ledger.impact_of(estate, it) != Impact::Affected)
+                });
             }
             if is_same {
                 skipped.remove(&event.estate);
             }
         }
         Ok(skipped)
-    }
-
-    /// The files in which another commit differs from this one, if the host lists them.
-    async fn files_until(&self, other: &str) -> Result<Option<Vec<String>>, DeliveryError> {
-        let host = self.sender.host(&self.commit.repository).await?;
-        match CommitRange::between(&*host, &self.commit.sha, other).await {
-            Err(error) if error.is_retryable() => Err(error.into()),
-            range => Ok(range.ok().and_then(|range| range.paths)),
-        }
     }
 }
 

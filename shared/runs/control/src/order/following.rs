@@ -1,0 +1,85 @@
+//! Brings the ledgers of many estates up to their branch's log.
+//!
+//! That happens in memory, because judging the same moves again gives the same result. A ledger is
+//! written only if it would not: the log lacks or is about to drop its position, or the estate's
+//! settings have changed.
+
+use super::{Coordinator, PARALLELISM};
+use crate::examining::Examiner;
+use futures::stream::{StreamExt, TryStreamExt, iter};
+use run_model::branch_log::{BranchLog, Move};
+use run_model::ledger::{Event, Impact, Ledger};
+use run_model::reference::EstateReference;
+use run_step::error::StepError;
+use run_store::ledger::branch::{Branch, follower};
+use std::collections::BTreeMap;
+
+pub(super) type Ledgers = BTreeMap<EstateReference, Ledger>;
+
+impl Coordinator<'_> {
+    /// `ledgers` must have been read before `log`.
+    pub(super) async fn follow(
+        &self,
+        branch: &Branch,
+        log: &BranchLog,
+        ledgers: Ledgers,
+    ) -> Result<Ledgers, StepError> {
+        let mut groups = BTreeMap::<String, Ledgers>::new();
+        for (estate, ledger) in ledgers {
+            let position = ledger.position().unwrap_or(log.start()).to_owned();
+            groups.entry(position).or_default().insert(estate, ledger);
+        }
+        let kept = log.shortened();
+        let work =
+            groups.into_iter().map(|(at, group)| self.follow_from(branch, log, &kept, at, group));
+        let work: Vec<_> = work.collect();
+        let followed: Vec<_> = iter(work).buffer_unordered(PARALLELISM).try_collect().await?;
+        Ok(followed.into_iter().flatten().collect())
+    }
+
+    async fn follow_from(
+        &self,
+        branch: &Branch,
+        log: &BranchLog,
+        kept: &BranchLog,
+        position: String,
+        ledgers: Ledgers,
+    ) -> Result<Ledgers, StepError> {
+        let mut extended = None;
+        if let Some(repositories) = self.repositories.filter(|_| log.since(&position).is_none()) {
+            let repository = &*repositories.open(&branch.repository).await?;
+            let matters = |step: &Move| {
+                ledgers.iter().any(|(estate, ledger)| {
+                    ledger.impact_of(follower(&self.deployment, estate), step) == Impact::Affected
+                })
+            };
+            let examiner = Examiner { states: &self.states, repository, branch };
+            extended = Some(Box::pin(examiner.extend(log, &position, matters)).await?);
+        }
+        let (log, is_kept) = (extended.as_ref().unwrap_or(log), kept.since(&position).is_some());
+        let follow = |(name, mut read): (EstateReference, Ledger)| async move {
+            let estate = follower(&self.deployment, &name);
+            let is_unblocked = |it: &Ledger| {
+                it.blocked_by().is_some_and(|by| self.deployment.estate(&by.0).is_err())
+            };
+            let has_same_paths = read.position().is_none() || read.paths() == estate.paths;
+            if is_kept && has_same_paths && log.has_follower(estate.name) && !is_unblocked(&read) {
+                read.handle(&Event::BranchMoved { estate, log });
+                return Ok((name, read));
+            }
+            let follow = |ledger: &mut Ledger| {
+                if ledger.position() == read.position() {
+                    ledger.handle(&Event::BranchMoved { estate, log });
+                }
+                if is_unblocked(ledger) {
+                    ledger.handle(&Event::BlockerRemoved);
+                }
+            };
+            let (ledger, ()) =
+                self.states.change_ledger_of(&name, Some(&branch.name), follow).await?;
+            Ok((name, ledger))
+        };
+        let work: Vec<_> = ledgers.into_iter().map(follow).collect();
+        iter(work).buffer_unordered(PARALLELISM).try_collect().await
+    }
+}

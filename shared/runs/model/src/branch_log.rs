@@ -1,0 +1,310 @@
+//! The recent history of a branch, examined once for all its estates.
+//!
+//! The log lists the branch's moves in the order in which they happened, force pushes included. A
+//! position in it is a commit, and means the last time that this commit was the head. Commits are
+//! named by their full hashes.
+
+use crate::changed_paths::ChangedPaths;
+use crate::settings_change::SettingsChange;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+const MOST_DELIVERIES: usize = 100;
+/// The [size](Move::size) to which a log is shortened, once it has twice as much.
+const KEPT_SIZE: usize = 4_000;
+/// The size from which a log is shortened even if ledgers still have positions in the dropped part.
+const LARGEST: usize = 10 * KEPT_SIZE;
+/// The size of a move without its lists.
+const SIZE_OF_MOVE: usize = 25;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct BranchLog {
+    /// The head before the first move.
+    start: String,
+    moves: Vec<Move>,
+    /// The last pushes that webhooks have reported, in the order of their arrival.
+    deliveries: Vec<Delivery>,
+    /// The estates that have followed the branch ever since its last check. `None` before the first.
+    followers: Option<BTreeSet<String>>,
+}
+
+/// A step of the branch: one commit, one merge, or several commits that were not told apart.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Move {
+    pub before: String,
+    pub after: String,
+    /// The last commit of its push. Pushes that were found together without webhooks count as one.
+    pub push: String,
+    /// The commits that it adds, oldest first.
+    pub added: Vec<LoggedCommit>,
+    /// The commits that a force push removes. `None` if the host cannot say.
+    pub removed: Option<BTreeSet<String>>,
+    pub files: ChangedPaths,
+    #[serde(default, skip_serializing_if = "SettingsChange::is_empty")]
+    pub settings: SettingsChange,
+    /// Who pushed it, and any authors whom only the webhook names. Empty until that arrives.
+    pub pushers: BTreeSet<String>,
+    /// Whether it happened before the log began. Such a move is not stored.
+    #[serde(skip)]
+    pub is_earlier: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct LoggedCommit {
+    pub sha: String,
+    /// Logins and addresses.
+    pub authors: BTreeSet<String>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_merge: bool,
+}
+
+/// A push, as its webhook reports it.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Delivery {
+    /// `None` if the push has created the branch.
+    pub before: Option<String>,
+    pub after: String,
+    pub pusher: String,
+    #[serde(default)]
+    pub authors: BTreeSet<String>,
+}
+
+/// Where a commit stands in the history of its branch.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Place {
+    /// The heads that the branch has had since, which the commit lacks.
+    pub later: BTreeSet<String>,
+    /// If the commit is only a part of a move, the end of that move. It is among `later`.
+    pub within: Option<String>,
+}
+
+impl Move {
+    /// A move about which the host can say nothing. It affects every estate.
+    pub fn unknown(before: &str, after: &str) -> Move {
+        let last = LoggedCommit { sha: after.to_owned(), authors: [].into(), is_merge: false };
+        Move {
+            before: before.to_owned(),
+            after: after.to_owned(),
+            push: after.to_owned(),
+            added: vec![last],
+            removed: None,
+            files: ChangedPaths::everything(),
+            settings: SettingsChange::default(),
+            pushers: BTreeSet::new(),
+            is_earlier: false,
+        }
+    }
+
+    /// A change of which only the files are known, as a webhook or a pull request lists them.
+    pub fn of_files(files: &[String]) -> Move {
+        let (files, settings) = (files.iter().collect(), SettingsChange::unknown());
+        Move { files, settings, ..Move::unknown("", "") }
+    }
+
+    pub fn removes(&self, commit: &str) -> bool {
+        self.removed.as_ref().is_some_and(|removed| removed.contains(commit))
+    }
+
+    fn adds(&self, commit: &str) -> bool {
+        self.added.iter().any(|it| it.sha == commit)
+    }
+
+    /// Roughly, the number of paths and hashes that it takes to store.
+    fn size(&self) -> usize {
+        let removed = self.removed.as_ref().map_or(0, BTreeSet::len);
+        SIZE_OF_MOVE + self.files.len() + self.added.len() + removed
+    }
+}
+
+impl BranchLog {
+    pub fn starting_at(commit: &str) -> BranchLog {
+        let start = commit.to_owned();
+        BranchLog { start, moves: Vec::new(), deliveries: Vec::new(), followers: None }
+    }
+
+    pub fn start(&self) -> &str {
+        &self.start
+    }
+
+    pub fn head(&self) -> &str {
+        self.moves.last().map_or(&self.start, |last| &last.after)
+    }
+
+    pub fn moves(&self) -> &[Move] {
+        &self.moves
+    }
+
+    /// The moves after a position. `None` if the log does not have that position.
+    pub fn since(&self, commit: &str) -> Option<&[Move]> {
+        match self.moves.iter().rposition(|it| it.after == commit) {
+            Some(index) => Some(&self.moves[index + 1..]),
+            None => (self.start == commit).then_some(&self.moves),
+        }
+    }
+
+    /// The moves from one position to a later one.
+    pub fn between(&self, before: &str, after: &str) -> Option<&[Move]> {
+        let moves = &self.moves[..=self.moves.iter().rposition(|it| it.after == after)?];
+        Some(&moves[moves.iter().rposition(|it| it.before == before)?..])
+    }
+
+    /// The moves of each push, oldest first.
+    pub fn pushes(&self) -> impl DoubleEndedIterator<Item = &[Move]> {
+        self.moves.chunk_by(|one, next| one.push == next.push)
+    }
+
+    /// The end of the move that has added a commit, unless the commit is a position itself.
+    pub fn move_with(&self, commit: &str) -> Option<&str> {
+        let found = self.moves.iter().rfind(|it| it.adds(commit));
+        found.filter(|_| self.since(commit).is_none()).map(|it| &*it.after)
+    }
+
+    /// The place of a commit, if it is a position that no force push can have removed.
+    pub fn place(&self, commit: &str) -> Option<Place> {
+        let is_kept =
+            self.since(commit)?.iter().all(|it| it.removed.is_some() && !it.removes(commit));
+        is_kept.then(|| Place { later: self.heads_after(commit), within: None })
+    }
+
+    /// The heads of the moves that come wholly after a commit. An unknown one precedes them all.
+    pub fn heads_after(&self, commit: &str) -> BTreeSet<String> {
+        let moves = self.since(self.move_with(commit).unwrap_or(commit)).unwrap_or(&self.moves);
+        moves.iter().map(|it| it.after.clone()).collect()
+    }
+
+    /// The commits at which pushes are known to begin or end.
+    pub fn push_boundaries(&self) -> BTreeSet<&str> {
+        self.deliveries
+            .iter()
+            .flat_map(|it| it.before.iter().chain([&it.after]))
+            .map(|it| &**it)
+            .collect()
+    }
+
+    /// Whether the last webhook has reported a commit that is not examined yet.
+    pub fn is_outdated(&self) -> bool {
+        self.deliveries.last().is_some_and(|last| self.since(&last.after).is_none())
+    }
+
+    /// Whether a host that reports this head may only lag: the branch has gone past it, and no
+    /// webhook has reported a reset to it.
+    pub fn may_be_ahead_of(&self, head: &str) -> bool {
+        let mut arrivals = self.deliveries.iter().filter(|it| it.after == head);
+        let is_logged = |before: &str| self.between(before, head).is_some();
+        let is_reported = arrivals.any(|it| !it.before.as_deref().is_none_or(is_logged));
+        let is_left = self.deliveries.iter().any(|it| it.before.as_deref() == Some(self.head()));
+        !self.deliveries.is_empty() && self.place(head).is_some() && !is_reported && !is_left
+    }
+
+    /// Whether a webhook shows that an earlier one was lost or is late.
+    pub fn has_gap_before(&self, Delivery { before, after, .. }: &Delivery) -> bool {
+        before.as_deref().is_some_and(|before| {
+            before != self.head()
+                && self.since(after).is_none()
+                && self.deliveries.iter().all(|other| other.after != before)
+        })
+    }
+
+    /// Whether an estate has followed the branch since its last check.
+    pub fn has_follower(&self, estate: &str) -> bool {
+        self.followers.as_ref().is_none_or(|followers| followers.contains(estate))
+    }
+
+    pub fn set_followers(&mut self, estates: BTreeSet<String>) {
+        self.followers = Some(estates);
+    }
+
+    pub fn retain_followers(&mut self, follows: impl Fn(&str) -> bool) {
+        self.followers.iter_mut().for_each(|all| all.retain(|estate| follows(estate)));
+    }
+
+    /// Notes a webhook. Repeating it changes nothing.
+    pub fn deliver(&mut self, delivery: &Delivery) {
+        if !self.deliveries.contains(delivery) {
+            name_pusher(&mut self.moves, delivery);
+            self.deliveries.push(delivery.clone());
+            self.deliveries.drain(..self.deliveries.len().saturating_sub(MOST_DELIVERIES));
+        }
+    }
+
+    /// Appends consecutive moves, unless the head is no longer where they begin.
+    pub fn append(&mut self, mut moves: Vec<Move>) {
+        if moves.first().is_some_and(|first| first.before == self.head()) {
+            self.drop_first(self.surplus(LARGEST));
+            self.deliveries.iter().for_each(|delivery| name_pusher(&mut moves, delivery));
+            self.moves.extend(moves);
+        }
+    }
+
+    /// Begins anew at a head that the host cannot compare with the last one.
+    pub fn restart(&mut self, head: &str) {
+        (self.start, self.moves) = (head.to_owned(), Vec::new());
+    }
+
+    /// The log extended backwards by `earlier`, whose last move ends at one of its positions.
+    #[must_use]
+    pub fn extended(&self, mut earlier: Vec<Move>) -> BranchLog {
+        let mut log = self.clone();
+        if let Some((first, last)) = earlier.first().zip(earlier.last())
+            && let Some(later) = self.since(&last.after)
+        {
+            log.start.clone_from(&first.before);
+            earlier.iter_mut().for_each(|it| it.is_earlier = true);
+            self.deliveries.iter().for_each(|delivery| name_pusher(&mut earlier, delivery));
+            log.moves = [&earlier[..], later].concat();
+        }
+        log
+    }
+
+    /// The log without its older part, if it has grown large.
+    #[must_use]
+    pub fn shortened(&self) -> BranchLog {
+        let mut log = self.clone();
+        log.drop_first(self.surplus(2 * KEPT_SIZE));
+        log
+    }
+
+    /// Drops the moves before the first time that a commit was the head.
+    pub fn drop_until(&mut self, commit: &str) {
+        self.drop_first(self.moves.iter().position(|it| it.before == commit).unwrap_or(0));
+    }
+
+    /// The number of moves to drop if the log exceeds `limit`. The last push always stays.
+    fn surplus(&self, limit: usize) -> usize {
+        let size = |moves: &[Move]| moves.iter().map(Move::size).sum::<usize>();
+        let (mut left, mut count) = (size(&self.moves), 0);
+        if left > limit {
+            for push in self.pushes() {
+                if left <= KEPT_SIZE || count + push.len() == self.moves.len() {
+                    break;
+                }
+                (left, count) = (left - size(push), count + push.len());
+            }
+        }
+        count
+    }
+
+    fn drop_first(&mut self, count: usize) {
+        if let Some(last) = self.moves.drain(..count).next_back() {
+            self.start = last.after;
+        }
+    }
+}
+
+/// Adds a webhook's people to the moves of its push.
+fn name_pusher(moves: &mut [Move], Delivery { before, after, pusher, authors }: &Delivery) {
+    let Some(last) = moves.iter().rposition(|it| it.after == *after || it.adds(after)) else {
+        return;
+    };
+    let (push, before) = (moves[last].push.clone(), before.as_deref().unwrap_or_default());
+    let (mut first, begins) = (last, |it: &Move| it.before == before || it.adds(before));
+    while first > 0 && !begins(&moves[first]) && moves[first - 1].push == push {
+        first -= 1;
+    }
+    let (moves, mut people) = (&mut moves[first..=last], authors.clone());
+    for named in moves.iter().flat_map(|it| &it.added).flat_map(|it| &it.authors) {
+        people.remove(named);
+    }
+    people.insert(pusher.clone());
+    moves.iter_mut().for_each(|it| it.pushers.extend(people.iter().cloned()));
+}

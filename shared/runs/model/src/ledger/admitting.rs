@@ -1,0 +1,206 @@
+//! Decides whether a run plans, whether it is a rollback, and which runs it supersedes.
+
+use super::Ledger;
+use super::change::{Change, Impact, Input, KnownCommit, Reach, State};
+use super::event::{Effect, Proposal, Skip};
+use super::open_run::OpenRun;
+use crate::branch_log::{LoggedCommit, Place};
+use crate::changed_paths::ChangedPaths;
+use crate::run_facts::{RunFacts, Scope, Trigger};
+use std::collections::BTreeSet;
+
+/// The most commits of runs, and the most inputs, that are listed.
+const MOST_LISTED: usize = 50;
+
+impl Ledger {
+    pub(super) fn propose(&mut self, Proposal { run, place }: &Proposal) -> Effect {
+        if self.open_run(&run.id).is_none() {
+            let mut open = OpenRun::new(run, self.reach_at(place));
+            open.is_behind = self.is_behind(open.reach);
+            self.confirm_push(run, open.reach);
+            if let Some(skip) = self.reason_to_skip(&open, place) {
+                return Effect::Skip(skip);
+            }
+            open.rollback = open.rollback.take().or_else(|| self.undone_at(&open, place));
+            self.supersede_older(&open);
+            self.admit(run, open);
+        }
+        Effect::Plan { rollback: self.rollback_of(run), last_edit: self.last_edit(run) }
+    }
+
+    pub(super) fn enter(&mut self, run: &RunFacts) {
+        if let Some(open) = self.runs.iter_mut().find(|open| open.run == run.id) {
+            open.is_overtaken = false;
+            return;
+        }
+        // The host is not asked, so a commit that is planned for the first time counts as the head.
+        if let Some(commit) = run.commit.as_ref().filter(|it| self.reach_of_commit(it).is_none())
+            && run.scope.is_full()
+            && (run.trigger != Trigger::SavedPlan || self.changes.is_empty())
+        {
+            self.append(Change { commit: commit.clone(), ..Change::default() });
+            self.position = Some(commit.clone());
+            self.take_for_push(run);
+        }
+        let mut open = OpenRun::new(run, self.reach_of(run));
+        open.is_behind = self.is_behind(open.reach);
+        self.admit(run, open);
+    }
+
+    fn reach_at(&self, Place { later, within }: &Place) -> Reach {
+        let part = self.changes.iter().rfind(|it| Some(&it.commit) == within.as_ref());
+        let is_contained = |it: &Change| it.removed_by.is_none() && !later.contains(&it.commit);
+        let reach = self.changes.iter().rposition(is_contained).map(|last| self.reach_after(last));
+        Reach { part_of: part.map(|it| it.number), ..reach.unwrap_or(Reach::NOTHING) }
+    }
+
+    /// Whether a commit lacks a change that affects the estate, or one that has had its own run.
+    pub(super) fn is_behind(&self, reach: Reach) -> bool {
+        self.changes.iter().filter(|it| it.number > reach.last).any(|it| match it.impact {
+            Impact::Affected => true,
+            Impact::Unknown => it.state != State::New,
+            Impact::Unaffected => it.push.is_none(),
+        })
+    }
+
+    /// A webhook that starts a run shows that the estate followed the branch at that push.
+    fn confirm_push(&mut self, run: &RunFacts, reach: Reach) {
+        if matches!(run.trigger, Trigger::Push | Trigger::NewBranch) {
+            let own = |it: &&mut Change| it.push == run.commit && reach.contains(it);
+            self.changes.iter_mut().filter(own).for_each(|change| change.is_expected = true);
+        }
+        if run.trigger == Trigger::NewBranch {
+            self.take_for_push(run);
+        }
+    }
+
+    /// If the ledger begins at a run's commit, takes that commit for a push of unknown files.
+    fn take_for_push(&mut self, run: &RunFacts) {
+        let is_start = |it: &&mut Change| it.push.is_none() && it.state == State::New;
+        let mut starts = self.changes.iter_mut().filter(is_start);
+        let Some(change) = starts.find(|it| Some(&it.commit) == run.commit.as_ref()) else {
+            return;
+        };
+        (change.impact, change.is_expected) = (Impact::Affected, true);
+        (change.push, change.files) = (run.commit.clone(), ChangedPaths::everything());
+        if run.trigger.is_move() || run.trigger == Trigger::NewBranch {
+            let sha = change.commit.clone();
+            change.added = vec![LoggedCommit { sha, authors: BTreeSet::new(), is_merge: false }];
+            change.pushers.clone_from(&run.authors);
+        }
+    }
+
+    fn reason_to_skip(&self, open: &OpenRun, place: &Place) -> Option<Skip> {
+        let commit = open.commit.as_deref()?;
+        if open.trigger.is_move() {
+            let contained = || self.changes.iter().filter(|it| open.reach.contains(it));
+            let is_needed = self.owes_run || contained().any(|it| it.state == State::New);
+            if is_needed && !open.is_behind {
+                return None;
+            }
+            if self.commits.iter().any(|known| known.commit == commit) {
+                return Some(Skip::Duplicate);
+            }
+            let mut changes = self.changes.iter().filter(|it| it.impact != Impact::Unaffected);
+            let may_affect = changes.any(|it| it.has(commit) || it.push == open.commit)
+                || place.within.is_some()
+                || contained().next().is_none();
+            return Some(match (may_affect, open.is_behind) {
+                (false, _) => Skip::Untouched,
+                (true, false) => Skip::Duplicate,
+                (true, true) => Skip::Outdated,
+            });
+        }
+        (open.is_behind && open.trigger.follows_branch()).then_some(Skip::Outdated)
+    }
+
+    /// What a run undoes, beyond the changes that the ledger has seen applied.
+    fn undone_at(&self, open: &OpenRun, place: &Place) -> Option<String> {
+        match self.applied_commit() {
+            // A program may read files whose changes are not listed.
+            Some(applied) => place.later.contains(applied).then(|| applied.to_owned()),
+            // The later commits may have been applied from the CLI.
+            None => self.position.clone().filter(|_| open.is_behind),
+        }
+        .or_else(|| self.undone_by(open.reach, open.scope).map(str::to_owned))
+    }
+
+    /// The commit whose changes would be undone by applying another one now.
+    pub(super) fn undone_by(&self, reach: Reach, scope: Scope) -> Option<&str> {
+        let contained = || self.changes.iter().filter(|it| reach.contains(it));
+        // A branch that is restored after a force push has the removed commits again.
+        let is_restored =
+            |it: &Change| reach.has_lost(it) && contained().any(|own| own.has(&it.commit));
+        let lacked = || self.changes.iter().filter(|it| !reach.contains(it) && !is_restored(it));
+        let goes_back = lacked().any(|it| it.state == State::Applied)
+            || contained().any(|it| it.may_rewind && it.state != State::Applied);
+        let may_be_applied = |it: &&Change| match self.applied {
+            None if reach.has_lost(it) => true,
+            _ => it.is_in_place() && scope.is_full() && !reach.touches(it),
+        };
+        let applied = self.applied_commit().filter(|_| goes_back);
+        applied.or_else(|| Some(&lacked().rfind(may_be_applied)?.commit))
+    }
+
+    fn supersede_older(&mut self, newer: &OpenRun) {
+        let is_automatic = newer.trigger.is_move()
+            || matches!(newer.trigger, Trigger::NewBranch | Trigger::Upstream);
+        // If another run reaches a new head first, that of the push will be skipped as a duplicate.
+        let mut contained = self.changes.iter().filter(|it| newer.reach.contains(it));
+        let is_first = self.owes_run || contained.any(|it| it.state == State::New);
+        if !newer.applies_branch() || !(is_automatic || is_first) {
+            return;
+        }
+        for older in self.runs.iter_mut().filter(|older| older.commit.is_some()) {
+            // Only the automatic run of another commit replaces a person's run, or one with options.
+            let is_chosen = older.scope != Scope::Full || older.trigger.is_request();
+            if !is_chosen || (is_automatic && older.commit != newer.commit) {
+                older.superseded_by.get_or_insert_with(|| newer.run.clone());
+            }
+        }
+    }
+
+    fn admit(&mut self, run: &RunFacts, open: OpenRun) {
+        // A run with plan options sets no commit status, so it does not replace that of the push.
+        if open.applies_branch() {
+            self.mark_tried(open.reach);
+            (self.owes_run, self.blocked_by) = (false, None);
+        }
+        if let Some(commit) = run.commit.as_ref().filter(|_| run.scope.is_full()) {
+            self.uses.has_had_run = true;
+            let known = self.commits.extract_if(.., |it| it.commit == *commit).last();
+            let state = known.map_or(State::Tried, |it| it.state);
+            let (commit, run) = (commit.clone(), Some(run.id.clone()));
+            self.commits.push(KnownCommit { commit, run, reach: open.reach, state });
+            self.commits.drain(..self.commits.len().saturating_sub(MOST_LISTED));
+        }
+        self.add_input(run);
+        self.runs.push(open);
+    }
+
+    /// Notes what a run brings besides commits, because a run that replaces it includes that too.
+    pub(super) fn add_input(&mut self, run: &RunFacts) {
+        let is_upstream = run.trigger == Trigger::Upstream;
+        let has_authors = matches!(run.trigger, Trigger::Request | Trigger::Repetition)
+            && !run.authors.is_empty();
+        if !(is_upstream || has_authors) || self.inputs.iter().any(|it| it.run == run.id) {
+            return;
+        }
+        let (commit, authors) = (run.commit.clone(), run.authors.clone());
+        self.inputs.push(Input { run: run.id.clone(), commit, authors, is_upstream });
+        if self.inputs.len() > MOST_LISTED {
+            let oldest = self.inputs.remove(0);
+            self.inputs[0].authors.extend(oldest.authors);
+        }
+    }
+
+    /// A move that is not known to affect the estate takes over the work of the last one that does,
+    /// unless that has ended.
+    fn last_edit(&self, run: &RunFacts) -> Option<String> {
+        let is_live = |it: &&Change| {
+            it.impact == Impact::Affected && matches!(it.state, State::New | State::Tried)
+        };
+        let pushed = || self.included(run).filter(|it| it.push.is_some());
+        pushed().rfind(is_live).or_else(|| pushed().next_back()).map(|it| it.commit.clone())
+    }
+}

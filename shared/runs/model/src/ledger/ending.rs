@@ -1,0 +1,183 @@
+//! Records the end of a run.
+
+use super::change::{Impact, Reach, State};
+use super::event::{Ending, Outcome};
+use super::open_run::OpenRun;
+use super::{Applied, Ledger};
+use crate::changed_paths::ChangedPaths;
+use crate::hold::HoldReason;
+use crate::run_facts::{RunFacts, Scope, Trigger};
+
+/// The most applied changes that are kept. A rollback past them examines the branch again.
+const MOST_APPLIED: usize = 30;
+const MOST_ABANDONED: usize = 10;
+
+impl Ledger {
+    pub(super) fn end(&mut self, run: &RunFacts, mut ending: Ending) {
+        // If the host still does not serve the commit on the second try, it does not merely lag.
+        let is_second = self.interrupted.as_ref().is_some_and(|first| *first != run.id);
+        if ending.outcome == Outcome::NotFound {
+            ending.outcome = if is_second { Outcome::Failed } else { Outcome::Interrupted };
+        }
+        if ending.outcome == Outcome::Declined {
+            self.hold_if_declined(run, ending.now);
+        }
+        let Some(index) = self.runs.iter().position(|open| open.run == run.id) else {
+            return self.end_unadmitted(run, ending.outcome);
+        };
+        let mut open = self.runs.remove(index);
+        // It may have become a rollback after it was admitted.
+        open.rollback = open.rollback.or_else(|| run.rollback.clone());
+        if ending.was_stopped && !ending.outcome.is_success() {
+            self.place_hold(HoldReason::Stopped { run: run.id.clone() }, Some(ending.now));
+        }
+        self.interrupted = (ending.outcome == Outcome::Interrupted).then(|| run.id.clone());
+        match (open.scope, ending.outcome) {
+            (Scope::Partial, _) | (_, Outcome::Skipped) => {}
+            (_, Outcome::Interrupted | Outcome::NotFound) => {
+                // A person's run is not repeated, unless it has taken the place of a push's.
+                let stands_in = self.included(run).any(|it| it.state == State::Tried);
+                self.owes_run |= open.applies_branch() && (stands_in || !run.trigger.is_request());
+            }
+            (Scope::Destroy, Outcome::Failed | Outcome::Declined) => {}
+            (Scope::Destroy, outcome) => {
+                self.applied.take_if(|_| outcome.is_success());
+                self.mark_tried(open.reach);
+                self.hold_after_undoing(HoldReason::Destroyed, ending.now);
+            }
+            // The plan may be older than the rollback or destroy.
+            (_, Outcome::Unchanged) if open.is_overtaken => {}
+            (_, Outcome::Applied | Outcome::Unchanged) => {
+                self.lift_hold(run, &open, ending);
+                self.settle(&open, index, ending);
+            }
+            (_, Outcome::Failed | Outcome::Declined | Outcome::PartlyApplied) => {
+                self.fail(&open, ending);
+            }
+        }
+    }
+
+    fn end_unadmitted(&mut self, run: &RunFacts, outcome: Outcome) {
+        if run.trigger.is_request() || run.scope != Scope::Full {
+            return;
+        }
+        if outcome == Outcome::Interrupted {
+            self.interrupted = Some(run.id.clone());
+            // The changes of a push still count as new, if they affect the estate at all.
+            self.owes_run |= !run.trigger.is_move();
+            self.add_input(run);
+        } else if matches!(outcome, Outcome::Failed | Outcome::Declined)
+            && let Some(commit) = run.commit.as_ref().filter(|_| run.trigger != Trigger::Upstream)
+        {
+            (self.interrupted, self.owes_run) = (None, false);
+            if let Some(reach) = self.reach_of_commit(commit) {
+                self.mark_tried(reach);
+            }
+            if self.position.as_ref() != Some(commit) && !self.abandoned.contains(commit) {
+                self.abandoned.push(commit.clone());
+                self.abandoned.drain(..self.abandoned.len().saturating_sub(MOST_ABANDONED));
+            }
+        }
+    }
+
+    fn fail(&mut self, open: &OpenRun, Ending { outcome, now, .. }: Ending) {
+        let Some(commit) = &open.commit else { return };
+        for change in &mut self.changes {
+            let is_included = open.reach.touches(change);
+            change.state = match (change.state, outcome) {
+                (State::Applied, Outcome::PartlyApplied) if !open.reach.contains(change) => {
+                    State::PartlyApplied
+                }
+                (state, _) if !is_included => state,
+                (state @ (State::Applied | State::PartlyApplied), _) => state,
+                (_, Outcome::PartlyApplied) => State::PartlyApplied,
+                (State::Tried | State::Failed, Outcome::Declined) => State::Declined,
+                (State::Tried, _) => State::Failed,
+                (state, _) => state,
+            };
+        }
+        if outcome == Outcome::PartlyApplied && open.rollback.is_some() && open.is_behind {
+            self.hold_after_undoing(HoldReason::RolledBack { to: commit.clone() }, now);
+        }
+    }
+
+    /// Records that the estate is as a run's configuration says. The first `older` open runs were
+    /// admitted before that one.
+    fn settle(&mut self, open: &OpenRun, older: usize, Ending { outcome, now, .. }: Ending) {
+        let runs = &self.runs;
+        let is_live = |run: &_| runs.iter().any(|it| it.run == *run && it.superseded_by.is_none());
+        self.inputs.retain(|input| is_live(&input.run));
+        let Some(commit) = &open.commit else {
+            // The changes stay listed, because an upload may lack them.
+            self.applied = None;
+            return;
+        };
+        let (reach, is_empty) = (open.reach, outcome == Outcome::Unchanged);
+        self.note_missed_pushes(open, is_empty);
+        let mut later = self.changes.iter().filter(|it| it.number > reach.last);
+        let goes_back = later.any(|it| it.state == State::Applied);
+        if is_empty && goes_back && self.applied.is_some() {
+            return;
+        }
+        // An older run that is no rollback was applied after a newer one by accident.
+        let is_rollback = open.rollback.is_some() && !is_empty;
+        self.owes_run = goes_back && open.rollback.is_none();
+        let has_undone = self.mark_applied(reach, is_rollback);
+        for known in &mut self.commits {
+            let is_same = known.reach == reach && known.state == State::Undone;
+            if known.commit == *commit || is_same {
+                known.state = State::Applied;
+            } else if is_rollback && known.state == State::Applied && known.reach.last > reach.last
+            {
+                known.state = State::Undone;
+            }
+        }
+        self.applied = Some(Applied { commit: commit.clone(), run: open.run.clone() });
+        self.predecessor = None;
+        self.supersede_overtaken(open, older, is_empty);
+        if has_undone || (is_rollback && open.is_behind) {
+            self.hold_after_undoing(HoldReason::RolledBack { to: commit.clone() }, now);
+        }
+        if open.has_complete_plan && self.runs.is_empty() && reach.last >= self.last_affecting() {
+            self.uses.files.clone_from(&open.files);
+        }
+    }
+
+    /// Returns whether a change of the branch was undone on purpose.
+    fn mark_applied(&mut self, reach: Reach, is_rollback: bool) -> bool {
+        let mut has_undone = false;
+        self.changes.retain(|change| !reach.has_lost(change));
+        for change in &mut self.changes {
+            if reach.contains(change) {
+                (change.state, change.may_rewind) = (State::Applied, false);
+                change.other_files = ChangedPaths::default();
+                change.missed_by.clear();
+            } else if change.is_in_place() {
+                change.state = if is_rollback { State::Undone } else { State::Failed };
+                has_undone |= is_rollback && change.impact != Impact::Unaffected;
+            }
+        }
+        let applied = self.changes.iter().take_while(|it| it.state == State::Applied).count();
+        self.changes.drain(..applied.saturating_sub(MOST_APPLIED));
+        has_undone
+    }
+
+    /// Supersedes the runs of commits that are older than one that was just applied.
+    fn supersede_overtaken(&mut self, applied: &OpenRun, older: usize, is_empty: bool) {
+        for (index, other) in self.runs.iter_mut().enumerate() {
+            let is_other = other.commit.is_some() && other.commit != applied.commit;
+            let is_overtaken = other.reach.last < applied.reach.last
+                || (other.reach.last == applied.reach.last && index < older);
+            // A deliberate rollback goes on, unless the apply has made its plan stale.
+            let yields = other.rollback.is_none() || (index < older && !is_empty);
+            if other.scope.is_full() && is_other && is_overtaken && yields {
+                other.superseded_by.get_or_insert_with(|| applied.run.clone());
+            }
+        }
+    }
+
+    fn hold_after_undoing(&mut self, reason: HoldReason, now: i64) {
+        self.runs.iter_mut().for_each(|open| open.is_overtaken = true);
+        self.place_hold(reason, Some(now));
+    }
+}

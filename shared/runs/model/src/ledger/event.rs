@@ -1,0 +1,163 @@
+//! What can happen to a ledger, and what follows from it. Times are in seconds since the epoch.
+
+use super::Ledger;
+use super::uses::Configuration;
+use crate::branch_log::{BranchLog, Move, Place};
+use crate::changed_paths::ChangedPaths;
+use crate::hold::Predecessor;
+use crate::reference::EstateReference;
+use crate::run_facts::RunFacts;
+use crate::used_paths::PlanUsage;
+use engine_model::environment::identifiers::RunId;
+use std::collections::BTreeMap;
+
+#[derive(Clone, Copy, Debug)]
+pub enum Event<'e> {
+    /// The log has been read, and later than the ledger. Nothing is judged if it lacks the
+    /// ledger's position. A ledger without a position begins where the log does.
+    BranchMoved {
+        estate: Follower<'e>,
+        log: &'e BranchLog,
+    },
+    /// The log has been read for its pushers. A webhook may arrive long after its move was found.
+    PushersRead(&'e BranchLog),
+    /// These moves lead to the ledger's [oldest commit](Ledger::history).
+    HistoryExtended {
+        estate: Follower<'e>,
+        moves: &'e [Move],
+    },
+    /// `fetch` asks whether a run of a commit should plan.
+    Proposed(&'e Proposal),
+    /// A run is about to plan or apply. It is added if it was never proposed: an upload, the apply
+    /// of an earlier plan, or a run that an earlier release has fetched.
+    Entered(&'e RunFacts),
+    Fetched {
+        run: &'e RunId,
+        configuration: &'e Configuration,
+    },
+    Planned {
+        run: &'e RunId,
+        usage: &'e PlanUsage,
+    },
+    PredecessorFound(&'e Predecessor),
+    /// A plan has shown that the estate has no objects.
+    PlannedFromNothing {
+        now: i64,
+    },
+    /// The ledgers of the earlier stages' estates have been read for a run.
+    StagesRead {
+        run: &'e RunFacts,
+        earlier: &'e BTreeMap<EstateReference, Ledger>,
+    },
+    /// The files of a doubt are the same in its two commits.
+    AppliedAfterAll(&'e Doubt),
+    /// Another estate's run has not succeeded. `stopped` names it if a person has stopped it.
+    Blocked {
+        run: &'e RunId,
+        by: &'e EstateReference,
+        stopped: Option<&'e RunId>,
+        now: i64,
+    },
+    /// The estate that has [blocked](Ledger::blocked_by) this one has left the deployment.
+    BlockerRemoved,
+    /// A person has rejected or cancelled a run, which may take a while to end.
+    Declined {
+        run: &'e RunFacts,
+        now: i64,
+    },
+    Ended {
+        run: &'e RunFacts,
+        ending: Ending,
+    },
+}
+
+/// What becomes of a proposed run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Effect {
+    /// The run plans, and the ledger's [obsolete runs](OpenRun::superseded_by) are to be ended.
+    ///
+    /// [OpenRun::superseded_by]: super::OpenRun::superseded_by
+    Plan {
+        /// The newer commit whose changes it undoes.
+        rollback: Option<String>,
+        /// The unapplied commit that has last changed the estate.
+        last_edit: Option<String>,
+    },
+    Skip(Skip),
+}
+
+/// Why a run ends without a plan.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Skip {
+    /// The commit changes nothing that the estate uses.
+    Untouched,
+    /// Another run has planned its changes.
+    Duplicate,
+    /// Applying it would undo a later push.
+    Outdated,
+}
+
+/// The settings by which an estate judges the moves of its branch.
+#[derive(Clone, Copy, Debug)]
+pub struct Follower<'e> {
+    pub name: &'e str,
+    /// Its `paths`. Without any, every move affects it.
+    pub paths: &'e [String],
+    /// Whether the authors of commits count as authors of its plans.
+    pub has_authors: bool,
+}
+
+/// A run of a commit that is on the branch. The ledger must have followed the log to its head.
+#[derive(Clone, Debug)]
+pub struct Proposal {
+    pub run: RunFacts,
+    pub place: Place,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Ending {
+    pub outcome: Outcome,
+    /// Whether a person has asked to stop the run.
+    pub was_stopped: bool,
+    /// When a person approved its plan. The review of a pull request does not count.
+    pub approved: Option<i64>,
+    pub now: i64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Outcome {
+    /// All its changes were made.
+    Applied,
+    /// Its plan had no changes.
+    Unchanged,
+    /// Its apply has failed, so a part of it may be in place.
+    PartlyApplied,
+    /// It has changed nothing, for a reason that lies with its commit or another estate.
+    Failed,
+    /// An outage has ended it before it could change anything.
+    Interrupted,
+    /// The host has not served its commit. It may only lag behind its webhook.
+    NotFound,
+    /// A person has rejected or cancelled it.
+    Declined,
+    /// It was superseded or skipped, or its estate is read-only.
+    Skipped,
+}
+
+/// A push that an earlier stage's estate has missed. It has applied the push after all if `files`
+/// are the same in the commits `push` and `applied`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Doubt {
+    pub estate: EstateReference,
+    pub push: String,
+    pub applied: String,
+    pub files: ChangedPaths,
+    /// How often the estate has rolled back these files since it missed the push.
+    pub(super) rollbacks: u32,
+}
+
+impl Outcome {
+    pub fn is_success(self) -> bool {
+        matches!(self, Outcome::Applied | Outcome::Unchanged)
+    }
+}

@@ -1,0 +1,245 @@
+//! Judges whether each move of the branch affects the estate.
+//!
+//! A move is unrelated only if a complete plan covers every earlier move that affects the estate,
+//! because any of those could make it use another file. Until then the move is kept with its files.
+
+use super::Ledger;
+use super::change::{Change, Impact, Number, Reach, State};
+use super::event::Follower;
+use super::uses::Configuration;
+use crate::branch_log::{BranchLog, Move};
+use crate::changed_paths::ChangedPaths;
+use crate::hold::HoldReason;
+use crate::used_paths::PlanUsage;
+use engine_model::environment::identifiers::RunId;
+use std::borrow::Cow;
+
+/// The most unapplied changes that are listed. Older ones are combined.
+const MOST_UNAPPLIED: usize = 200;
+
+/// The files of a move that can matter to an estate. `plumb.toml` does if its settings change.
+fn files_for<'m>(estate: Follower<'_>, step: &'m Move) -> Cow<'m, ChangedPaths> {
+    if step.files.lists(project_settings::FILE) && !step.settings.affects(estate.name) {
+        Cow::Owned(step.files.without(&ChangedPaths::from_iter([project_settings::FILE])))
+    } else {
+        Cow::Borrowed(&step.files)
+    }
+}
+
+impl Ledger {
+    /// How a further change of these files affects an estate with these `paths`.
+    pub fn impact(&self, paths: &[String], changed: &ChangedPaths) -> Impact {
+        if paths.is_empty() || !self.uses.own(paths, changed).is_empty() {
+            Impact::Affected
+        } else if changed.is_empty() || self.knows_all_files() {
+            Impact::Unaffected
+        } else {
+            Impact::Unknown
+        }
+    }
+
+    /// How a move affects the estate, as far as is known now.
+    pub fn impact_of(&self, estate: Follower<'_>, step: &Move) -> Impact {
+        self.impact(estate.paths, &files_for(estate, step))
+    }
+
+    /// Whether the estate has used one of these files, other than `plumb.toml`.
+    pub fn has_used(&self, changed: &ChangedPaths) -> bool {
+        self.uses.own(&[], changed).iter().any(|file| file != project_settings::FILE)
+    }
+
+    fn knows_all_files(&self) -> bool {
+        self.uses.covered.is_some_and(|covered| covered >= self.last_affecting())
+    }
+
+    /// The number of the last change that may affect the estate.
+    pub(super) fn last_affecting(&self) -> Number {
+        let last = self.changes.iter().rfind(|it| it.impact != Impact::Unaffected);
+        last.map_or(Reach::NOTHING.last, |change| change.number)
+    }
+
+    pub(super) fn follow(&mut self, estate: Follower<'_>, log: &BranchLog) {
+        let Some(moves) = log.since(self.position.as_deref().unwrap_or(log.start())) else {
+            return;
+        };
+        let is_follower = log.has_follower(estate.name);
+        // A ledger that has not followed the log yet does not know its earlier `paths`.
+        let is_expected = is_follower && (self.paths.is_empty() || self.paths == estate.paths);
+        estate.paths.clone_into(&mut self.paths);
+        if self.position.is_none() {
+            // An estate that was added needs a first run. Those of a new deployment do not.
+            let impact = if is_follower { Impact::Unaffected } else { Impact::Affected };
+            self.append(Change { commit: log.start().to_owned(), impact, ..Change::default() });
+            self.arrive_at(log.start());
+        }
+        for step in moves {
+            self.take(estate, step, is_expected);
+            self.arrive_at(&step.after);
+        }
+        self.add_pushers(log);
+    }
+
+    pub(super) fn add_pushers(&mut self, log: &BranchLog) {
+        for change in self.changes.iter_mut().filter(|it| it.push.is_some()) {
+            let moves = log.moves().iter().filter(|it| it.after == change.commit);
+            change.pushers.extend(moves.flat_map(|it| it.pushers.iter().cloned()));
+        }
+    }
+
+    fn take(&mut self, estate: Follower<'_>, step: &Move, is_expected: bool) {
+        // The run of a removed commit cannot stand in for the head's.
+        let mut live = self.runs.iter().filter(|open| open.applies_branch());
+        self.owes_run |= live.any(|open| open.commit.as_deref().is_some_and(|it| step.removes(it)));
+        let is_removed = |it: &Change| it.removed_by.is_none() && step.removes(&it.commit);
+        let Some(mut change) = self.change_of(estate, step) else {
+            // The estate's files are as before, so what it has stays on the branch.
+            let removed = self.changes.iter_mut().filter(|it| is_removed(it));
+            return removed.for_each(|change| change.commit.clone_from(&step.after));
+        };
+        let was_seen = !step.is_earlier || !step.pushers.is_empty();
+        change.is_expected = is_expected && was_seen;
+        let number = Number(self.last.0 + 1);
+        let mut lost = None;
+        for removed in self.changes.iter_mut().filter(|it| is_removed(it)) {
+            removed.removed_by = Some(number);
+            if removed.is_in_place() || self.applied.is_none() {
+                lost = Some(removed.commit.clone());
+            }
+        }
+        self.append(change);
+        if let Some(removed) = lost {
+            self.place_hold(HoldReason::ForcePushed { removed }, None);
+        }
+    }
+
+    /// `None` if the move is known to be unrelated.
+    fn change_of(&self, estate: Follower<'_>, step: &Move) -> Option<Change> {
+        let changed = files_for(estate, step);
+        let impact = self.impact(estate.paths, &changed);
+        if impact == Impact::Unaffected {
+            return None;
+        }
+        let files = self.uses.own(estate.paths, &changed);
+        let mut change = Change {
+            commit: step.after.clone(),
+            push: Some(step.push.clone()),
+            impact,
+            other_files: changed.without(&files),
+            files,
+            added: if estate.has_authors { step.added.clone() } else { Vec::new() },
+            pushers: step.pushers.clone(),
+            may_rewind: step.removed.is_none(),
+            ..Change::default()
+        };
+        change.shorten();
+        Some(change)
+    }
+
+    pub(super) fn append(&mut self, change: Change) {
+        self.last.0 += 1;
+        self.changes.push(Change { number: self.last, ..change });
+        let oldest =
+            self.changes.iter().rposition(|it| it.state == State::Applied).unwrap_or(0) + 1;
+        if self.changes.len() - oldest > MOST_UNAPPLIED {
+            let older = self.changes.remove(oldest);
+            self.changes[oldest].absorb(older);
+        }
+    }
+
+    fn arrive_at(&mut self, commit: &str) {
+        self.position = Some(commit.to_owned());
+        if self.abandoned.extract_if(.., |it| it == commit).count() > 0 {
+            self.mark_tried(Reach::until(self.last));
+        }
+    }
+
+    pub(super) fn mark_tried(&mut self, reach: Reach) {
+        for change in self.changes.iter_mut().filter(|it| it.number <= reach.last) {
+            if change.state == State::New {
+                change.state = State::Tried;
+            }
+        }
+    }
+
+    /// Lists the changes before the oldest one, for a rollback that goes back further.
+    pub(super) fn extend_backwards(&mut self, estate: Follower<'_>, moves: &[Move]) {
+        let Some((oldest, first)) = self.changes.first().zip(moves.first()) else { return };
+        if moves.last().is_none_or(|last| last.after != oldest.commit) {
+            return;
+        }
+        let start = Change { commit: first.before.clone(), ..Change::default() };
+        let moves = moves.iter().filter(|it| oldest.push.is_none() || it.after != oldest.commit);
+        let mut earlier = vec![start];
+        earlier.extend(moves.filter_map(|step| self.change_of(estate, step)));
+        // If the estate has applied no commit here, it may have done so from the CLI.
+        let state = if oldest.state == State::Undone { State::Undone } else { State::Applied };
+        for (change, distance) in earlier.iter_mut().rev().zip(1..) {
+            (change.number, change.state) = (Number(oldest.number.0 - distance), state);
+            (change.other_files, change.may_rewind) = (ChangedPaths::default(), false);
+        }
+        self.changes.splice(0..0, earlier);
+    }
+
+    pub(super) fn add_configuration(&mut self, run: &RunId, found: &Configuration) {
+        let Some(open) = self.runs.iter_mut().find(|open| open.run == *run) else { return };
+        open.files.add(&found.used, &found.read);
+        self.uses.files.add(&found.used, &found.read);
+        if open.applies_branch() {
+            // Only a plan shows whether the estate reads a file that has become another's.
+            if !found.foreign.is_subset(&self.uses.foreign) {
+                self.uses.covered = None;
+            }
+            self.uses.foreign.clone_from(&found.foreign);
+        }
+        self.judge_again(None);
+    }
+
+    pub(super) fn add_plan(&mut self, run: &RunId, usage: &PlanUsage) {
+        let Some(open) = self.runs.iter_mut().find(|open| open.run == *run) else { return };
+        let read = usage.read.as_ref().unwrap_or(&usage.paths);
+        open.files.add(&usage.paths, read);
+        self.uses.files.add(&usage.paths, read);
+        open.has_complete_plan |= usage.is_complete;
+        let (reach, files) = (open.reach, open.files.clone());
+        self.judge_again(usage.is_complete.then_some(reach.last));
+        // A file that a push itself has stopped using is not one that a later push could drop.
+        let push =
+            self.changes.iter().rfind(|it| reach.contains(it)).and_then(|it| it.push.clone());
+        for change in self.changes.iter_mut().filter(|it| usage.is_complete && it.push == push) {
+            if reach.contains(change) {
+                change.files = change.files.without(&self.uses.dropped_by(&files, &change.files));
+            }
+        }
+    }
+
+    /// Judges the changes that no complete plan had covered. One now covers those up to `planned`.
+    fn judge_again(&mut self, planned: Option<Number>) {
+        let judged = self.uses.covered;
+        self.uses.covered = judged.max(planned);
+        let force_pushes: Vec<Number> =
+            self.changes.iter().filter_map(|it| it.removed_by).collect();
+        let mut knows_all_files = self.uses.covered.is_some();
+        self.changes.retain_mut(|change| {
+            if Some(change.number) <= judged || change.state == State::Applied {
+                return true;
+            }
+            let mut changed = std::mem::take(&mut change.other_files);
+            changed.add(&change.files);
+            change.files = self.uses.own(&self.paths, &changed);
+            if !change.files.is_empty() {
+                change.impact = Impact::Affected;
+            } else if !changed.is_empty() && !self.paths.is_empty() {
+                if knows_all_files {
+                    change.impact = Impact::Unaffected;
+                    return force_pushes.contains(&change.number);
+                }
+                change.impact = Impact::Unknown;
+            }
+            if Some(change.number) > self.uses.covered {
+                change.other_files = changed.without(&change.files);
+                knows_all_files &= change.impact == Impact::Unaffected;
+            }
+            true
+        });
+    }
+}

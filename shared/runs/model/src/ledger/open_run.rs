@@ -1,0 +1,57 @@
+//! A run in flight, as its estate's ledger lists it.
+
+use super::change::Reach;
+use super::uses::Files;
+use crate::run_facts::{RunFacts, Scope, Trigger};
+use engine_model::environment::identifiers::RunId;
+use serde::{Deserialize, Serialize};
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct OpenRun {
+    pub run: RunId,
+    /// Its commit. An upload has none.
+    pub commit: Option<String>,
+    pub scope: Scope,
+    pub trigger: Trigger,
+    /// The run that makes this one obsolete. This one then ends, unless it is already approved.
+    pub superseded_by: Option<RunId>,
+    pub(super) reach: Reach,
+    /// The newer commit whose changes it undoes.
+    pub(super) rollback: Option<String>,
+    /// Whether it lacked a change of the branch when it was admitted.
+    pub(super) is_behind: bool,
+    /// Whether a rollback or a destroy has ended since it last was about to plan.
+    pub(super) is_overtaken: bool,
+    pub(super) is_declined: bool,
+    /// What its commit uses, and whether that is all.
+    pub(super) files: Files,
+    pub(super) has_complete_plan: bool,
+}
+
+impl OpenRun {
+    pub(super) fn new(run: &RunFacts, reach: Reach) -> OpenRun {
+        OpenRun {
+            run: run.id.clone(),
+            commit: run.commit.clone(),
+            scope: run.scope,
+            trigger: run.trigger,
+            superseded_by: None,
+            reach,
+            rollback: run.rollback.clone(),
+            is_behind: false,
+            is_overtaken: false,
+            is_declined: false,
+            files: Files::default(),
+            has_complete_plan: false,
+        }
+    }
+
+    /// Whether it does what an automatic run of the head would do.
+    pub fn applies_branch(&self) -> bool {
+        self.scope == Scope::Full
+            && self.commit.is_some()
+            && !self.is_behind
+            && !self.is_declined
+            && self.superseded_by.is_none()
+    }
+}

@@ -1,0 +1,213 @@
+//! What a ledger says about its estate, its commits and its runs.
+
+use super::change::{Change, Contribution, Impact, Number, Reach, State};
+use super::open_run::OpenRun;
+use super::uses::Files;
+use super::{Applied, Ledger};
+use crate::hold::Predecessor;
+use crate::reference::EstateReference;
+use crate::run_facts::{RunFacts, Trigger};
+use engine_model::environment::identifiers::RunId;
+use std::collections::BTreeSet;
+
+impl Ledger {
+    /// Its position in the branch's log.
+    pub fn position(&self) -> Option<&str> {
+        self.position.as_deref()
+    }
+
+    /// The estate's `paths` when it last followed the log.
+    pub fn paths(&self) -> &[String] {
+        &self.paths
+    }
+
+    /// The last commit that was applied in full.
+    pub fn applied(&self) -> Option<&Applied> {
+        self.applied.as_ref()
+    }
+
+    pub fn applied_commit(&self) -> Option<&str> {
+        self.applied.as_ref().map(|applied| applied.commit.as_str())
+    }
+
+    pub fn has_ever_applied(&self) -> bool {
+        self.applied.is_some() || self.commits.iter().any(|it| it.state != State::Tried)
+    }
+
+    /// Whether a run of the whole estate has been admitted.
+    pub fn has_had_run(&self) -> bool {
+        self.uses.has_had_run
+    }
+
+    pub fn predecessor(&self) -> Option<&Predecessor> {
+        self.predecessor.as_ref()
+    }
+
+    /// The estate that has blocked the last run of the head.
+    pub fn blocked_by(&self) -> Option<&EstateReference> {
+        self.blocked_by.as_ref()
+    }
+
+    /// The runs in flight that may apply, oldest first.
+    pub fn runs(&self) -> &[OpenRun] {
+        &self.runs
+    }
+
+    pub fn open_run(&self, run: &RunId) -> Option<&OpenRun> {
+        self.runs.iter().find(|open| open.run == *run)
+    }
+
+    /// Whether the commit at the ledger's position needs a run. A change that has failed or was
+    /// declined needs none.
+    pub fn is_due(&self) -> bool {
+        // The plan of a run in flight will show whether a later move affects the estate.
+        let will_be_judged = self.runs.iter().any(OpenRun::applies_branch);
+        let mut new = self.changes.iter().filter(|it| it.state == State::New);
+        self.owes_run
+            || new.any(|change| match change.impact {
+                Impact::Affected => true,
+                Impact::Unknown => change.is_expected && !will_be_judged,
+                Impact::Unaffected => false,
+            })
+    }
+
+    /// The last push that has changed the estate, if no run has been admitted for it.
+    pub fn unplanned_push(&self) -> Option<&str> {
+        let last = self.changes.iter().rfind(|it| it.impact == Impact::Affected)?;
+        last.push.as_deref().filter(|_| last.state == State::New)
+    }
+
+    /// Whether an outage has ended the last run. Only a scheduled check tries again.
+    pub fn is_interrupted(&self) -> bool {
+        self.interrupted.is_some()
+    }
+
+    /// Whether a commit's run has ended for good before the ledger could follow the branch to it.
+    pub fn has_abandoned(&self, commit: &str) -> bool {
+        self.abandoned.iter().any(|it| it == commit)
+    }
+
+    /// The number of commits that are known to be unapplied.
+    pub fn behind(&self) -> usize {
+        let kept = || self.changes.iter().filter(|it| it.removed_by.is_none());
+        let pushed = kept().filter(|it| it.is_pending() && it.push.is_some());
+        let commits = pushed.flat_map(|it| it.added.iter().map(|it| &it.sha).chain([&it.commit]));
+        let has_other_work = kept().any(|it| !matches!(it.state, State::New | State::Applied))
+            || self.inputs.iter().any(|it| it.is_upstream);
+        commits.collect::<BTreeSet<_>>().len().max(usize::from(has_other_work))
+    }
+
+    /// Whether a commit or its push has changed the estate, and is not applied.
+    pub fn is_unapplied(&self, commit: &str) -> bool {
+        let mut pending = self.changes.iter().filter(|it| it.is_pending() && it.push.is_some());
+        pending.any(|it| {
+            it.impact == Impact::Affected && (it.has(commit) || it.push.as_deref() == Some(commit))
+        })
+    }
+
+    /// Whether one of the commits of recent runs was applied, and a rollback has undone it.
+    pub fn is_rolled_back(&self, commit: &str) -> bool {
+        self.commits.iter().any(|it| it.commit == commit && it.state == State::Undone)
+    }
+
+    /// The commits that the estate had before its applied one, newest first.
+    pub fn earlier_commits(&self) -> impl Iterator<Item = &str> {
+        let applied = self.commits.iter().rev().filter(|it| it.state == State::Applied);
+        let earlier =
+            applied.filter(|it| self.applied_commit().is_some_and(|own| own != it.commit));
+        earlier.map(|it| &*it.commit)
+    }
+
+    /// The last run of one of the commits of recent runs.
+    pub fn run_of(&self, commit: &str) -> Option<&RunId> {
+        self.commits.iter().find(|it| it.commit == commit)?.run.as_ref()
+    }
+
+    /// The commits of the branch by which the ledger places another one, oldest first.
+    pub fn history(&self) -> impl DoubleEndedIterator<Item = &str> {
+        self.changes.iter().filter(|it| it.removed_by.is_none()).map(|it| &*it.commit)
+    }
+
+    /// The newer commit whose changes a run would undo if it were applied now.
+    pub fn rollback_of(&self, run: &RunFacts) -> Option<String> {
+        let known = self.open_run(&run.id).and_then(|open| open.rollback.clone());
+        let is_checked = run.commit.is_some() && run.scope.is_full();
+        let undone = || self.undone_by(self.reach_of(run), run.scope).filter(|_| is_checked);
+        known.or_else(|| undone().map(str::to_owned))
+    }
+
+    /// The newest unapplied commit that has changed the estate since a run's.
+    pub fn later_commit(&self, run: &RunFacts) -> Option<&str> {
+        let reach = self.reach_of_commit(run.commit.as_deref()?)?;
+        let mut later = self.changes.iter().filter(|it| it.number > reach.last && it.is_pending());
+        later.rfind(|it| it.impact == Impact::Affected).map(|it| &*it.commit)
+    }
+
+    /// Whether a run's commit lacks no later change of the estate.
+    pub fn is_current(&self, run: &RunFacts) -> bool {
+        run.commit.is_some() && !self.is_behind(self.reach_of(run))
+    }
+
+    /// Whether a run's commit has changes that are not applied.
+    pub fn brings_changes(&self, run: &RunFacts) -> bool {
+        self.included(run).next().is_some()
+    }
+
+    /// The unapplied work that a run's plan may include, oldest first. What has caused the run
+    /// itself is left out, so that the authors of an upstream change may review this estate's.
+    pub fn contributions(&self, run: &RunFacts) -> Vec<Contribution> {
+        let inputs = self.inputs.iter().filter(|it| it.run != run.id && !it.authors.is_empty());
+        let inputs = inputs
+            .map(|it| Contribution { authors: it.authors.clone(), ..Contribution::default() });
+        inputs.chain(self.included(run).flat_map(Change::contributions)).collect()
+    }
+
+    /// The ledger without the history that only its own runs need, for those who read many.
+    #[must_use]
+    pub fn abridged(mut self) -> Ledger {
+        let applied = self.changes.iter().take_while(|it| it.state == State::Applied).count();
+        self.changes.drain(..applied.saturating_sub(1));
+        let first = self.changes.first().map(|it| it.number);
+        self.commits.retain(|it| Some(it.reach.last) >= first || it.state == State::Undone);
+        self.runs.iter_mut().for_each(|open| open.files = Files::default());
+        self
+    }
+
+    /// The unapplied changes that a run's plan may include, oldest first.
+    pub(super) fn included<'l>(
+        &'l self,
+        run: &RunFacts,
+    ) -> impl DoubleEndedIterator<Item = &'l Change> + use<'l> {
+        let reach = self.reach_of(run);
+        self.changes.iter().filter(move |it| reach.touches(it) && it.is_pending())
+    }
+
+    /// An upload may have any change, and so may a commit that is not placed yet. But if the commit
+    /// of a saved plan is no longer known, many runs have followed it.
+    pub(super) fn reach_of(&self, run: &RunFacts) -> Reach {
+        if let Some(open) = self.open_run(&run.id) {
+            return open.reach;
+        }
+        match run.commit.as_deref().map(|commit| self.reach_of_commit(commit)) {
+            Some(Some(reach)) => reach,
+            Some(None) if run.trigger == Trigger::SavedPlan && run.scope.is_full() => {
+                Reach::NOTHING
+            }
+            _ => Reach::until(self.last),
+        }
+    }
+
+    pub(super) fn reach_of_commit(&self, commit: &str) -> Option<Reach> {
+        if self.position() == Some(commit) {
+            return Some(Reach::until(self.last));
+        }
+        let known = self.commits.iter().find(|it| it.commit == commit).map(|it| it.reach);
+        let change = || self.changes.iter().rposition(|it| it.commit == commit);
+        known.or_else(|| Some(self.reach_after(change()?)))
+    }
+
+    /// It extends to the next change, past the numbers of moves that have proved unrelated.
+    pub(super) fn reach_after(&self, index: usize) -> Reach {
+        Reach::until(self.changes.get(index + 1).map_or(self.last, |it| Number(it.number.0 - 1)))
+    }
+}

@@ -1,0 +1,323 @@
+//! Converts the ledgers of formats 1 and 2, which listed commits instead of moves.
+
+use super::change::{Change, Impact, Input, KnownCommit, Reach, StageVerdict, State};
+use super::open_run::OpenRun;
+use super::stages::MissedPush;
+use super::{Applied, Ledger};
+use crate::branch_log::LoggedCommit;
+use crate::changed_paths::ChangedPaths;
+use crate::hold::{HoldReason, Predecessor};
+use crate::origin::Origin;
+use crate::promotion::GapReason;
+use crate::run_facts::{RunFacts, Scope, Trigger};
+use crate::used_paths::UsedPaths;
+use engine_model::environment::identifiers::RunId;
+use serde::Deserialize;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The fields of both formats.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub struct ReleasedLedger {
+    format: u32,
+    head: Option<String>,
+    planned: Option<String>,
+    applied: Option<Applied>,
+    unapplied: Vec<ReleasedChange>,
+    runs: Vec<ReleasedRun>,
+    // Format 2.
+    abandoned: Option<String>,
+    hold: Option<ReleasedHold>,
+    predecessor: Option<Predecessor>,
+    outcomes: Vec<(String, CommitOutcome)>,
+    interrupted: Vec<Interrupted>,
+    // Format 1.
+    failed: Option<String>,
+    stopped: Option<RunId>,
+    stopped_at: Option<i64>,
+    reverted: Vec<String>,
+}
+
+/// What those releases kept in other records.
+#[derive(Default)]
+pub struct Related {
+    /// The origins of [`ReleasedLedger::named_runs`].
+    pub origins: BTreeMap<RunId, Origin>,
+    /// Whether the estate's order record says that it was destroyed.
+    pub is_destroyed: bool,
+    pub used: UsedPaths,
+    /// Whether the newest commit that has had a run had a complete plan. `None` if that release
+    /// did not record plans.
+    pub is_complete: Option<bool>,
+    /// Two commits between which the estate has needed no run.
+    pub unaffected: Option<(String, String)>,
+}
+
+#[derive(Deserialize)]
+struct ReleasedHold {
+    reason: HoldReason,
+    since: Option<i64>,
+}
+
+#[derive(Deserialize)]
+struct Interrupted {
+    run: RunId,
+    was_admitted: bool,
+}
+
+#[derive(Deserialize)]
+struct ReleasedChange {
+    run: RunId,
+    source: Source,
+    authors: BTreeSet<String>,
+    setback: Option<CommitOutcome>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Source {
+    Commit(String),
+    Planned(String),
+    Unrelated(String),
+    Other,
+}
+
+#[derive(Clone, Copy, PartialEq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum CommitOutcome {
+    Unplanned,
+    Failed,
+    Refused,
+    PartlyApplied,
+    Unchanged,
+    Applied,
+    Undone,
+    Reverted,
+}
+
+#[derive(Deserialize)]
+struct ReleasedRun {
+    run: RunId,
+    commit: Option<String>,
+    scope: Scope,
+    rollback: Option<String>,
+    #[serde(default)]
+    undoes: Vec<ReleasedChange>,
+    superseded_by: Option<RunId>,
+    #[serde(default)]
+    unconfirmed: bool,
+    overtaken_by: Option<Applied>,
+}
+
+impl ReleasedChange {
+    fn commit(&self) -> Option<&String> {
+        match &self.source {
+            Source::Commit(commit) | Source::Planned(commit) | Source::Unrelated(commit) => {
+                Some(commit)
+            }
+            Source::Other => None,
+        }
+    }
+
+    /// Its files were not stored, so it counts as a change of all.
+    fn converted(&self, state: State) -> Option<Change> {
+        let commit = self.commit()?.clone();
+        let mut change = Change { push: Some(commit.clone()), commit, state, ..Change::default() };
+        if matches!(self.source, Source::Commit(_)) {
+            let (sha, authors) = (change.commit.clone(), self.authors.clone());
+            change.added = vec![LoggedCommit { sha, authors, is_merge: false }];
+            (change.impact, change.files) = (Impact::Affected, ChangedPaths::everything());
+        }
+        Some(change)
+    }
+}
+
+impl ReleasedLedger {
+    pub fn named_runs(&self) -> BTreeSet<&RunId> {
+        let (listed, open) = (self.unapplied.iter(), self.runs.iter().map(|it| &it.run));
+        listed.map(|it| &it.run).chain(open).chain(self.applied.iter().map(|it| &it.run)).collect()
+    }
+
+    pub fn upgrade(&self, related: &Related) -> Ledger {
+        let is_listed = |commit| self.unapplied.iter().any(|it| it.commit() == Some(commit));
+        let failed = self.failed.iter().filter(|commit| !is_listed(commit));
+        let mut ledger = Ledger {
+            position: self.head.clone().or_else(|| Some(self.applied.as_ref()?.commit.clone())),
+            applied: self.applied.clone(),
+            predecessor: self.predecessor.clone(),
+            abandoned: self.abandoned.iter().chain(failed).cloned().collect(),
+            owes_run: self.interrupted.iter().any(|it| it.was_admitted),
+            interrupted: self.interrupted.last().map(|it| it.run.clone()),
+            ..Ledger::default()
+        };
+        self.add_changes(&mut ledger, related);
+        self.add_outcomes(&mut ledger);
+        ledger.uses.files.add(&related.used, &related.used);
+        ledger.uses.has_had_run = related.is_complete.is_some();
+        if related.is_complete == Some(true) {
+            let tried = ledger.changes.iter().rfind(|it| it.state != State::New);
+            ledger.uses.covered = tried.map(|change| change.number);
+        }
+        // The holds come before the runs, which may have been requested since.
+        for (reason, since) in self.holds(related) {
+            add_hold(&mut ledger, reason, since);
+        }
+        self.add_runs(&mut ledger, related);
+        add_overrides(&mut ledger, related);
+        if let Some((base, until)) = &related.unaffected
+            && ledger.position.as_ref() == Some(base)
+        {
+            ledger.position = Some(until.clone());
+        }
+        ledger
+    }
+
+    fn outcome(&self, change: &ReleasedChange) -> Option<CommitOutcome> {
+        let listed = self.outcomes.iter().find(|(commit, _)| Some(commit) == change.commit());
+        change.setback.or(listed.map(|(_, outcome)| *outcome))
+    }
+
+    fn add_changes(&self, ledger: &mut Ledger, related: &Related) {
+        let undone = self.runs.iter().map(|it| &it.undoes).max_by_key(|it| it.len());
+        for change in undone.into_iter().flatten().filter_map(|it| it.converted(State::Applied)) {
+            ledger.append(change);
+        }
+        let start = self.applied.as_ref().map(|it| &it.commit);
+        let has_commits = self.unapplied.iter().any(|it| it.commit().is_some());
+        if let Some(commit) = start.or(self.head.as_ref().filter(|_| !has_commits)).cloned() {
+            ledger.append(Change { commit, state: State::Applied, ..Change::default() });
+        }
+        let planned = self.unapplied.iter().rposition(|it| it.commit() == self.planned.as_ref());
+        for (index, old) in self.unapplied.iter().enumerate() {
+            let state = match self.outcome(old) {
+                Some(CommitOutcome::Refused) => State::Declined,
+                Some(CommitOutcome::PartlyApplied) => State::PartlyApplied,
+                Some(CommitOutcome::Undone) => State::Undone,
+                Some(_) => State::Failed,
+                None if Some(index) > planned && self.planned != self.head => State::New,
+                None => State::Tried,
+            };
+            let origin = related.origins.get(&old.run);
+            let Some(mut change) = old.converted(state) else {
+                let (run, authors) = (old.run.clone(), old.authors.clone());
+                let commit = origin.and_then(|it| it.facts().commit);
+                let is_upstream = origin.is_some_and(|it| it.facts().trigger == Trigger::Upstream);
+                ledger.inputs.push(Input { run, commit, authors, is_upstream });
+                continue;
+            };
+            if let Some(push) = origin.map(Origin::facts).filter(|it| it.trigger.is_move()) {
+                // A late webhook has named its pusher only there.
+                (change.push, change.pushers) = (push.commit, push.authors);
+            }
+            // The first plan after an upgrade from format 1 must not apply what has failed before.
+            change.is_expected = related.is_complete.is_some() || !self.runs.is_empty();
+            ledger.append(change);
+        }
+    }
+
+    fn add_outcomes(&self, ledger: &mut Ledger) {
+        let reverted = self.reverted.iter().map(|commit| (commit, CommitOutcome::Reverted));
+        for (commit, outcome) in self.outcomes.iter().map(|it| (&it.0, it.1)).chain(reverted) {
+            let reach = ledger.reach_of_commit(commit).unwrap_or(Reach::NOTHING);
+            let known = |state| KnownCommit { commit: commit.clone(), run: None, reach, state };
+            match outcome {
+                CommitOutcome::Applied | CommitOutcome::Unchanged => {
+                    ledger.commits.push(known(State::Applied));
+                }
+                CommitOutcome::Undone => ledger.commits.push(known(State::Undone)),
+                CommitOutcome::Reverted => ledger.missed.push(MissedPush {
+                    push: commit.clone(),
+                    files: ChangedPaths::everything(),
+                    is_dropped: true,
+                    ..MissedPush::default()
+                }),
+                _ => {}
+            }
+        }
+    }
+
+    fn add_runs(&self, ledger: &mut Ledger, related: &Related) {
+        for old in &self.runs {
+            let origin = related.origins.get(&old.run);
+            let run = RunFacts {
+                id: old.run.clone(),
+                commit: old.commit.clone(),
+                scope: old.scope,
+                trigger: origin.map_or(Trigger::Check, |it| it.facts().trigger),
+                authors: BTreeSet::new(),
+                rollback: old.rollback.clone(),
+                requested: 0,
+            };
+            let is_unknown =
+                old.commit.as_ref().is_some_and(|it| ledger.reach_of_commit(it).is_none());
+            let is_older = is_unknown && old.scope.is_full();
+            let mut open =
+                OpenRun::new(&run, if is_older { Reach::NOTHING } else { ledger.reach_of(&run) });
+            open.is_behind = is_older || ledger.later_commit(&run).is_some();
+            let overtaker = old.overtaken_by.as_ref().map(|it| it.run.clone());
+            open.superseded_by = old.superseded_by.clone().or(overtaker);
+            open.files.clone_from(&ledger.uses.files);
+            ledger.runs.push(open);
+        }
+    }
+
+    fn holds(&self, related: &Related) -> Vec<(HoldReason, Option<i64>)> {
+        let with = |outcome| self.unapplied.iter().rfind(|it| self.outcome(it) == Some(outcome));
+        let declined = with(CommitOutcome::Refused).map(|it| it.run.clone());
+        let mut reasons = Vec::from_iter(declined.map(|run| HoldReason::Declined { run }));
+        // Format 1 kept flags in the place of the hold. Those of an ended run are in its origin.
+        if self.format == 1 {
+            let last = self.unapplied.last().and_then(|change| related.origins.get(&change.run));
+            let last = last.filter(|origin| !origin.is_requested());
+            if self.runs.iter().any(|it| it.unconfirmed) || last.is_some_and(|it| it.hold.is_some())
+            {
+                reasons.push(HoldReason::Unconfirmed);
+            }
+            let removed = last.and_then(|origin| origin.rollback.clone());
+            reasons.extend(removed.map(|removed| HoldReason::ForcePushed { removed }));
+            if self.applied.is_none() && related.is_destroyed {
+                reasons.push(HoldReason::Destroyed);
+            }
+        }
+        // In format 2, a push may have lifted the hold of a rollback that still stands.
+        if let Some(Applied { commit, run }) = &self.applied
+            && self.head.as_ref() != Some(commit)
+        {
+            let origin = related.origins.get(run).filter(|_| self.format == 1);
+            let is_rollback = origin.is_some_and(|it| it.rollback.is_some() && it.is_requested());
+            if is_rollback || with(CommitOutcome::Undone).is_some() {
+                reasons.push(HoldReason::RolledBack { to: commit.clone() });
+            }
+        }
+        let stop = self.stopped.clone().map(|run| (HoldReason::Stopped { run }, self.stopped_at));
+        let hold = self.hold.as_ref().map(|hold| (hold.reason.clone(), hold.since));
+        reasons.into_iter().map(|reason| (reason, None)).chain(stop).chain(hold).collect()
+    }
+}
+
+fn add_hold(ledger: &mut Ledger, reason: HoldReason, since: Option<i64>) {
+    let is_forced = matches!(reason, HoldReason::ForcePushed { .. });
+    let last = ledger.changes.last_mut().filter(|it| it.state != State::Applied);
+    if let Some(last) = last.filter(|_| is_forced || reason == HoldReason::Unconfirmed) {
+        last.impact = Impact::Affected;
+        last.may_rewind |= is_forced;
+    }
+    if reason == HoldReason::Unconfirmed {
+        ledger.changes.iter_mut().for_each(|change| change.is_expected = false);
+    } else {
+        ledger.place_hold(reason, since);
+    }
+}
+
+/// Those releases asked the host for each run whether it needs an override.
+fn add_overrides(ledger: &mut Ledger, related: &Related) {
+    let judged = related.origins.values().filter(|origin| origin.promotion.is_some());
+    let newest = judged.max_by_key(|it| it.requested).and_then(|it| it.promotion.as_ref());
+    for gap in newest.iter().flat_map(|it| &it.gaps).filter(|it| it.reason == GapReason::Reverted) {
+        for change in ledger.changes.iter_mut().filter(|it| it.is_pending()) {
+            if gap.commits.iter().any(|commit| change.has(&commit.sha)) {
+                change.missed_by.insert(gap.estate.clone(), StageVerdict::NeedsOverride);
+            }
+        }
+    }
+}

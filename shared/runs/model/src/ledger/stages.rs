@@ -1,0 +1,210 @@
+//! Judges whether the pushes in a plan have passed the earlier stages.
+//!
+//! An estate that applies a commit notes each earlier push that it has missed, unless it now has
+//! that push's files. The estate of a later stage compares those notes with its own unapplied
+//! changes, and stores which of them need an override.
+
+use super::Ledger;
+use super::change::{Change, MOST_PATHS, Reach, StageVerdict, State};
+use super::event::Doubt;
+use super::open_run::OpenRun;
+use crate::changed_paths::ChangedPaths;
+use crate::hold::HoldReason;
+use crate::promotion::GapReason;
+use crate::reference::EstateReference;
+use crate::run_facts::RunFacts;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The most missed pushes that are kept from earlier applies. Later stages have judged them since.
+const MOST_MISSED: usize = 20;
+
+/// A push that an estate has gone past without applying it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(super) struct MissedPush {
+    /// Its last commit.
+    pub(super) push: String,
+    /// The estate's files that it changed.
+    pub(super) files: ChangedPaths,
+    /// Whether the estate then had an empty plan, stopped using one of the files, or lost the push
+    /// to a force push.
+    pub(super) is_dropped: bool,
+    /// The later pushes that changed those files before the estate applied them, with the files.
+    pub(super) fixes: Vec<(String, ChangedPaths)>,
+    /// Those of `files` that the estate no longer uses.
+    pub(super) unused: ChangedPaths,
+    /// The last applied commit that may have brought the files back.
+    pub(super) retried_at: Option<String>,
+    /// How often the estate has rolled back these files since.
+    pub(super) rollbacks: u32,
+}
+
+/// The last commit and the files of each push among these changes, oldest first.
+fn pushes<'c>(changes: impl Iterator<Item = &'c Change>) -> Vec<(&'c str, ChangedPaths)> {
+    let mut pushes: Vec<(&str, ChangedPaths)> = Vec::new();
+    for change in changes.filter(|it| !it.files.is_empty()) {
+        match (pushes.last_mut(), change.push.as_deref()) {
+            (Some((last, files)), Some(push)) if *last == push => files.add(&change.files),
+            (_, Some(push)) => pushes.push((push, change.files.clone())),
+            (_, None) => {}
+        }
+    }
+    pushes
+}
+
+impl MissedPush {
+    /// Whether a later stage continues, whose plan has these pushes.
+    fn passes(&self, plan: &BTreeMap<&str, ChangedPaths>) -> bool {
+        let Some(own) = plan.get(&*self.push) else { return true };
+        let separate = own.without(&self.files);
+        let is_for_both = |(fix, fixed): &(String, ChangedPaths)| {
+            // A fix of the earlier stage's separate files must also reach this stage's.
+            let is_shared = fixed.without(own).is_empty() || separate.is_empty();
+            plan.get(&**fix).is_some_and(|it| it.overlaps(if is_shared { own } else { &separate }))
+        };
+        !self.is_dropped && self.fixes.iter().all(is_for_both)
+    }
+}
+
+impl Ledger {
+    /// Call it before the changes of a successful run are marked as applied.
+    pub(super) fn note_missed_pushes(&mut self, open: &OpenRun, is_empty: bool) {
+        let reach = open.reach;
+        let contained = || self.changes.iter().filter(|it| reach.contains(it));
+        let unused = |files: &ChangedPaths| {
+            let unused = open.has_complete_plan.then(|| self.uses.dropped_by(&open.files, files));
+            unused.unwrap_or_default()
+        };
+        let brought = pushes(contained().filter(|it| it.state != State::Applied));
+        let undone =
+            pushes(self.changes.iter().filter(|it| !reach.contains(it) && it.is_in_place()));
+        let mut missed = std::mem::take(&mut self.missed);
+        missed.drain(..missed.len().saturating_sub(MOST_MISSED));
+        for old in missed.iter_mut().filter(|_| !is_empty) {
+            if undone.iter().any(|(_, files)| files.overlaps(&old.files)) {
+                (old.rollbacks, old.retried_at) = (old.rollbacks + 1, None);
+            }
+            let used_again = self.uses.used_by(&open.files, &old.unused);
+            old.unused = old.unused.without(&used_again);
+            old.unused.add(&unused(&old.files));
+            let is_changed = brought.iter().any(|(_, files)| files.overlaps(&old.files));
+            if old.unused.is_empty() && (is_changed || !used_again.is_empty()) {
+                old.retried_at.clone_from(&open.commit);
+            }
+        }
+        let mut note = |push: &str, files: &ChangedPaths, new: MissedPush| {
+            let old = missed.extract_if(.., |it| it.push == push).last();
+            // A push that passes is listed only to correct an earlier note.
+            if old.is_some() || new.is_dropped || !new.fixes.is_empty() {
+                let (push, files) = (push.to_owned(), files.clone().shortened(MOST_PATHS));
+                let rollbacks = old.map_or(0, |old| old.rollbacks);
+                missed.push(MissedPush { push, files, rollbacks, ..new });
+            }
+        };
+        for (push, files) in pushes(self.changes.iter().filter(|it| reach.has_lost(it))) {
+            if !contained().any(|it| it.has(push)) {
+                note(push, &files, MissedPush { is_dropped: true, ..MissedPush::default() });
+            }
+        }
+        for (index, (push, files)) in brought.iter().enumerate().rev().skip(1).rev() {
+            let later = brought[index + 1..].iter();
+            let later = later.map(|(fix, changed)| ((*fix).to_owned(), changed.within(files)));
+            let fixes: Vec<_> = later.filter(|(_, fixed)| !fixed.is_empty()).collect();
+            let unused = unused(files);
+            let is_dropped = is_empty || !unused.is_empty();
+            // It takes two pushes to change a file and to restore it.
+            let retried_at = open.commit.clone().filter(|_| !is_dropped && fixes.len() > 1);
+            note(
+                push,
+                files,
+                MissedPush { is_dropped, fixes, unused, retried_at, ..MissedPush::default() },
+            );
+        }
+        if let Some((push, files)) = pushes(contained()).last() {
+            note(push, files, MissedPush::default());
+        }
+        self.missed = missed;
+    }
+
+    pub(super) fn judge_stages(
+        &mut self,
+        run: &RunFacts,
+        earlier: &BTreeMap<EstateReference, Ledger>,
+    ) {
+        let (reach, included) =
+            (self.reach_of(run), self.included(run).cloned().collect::<Vec<_>>());
+        let plan: BTreeMap<_, _> = pushes(included.iter()).into_iter().collect();
+        for (estate, ledger) in earlier {
+            for missed in ledger.missed.iter().filter(|it| plan.contains_key(&*it.push)) {
+                let made_up = StageVerdict::AppliedAfterAll { rollbacks: missed.rollbacks };
+                for change in self.changes_of(&missed.push).filter(|it| reach.touches(it)) {
+                    if missed.passes(&plan) {
+                        change.missed_by.remove(estate);
+                    } else if change.missed_by.get(estate) != Some(&made_up) {
+                        change.missed_by.insert(estate.clone(), StageVerdict::NeedsOverride);
+                    }
+                }
+            }
+        }
+    }
+
+    pub(super) fn resolve(&mut self, Doubt { estate, push, rollbacks, .. }: &Doubt) {
+        for change in self.changes_of(push) {
+            let verdict = StageVerdict::AppliedAfterAll { rollbacks: *rollbacks };
+            change.missed_by.insert(estate.clone(), verdict);
+        }
+    }
+
+    fn changes_of(&mut self, push: &str) -> impl Iterator<Item = &mut Change> {
+        self.changes
+            .iter_mut()
+            .filter(move |it| it.push.as_deref() == Some(push) && it.is_pending())
+    }
+
+    /// The pushes in a run's plan that need an override, because an earlier estate has missed them.
+    pub fn missed_by(&self, run: &RunFacts, earlier: &EstateReference) -> Vec<String> {
+        let needs = |it: &&Change| it.missed_by.get(earlier) == Some(&StageVerdict::NeedsOverride);
+        let mut pushes: Vec<_> = self.included(run).filter(needs).flat_map(|it| &it.push).collect();
+        pushes.dedup();
+        pushes.into_iter().cloned().collect()
+    }
+
+    /// Those of [these pushes](Self::missed_by) that the earlier estate may have applied after all.
+    pub fn doubts(&self, run: &RunFacts, earlier: &EstateReference, ledger: &Ledger) -> Vec<Doubt> {
+        let doubt = |push: String| {
+            let missed = ledger.missed.iter().find(|it| it.push == push)?;
+            let (applied, files) = (missed.retried_at.clone()?, missed.files.clone());
+            Some(Doubt {
+                estate: earlier.clone(),
+                push,
+                applied,
+                files,
+                rollbacks: missed.rollbacks,
+            })
+        };
+        self.missed_by(run, earlier).into_iter().filter_map(doubt).collect()
+    }
+
+    /// Why this estate is not up to date with a commit, and the commits that it lacks. `later` has
+    /// the [heads after](crate::branch_log::BranchLog::heads_after) that commit.
+    pub fn lacks(&self, later: &BTreeSet<String>) -> Option<(GapReason, Vec<String>)> {
+        if self.applied.is_none() {
+            return Some((GapReason::NothingApplied, Vec::new()));
+        }
+        let last = self.changes.iter().rfind(|it| !later.contains(&it.commit));
+        let reach = last.map_or(Reach::NOTHING, |change| Reach::until(change.number));
+        let lacked = || self.changes.iter().filter(|it| reach.contains(it) && it.is_pending());
+        let is_rolled_back = matches!(self.hold(), Some(HoldReason::RolledBack { .. }));
+        let is_undone =
+            |it: &&Change| it.state == State::Undone || (is_rolled_back && it.is_in_place());
+        let mut commits: Vec<_> = lacked().filter(is_undone).map(|it| it.commit.clone()).collect();
+        let reason = if commits.is_empty() { GapReason::Behind } else { GapReason::RolledBack };
+        if commits.is_empty() {
+            let inputs = self.inputs.iter().filter(|it| it.is_upstream).flat_map(|it| &it.commit);
+            let inputs = inputs.filter(|commit| !later.contains(*commit));
+            commits.extend(lacked().map(|it| &it.commit).chain(inputs).cloned());
+        }
+        commits.dedup();
+        (!commits.is_empty()).then_some((reason, commits))
+    }
+}

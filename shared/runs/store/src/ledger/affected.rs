@@ -1,0 +1,53 @@
+//! Finds the estates that a webhook starts runs for. The `fetch` step of each has the last word.
+
+use super::branch::{Branch, follower};
+use crate::states::RunStates;
+use run_model::branch_log::Move;
+use run_model::deployment::Deployment;
+use run_model::ledger::Impact;
+use run_model::reference::{EstateReference, Mode};
+
+/// A push or a pull request.
+#[derive(Clone, Copy)]
+pub struct Edit<'e> {
+    pub branch: &'e Branch,
+    pub mode: Mode,
+    /// `None` if its files are unknown.
+    pub moves: Option<&'e [Move]>,
+}
+
+impl RunStates {
+    /// The estates that an edit may affect. At most `most_reads` records of each kind are read whose
+    /// cached copies are outdated. An estate whose records are not read counts as affected.
+    pub async fn affected_estates(
+        &self,
+        deployment: &Deployment,
+        Edit { branch, mode, moves }: Edit<'_>,
+        most_reads: usize,
+    ) -> Vec<EstateReference> {
+        let mut estates = branch.estates(deployment);
+        let has_paths = estates.iter().any(|it| !follower(deployment, it).paths.is_empty());
+        let Some(moves) = moves.filter(|_| has_paths) else { return estates };
+        let ledgers = self.some_ledgers(&estates, most_reads).await.unwrap_or_default();
+        let mut unplanned = Vec::new();
+        estates.retain(|estate| {
+            let Some(ledger) = ledgers.get(estate).map(|it| &it.ledger) else { return true };
+            let follower = follower(deployment, estate);
+            let has = |impact| moves.iter().any(|it| ledger.impact_of(follower, it) == impact);
+            let (is_affected, is_unknown) = (has(Impact::Affected), has(Impact::Unknown));
+            if is_unknown && !is_affected && !ledger.has_had_run() {
+                unplanned.push(estate.clone());
+            }
+            is_affected || is_unknown
+        });
+        if !unplanned.is_empty() {
+            let previews = self.previews_of(&unplanned, most_reads).await.unwrap_or_default();
+            estates.retain(|estate| {
+                previews
+                    .get(estate)
+                    .is_none_or(|own| !moves.iter().all(|it| own.spare(mode, &it.files)))
+            });
+        }
+        estates
+    }
+}
