@@ -11,6 +11,7 @@ pub mod effects;
 mod examining;
 pub mod fetch;
 mod findings;
+mod merges;
 pub mod network;
 pub mod notify;
 pub mod order;

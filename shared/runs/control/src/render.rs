@@ -127,7 +127,7 @@ async fn render_signed(
             pull_request = found.merged_pull_request(commit, &edit);
         }
     } else if review::passes_authors_on(step, deployment).await? {
-        let found = Contributions::of(hosts, &step.state, &ledger).await;
+        let found = Contributions::of(&step.states, hosts, &step.state, &ledger).await;
         authorship = Some(found.authorship(&step.state));
     }
     let masked = SavedPlan { plan: masks.applied_to(&plan.plan), ..plan.clone() };

@@ -5,6 +5,7 @@ mod archives;
 mod chat;
 mod checkouts;
 mod delivery;
+mod exact_ranges;
 pub(crate) mod fake_host;
 mod ledger;
 mod merge_authors;

@@ -1,10 +1,10 @@
 //! Reads commits from local git clones.
 
-use crate::commits::{Description, RangeCommit};
+use crate::commits::{Description, HistoryCommit};
 use crate::repository::{Additions, Comparison, RefKind, Repositories, Repository};
 use async_trait::async_trait;
 use bytes::Bytes;
-use modules::bundle::TreeEntry;
+use modules::bundle::{TreeEntry, TreeMode};
 use run_model::deployment::Deployment;
 use run_model::host_error::{HostError, HostErrorKind, RepositoryError};
 use std::ffi::OsString;
@@ -129,9 +129,10 @@ impl Repository for LocalClone {
             ["log", "-z", "--reverse", "--topo-order", "--no-show-signature", format, &range, "--"];
         let commit = |record: String| {
             let mut lines = record.splitn(4, '\n');
-            let (sha, parents) = (lines.next()?.to_owned(), lines.next()?.split(' ').count());
+            let sha = lines.next()?.to_owned();
+            let parents = lines.next()?.split_whitespace().map(str::to_owned).collect();
             let author = lines.next().map(str::to_owned);
-            Some(RangeCommit::new(sha, author, lines.next().unwrap_or_default(), parents))
+            Some(HistoryCommit::new(sha, author, lines.next().unwrap_or_default(), parents).commit)
         };
         let commits = records(&self.git(&log, LISTING).await?).map(commit).collect();
         Ok(Additions { comparison, commits, contains_base: false })
@@ -154,6 +155,14 @@ impl Repository for LocalClone {
             Some(TreeEntry { path: path.into(), mode: mode.to_owned().into(), id: id.into() })
         };
         Ok(Some(records(&listed).filter_map(entry).collect()))
+    }
+
+    async fn file(&self, sha: &str, path: &str, limit: u64) -> Result<Option<Bytes>, HostError> {
+        let mut entries = self.tree(sha).await?.into_iter().flatten();
+        match entries.find(|entry| entry.path == path && entry.mode == TreeMode::File) {
+            Some(entry) => self.blob(&entry.id, limit).await.map(Some),
+            None => Ok(None),
+        }
     }
 
     async fn blob(&self, id: &str, limit: u64) -> Result<Bytes, HostError> {

@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
+/// The most commits of a range that are read page by page.
+pub(crate) const MOST_COMMITS: usize = 10_000;
 const CO_AUTHOR: &str = "co-authored-by";
 
 /// A commit in a response or an event of either host.
@@ -49,16 +51,24 @@ pub struct RangeCommit {
     pub parent: Option<String>,
 }
 
-impl RangeCommit {
-    pub fn new(
+/// A commit with all its parents.
+pub struct HistoryCommit {
+    pub(crate) commit: RangeCommit,
+    pub(crate) parents: Vec<String>,
+}
+
+impl HistoryCommit {
+    pub(crate) fn new(
         sha: String,
         authors: impl IntoIterator<Item = String>,
         message: &str,
-        parents: usize,
-    ) -> RangeCommit {
+        parents: Vec<String>,
+    ) -> HistoryCommit {
         let authors = authors.into_iter().chain(co_authors(message));
         let authors = authors.filter(|author| !author.is_empty()).collect();
-        RangeCommit { sha, authors, is_merge: parents > 1, parent: None }
+        let parent = parents.first().filter(|parent| !parent.is_empty()).cloned();
+        let commit = RangeCommit { sha, authors, is_merge: parents.len() > 1, parent };
+        HistoryCommit { commit, parents }
     }
 }
 

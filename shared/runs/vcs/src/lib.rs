@@ -6,6 +6,7 @@
 
 pub mod clones;
 pub mod commits;
+mod history;
 pub mod host;
 pub mod markers;
 pub mod range;

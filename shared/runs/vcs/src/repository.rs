@@ -1,15 +1,20 @@
 //! Read access to git repositories for `fetch`, and the rules for which commits a request may name.
 
-use crate::commits::{Description, RangeCommit};
+use crate::commits::{Description, HistoryCommit, RangeCommit};
 use async_trait::async_trait;
 use bytes::Bytes;
-use modules::bundle::TreeEntry;
+use modules::bundle::{BundleError, CommitFiles, TreeEntry};
 use run_model::host_error::{HostError, HostErrorKind, RepositoryError};
 use run_model::reference::Mode;
 use run_model::source::{Commit, Revision, RevisionName};
 use run_model::status::Status;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+
+/// The size limit of [`read_file`], in bytes.
+const LARGEST_FILE: u64 = 4 << 20;
+/// The size limit of a host's archive, in bytes. It is held in memory.
+const LARGEST_ARCHIVE: u64 = 512 << 20;
 
 /// The repositories of a deployment.
 #[async_trait]
@@ -50,6 +55,18 @@ pub trait Repository: Send + Sync {
         let comparison = self.compare(base, head).await?;
         let commits = (comparison == Comparison::Contained).then(Vec::new);
         Ok(Additions { comparison, commits, contains_base: false })
+    }
+
+    /// A page of a commit's history, newest first and counted from 1. Empty if there is none.
+    #[doc(hidden)]
+    async fn history(&self, _sha: &str, _page: usize) -> Result<Vec<HistoryCommit>, HostError> {
+        Ok(Vec::new())
+    }
+
+    /// A regular file of a commit. `None` if only the archive can show what is at the path.
+    #[doc(hidden)]
+    async fn file(&self, _sha: &str, _path: &str, _limit: u64) -> Result<Option<Bytes>, HostError> {
+        Ok(None)
     }
 
     /// The message and the author of a commit.
@@ -196,6 +213,38 @@ pub async fn proposed_files(
         Ok(Comparison::Ahead { files }) => Ok(files),
         Err(error) if error.is_retryable() => Err(error.into()),
         Ok(Comparison::Contained) | Err(_) => Ok(None),
+    }
+}
+
+/// One small file of a commit, with links followed. `None` only if the commit surely lacks it.
+pub async fn read_file(
+    repository: &dyn Repository,
+    sha: &str,
+    path: &str,
+) -> Result<Option<Bytes>, HostError> {
+    if let Some(content) = found(repository.file(sha, path, LARGEST_FILE).await)?.flatten() {
+        return Ok(Some(content));
+    }
+    let unreadable = |why: &str| HostError {
+        host: "the repository".to_owned(),
+        problem: format!("cannot serve {path} of commit {sha}: {why}"),
+        kind: HostErrorKind::Permanent,
+    };
+    let damaged = |error: BundleError| unreadable(&error.to_string());
+    let archive = repository.archive(sha, LARGEST_ARCHIVE).await?;
+    let outline = CommitFiles::outline(&archive, sha, |path| path.ends_with(".gitattributes"));
+    let outline = outline.map_err(damaged)?;
+    let may_exist = outline.contains(path) || outline.export_rules().is_some();
+    let mut files = outline.finish().map_err(damaged)?.only(&[path].into());
+    files.fill(sha, &archive).map_err(damaged)?;
+    if let Some(file) = files.get(path) {
+        return Ok(Some(file.content.clone()));
+    }
+    let tree = repository.tree(sha).await?;
+    if tree.map_or(may_exist, |tree| tree.iter().any(|entry| entry.path == path)) {
+        Err(unreadable("the commit's archive lacks its content"))
+    } else {
+        Ok(None)
     }
 }
 

@@ -100,8 +100,14 @@ pub(super) async fn pull_request(
     if commit.pull_request.is_some() {
         return Ok(commit.pull_request);
     }
-    match host.pull_request_of(commit).await {
-        // Some tokens may set commit statuses but not read pull requests. Skip the comment in that case instead of failing.
+    unless_forbidden(host.pull_request_of(commit).await)
+}
+
+/// Some tokens may set commit statuses but not read pull requests. The comment is then skipped.
+pub(super) fn unless_forbidden(
+    pull_request: Result<Option<u64>, HostError>,
+) -> Result<Option<u64>, HostError> {
+    match pull_request {
         Err(error) if error.kind == HostErrorKind::Forbidden => Ok(None),
         found => found,
     }

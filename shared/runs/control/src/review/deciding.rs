@@ -1,10 +1,11 @@
 //! Decides whether reviews approve the plan of a merged commit.
 
-use super::authors::{Arrival, Contribution, Contributions};
+use super::authors::{Contribution, Contributions};
 use super::change_set::{ChangeSet, PlanChanges};
 use super::reviewer::ReviewRules;
 use super::shown::{Shown, ShownStore};
 use super::{RenderedPlan, differences};
+use crate::merges::Merges;
 use crate::notify::PullRequest;
 use engine_model::environment::identifiers::{Principal, RunId};
 use run_model::deployment::Deployment;
@@ -14,8 +15,7 @@ use run_model::source::Commit;
 use run_store::approval::{self, ApprovalError, ApprovingReview};
 use run_store::states::{RunStateError, RunStates};
 use std::collections::BTreeSet;
-use vcs::host::MergedPullRequest;
-use vcs::markers::marker;
+use vcs::host::{Merge, MergedPullRequest};
 
 /// For how many seconds after a pull request's merge its review can still approve a newly requested run.
 const VALIDITY: i64 = 24 * 60 * 60;
@@ -23,6 +23,7 @@ const VALIDITY: i64 = 24 * 60 * 60;
 /// considered.
 const MOST_EARLIER_MERGES: usize = 10;
 
+const NOT_MERGED: &str = "its commit is not the result of merging a pull request";
 const DECLINED: &str = "an earlier run of this commit was declined or cancelled";
 
 /// The result of looking for reviews of a plan.
@@ -64,18 +65,16 @@ pub(crate) async fn decide(
         if let Some(error) = &contributions.unread_authors {
             return Err(unreadable(error));
         }
-        if let Some(error) = &contributions.unread_reviews {
-            return Err(unreadable(error));
-        }
         if contributions.of_commit(commit).is_some_and(|own| own.is_refused) {
             return Err(refusal(DECLINED));
         }
         let edit = states.last_edit(origin.estate.0.as_str(), commit).await?;
-        let merge = contributions.reviewed_merge(commit, &edit);
         let changes = PlanChanges::of(plan);
         let changes = changes.ok_or_else(|| refusal("it is partial, or its apply would build an archive or read a file that it has not seen"))?;
         let store = ShownStore { states, estate: &origin.estate };
-        Search { deployment, contributions, store, origin, changes }.reviews(merge).await
+        let merges = contributions.merges.as_ref().ok_or_else(|| refusal(NOT_MERGED))?;
+        let search = Search { deployment, contributions, merges, store, origin, commit, changes };
+        Box::pin(search.reviews(&edit)).await
     };
     match reviews.await {
         Ok(reviews) => {
@@ -141,18 +140,25 @@ struct Earlier {
 struct Search<'a> {
     deployment: &'a Deployment,
     contributions: &'a Contributions,
+    merges: &'a Merges,
     store: ShownStore<'a>,
     origin: &'a Origin,
+    commit: &'a Commit,
     changes: PlanChanges<'a>,
 }
 
 impl Search<'_> {
-    /// Finds the pull request reviews that together cover every change of the plan, or says why there are none. `commit` is the last
-    /// merge that changed the estate, and its review comes first in the result.
-    async fn reviews(&self, commit: &Commit) -> Result<Vec<ApprovingReview>, Stop> {
-        let request = self.merged(commit).await?;
-        let earlier = self.earlier(commit).await?;
-        let own = self.reviewed(commit, &request, &earlier.authors).await?;
+    /// Finds the reviews that together cover every change of the plan, or says why there are none.
+    /// That of `edit`, the last commit that changed the estate, comes first.
+    async fn reviews(&self, edit: &Commit) -> Result<Vec<ApprovingReview>, Stop> {
+        let merge = self.last_merge(edit).await?;
+        let list = &self.contributions.list;
+        if list.iter().any(|it| it.is_refused && it.number() == Some(merge.number)) {
+            return Err(refusal(DECLINED));
+        }
+        let request = self.with_reviews(&merge).await?.ok_or_else(|| refusal(NOT_MERGED))?;
+        let earlier = self.earlier(merge.number).await?;
+        let own = self.reviewed(&request, &earlier.authors).await?;
         let differences =
             differences::describe(&own.shown.changes, &own.planned, &earlier.approved);
         if !differences.is_empty() {
@@ -176,37 +182,31 @@ impl Search<'_> {
         Ok(reviews)
     }
 
-    async fn merged(&self, commit: &Commit) -> Result<MergedPullRequest, Stop> {
-        let own = self.contributions.of_commit(commit);
-        if own.is_some_and(|own| own.is_refused) {
-            return Err(refusal(DECLINED));
+    async fn last_merge(&self, edit: &Commit) -> Result<Merge, Stop> {
+        if let Some(merge) = self.contributions.last_merge(self.commit, edit) {
+            return Ok(merge.clone());
         }
-        let request = match (own.map(|own| &own.arrival), &self.contributions.host) {
-            (Some(Arrival::Merge(request)), _) => Some((**request).clone()),
-            (_, Some(host)) => {
-                let marker = marker(self.origin.estate.0.as_str());
-                host.merged_pull_request(commit, &marker).await.map_err(unreadable)?
-            }
-            (_, None) => None,
-        };
-        request.ok_or_else(|| refusal("its commit is not the result of merging a pull request"))
+        // The commit may affect the estate only through an upstream one.
+        let number = self.merges.number_of(&self.commit.sha).await.map_err(unreadable)?;
+        self.merges.merge(number.ok_or_else(|| refusal(NOT_MERGED))?).await.map_err(unreadable)
     }
 
-    async fn earlier(&self, own: &Commit) -> Result<Earlier, Stop> {
-        // Consider every unapplied commit other than `own`, even later ones. A later commit that seems not to affect the estate may have
-        // changed a script that the estate's `paths` setting does not list.
-        let is_other = |it: &&Contribution| {
-            !matches!(it.arrival, Arrival::PartOfMerge(_))
-                && it.commit.as_ref().is_none_or(|it| it.sha != own.sha)
-        };
+    async fn with_reviews(&self, merge: &Merge) -> Result<Option<MergedPullRequest>, Stop> {
+        self.merges.with_reviews(merge, self.origin.estate.0.as_str()).await.map_err(unreadable)
+    }
+
+    /// Considers all unapplied work outside the pull request `own`, even later work: that may have
+    /// changed a script that the estate's `paths` setting does not list.
+    async fn earlier(&self, own: u64) -> Result<Earlier, Stop> {
+        let is_other = |it: &&Contribution| it.number() != Some(own);
         let others: Vec<_> = self.contributions.list.iter().filter(is_other).collect();
         let mut earlier = Earlier::default();
         for (age, other) in others.into_iter().rev().enumerate().rev() {
-            let authors = match (&other.commit, &other.arrival) {
-                (Some(commit), Arrival::Merge(request))
+            let authors = match &other.merge {
+                Some(merge)
                     if age < MOST_EARLIER_MERGES && !other.is_refused && !other.is_undone =>
                 {
-                    self.add_merge(&mut earlier, commit, request).await?
+                    self.add_merge(&mut earlier, merge).await?
                 }
                 _ => other.authors.clone(),
             };
@@ -221,18 +221,20 @@ impl Search<'_> {
     async fn add_merge(
         &self,
         earlier: &mut Earlier,
-        commit: &Commit,
-        request: &MergedPullRequest,
+        merge: &Merge,
     ) -> Result<BTreeSet<String>, Stop> {
-        let reviewed = unless_refused(self.reviewed(commit, request, &earlier.authors).await)?;
+        let Some(request) = self.with_reviews(merge).await? else {
+            return Ok(merge.authors.clone());
+        };
+        let reviewed = unless_refused(self.reviewed(&request, &earlier.authors).await)?;
         let Some(Reviewed { shown, review, planned }) = reviewed else {
-            return Ok(request.authors.clone());
+            return Ok(request.authors);
         };
         if !shown.changes.0.keys().any(|name| planned.0.contains_key(name)) {
             return Ok(BTreeSet::new());
         }
         if !shown.changes.is_part_of(&planned) {
-            return Ok(request.authors.clone());
+            return Ok(request.authors);
         }
         earlier.approved.extend(shown.changes.0.into_keys());
         earlier.reviews.push((shown.run, review));
@@ -243,7 +245,6 @@ impl Search<'_> {
     /// does not count as an author and may be the reviewer, because the comment was written before the merge.
     async fn reviewed(
         &self,
-        commit: &Commit,
         request: &MergedPullRequest,
         other_authors: &BTreeSet<String>,
     ) -> Result<Reviewed, Stop> {
@@ -256,7 +257,7 @@ impl Search<'_> {
         let comment = comment.ok_or_else(|| refused("no comment showed a plan of this estate"))?;
         let pull_request = PullRequest {
             states: self.store.states,
-            repository: &commit.repository,
+            repository: &self.commit.repository,
             number: request.number,
         };
         let shown = match pull_request.previews_in(&comment.body).await? {
@@ -272,7 +273,7 @@ impl Search<'_> {
         let head = Commit {
             sha: request.head.clone(),
             pull_request: Some(request.number),
-            ..commit.clone()
+            ..self.commit.clone()
         };
         if shown.commit != head {
             return Err(refused("the comment shows the plan of another commit than the last one"));

@@ -194,9 +194,14 @@ table! {
         fn message(id: &dyn Display) -> Key = "~outbox/{id}";
         /// A webhook whose runs an execution starts.
         fn runs_request(id: &RunId) -> Key = "~outbox/webhooks/{id}.json";
+        /// The runs that its response has named.
+        fn announced_runs(id: &RunId) -> Key = "~outbox/announced/{id}.json";
+        fn all_announced_runs() -> String = "~outbox/announced/";
     }
     // What statuses, comments and chat messages should show. A subject is the digest of a commit, a pull request or a channel.
     "runs/~hosts/*" write [report] {
+        /// A copy of what the host has said about a merged pull request.
+        fn host_lookup(id: &str) -> Key = "~hosts/lookups/{id}.json";
         fn slots(subject: &str) -> String = "~hosts/{subject}/";
         fn slot(subject: &str, digest: &str) -> Key = "~hosts/{subject}/{digest}";
         fn combined_status(subject: &str) -> Key = "~hosts/{subject}/combined.json";

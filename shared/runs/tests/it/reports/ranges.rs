@@ -1,13 +1,12 @@
-//! Comparisons of two commits, and lookups of a commit's pull request, at hosts that fail or lag.
+//! Comparisons of two commits at hosts that fail.
 
 use super::fake_host::response;
 use super::rig::{GITHUB, GITLAB, Rig, rig, sha};
-use engine_model::environment::clock::Clock;
 use run_model::host_error::HostError;
 use run_model::reference::Mode;
 use serde_json::{Value, json};
 use std::sync::Arc;
-use vcs::host::{MergeLookup, RepositoryHost};
+use vcs::host::RepositoryHost;
 use vcs::range::{CommitOrder, CommitRange};
 
 async fn host(rig: &Rig) -> Arc<dyn RepositoryHost> {
@@ -87,26 +86,4 @@ async fn a_short_outage_is_retried_and_a_long_one_is_an_error() {
     rig.head('a');
     let preview = rig.begin("service", Mode::Plan, rig.commit('b', Some(1)), None).await;
     assert!(rig.fetch(&preview).await.unwrap_err().is_retryable());
-}
-
-#[tokio::test]
-async fn an_empty_list_of_pull_requests_is_retried_only_soon_after_the_push() {
-    let merged = json!([{
-        "number": 7, "merged_at": "2026-01-01T00:00:00Z", "base": {"ref": "main"},
-        "iid": 7, "state": "merged", "target_branch": "main",
-    }]);
-    for (repository, list) in [(GITHUB, "/pulls"), (GITLAB, "/merge_requests")] {
-        let rig = rig(repository).await;
-        let (clock, pushed) = (&rig.scene.environment.clock, rig.clock.seconds());
-        rig.host.json(&format!("{}{list}", sha('b')), &merged);
-        rig.host.json(&format!("{}{list}", sha('c')), &json!([]));
-        rig.host.once(list, response(200, &[], &json!([])));
-        let lookup = MergeLookup::new(host(&rig).await, clock.clone(), pushed);
-        assert_eq!(lookup.pull_request_of(&rig.commit('b', None)).await.unwrap(), Some(7));
-        let late = MergeLookup::new(host(&rig).await, clock.clone(), pushed - 60);
-        for lookup in [&lookup, &lookup, &late] {
-            assert_eq!(lookup.pull_request_of(&rig.commit('c', None)).await.unwrap(), None);
-        }
-        assert_eq!(clock.seconds() - pushed, 7, "all lookups share the pauses");
-    }
 }

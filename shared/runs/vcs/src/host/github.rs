@@ -1,9 +1,10 @@
 //! The GitHub client.
 
 use super::api::Api;
+use super::reviews::merge::{Discussion, Merge, producer_of};
 use super::reviews::{MergedPullRequest, github};
 use super::{RepositoryHost, github_compare, github_tree, pull_request_head, test_merge};
-use crate::commits::{CommitMessage, Description};
+use crate::commits::{CommitMessage, Description, HistoryCommit};
 use crate::repository::{Additions, CommitState, Comparison, RefKind, Repository, TestMerge};
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -16,7 +17,6 @@ use run_model::host_error::{HostError, HostErrorKind};
 use run_model::source::Commit;
 use serde::Deserialize;
 use serde_json::json;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use values::quote::percent_encoded;
 
@@ -144,6 +144,19 @@ impl Repository for GitHub {
         Ok(additions)
     }
 
+    async fn history(&self, sha: &str, page: usize) -> Result<Vec<HistoryCommit>, HostError> {
+        github_compare::history(&self.api, &self.repository, sha, page).await
+    }
+
+    async fn file(&self, sha: &str, path: &str, limit: u64) -> Result<Option<Bytes>, HostError> {
+        let (path, sha) = (segments(path), percent_encoded(sha));
+        let path = format!("{}/contents/{path}?ref={sha}", self.repository);
+        let body = self.api.get_bytes(&path, limit.saturating_add(limit / 2)).await?;
+        // GitHub follows a link to a file. Other links and large files come without content.
+        let content = serde_json::from_slice::<GitHubBlob>(&body).ok();
+        Ok(content.and_then(|it| it.decode().ok()).filter(|it| !it.is_empty()))
+    }
+
     async fn describe(&self, sha: &str) -> Result<Description, HostError> {
         let path = format!("{}/git/commits/{}", self.repository, percent_encoded(sha));
         Ok(self.api.get::<CommitMessage>(&path).await?.into())
@@ -210,13 +223,15 @@ impl RepositoryHost for GitHub {
         commit: &Commit,
         marker: &str,
     ) -> Result<Option<MergedPullRequest>, HostError> {
-        let Some(number) = self.pull_request_of(commit).await? else { return Ok(None) };
-        let merge = github::read(&self.api, &self.repository, number, marker).await?;
-        merge.if_it_produced(commit, self).await
+        producer_of(self, commit, marker).await
     }
 
-    async fn pull_request_authors(&self, number: u64) -> Result<BTreeSet<String>, HostError> {
-        github::authors(&self.api, &self.repository, number).await
+    async fn merge(&self, number: u64) -> Result<Merge, HostError> {
+        github::merge(&self.api, &self.repository, number).await
+    }
+
+    async fn discussion(&self, merge: &Merge, marker: &str) -> Result<Discussion, HostError> {
+        github::discussion(&self.api, &self.repository, merge, marker).await
     }
 
     async fn find_comment(

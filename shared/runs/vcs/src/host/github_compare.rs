@@ -1,19 +1,16 @@
 //! GitHub's comparison of two commits.
 
 use super::api::Api;
-use crate::commits::RangeCommit;
+use crate::commits::{HistoryCommit, MOST_COMMITS, RangeCommit};
 use crate::repository::{Additions, Comparison};
 use run_model::host_error::HostError;
 use serde::Deserialize;
-use serde::de::IgnoredAny;
 use values::quote::percent_encoded;
 
 /// The most files that GitHub lists in a comparison.
 const COMPARED_FILES: usize = 300;
 /// Commits per page: the most that GitHub allows.
 const PAGE: usize = 100;
-/// The most commits that are listed.
-const MOST_COMMITS: usize = 2_000;
 
 #[derive(Deserialize)]
 struct Compared {
@@ -39,7 +36,13 @@ struct ListedCommit {
     #[serde(default)]
     commit: GitCommit,
     #[serde(default)]
-    parents: Vec<IgnoredAny>,
+    parents: Vec<Parent>,
+}
+
+#[derive(Deserialize)]
+struct Parent {
+    #[serde(default)]
+    sha: String,
 }
 
 #[derive(Deserialize)]
@@ -59,11 +62,30 @@ struct Signature {
     email: Option<String>,
 }
 
-impl From<ListedCommit> for RangeCommit {
-    fn from(ListedCommit { sha, author, commit, parents }: ListedCommit) -> RangeCommit {
+impl From<ListedCommit> for HistoryCommit {
+    fn from(ListedCommit { sha, author, commit, parents }: ListedCommit) -> HistoryCommit {
         let names = [author.and_then(|by| by.login), commit.author.and_then(|by| by.email)];
-        RangeCommit::new(sha, names.into_iter().flatten(), &commit.message, parents.len())
+        let parents = parents.into_iter().map(|parent| parent.sha).collect();
+        HistoryCommit::new(sha, names.into_iter().flatten(), &commit.message, parents)
     }
+}
+
+impl From<ListedCommit> for RangeCommit {
+    fn from(listed: ListedCommit) -> RangeCommit {
+        HistoryCommit::from(listed).commit
+    }
+}
+
+/// One page of a commit's history.
+pub(super) async fn history(
+    api: &Api,
+    repository: &str,
+    sha: &str,
+    page: usize,
+) -> Result<Vec<HistoryCommit>, HostError> {
+    let sha = percent_encoded(sha);
+    let path = format!("{repository}/commits?sha={sha}&per_page={PAGE}&page={page}");
+    Ok(api.get::<Vec<ListedCommit>>(&path).await?.into_iter().map(Into::into).collect())
 }
 
 /// The path of a comparison in `/repos/OWNER/NAME`.

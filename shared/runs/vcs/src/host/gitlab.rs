@@ -3,9 +3,10 @@
 use super::access::{self, AccessGap};
 use super::api::{Api, MAX_RESPONSE_BYTES};
 use super::gitlab_status::Status;
+use super::reviews::merge::{Discussion, Merge, producer_of};
 use super::reviews::{MergedPullRequest, gitlab};
 use super::{RepositoryHost, pull_request_head, test_merge};
-use crate::commits::{CommitMessage, Description, RangeCommit};
+use crate::commits::{CommitMessage, Description, HistoryCommit};
 use crate::repository::{Additions, CommitState, Comparison, RefKind, Repository, TestMerge};
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -17,9 +18,7 @@ use providers::https::Https;
 use run_model::host_error::HostError;
 use run_model::source::Commit;
 use serde::Deserialize;
-use serde::de::IgnoredAny;
 use serde_json::json;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use url::Url;
 use values::quote::percent_encoded;
@@ -66,12 +65,12 @@ struct ListedCommit {
     author_email: Option<String>,
     message: Option<String>,
     #[serde(default)]
-    parent_ids: Vec<IgnoredAny>,
+    parent_ids: Vec<String>,
 }
 
-impl From<ListedCommit> for RangeCommit {
-    fn from(ListedCommit { id, author_email, message, parent_ids }: ListedCommit) -> RangeCommit {
-        RangeCommit::new(id, author_email, &message.unwrap_or_default(), parent_ids.len())
+impl From<ListedCommit> for HistoryCommit {
+    fn from(ListedCommit { id, author_email, message, parent_ids }: ListedCommit) -> HistoryCommit {
+        HistoryCommit::new(id, author_email, &message.unwrap_or_default(), parent_ids)
     }
 }
 
@@ -135,8 +134,22 @@ impl Repository for GitLab {
             let files = diffs.into_iter().flat_map(|diff| [diff.old_path, diff.new_path]);
             Comparison::Ahead { files: (!compare_timeout).then(|| files.collect()) }
         };
-        let commits = Some(commits.into_iter().map(Into::into).collect());
+        let commits = Some(commits.into_iter().map(|it| HistoryCommit::from(it).commit).collect());
         Ok(Additions { comparison, commits, contains_base: false })
+    }
+
+    async fn history(&self, sha: &str, page: usize) -> Result<Vec<HistoryCommit>, HostError> {
+        let (project, sha) = (&self.project, percent_encoded(sha));
+        let path = format!("{project}/repository/commits?ref_name={sha}&per_page=100&page={page}");
+        Ok(self.api.get::<Vec<ListedCommit>>(&path).await?.into_iter().map(Into::into).collect())
+    }
+
+    async fn file(&self, sha: &str, path: &str, limit: u64) -> Result<Option<Bytes>, HostError> {
+        let (path, sha) = (percent_encoded(path), percent_encoded(sha));
+        let path = format!("{}/repository/files/{path}/raw?ref={sha}", self.project);
+        let content = self.api.get_bytes(&path, limit).await?;
+        // GitLab serves a link as the path of its target, which has no line break.
+        Ok(content.contains(&b'\n').then_some(content))
     }
 
     async fn describe(&self, sha: &str) -> Result<Description, HostError> {
@@ -209,13 +222,15 @@ impl RepositoryHost for GitLab {
         commit: &Commit,
         marker: &str,
     ) -> Result<Option<MergedPullRequest>, HostError> {
-        let Some(number) = self.pull_request_of(commit).await? else { return Ok(None) };
-        let merge = gitlab::read(&self.api, &self.project, number, marker).await?;
-        merge.if_it_produced(commit, self).await
+        producer_of(self, commit, marker).await
     }
 
-    async fn pull_request_authors(&self, number: u64) -> Result<BTreeSet<String>, HostError> {
-        gitlab::authors(&self.api, &self.project, number).await
+    async fn merge(&self, number: u64) -> Result<Merge, HostError> {
+        gitlab::merge(&self.api, &self.project, number).await
+    }
+
+    async fn discussion(&self, merge: &Merge, marker: &str) -> Result<Discussion, HostError> {
+        gitlab::discussion(&self.api, &self.project, merge, marker).await
     }
 
     async fn access_gaps(&self, branch: &str) -> Result<Vec<AccessGap>, HostError> {

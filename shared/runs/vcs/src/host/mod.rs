@@ -9,7 +9,6 @@ mod github_compare;
 mod github_tree;
 mod gitlab;
 mod gitlab_status;
-mod merge_lookup;
 mod pull_request_head;
 mod rate_limit;
 mod reviews;
@@ -19,8 +18,8 @@ pub use access::AccessGap;
 pub use app_tokens::AppTokens;
 pub use github::GitHub;
 pub use gitlab::GitLab;
-pub use merge_lookup::MergeLookup;
 pub use rate_limit::RateLimitedHttps;
+pub use reviews::merge::{Discussion, Merge};
 pub use reviews::{MergedPullRequest, PostedComment, Review, ReviewVerdict};
 
 use crate::repository::{CommitState, Repositories, Repository};
@@ -75,8 +74,20 @@ pub trait RepositoryHost: Repository {
     ///
     /// # Errors
     /// If the host refuses, or cannot list everything.
-    async fn pull_request_authors(&self, _number: u64) -> Result<BTreeSet<String>, HostError> {
-        Ok(BTreeSet::new())
+    async fn pull_request_authors(&self, number: u64) -> Result<BTreeSet<String>, HostError> {
+        Ok(self.merge(number).await?.authors)
+    }
+
+    /// A merged pull request without its reviews and comments.
+    #[doc(hidden)]
+    async fn merge(&self, _number: u64) -> Result<Merge, HostError> {
+        Ok(Merge::default())
+    }
+
+    /// The reviews of a merged pull request, and its comments that start with a marker.
+    #[doc(hidden)]
+    async fn discussion(&self, _merge: &Merge, _marker: &str) -> Result<Discussion, HostError> {
+        Ok(Discussion::default())
     }
 
     /// The permissions that the token lacks on a branch, as far as the host reports them.

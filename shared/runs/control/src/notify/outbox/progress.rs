@@ -6,7 +6,8 @@ use super::pacing::{Due, News};
 use super::pull_request::{Comment, PullRequest};
 use super::slot::{self, Position};
 use super::{DeliveryError, Sender};
-use crate::notify::host_update::{StatusUpdate, pull_request};
+use crate::merges::pull_request_of;
+use crate::notify::host_update::{StatusUpdate, unless_forbidden};
 use crate::notify::recipients::can_write;
 use crate::notify::section::Section;
 use engine_model::environment::identifiers::RunId;
@@ -101,7 +102,10 @@ impl Progress {
         let commit = states.last_edit(&section.estate, &estate.commit).await?;
         let number = match commit.pull_request {
             Some(number) => Some(number),
-            None => pull_request(&*sender.host(repository).await?, &commit).await?,
+            None => {
+                let host = sender.host(repository).await?;
+                unless_forbidden(pull_request_of(states, &*host, &commit).await)?
+            }
         };
         let Some(number) = number else { return Ok(()) };
         PullRequest { states, repository, number }.add(&estate.position, section).await?;

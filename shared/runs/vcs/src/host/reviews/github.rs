@@ -1,13 +1,13 @@
 //! Pull requests and reviews at GitHub.
 
 use super::github_authors::{User, Work};
-use super::merge_result::Merge;
-use super::{MergedPullRequest, PostedComment, Review, ReviewVerdict, list_all, required_time};
+use super::merge::{Discussion, Merge};
+use super::{PostedComment, Review, ReviewVerdict, list_all, required_time};
 use crate::host::api::Api;
 use crate::markers;
 use run_model::host_error::HostError;
 use serde::Deserialize;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 #[derive(Deserialize)]
 struct ListedReview {
@@ -18,37 +18,33 @@ struct ListedReview {
     html_url: String,
 }
 
-/// The authors of a pull request of `/repos/OWNER/NAME`.
-pub(crate) async fn authors(
-    api: &Api,
-    repository: &str,
-    number: u64,
-) -> Result<BTreeSet<String>, HostError> {
-    Ok(Work::read(api, repository, number).await?.authors)
-}
-
 /// Reads a merged pull request of `/repos/OWNER/NAME`.
-pub(crate) async fn read(
-    api: &Api,
-    repository: &str,
-    number: u64,
-    marker: &str,
-) -> Result<Merge, HostError> {
-    let path = format!("{repository}/pulls/{number}");
+pub(crate) async fn merge(api: &Api, repository: &str, number: u64) -> Result<Merge, HostError> {
     let Work { request, authors, hashes } = Work::read(api, repository, number).await?;
-    let comments: Vec<PostedComment> =
-        list_all(api, &format!("{repository}/issues/{number}/comments")).await?;
-    let marker = markers::current(marker, comments.iter().map(|comment| &*comment.body));
-    let merged = MergedPullRequest {
+    Ok(Merge {
         number,
-        head: request.head.sha,
-        merged: required_time(api, request.merged_at.as_deref())?,
         authors,
         commits: hashes,
-        comment: comments.into_iter().find(|comment| comment.body.starts_with(marker)),
-        reviews: latest_verdicts(api, list_all(api, &format!("{path}/reviews")).await?)?,
-    };
-    Ok(Merge { request: merged, result: request.merge_commit_sha })
+        head: request.head.sha,
+        merged_at: request.merged_at,
+        result: request.merge_commit_sha,
+        url: String::new(),
+    })
+}
+
+pub(crate) async fn discussion(
+    api: &Api,
+    repository: &str,
+    Merge { number, .. }: &Merge,
+    marker: &str,
+) -> Result<Discussion, HostError> {
+    let comments: Vec<PostedComment> =
+        list_all(api, &format!("{repository}/issues/{number}/comments")).await?;
+    let reviews = list_all(api, &format!("{repository}/pulls/{number}/reviews")).await?;
+    Ok(Discussion {
+        comments: markers::select(marker, comments, |it| &it.body),
+        reviews: latest_verdicts(api, reviews)?,
+    })
 }
 
 /// Reviews are listed oldest first. One that only comments leaves its author's verdict as it was.

@@ -1,9 +1,7 @@
 //! Merge requests and approvals at GitLab.
 
-use super::merge_result::Merge;
-use super::{
-    MergedPullRequest, PostedComment, Review, ReviewVerdict, list_all, note_edits, required_time,
-};
+use super::merge::{Discussion, Merge};
+use super::{PostedComment, Review, ReviewVerdict, list_all, note_edits};
 use crate::commits::co_authors;
 use crate::host::api::Api;
 use crate::host::reviews::timestamp;
@@ -61,25 +59,10 @@ struct Note {
     comment: PostedComment,
 }
 
-/// A merge request, its authors, the hashes of its commits and its notes.
-struct Work {
-    request: MergeRequest,
-    authors: BTreeSet<String>,
-    hashes: BTreeSet<String>,
-    notes: Vec<Note>,
-}
-
-/// The authors of a merge request of `/projects/PATH`.
-pub(crate) async fn authors(
-    api: &Api,
-    project: &str,
-    number: u64,
-) -> Result<BTreeSet<String>, HostError> {
-    Ok(work(api, &format!("{project}/merge_requests/{number}")).await?.authors)
-}
-
-async fn work(api: &Api, path: &str) -> Result<Work, HostError> {
-    let request: MergeRequest = api.get(path).await?;
+/// Reads a merged merge request of `/projects/PATH`.
+pub(crate) async fn merge(api: &Api, project: &str, number: u64) -> Result<Merge, HostError> {
+    let path = format!("{project}/merge_requests/{number}");
+    let request: MergeRequest = api.get(&path).await?;
     let commits: Vec<ListedCommit> = list_all(api, &format!("{path}/commits")).await?;
     let hashes = commits.iter().filter_map(|commit| commit.id.clone()).collect();
     let mut authors: BTreeSet<String> =
@@ -91,38 +74,32 @@ async fn work(api: &Api, path: &str) -> Result<Work, HostError> {
     // These notes name the people who pushed to the merge request: "added 2 commits".
     let pushes = notes.iter().filter(|note| note.system && is_push(&note.comment.body));
     authors.extend(pushes.map(|note| note.author.username.clone()));
-    Ok(Work { request, authors, hashes, notes })
+    Ok(Merge {
+        number,
+        authors,
+        commits: hashes,
+        head: request.sha,
+        merged_at: request.merged_at,
+        result: request.merge_commit_sha.or(request.squash_commit_sha),
+        url: request.web_url,
+    })
 }
 
-/// Reads a merged merge request of `/projects/PATH`.
-pub(crate) async fn read(
+pub(crate) async fn discussion(
     api: &Api,
     project: &str,
-    number: u64,
+    merge: &Merge,
     marker: &str,
-) -> Result<Merge, HostError> {
-    let path = format!("{project}/merge_requests/{number}");
-    let Work { request, authors, hashes, notes } = work(api, &path).await?;
+) -> Result<Discussion, HostError> {
+    let path = format!("{project}/merge_requests/{}", merge.number);
+    let notes: Vec<Note> = list_all(api, &format!("{path}/notes")).await?;
     let approvals: Approvals = api.get(&format!("{path}/approvals")).await?;
-    let reviews = latest_verdicts(&notes, &approvals, &request.web_url);
-    let marker = markers::current(marker, notes.iter().map(|note| &*note.comment.body));
-    let comment = match notes.into_iter().find(|note| note.comment.body.starts_with(marker)) {
-        Some(note) => Some(without_reactions(api, note, &reviews).await?),
-        None => None,
-    };
-    let merged = required_time(api, request.merged_at.as_deref())?;
-    Ok(Merge {
-        request: MergedPullRequest {
-            number,
-            head: request.sha,
-            merged,
-            authors,
-            commits: hashes,
-            reviews,
-            comment,
-        },
-        result: request.merge_commit_sha.or(request.squash_commit_sha),
-    })
+    let reviews = latest_verdicts(&notes, &approvals, &merge.url);
+    let mut comments = Vec::new();
+    for note in markers::select(marker, notes, |it| &it.comment.body) {
+        comments.push(without_reactions(api, note, &reviews).await?);
+    }
+    Ok(Discussion { comments, reviews })
 }
 
 /// A note with the time of its last edit, so that an emoji does not void a review that was given before it.

@@ -4,14 +4,14 @@ mod clean_merge;
 pub(crate) mod github;
 mod github_authors;
 pub(crate) mod gitlab;
-mod merge_result;
+pub(crate) mod merge;
 mod note_edits;
 
 use super::api::Api;
 use jiff::Timestamp;
 use run_model::host_error::{HostError, HostErrorKind};
 use serde::de::{DeserializeOwned, Error};
-use serde::{Deserialize, Deserializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeSet;
 
 /// The largest page that both hosts return.
@@ -39,18 +39,18 @@ pub struct MergedPullRequest {
 }
 
 /// A comment as it is now.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct PostedComment {
     /// Its text.
     pub body: String,
     /// When it was written or last edited.
-    #[serde(rename = "updated_at", deserialize_with = "timestamp")]
+    #[serde(rename = "updated_at", deserialize_with = "timestamp", serialize_with = "as_text")]
     pub updated: Timestamp,
 }
 
 /// A reviewer's verdict on a pull request.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Review {
     /// The reviewer's login.
@@ -59,13 +59,14 @@ pub struct Review {
     /// The reviewed commit. GitLab does not report it.
     pub commit: Option<String>,
     /// When it was given.
+    #[serde(deserialize_with = "timestamp", serialize_with = "as_text")]
     pub submitted: Timestamp,
     /// Its address at the host.
     pub url: String,
 }
 
 /// The state of a review.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum ReviewVerdict {
     /// It approves.
@@ -78,6 +79,10 @@ pub enum ReviewVerdict {
 
 fn timestamp<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Timestamp, D::Error> {
     String::deserialize(deserializer)?.parse().map_err(D::Error::custom)
+}
+
+fn as_text<S: Serializer>(time: &Timestamp, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_str(time)
 }
 
 /// Parses a time that only some responses have.

@@ -1,0 +1,97 @@
+//! Shares a Git host's responses through the store. One function asks, and the others wait for it.
+//!
+//! Only `report` can write the copies. They only save requests: if the store fails, or the wait is
+//! long, a function asks the host itself.
+
+use records::{Key, StoreError, Version};
+use run_model::host_error::HostError;
+use run_model::ids::derived_id;
+use run_store::keys;
+use run_store::states::RunStates;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+
+/// For how many seconds others wait for the function that asks the host.
+const TURN: i64 = 10;
+const PAUSE_STEP: Duration = Duration::from_millis(50);
+const POLLS: u32 = 20;
+
+/// Times are in seconds since the epoch.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Response<T> {
+    pub(super) value: T,
+    /// When its request began.
+    pub(super) requested: i64,
+    /// When the same request was first made.
+    pub(super) first_requested: i64,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Stored<T> {
+    response: Option<Response<T>>,
+    busy_until: i64,
+}
+
+/// The stored response for `subject`, or else that of `request`. `lifetime` says for how many
+/// seconds a response may be used.
+pub(super) async fn shared<T: Clone + Serialize + DeserializeOwned>(
+    states: &RunStates,
+    subject: &[&str],
+    lifetime: impl Fn(&Response<T>) -> i64,
+    request: impl Future<Output = Result<T, HostError>>,
+) -> Result<T, HostError> {
+    let Ok(key) = keys::host_lookup(derived_id(subject).as_str()) else { return request.await };
+    for poll in 1..=POLLS {
+        let Ok((mut stored, version)) = read::<T>(states, &key).await else { break };
+        let now = states.clock().seconds();
+        let is_fresh = |it: &mut Response<T>| (now - it.requested).max(0) < lifetime(it);
+        if let Some(response) = stored.response.take_if(is_fresh) {
+            return Ok(response.value);
+        }
+        if stored.busy_until > now {
+            states.clock().sleep(PAUSE_STEP * poll).await;
+            continue;
+        }
+        stored.busy_until = now + TURN;
+        let turn = match write(states, &key, &stored, &version).await {
+            Ok(turn) => turn,
+            Err(StoreError::Conflict { .. }) => continue,
+            Err(_) => break,
+        };
+        let result = request.await;
+        if let Ok(value) = &result {
+            let first_requested = stored.response.as_ref().map_or(now, |it| it.first_requested);
+            stored.response =
+                Some(Response { value: value.clone(), requested: now, first_requested });
+        }
+        stored.busy_until = 0;
+        // After a failure, the turn expires by itself.
+        let _ = write(states, &key, &stored, &turn).await;
+        return result;
+    }
+    request.await
+}
+
+/// A record that cannot be decoded counts as empty.
+async fn read<T: DeserializeOwned>(
+    states: &RunStates,
+    key: &Key,
+) -> Result<(Stored<T>, Version), StoreError> {
+    let empty = Stored { response: None, busy_until: 0 };
+    Ok(match states.store().get(key).await? {
+        Some(record) => (serde_json::from_slice(&record.body).unwrap_or(empty), record.version),
+        None => (empty, Version::absent()),
+    })
+}
+
+async fn write<T: Serialize>(
+    states: &RunStates,
+    key: &Key,
+    stored: &Stored<T>,
+    version: &Version,
+) -> Result<Version, StoreError> {
+    // Strings and numbers always have a JSON form.
+    let body = serde_json::to_vec(stored).unwrap_or_default();
+    states.store().put_if_version(key, body.into(), version).await
+}

@@ -1,0 +1,116 @@
+//! Looks up merged pull requests once for all the estates that they affect.
+
+mod copies;
+
+use copies::{Response, shared};
+use run_model::host_error::HostError;
+use run_model::source::Commit;
+use run_store::states::RunStates;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+use vcs::host::{Discussion, Merge, MergedPullRequest, RepositoryHost};
+use vcs::markers::{ANY_ESTATE, marker};
+
+/// For how many seconds runs share a response that should not change.
+const SETTLED_LIFETIME: i64 = 15 * 60;
+/// For how many seconds runs share a response that can change, such as a review.
+const CHANGING_LIFETIME: i64 = 60;
+/// For how many seconds runs share a response that may only show the host's lag.
+const LAGGING_LIFETIME: i64 = 1;
+/// For how many seconds after a push a host may not have linked its commits to pull requests.
+const LAG: i64 = 60;
+/// The seconds to wait before each further lookup.
+const PAUSES: [u64; 3] = [1, 2, 4];
+
+/// The pull request that has brought a commit to its branch, if the host knows of one by now.
+pub(crate) async fn pull_request_of(
+    states: &RunStates,
+    host: &dyn RepositoryHost,
+    commit: &Commit,
+) -> Result<Option<u64>, HostError> {
+    let lifetime = |it: &Response<Option<u64>>| match it.value {
+        Some(_) => SETTLED_LIFETIME,
+        None if it.requested - it.first_requested < LAG => LAGGING_LIFETIME,
+        None => CHANGING_LIFETIME,
+    };
+    let subject = ["pull request", &commit.repository, &commit.branch, &commit.sha];
+    shared(states, &subject, lifetime, host.pull_request_of(commit)).await
+}
+
+/// The lookups of one run.
+pub(crate) struct Merges {
+    states: RunStates,
+    host: Arc<dyn RepositoryHost>,
+    /// The run's commit.
+    commit: Commit,
+    /// When the run was requested, in seconds since the epoch.
+    requested: i64,
+    pauses_used: AtomicUsize,
+}
+
+impl Merges {
+    pub(crate) fn new(
+        states: RunStates,
+        host: Arc<dyn RepositoryHost>,
+        commit: Commit,
+        requested: i64,
+    ) -> Merges {
+        Merges { states, host, commit, requested, pauses_used: AtomicUsize::new(0) }
+    }
+
+    /// The pull request of a commit of the run's branch. Soon after a push, an empty response is
+    /// retried. All lookups share the pauses, so a direct push of any length costs seven seconds.
+    pub(crate) async fn number_of(&self, sha: &str) -> Result<Option<u64>, HostError> {
+        let commit = Commit { sha: sha.to_owned(), ..self.commit.clone() };
+        loop {
+            let found = pull_request_of(&self.states, &*self.host, &commit).await?;
+            if found.is_some() || self.states.clock().seconds() - self.requested >= LAG {
+                return Ok(found);
+            }
+            let Some(pause) = PAUSES.get(self.pauses_used.fetch_add(1, Ordering::Relaxed)) else {
+                return Ok(None);
+            };
+            self.states.clock().sleep(Duration::from_secs(*pause)).await;
+        }
+    }
+
+    pub(crate) async fn merge(&self, number: u64) -> Result<Merge, HostError> {
+        let lifetime = |it: &Response<Merge>| {
+            if it.value.is_settled() { SETTLED_LIFETIME } else { LAGGING_LIFETIME }
+        };
+        let subject = ["merge", &self.commit.repository, &number.to_string()];
+        shared(&self.states, &subject, lifetime, self.host.merge(number)).await
+    }
+
+    /// A pull request with its reviews and the comment that has shown an estate's plan. `None` if
+    /// the run's commit has only a part of it.
+    pub(crate) async fn with_reviews(
+        &self,
+        merge: &Merge,
+        estate: &str,
+    ) -> Result<Option<MergedPullRequest>, HostError> {
+        if !self.has_all_of(merge).await? {
+            return Ok(None);
+        }
+        // A run sees every dismissal and edit that has preceded its request.
+        let lifetime = |it: &Response<Discussion>| {
+            if it.requested < self.requested { 0 } else { CHANGING_LIFETIME }
+        };
+        let subject = ["discussion", &self.commit.repository, &merge.number.to_string()];
+        let request = self.host.discussion(merge, ANY_ESTATE);
+        let discussion = shared(&self.states, &subject, lifetime, request).await?;
+        merge.clone().with(discussion, &marker(estate)).map(Some)
+    }
+
+    async fn has_all_of(&self, merge: &Merge) -> Result<bool, HostError> {
+        let Merges { states, host, commit, .. } = self;
+        if merge.result.as_ref() == Some(&commit.sha) {
+            return Ok(true);
+        }
+        let lifetime =
+            |it: &Response<bool>| if it.value { SETTLED_LIFETIME } else { LAGGING_LIFETIME };
+        let subject = ["whole", &commit.repository, &merge.number.to_string(), &commit.sha];
+        shared(states, &subject, lifetime, merge.is_whole_in(commit, &**host)).await
+    }
+}
