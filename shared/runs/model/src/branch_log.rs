@@ -78,6 +78,20 @@ pub struct Place {
     pub within: Option<String>,
 }
 
+/// How a branch has moved on from a commit.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct LaterHeads {
+    heads: BTreeSet<String>,
+    /// The commit itself, if a force push has removed it since.
+    pub(crate) removed: Option<String>,
+}
+
+impl LaterHeads {
+    pub fn contains(&self, commit: &str) -> bool {
+        self.heads.contains(commit)
+    }
+}
+
 impl Move {
     /// A move about which the host can say nothing. It affects every estate.
     pub fn unknown(before: &str, after: &str) -> Move {
@@ -163,13 +177,17 @@ impl BranchLog {
     pub fn place(&self, commit: &str) -> Option<Place> {
         let is_kept =
             self.since(commit)?.iter().all(|it| it.removed.is_some() && !it.removes(commit));
-        is_kept.then(|| Place { later: self.heads_after(commit), within: None })
+        is_kept.then(|| Place { later: self.heads_after(commit).heads, within: None })
     }
 
     /// The heads of the moves that come wholly after a commit. An unknown one precedes them all.
-    pub fn heads_after(&self, commit: &str) -> BTreeSet<String> {
+    pub fn heads_after(&self, commit: &str) -> LaterHeads {
         let moves = self.since(self.move_with(commit).unwrap_or(commit)).unwrap_or(&self.moves);
-        moves.iter().map(|it| it.after.clone()).collect()
+        let last = moves.iter().rfind(|it| it.removes(commit) || it.adds(commit));
+        LaterHeads {
+            heads: moves.iter().map(|it| it.after.clone()).collect(),
+            removed: last.filter(|it| it.removes(commit)).map(|_| commit.to_owned()),
+        }
     }
 
     /// The commits at which pushes are known to begin or end.

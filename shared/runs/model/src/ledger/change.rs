@@ -174,6 +174,22 @@ impl Change {
         self.commit == commit || self.added.iter().any(|it| it.sha == commit)
     }
 
+    /// Whether it still counts after a force push that removes its commit and changes these files:
+    /// a part of it is still to be applied, or no part is to be undone.
+    pub(super) fn outlasts(&self, changed: &ChangedPaths) -> bool {
+        if self.is_pending() {
+            [&self.files, &self.other_files].into_iter().any(|it| it.within(changed) != *it)
+        } else {
+            !self.files.is_empty() && !self.files.overlaps(changed)
+        }
+    }
+
+    /// Notes that another commit has its content now. Its authors still count.
+    pub(super) fn move_to(&mut self, commit: &str) {
+        commit.clone_into(&mut self.commit);
+        self.other_authors.extend(self.added.drain(..).flat_map(|it| it.authors));
+    }
+
     /// Limits its size. A merge commit stays listed, because its author may only have merged.
     pub(super) fn shorten(&mut self) {
         let newest = self.added.split_off(self.added.len().saturating_sub(MOST_COMMITS));

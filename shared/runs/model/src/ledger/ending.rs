@@ -121,7 +121,8 @@ impl Ledger {
         }
         // An older run that is no rollback was applied after a newer one by accident.
         let is_rollback = open.rollback.is_some() && !is_empty;
-        self.owes_run = goes_back && open.rollback.is_none();
+        let is_still_owed = self.owes_run && reach.last < self.last_affecting();
+        self.owes_run = is_still_owed || (goes_back && open.rollback.is_none());
         let has_undone = self.mark_applied(reach, is_rollback);
         for known in &mut self.commits {
             let is_same = known.reach == reach && known.state == State::Undone;

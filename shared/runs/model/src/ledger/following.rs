@@ -101,9 +101,13 @@ impl Ledger {
         let number = Number(self.last.0 + 1);
         let mut lost = None;
         for removed in self.changes.iter_mut().filter(|it| is_removed(it)) {
-            removed.removed_by = Some(number);
             if removed.is_in_place() || self.applied.is_none() {
                 lost = Some(removed.commit.clone());
+            }
+            if removed.outlasts(&step.files) {
+                removed.move_to(&step.after);
+            } else {
+                removed.removed_by = Some(number);
             }
         }
         self.append(change);

@@ -89,6 +89,10 @@ impl Ledger {
             None => is_new && run.scope == Scope::Full && run.trigger != Trigger::Request,
         };
         if applies_branch {
+            // Runs in flight lack a commit that the ledger has not reached, so none is the exit.
+            if run.commit.as_deref().is_some_and(|it| self.reach_of_commit(it).is_none()) {
+                self.runs.iter_mut().for_each(|open| open.is_behind = true);
+            }
             self.place_hold(reason, Some(now));
         }
     }

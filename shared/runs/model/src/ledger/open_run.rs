@@ -18,7 +18,7 @@ pub struct OpenRun {
     pub(super) reach: Reach,
     /// The newer commit whose changes it undoes.
     pub(super) rollback: Option<String>,
-    /// Whether it lacked a change of the branch when it was admitted.
+    /// Whether it lacked a change of the branch when it was admitted, or lacks a declined one.
     pub(super) is_behind: bool,
     /// Whether a rollback or a destroy has ended since it last was about to plan.
     pub(super) is_overtaken: bool,

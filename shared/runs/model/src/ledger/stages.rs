@@ -8,16 +8,19 @@ use super::Ledger;
 use super::change::{Change, MOST_PATHS, Reach, StageVerdict, State};
 use super::event::Doubt;
 use super::open_run::OpenRun;
+use crate::branch_log::LaterHeads;
 use crate::changed_paths::ChangedPaths;
 use crate::hold::HoldReason;
 use crate::promotion::GapReason;
 use crate::reference::EstateReference;
 use crate::run_facts::RunFacts;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The most missed pushes that are kept from earlier applies. Later stages have judged them since.
 const MOST_MISSED: usize = 20;
+/// The most commits that the host is asked to compare with a missed push.
+const MOST_RETRIES: usize = 4;
 
 /// A push that an estate has gone past without applying it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -33,8 +36,8 @@ pub(super) struct MissedPush {
     pub(super) fixes: Vec<(String, ChangedPaths)>,
     /// Those of `files` that the estate no longer uses.
     pub(super) unused: ChangedPaths,
-    /// The last applied commit that may have brought the files back.
-    pub(super) retried_at: Option<String>,
+    /// The last applied commits that may have brought the files back.
+    pub(super) retried_at: Vec<String>,
     /// How often the estate has rolled back these files since.
     pub(super) rollbacks: u32,
 }
@@ -82,14 +85,15 @@ impl Ledger {
         missed.drain(..missed.len().saturating_sub(MOST_MISSED));
         for old in missed.iter_mut().filter(|_| !is_empty) {
             if undone.iter().any(|(_, files)| files.overlaps(&old.files)) {
-                (old.rollbacks, old.retried_at) = (old.rollbacks + 1, None);
+                (old.rollbacks, old.retried_at) = (old.rollbacks + 1, Vec::new());
             }
             let used_again = self.uses.used_by(&open.files, &old.unused);
             old.unused = old.unused.without(&used_again);
             old.unused.add(&unused(&old.files));
             let is_changed = brought.iter().any(|(_, files)| files.overlaps(&old.files));
             if old.unused.is_empty() && (is_changed || !used_again.is_empty()) {
-                old.retried_at.clone_from(&open.commit);
+                old.retried_at.extend(open.commit.clone());
+                old.retried_at.drain(..old.retried_at.len().saturating_sub(MOST_RETRIES));
             }
         }
         let mut note = |push: &str, files: &ChangedPaths, new: MissedPush| {
@@ -112,8 +116,9 @@ impl Ledger {
             let fixes: Vec<_> = later.filter(|(_, fixed)| !fixed.is_empty()).collect();
             let unused = unused(files);
             let is_dropped = is_empty || !unused.is_empty();
-            // It takes two pushes to change a file and to restore it.
-            let retried_at = open.commit.clone().filter(|_| !is_dropped && fixes.len() > 1);
+            // The fixes may have changed a file and restored it.
+            let may_be_restored = !is_dropped && !fixes.is_empty();
+            let retried_at = Vec::from_iter(open.commit.clone().filter(|_| may_be_restored));
             note(
                 push,
                 files,
@@ -171,26 +176,22 @@ impl Ledger {
 
     /// Those of [these pushes](Self::missed_by) that the earlier estate may have applied after all.
     pub fn doubts(&self, run: &RunFacts, earlier: &EstateReference, ledger: &Ledger) -> Vec<Doubt> {
-        let doubt = |push: String| {
-            let missed = ledger.missed.iter().find(|it| it.push == push)?;
-            let (applied, files) = (missed.retried_at.clone()?, missed.files.clone());
-            Some(Doubt {
+        let (pushes, mut doubts) = (self.missed_by(run, earlier), Vec::new());
+        for missed in ledger.missed.iter().filter(|it| pushes.contains(&it.push)) {
+            doubts.extend(missed.retried_at.iter().map(|applied| Doubt {
                 estate: earlier.clone(),
-                push,
-                applied,
-                files,
+                push: missed.push.clone(),
+                applied: applied.clone(),
+                files: missed.files.clone(),
                 rollbacks: missed.rollbacks,
-            })
-        };
-        self.missed_by(run, earlier).into_iter().filter_map(doubt).collect()
+            }));
+        }
+        doubts
     }
 
     /// Why this estate is not up to date with a commit, and the commits that it lacks. `later` has
     /// the [heads after](crate::branch_log::BranchLog::heads_after) that commit.
-    pub fn lacks(&self, later: &BTreeSet<String>) -> Option<(GapReason, Vec<String>)> {
-        if self.applied.is_none() {
-            return Some((GapReason::NothingApplied, Vec::new()));
-        }
+    pub fn lacks(&self, later: &LaterHeads) -> Option<(GapReason, Vec<String>)> {
         let last = self.changes.iter().rfind(|it| !later.contains(&it.commit));
         let reach = last.map_or(Reach::NOTHING, |change| Reach::until(change.number));
         let lacked = || self.changes.iter().filter(|it| reach.contains(it) && it.is_pending());
@@ -200,9 +201,14 @@ impl Ledger {
         let mut commits: Vec<_> = lacked().filter(is_undone).map(|it| it.commit.clone()).collect();
         let reason = if commits.is_empty() { GapReason::Behind } else { GapReason::RolledBack };
         if commits.is_empty() {
+            let Some(applied) = self.applied_commit() else {
+                return Some((GapReason::NothingApplied, Vec::new()));
+            };
             let inputs = self.inputs.iter().filter(|it| it.is_upstream).flat_map(|it| &it.commit);
-            let inputs = inputs.filter(|commit| !later.contains(*commit));
+            let inputs = inputs.filter(|commit| !later.contains(commit));
             commits.extend(lacked().map(|it| &it.commit).chain(inputs).cloned());
+            // If the branch was reset to this ledger's position, the ledger never sees that commit.
+            commits.extend(later.removed.clone().filter(|it| commits.is_empty() && it != applied));
         }
         commits.dedup();
         (!commits.is_empty()).then_some((reason, commits))
