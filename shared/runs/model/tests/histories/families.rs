@@ -1,0 +1,311 @@
+//! The histories that are searched. A family with fewer actions goes deeper.
+
+use crate::oracle::Violation;
+use crate::repository::{Edit::*, File::*, Stage::*};
+use crate::search::Family;
+use crate::service::{Action, Action::*, Fault, Mishap::*, Phase::*};
+
+const SHARED: Action = Push(Change(&[Shared]));
+const STAGING: Action = Push(Change(&[StagingVars]));
+const PRODUCTION: Action = Push(Change(&[ProductionVars]));
+const BOTH: Action = Push(Change(&[StagingVars, ProductionVars]));
+const DATA: Action = Push(Change(&[Data]));
+const SWITCH: Action = Push(Change(&[StagingSwitch]));
+const README: Action = Push(Change(&[Readme]));
+const REVERT: Action = Push(Revert(&[]));
+
+const EVERYTHING: Family = Family {
+    approvals: &[],
+    opening: &[SHARED],
+    actions: &[
+        SHARED,
+        STAGING,
+        PRODUCTION,
+        BOTH,
+        DATA,
+        SWITCH,
+        README,
+        REVERT,
+        Push(Change(&[Comment])),
+        Push(Commits(&[Shared, Readme])),
+        Push(Reset),
+        Push(Replace(&[ProductionVars])),
+        Push(Amend(&[Readme])),
+        Push(Restore),
+        Unreported(Change(&[Shared])),
+        Unreported(Reset),
+        Deliver,
+        Check,
+        With(&BOTH, Staging, FailedPlan),
+        With(&SHARED, Staging, FailedApply),
+        With(&SHARED, Production, FailedApply),
+        With(&SHARED, Staging, OutageIn(Plan)),
+        With(&SHARED, Staging, Slow(Fetch)),
+        With(&SHARED, Staging, Slow(Apply)),
+        With(&SHARED, Production, Slow(Plan)),
+        Resume(Staging),
+        Resume(Production),
+        Approve(Staging),
+        Approve(Production),
+        Reject(Staging),
+        Cancel(Staging),
+        Cancel(Production),
+        Stop(Staging),
+        Retry(Staging),
+        Retry(Production),
+        Submit(Staging),
+        Submit(Production),
+        RollBack(Staging),
+        RollBack(Production),
+        Destroy(Staging),
+        Destroy(Production),
+    ],
+    depth: 2,
+};
+
+const DECISIONS: Family = Family {
+    approvals: &[],
+    opening: &[STAGING],
+    actions: &[
+        With(&STAGING, Staging, Slow(Plan)),
+        STAGING,
+        README,
+        REVERT,
+        Resume(Staging),
+        Approve(Staging),
+        Cancel(Staging),
+        Retry(Staging),
+        Submit(Staging),
+        SubmitOlder(Staging),
+        With(&RollBack(Staging), Staging, FailedApply),
+        Destroy(Staging),
+    ],
+    depth: 3,
+};
+
+const IN_FLIGHT: Family = Family {
+    approvals: &[],
+    opening: &[],
+    actions: &[
+        With(&STAGING, Staging, Slow(Fetch)),
+        With(&STAGING, Staging, Slow(Apply)),
+        With(&Submit(Staging), Staging, Slow(Plan)),
+        REVERT,
+        README,
+        Resume(Staging),
+        Cancel(Staging),
+        Stop(Staging),
+        Approve(Staging),
+        RollBack(Staging),
+    ],
+    depth: 4,
+};
+
+const MISSED_PUSHES: Family = Family {
+    approvals: &[],
+    opening: &[],
+    actions: &[
+        With(&BOTH, Staging, FailedPlan),
+        With(&SHARED, Staging, FailedApply),
+        SHARED,
+        STAGING,
+        PRODUCTION,
+        BOTH,
+        REVERT,
+        Push(Revert(&[ProductionVars])),
+        Retry(Staging),
+        Approve(Production),
+    ],
+    depth: 3,
+};
+
+const ROLLBACKS: Family = Family {
+    approvals: &[Production],
+    opening: &[BOTH, RollBack(Staging)],
+    actions: &[
+        SHARED,
+        STAGING,
+        PRODUCTION,
+        BOTH,
+        REVERT,
+        Approve(Staging),
+        Approve(Production),
+        Submit(Staging),
+        RollBack(Staging),
+        Destroy(Staging),
+    ],
+    depth: 3,
+};
+
+const APPROVALS: Family = Family {
+    approvals: &[Staging, Production],
+    opening: &[BOTH],
+    actions: &[
+        SHARED,
+        STAGING,
+        REVERT,
+        Approve(Staging),
+        Approve(Production),
+        Reject(Staging),
+        Reject(Production),
+        RollBack(Staging),
+    ],
+    depth: 4,
+};
+
+const USED_FILES: Family = Family {
+    approvals: &[],
+    opening: &[],
+    actions: &[
+        DATA,
+        SWITCH,
+        README,
+        Push(Change(&[ProductionSwitch])),
+        With(&DATA, Staging, FailedPlan),
+        With(&SWITCH, Staging, FailedPlan),
+        With(&SWITCH, Staging, Slow(Plan)),
+        Resume(Staging),
+        RollBack(Staging),
+        Submit(Staging),
+    ],
+    depth: 3,
+};
+
+const DELIVERIES: Family = Family {
+    approvals: &[],
+    opening: &[],
+    actions: &[
+        Push(Commits(&[Data, StagingSwitch, Readme])),
+        PRODUCTION,
+        Unreported(Change(&[StagingVars, ProductionVars])),
+        Unreported(Change(&[StagingVars])),
+        Unreported(Revert(&[])),
+        Deliver,
+        Check,
+        With(&SHARED, Staging, OutageIn(Fetch)),
+        With(&SHARED, Production, OutageIn(Plan)),
+    ],
+    depth: 3,
+};
+
+const FORCE_PUSHES: Family = Family {
+    approvals: &[],
+    opening: &[SHARED],
+    actions: &[
+        SHARED,
+        README,
+        Push(Reset),
+        Push(Restore),
+        Push(Replace(&[ProductionVars])),
+        Push(Amend(&[Readme])),
+        Unreported(Reset),
+        Deliver,
+        Approve(Staging),
+        Approve(Production),
+    ],
+    depth: 3,
+};
+
+#[test]
+fn all_kinds_of_action() {
+    EVERYTHING.check();
+}
+
+#[test]
+fn all_kinds_of_action_with_approvals() {
+    Family { approvals: &[Staging, Production], ..EVERYTHING }.check();
+}
+
+#[test]
+fn all_kinds_of_action_while_production_waits() {
+    Family { approvals: &[Production], ..EVERYTHING }.check();
+}
+
+#[test]
+fn decisions() {
+    DECISIONS.check();
+}
+
+#[test]
+fn in_flight() {
+    IN_FLIGHT.check();
+}
+
+#[test]
+fn missed_pushes() {
+    MISSED_PUSHES.check();
+}
+
+#[test]
+fn rollbacks() {
+    ROLLBACKS.check();
+}
+
+#[test]
+fn rollbacks_after_a_missed_push() {
+    Family { opening: &[With(&BOTH, Staging, FailedPlan), STAGING], ..ROLLBACKS }.check();
+}
+
+#[test]
+fn approvals() {
+    APPROVALS.check();
+}
+
+#[test]
+fn used_files() {
+    USED_FILES.check();
+}
+
+#[test]
+fn deliveries() {
+    DELIVERIES.check();
+}
+
+#[test]
+fn force_pushes() {
+    FORCE_PUSHES.check();
+}
+
+#[test]
+fn force_pushes_with_approvals() {
+    Family { approvals: &[Staging, Production], ..FORCE_PUSHES }.check();
+}
+
+#[test]
+fn planted_faults_are_found() {
+    for (fault, family, violation) in [
+        (Fault::CancellationIsFailure, Family { depth: 3, ..IN_FLIGHT }, Violation::UndoesDecision),
+        (Fault::EmptyPlanIsApply, Family { depth: 2, ..MISSED_PUSHES }, Violation::SkipsStage),
+        (
+            Fault::FailedPlanIsComplete,
+            Family { depth: 2, opening: &[SWITCH], ..USED_FILES },
+            Violation::SilentlyBehind,
+        ),
+        (Fault::EachCommitIsPush, Family { depth: 1, ..DELIVERIES }, Violation::NeedlessOverride),
+    ] {
+        let found = family.search(Some(fault));
+        assert!(found.contains_key(&violation), "{fault:?}: {found:?}");
+    }
+}
+
+/// Each of these has shown a fault in a deeper search.
+#[test]
+fn histories_beyond_the_depth_of_the_gate() {
+    const SLOW_SUBMIT: Action = With(&Submit(Staging), Staging, Slow(Plan));
+    const SLOW_PUSH: Action = With(&SHARED, Staging, Slow(Fetch));
+    const HISTORIES: &[&[Action]] = &[
+        &[SHARED, SLOW_PUSH, Unreported(Reset), Resume(Staging), Approve(Production)],
+        &[SLOW_SUBMIT, SLOW_PUSH, Cancel(Staging), Resume(Staging), SHARED],
+        &[SHARED, RollBack(Staging), Destroy(Staging), Approve(Production)],
+        &[BOTH, RollBack(Staging), STAGING, REVERT, Approve(Staging), BOTH],
+        &[
+            Unreported(Change(&[StagingVars, ProductionVars])),
+            Unreported(Change(&[StagingVars])),
+            Unreported(Revert(&[])),
+            Deliver,
+        ],
+    ];
+    for opening in HISTORIES {
+        Family { approvals: &[Production], opening, depth: 1, ..EVERYTHING }.check();
+    }
+}

@@ -1,0 +1,10 @@
+//! Searches all short histories of a branch with two stages. See `docs/internals/testing.md`.
+
+mod families;
+mod oracle;
+mod repository;
+mod search;
+mod service;
+mod settings;
+mod shortening;
+mod stage_table;

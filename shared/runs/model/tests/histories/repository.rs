@@ -1,0 +1,182 @@
+//! A Git repository with one branch, and what its files mean for two estates.
+
+use File::*;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Stage {
+    Staging,
+    Production,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum File {
+    Shared,
+    StagingVars,
+    ProductionVars,
+    /// Lies outside all modules and `paths`, so only a plan shows that it is used.
+    Data,
+    /// Each edit makes staging stop or start reading `Data`.
+    StagingSwitch,
+    ProductionSwitch,
+    /// Both estates use it, but it changes no plan.
+    Comment,
+    Readme,
+}
+
+pub(crate) const STAGES: [Stage; 2] = [Stage::Staging, Stage::Production];
+const FILES: [File; 8] =
+    [Shared, StagingVars, ProductionVars, Data, StagingSwitch, ProductionSwitch, Comment, Readme];
+
+/// Commits are numbered in the order of their creation.
+pub(crate) type Commit = usize;
+/// For each of an estate's [sources](Stage::sources), the content of its object, if that exists.
+pub(crate) type Objects = [Option<Commit>; 3];
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Edit {
+    Change(&'static [File]),
+    /// One commit for each file.
+    Commits(&'static [File]),
+    /// Reverts the last commit, and changes these files too.
+    Revert(&'static [File]),
+    /// A force push that drops the last commit.
+    Reset,
+    /// A force push that replaces the last commit by a change of these files.
+    Replace(&'static [File]),
+    /// A force push that adds a change of these files to the last commit.
+    Amend(&'static [File]),
+    /// Undoes the last force push.
+    Restore,
+}
+
+#[derive(Clone, Copy, Default, Hash)]
+struct Node {
+    parent: Option<Commit>,
+    /// A file's content is the commit that first wrote it. A switch is on if that is zero.
+    tree: [Commit; 8],
+}
+
+#[derive(Clone, Hash)]
+pub(crate) struct Repository {
+    nodes: Vec<Node>,
+    pub(crate) head: Commit,
+    /// The head before the last force push.
+    pub(crate) lost: Option<Commit>,
+}
+
+impl Stage {
+    pub(crate) fn name(self) -> &'static str {
+        ["staging", "production"][self as usize]
+    }
+
+    pub(crate) fn vars(self) -> File {
+        [StagingVars, ProductionVars][self as usize]
+    }
+
+    pub(crate) fn switch(self) -> File {
+        [StagingSwitch, ProductionSwitch][self as usize]
+    }
+
+    pub(crate) fn sources(self) -> [File; 3] {
+        [Shared, self.vars(), Data]
+    }
+
+    pub(crate) fn may_use(self, file: File) -> bool {
+        self.sources().contains(&file) || file == self.switch() || file == Comment
+    }
+}
+
+impl File {
+    pub(crate) fn path(self) -> &'static str {
+        match self {
+            Shared => "app/main.tf",
+            StagingVars => "app/staging.tfvars",
+            ProductionVars => "app/production.tfvars",
+            Data => "data.json",
+            StagingSwitch => "staging/data.tf",
+            ProductionSwitch => "production/data.tf",
+            Comment => "app/comment.tf",
+            Readme => "README.md",
+        }
+    }
+}
+
+impl Repository {
+    pub(crate) fn new() -> Repository {
+        Repository { nodes: vec![Node::default()], head: 0, lost: None }
+    }
+
+    /// `None` if the edit is not possible.
+    pub(crate) fn edit(&mut self, edit: Edit) -> Option<()> {
+        let (head, parent) = (self.head, self.parent(self.head));
+        match edit {
+            Edit::Change(files) => self.commit(head, head, files),
+            Edit::Commits(files) => {
+                files.iter().for_each(|file| self.commit(self.head, self.head, &[*file]));
+            }
+            Edit::Revert(files) => self.commit(head, parent?, files),
+            Edit::Reset => self.head = parent?,
+            Edit::Replace(files) => self.commit(parent?, parent?, files),
+            Edit::Amend(files) => self.commit(parent?, head, files),
+            Edit::Restore => self.head = self.lost.filter(|lost| *lost != head)?,
+        }
+        if !self.contains(self.head, head) {
+            self.lost = Some(head);
+        }
+        Some(())
+    }
+
+    fn commit(&mut self, parent: Commit, based_on: Commit, files: &[File]) {
+        let mut tree = self.nodes[based_on].tree;
+        self.head = self.nodes.len();
+        for &file in files {
+            let is_off =
+                matches!(file, StagingSwitch | ProductionSwitch) && tree[file as usize] > 0;
+            tree[file as usize] = if is_off { 0 } else { self.head };
+        }
+        self.nodes.push(Node { parent: Some(parent), tree });
+    }
+
+    pub(crate) fn parent(&self, commit: Commit) -> Option<Commit> {
+        self.nodes[commit].parent
+    }
+
+    /// A commit and its ancestors, newest first.
+    pub(crate) fn line(&self, commit: Commit) -> impl Iterator<Item = Commit> {
+        std::iter::successors(Some(commit), |it| self.parent(*it))
+    }
+
+    pub(crate) fn contains(&self, commit: Commit, other: Commit) -> bool {
+        self.line(commit).any(|it| it == other)
+    }
+
+    /// The commits that `head` has and `base` lacks, oldest first.
+    pub(crate) fn added(&self, base: Commit, head: Commit) -> Vec<Commit> {
+        let mut added: Vec<_> =
+            self.line(head).take_while(|it| !self.contains(base, *it)).collect();
+        added.reverse();
+        added
+    }
+
+    pub(crate) fn content(&self, commit: Commit, file: File) -> Commit {
+        self.nodes[commit].tree[file as usize]
+    }
+
+    pub(crate) fn diff(&self, one: Commit, other: Commit) -> Vec<File> {
+        FILES.into_iter().filter(|it| self.content(one, *it) != self.content(other, *it)).collect()
+    }
+
+    pub(crate) fn changed_by(&self, commit: Commit) -> Vec<File> {
+        self.diff(self.parent(commit).unwrap_or(commit), commit)
+    }
+
+    pub(crate) fn uses(&self, stage: Stage, commit: Commit, file: File) -> bool {
+        stage.may_use(file) && (file != Data || self.content(commit, stage.switch()) == 0)
+    }
+
+    pub(crate) fn objects(&self, stage: Stage, commit: Commit) -> Objects {
+        stage
+            .sources()
+            .map(|file| self.uses(stage, commit, file).then(|| self.content(commit, file)))
+    }
+}

@@ -1,0 +1,127 @@
+//! The steps of a history. After each, all runs go as far as they can.
+
+use super::{Mishap, Phase, Push, Run, Service};
+use crate::repository::{Edit, Stage};
+use run_model::ledger::{Event, Outcome};
+use run_model::run_facts::{Scope, Trigger};
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Action {
+    Push(Edit),
+    /// A push whose webhook is lost, unless `Deliver` follows.
+    Unreported(Edit),
+    Deliver,
+    Check,
+    /// The action, with a mishap for the run that it starts.
+    With(&'static Action, Stage, Mishap),
+    Resume(Stage),
+    /// Approves the oldest waiting plan, with an override if it asks for one.
+    Approve(Stage),
+    Reject(Stage),
+    /// Cancels the newest run that does not apply yet.
+    Cancel(Stage),
+    Stop(Stage),
+    Retry(Stage),
+    Submit(Stage),
+    /// Submits the last commit before the applied one that has other objects.
+    SubmitOlder(Stage),
+    /// `SubmitOlder`, and its approval.
+    RollBack(Stage),
+    /// Requests a destroy, and approves it.
+    Destroy(Stage),
+}
+
+impl Service {
+    /// `None` if the action is not possible now.
+    pub(crate) fn act(&mut self, action: Action) -> Option<()> {
+        if !matches!(action, Action::Check | Action::Deliver | Action::Resume(_) | Action::With(..))
+        {
+            self.oracle.now += 1;
+        }
+        let head = self.oracle.git.head;
+        match action {
+            Action::Push(edit) => {
+                let push = self.push(edit)?;
+                self.deliver(push);
+            }
+            Action::Unreported(edit) => {
+                let push = self.push(edit)?;
+                self.undelivered.push(push);
+            }
+            Action::Deliver => {
+                let push = (!self.undelivered.is_empty()).then(|| self.undelivered.remove(0))?;
+                self.deliver(push);
+            }
+            Action::Check => self.check(),
+            Action::With(action, stage, mishap) => {
+                self.estate(stage).next_mishap = Some(mishap);
+                self.act(*action)?;
+                return self.estate(stage).next_mishap.is_none().then_some(());
+            }
+            Action::Resume(stage) => {
+                let mut runs = self.runs.iter_mut();
+                runs.find(|it| it.stage == stage && it.is_paused())?.mishap = None;
+            }
+            Action::Approve(stage) => self.approve(self.find(stage, Phase::Approval)?)?,
+            Action::Reject(stage) => self.decline(self.find(stage, Phase::Approval)?),
+            Action::Cancel(stage) => {
+                let may_cancel = |it: &Run| it.stage == stage && it.phase != Phase::Apply;
+                self.decline(self.runs.iter().rposition(may_cancel)?);
+            }
+            Action::Stop(stage) => {
+                let index = self.find(stage, Phase::Apply)?;
+                let run = &mut self.runs[index];
+                (run.was_stopped, run.mishap) = (true, Some(Mishap::FailedApply));
+                self.oracle.declined(stage, &run.shown);
+            }
+            Action::Retry(stage) => {
+                let failed = self.estate(stage).failures.last()?.clone();
+                self.ledger(stage).later_commit(&failed.facts).is_none().then_some(())?;
+                self.start(stage, failed.shown.commit, Trigger::Request);
+            }
+            Action::Submit(stage) => _ = self.start(stage, head, Trigger::Request),
+            Action::SubmitOlder(stage) => self.submit_older(stage)?,
+            Action::RollBack(stage) => {
+                self.submit_older(stage)?;
+                self.approve_newest()?;
+            }
+            Action::Destroy(stage) => {
+                let run = self.start(stage, head, Trigger::Request);
+                (run.facts.scope, run.shown.destroys) = (Scope::Destroy, true);
+                self.approve_newest()?;
+            }
+        }
+        self.run_all();
+        Some(())
+    }
+
+    fn push(&mut self, edit: Edit) -> Option<Push> {
+        let before = self.oracle.git.head;
+        self.oracle.git.edit(edit)?;
+        self.oracle.pushed(before);
+        Some(Push { before, after: self.oracle.git.head })
+    }
+
+    fn submit_older(&mut self, stage: Stage) -> Option<()> {
+        let (git, applied) =
+            (&self.oracle.git, super::number(self.ledger(stage).applied_commit()?));
+        let older =
+            git.line(applied).find(|it| git.objects(stage, *it) != self.oracle.objects(stage))?;
+        self.start(stage, older, Trigger::Request);
+        Some(())
+    }
+
+    fn approve_newest(&mut self) -> Option<()> {
+        let id = self.runs.last()?.facts.id.clone();
+        self.run_all();
+        let waits = |it: &Run| it.facts.id == id && it.phase == Phase::Approval;
+        self.runs.iter().position(waits).map_or(Some(()), |index| self.approve(index))
+    }
+
+    fn decline(&mut self, index: usize) {
+        let run = self.runs[index].clone();
+        self.oracle.declined(run.stage, &run.shown);
+        self.record(run.stage, Event::Declined { run: &run.facts, now: self.oracle.now });
+        self.end(index, Outcome::Declined);
+    }
+}

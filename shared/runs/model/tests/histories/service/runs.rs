@@ -1,0 +1,201 @@
+//! The steps of a run, as in `run_control`'s `fetch`, `usage`, `render` and `order::follow_up`.
+
+use super::branch::follower;
+use super::stages::Verdict;
+use super::{Fault, Mishap, Phase, Run, Service};
+use crate::oracle::{Shown, Violation};
+use crate::repository::{Commit, File, STAGES, Stage};
+use engine_model::environment::identifiers::RunId;
+use run_model::ledger::{Configuration, Effect, Ending, Event, Outcome, Proposal, Skip};
+use run_model::run_facts::{RunFacts, Scope, Trigger};
+use run_model::used_paths::{PlanUsage, UsedPaths};
+use std::path::PathBuf;
+
+const MOST_STEPS: usize = 100;
+
+impl Run {
+    pub(super) fn is_paused(&self) -> bool {
+        self.mishap == Some(Mishap::Slow(self.phase))
+    }
+}
+
+impl Service {
+    pub(super) fn start(&mut self, stage: Stage, commit: Commit, trigger: Trigger) -> &mut Run {
+        let (now, head) = (self.oracle.now, self.oracle.git.head);
+        let estate = &mut self.estates[stage as usize];
+        estate.run_count += 1;
+        let facts = RunFacts {
+            id: RunId::from_stored(format!("{}-{}", stage.name(), estate.run_count)),
+            commit: Some(commit.to_string()),
+            scope: Scope::Full,
+            trigger,
+            authors: [].into(),
+            rollback: None,
+            requested: now,
+        };
+        let shown = Shown {
+            commit,
+            is_for_push: trigger.is_move(),
+            is_old: trigger.is_request() && commit != head,
+            started: now,
+            decided: trigger.is_request().then_some(now),
+            ..Shown::default()
+        };
+        let index = self.runs.len();
+        self.runs.push(Run {
+            stage,
+            facts,
+            shown,
+            phase: Phase::Fetch,
+            mishap: estate.next_mishap.take(),
+            basis: Default::default(),
+            is_ahead: false,
+            was_stopped: false,
+            approved: None,
+        });
+        &mut self.runs[index]
+    }
+
+    pub(super) fn find(&self, stage: Stage, phase: Phase) -> Option<usize> {
+        self.runs.iter().position(|it| it.stage == stage && it.phase == phase)
+    }
+
+    pub(super) fn run_all(&mut self) {
+        let rests = (0..MOST_STEPS).any(|_| !self.step());
+        self.oracle.forbid(Violation::NeverRests, !rests);
+    }
+
+    /// Advances one run, and returns whether there was one. All runs fetch before any plans.
+    fn step(&mut self) -> bool {
+        let is_obsolete = |run: &Run| {
+            let open = self.ledger(run.stage).open_run(&run.facts.id);
+            run.phase != Phase::Apply && open.is_some_and(|it| it.superseded_by.is_some())
+        };
+        if let Some(index) = self.runs.iter().position(is_obsolete) {
+            self.end(index, Outcome::Skipped);
+            return true;
+        }
+        let count = self.runs.len();
+        let mut order: Vec<_> = (0..count).filter(|it| !self.runs[*it].is_paused()).collect();
+        order.sort_by_key(|it| self.runs[*it].phase != Phase::Fetch);
+        order.into_iter().any(|index| self.advance(index)) || self.runs.len() > count
+    }
+
+    fn advance(&mut self, index: usize) -> bool {
+        let Run { stage, phase, mishap, .. } = self.runs[index];
+        match phase {
+            _ if mishap == Some(Mishap::OutageIn(phase)) => self.end(index, Outcome::Interrupted),
+            Phase::Fetch => self.fetch(index),
+            Phase::Plan => match self.judge_stages(index) {
+                Verdict::Pass if self.find(stage, Phase::Apply).is_none() => self.plan(index),
+                Verdict::Pass | Verdict::Wait => return false,
+                Verdict::Block => self.end(index, Outcome::Failed),
+            },
+            Phase::Approval => return false,
+            Phase::Apply if mishap == Some(Mishap::FailedApply) => {
+                self.oracle.partly_applied(stage, &self.runs[index].shown);
+                self.end(index, Outcome::PartlyApplied);
+            }
+            Phase::Apply => self.end(index, Outcome::Applied),
+        }
+        true
+    }
+
+    fn fetch(&mut self, index: usize) {
+        let Run { stage, facts, shown, .. } = self.runs[index].clone();
+        self.examine();
+        self.record(stage, Event::BranchMoved { estate: follower(stage), log: &self.log.clone() });
+        let proposal =
+            self.place(stage, shown.commit).map(|place| Proposal { run: facts.clone(), place });
+        match proposal.and_then(|it| self.record(stage, Event::Proposed(&it))) {
+            Some(Effect::Plan { rollback, .. }) => {
+                let run = &mut self.runs[index];
+                (run.phase, run.facts.rollback) = (Phase::Plan, facts.rollback.or(rollback));
+                let others = STAGES.into_iter().filter(|it| *it != stage);
+                let configuration = &Configuration {
+                    used: ["app", stage.name()].into_iter().map(PathBuf::from).collect(),
+                    read: UsedPaths::from_iter([stage.vars().path().into()]),
+                    foreign: others.map(|it| it.vars().path().into()).collect(),
+                };
+                self.record(stage, Event::Fetched { run: &facts.id, configuration });
+            }
+            Some(Effect::Skip(Skip::Untouched | Skip::Duplicate)) => _ = self.runs.remove(index),
+            Some(Effect::Skip(Skip::Outdated)) | None => self.end(index, Outcome::Skipped),
+        }
+    }
+
+    fn plan(&mut self, index: usize) {
+        let Run { stage, facts, shown, mishap, .. } = self.runs[index].clone();
+        self.record(stage, Event::Entered(&facts));
+        let fails = mishap == Some(Mishap::FailedPlan);
+        let reads = !fails && self.oracle.git.uses(stage, shown.commit, File::Data);
+        let paths: UsedPaths = reads.then(|| File::Data.path().into()).into_iter().collect();
+        let is_complete =
+            !(fails || shown.destroys) || self.fault == Some(Fault::FailedPlanIsComplete);
+        let usage = &PlanUsage { read: Some(paths.clone()), paths, is_complete };
+        self.record(stage, Event::Planned { run: &facts.id, usage });
+        if fails {
+            return self.end(index, Outcome::Failed);
+        }
+        if self.oracle.wanted(stage, &shown) == self.oracle.objects(stage) {
+            return self.end(index, Outcome::Unchanged);
+        }
+        self.check_stages_again(index);
+        let (estate, run) = (&self.estates[stage as usize], &mut self.runs[index]);
+        run.facts.rollback = facts.rollback.clone().or(estate.ledger.rollback_of(&facts));
+        run.shown.is_rollback = run.facts.rollback.is_some();
+        run.shown.is_held |= estate.ledger.hold_on(&run.facts).is_some();
+        run.basis = self.oracle.objects(stage);
+        let authors = estate.ledger.contributions(&run.facts).into_iter().flat_map(|it| it.authors);
+        let authors: Vec<Commit> = authors.filter_map(|it| it.parse().ok()).collect();
+        self.oracle.planned(stage, &run.shown, &authors);
+        let Shown { destroys, is_rollback, is_held, needs_override, .. } = run.shown;
+        if estate.requires_approval || destroys || is_rollback || is_held || needs_override {
+            run.phase = Phase::Approval;
+        } else {
+            run.phase = Phase::Apply;
+            self.oracle.apply_begins(stage, &run.shown);
+        }
+    }
+
+    pub(super) fn approve(&mut self, index: usize) -> Option<()> {
+        let Run { stage, basis, .. } = self.runs[index];
+        self.find(stage, Phase::Apply).is_none().then_some(())?;
+        self.check_stages_again(index);
+        if basis == self.oracle.objects(stage) {
+            let (run, now) = (&mut self.runs[index], Some(self.oracle.now));
+            (run.phase, run.approved, run.shown.decided) = (Phase::Apply, now, now);
+            self.oracle.apply_begins(stage, &run.shown);
+        } else {
+            // The plan is stale.
+            self.end(index, Outcome::Failed);
+        }
+        Some(())
+    }
+
+    pub(super) fn end(&mut self, index: usize, outcome: Outcome) {
+        let run = self.runs.remove(index);
+        let Run { stage, was_stopped, approved, .. } = run;
+        let approved = approved.filter(|_| outcome == Outcome::Applied);
+        let ending = Ending { outcome, was_stopped, approved, now: self.oracle.now };
+        self.record(stage, Event::Ended { run: &run.facts, ending });
+        if outcome.is_success() {
+            self.oracle.succeeded(stage, &run.shown);
+            self.estate(stage).failures.retain(|it| {
+                it.shown.started > run.shown.started || it.shown.commit > run.shown.commit
+            });
+        } else if !matches!(outcome, Outcome::Skipped | Outcome::Interrupted) && !run.shown.destroys
+        {
+            self.estate(stage).failures.push(run.clone());
+        }
+        if !run.shown.destroys {
+            if self.log.is_outdated() {
+                self.examine();
+            }
+            self.catch_up(stage);
+        }
+        if outcome.is_success() && stage == Stage::Staging {
+            self.unblock_production();
+        }
+    }
+}
