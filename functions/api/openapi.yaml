@@ -894,6 +894,10 @@ components:
           type: string
           contentEncoding: base64
           description: A .tar.gz of at most 4 MiB with plumb.toml at its root; requires the upload action
+        at_applied_commit:
+          type: boolean
+          default: false
+          description: With targets and no source, plans the estate's applied commit, or the branch's head if the branch has no applied commit
         authors:
           type: array
           maxItems: 100

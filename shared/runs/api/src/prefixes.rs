@@ -28,9 +28,11 @@ impl Api<'_> {
         if runs.len() > MOST_MATCHES {
             return Err(ambiguous(name, "many runs"));
         }
-        let owners =
-            try_join_all(runs.iter().map(|run| self.states.estate_of(run, estates))).await?;
-        let readable = runs.iter().zip(owners).filter(|(_, estate)| estate.is_some());
+        let owners = try_join_all(runs.iter().map(|run| self.states.estate_of(run))).await?;
+        let readable = runs
+            .iter()
+            .zip(owners)
+            .filter(|(_, estate)| estate.as_ref().is_some_and(|it| estates.contains(it)));
         only_match(name, readable.map(|(run, _)| run.to_string()).collect()).map(RunId::from_stored)
     }
 

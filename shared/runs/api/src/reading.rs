@@ -9,8 +9,10 @@ use engine_model::environment::identifiers::RunId;
 use run_control::run_log::run_log;
 use run_model::deployment::Action;
 use run_model::reference::EstateReference;
+use run_model::run::Run;
 use run_store::drift::FindingsRecord;
 use run_store::states::RunStateError;
+use run_store::summary::RunSummary;
 
 /// The most runs in a list.
 pub(super) const LISTED: usize = 50;
@@ -23,8 +25,12 @@ impl Api<'_> {
         // A failure here must not hide the list. The next request retries the work.
         let _ = self.finish_of(&states, RecoveryAge::AFTER_TIMEOUT).await;
         let states = self.states.with_event_checks(&estate, states, LISTED).await?;
-        let runs = states.iter().map(RunView::from).collect();
-        let body = RunList { standing: self.states.standing(&estate).await?, runs };
+        let standing = self.states.standing(&estate).await?;
+        let runs = states.iter().map(|state| RunView {
+            rolled_back: standing.has_undone(&RunSummary::of(state)),
+            ..RunView::from(state)
+        });
+        let body = RunList { runs: runs.collect(), standing };
         Ok(ApiResponse::json(200, &body))
     }
 
@@ -33,40 +39,69 @@ impl Api<'_> {
         request: &ApiRequest,
         run: &str,
     ) -> Result<ApiResponse, ApiError> {
-        let (estate, run) = self.find_run(request, run).await?;
-        let state = self.states.read_with_rendering(&estate, &run).await?;
-        // A failure here must not hide the run. The next request retries the work.
-        let _ = self.finish_one(&state).await;
+        let state = self.find_run(request, run).await?;
         let drift = self.states.drift_since_plan(&state).await?;
         if request.wants_page() {
             return self.run_page(request, &state, drift.as_ref()).await;
         }
-        let stores = self.environment.stores(&estate.0).await?;
+        let stores = self.environment.stores(&state.estate.0).await?;
         let mut text = run_log(&state, &stores, request.address().as_deref()).await;
         if let Some(drift) = &drift {
             text.push_str(&format!("Warning: {}\n", drift.warning()));
         }
         let (text, text_next_offset) = text_part(text, request.query.get("text_offset"))?;
-        let run = RunView::from(&state);
+        let rolled_back = self.states.is_rolled_back(&state).await?;
+        let run = RunView { rolled_back, ..RunView::from(&state) };
         let approval_refusal = self.approval_refusal(request, &state).await;
         let body =
             RunDetails { run, text, text_next_offset, drifted_since_plan: drift, approval_refusal };
         Ok(ApiResponse::json(200, &body))
     }
 
-    /// The run with this ID or prefix, and its estate.
-    async fn find_run(
-        &self,
-        request: &ApiRequest,
-        name: &str,
-    ) -> Result<(EstateReference, RunId), ApiError> {
-        let mut estates = self.queried_estates(request)?;
+    /// The run with this ID or prefix. It may be one that a webhook has only named.
+    async fn find_run(&self, request: &ApiRequest, name: &str) -> Result<Run, ApiError> {
+        let estates = self.queried_estates(request)?;
         let run = self.expand_run(name, &estates).await?;
-        let estate = match request.query.contains_key("estate") {
-            true => estates.pop(),
-            false => self.states.estate_of(&run, &estates).await?,
+        let unknown = || ApiError::UnknownRun { run: run.to_string() };
+        let mut estate = if request.query.contains_key("estate") {
+            estates.first().cloned()
+        } else {
+            self.states.estate_of(&run).await?
         };
-        Ok((estate.ok_or_else(|| ApiError::UnknownRun { run: run.to_string() })?, run))
+        if let Some(estate) = &estate {
+            if !estates.contains(estate) {
+                return Err(unknown());
+            }
+            match self.read_and_finish(estate, &run).await {
+                Err(RunStateError::Absent { .. }) => {}
+                state => return Ok(state?),
+            }
+        }
+        let announced = self.states.announced_run(&run).await?;
+        let announced = announced.filter(|it| estates.contains(&it.estate));
+        if estate.is_none() {
+            estate = match &announced {
+                Some(announced) => Some(announced.estate.clone()),
+                None => self.states.search_for_run(&run, &estates).await?,
+            };
+        }
+        // An announced run may have been started meanwhile.
+        match (self.read_and_finish(&estate.ok_or_else(unknown)?, &run).await, announced) {
+            (Err(RunStateError::Absent { .. }), Some(announced)) => Ok(announced),
+            (state, _) => Ok(state?),
+        }
+    }
+
+    /// Reads a stored run, and completes any interrupted work on it.
+    async fn read_and_finish(
+        &self,
+        estate: &EstateReference,
+        run: &RunId,
+    ) -> Result<Run, RunStateError> {
+        let state = self.states.read_with_rendering(estate, run).await?;
+        // A failure here must not hide the run. The next request retries the work.
+        let _ = self.finish_one(&state).await;
+        Ok(state)
     }
 
     /// The estate that the query names, which the principal must be allowed to read, or else all readable ones.

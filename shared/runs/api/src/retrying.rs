@@ -45,7 +45,8 @@ impl Api<'_> {
             return Err(refusal(&state, &why));
         }
         let Retry { mode, source, principal, actions } = self.permitted_retry(request, &state)?;
-        if mode == Mode::Deploy {
+        // A repair of drift leaves out later commits on purpose.
+        if mode == Mode::Deploy && !earlier.wants_applied_commit {
             let ledger = self.states.ledger(&state).await?;
             if let Some(later) = ledger.later_commit(&state.facts()) {
                 let why = format!(
@@ -62,6 +63,7 @@ impl Api<'_> {
         }
         if mode != Mode::Drift {
             origin.options = earlier.options;
+            origin.wants_applied_commit = earlier.wants_applied_commit;
         }
         // Those of a push are in `retried`, because they count only if its commit came from no pull request.
         if state.kind() != RunKind::Push {
@@ -109,6 +111,7 @@ impl Api<'_> {
                 let why = "it previews a pull request; comment `plumb plan` there";
                 return Err(refusal(state, why));
             }
+            _ if state.request.wants_applied_commit => self.branch(estate)?,
             // Retry the same commit, because the branch may have moved since.
             (_, Some(commit)) if mode == Mode::Deploy => {
                 self.revision(estate, RevisionName::Hash(commit.sha.clone()))?

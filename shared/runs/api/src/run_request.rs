@@ -20,6 +20,9 @@ pub(super) struct RunRequest {
     pub(super) reference: Option<String>,
     /// An uploaded source archive instead of a revision: a `.tar.gz`, in base64.
     pub(super) bundle: Option<String>,
+    /// Whether to plan `targets` at the estate's applied commit, instead of naming a source.
+    #[serde(default)]
+    pub(super) at_applied_commit: bool,
     /// The logins of the source's authors, who cannot approve the run.
     #[serde(default)]
     pub(super) authors: BTreeSet<String>,
@@ -71,6 +74,7 @@ impl RunRequest {
                 "ref" => body.reference = Some(value),
                 "request" => body.request = Some(value),
                 "apply" => body.apply = true,
+                "at_applied_commit" => body.at_applied_commit = true,
                 "new_estate" => body.new_estate = true,
                 "targets" => body.targets = lines(&value),
                 "replace" => body.replace = lines(&value),

@@ -66,6 +66,7 @@ impl Api<'_> {
         let source = self.source(request, &estate, &body, &options).await?;
         let mut origin = self.new_origin(run, estate, mode, source, principal);
         (origin.authors, origin.options) = (body.authors, options);
+        origin.wants_applied_commit = body.at_applied_commit;
         let state = self.begin(origin, principal, &actions).await?;
         Ok(begun(request, "", &state))
     }
@@ -127,6 +128,10 @@ impl Api<'_> {
     ) -> Result<RunSource, ApiError> {
         let wrong = |problem: &str| ApiError::Body(problem.to_owned());
         match (&body.commit, &body.reference, &body.bundle) {
+            (None, None, None) if !options.targets.is_empty() => self.branch(estate),
+            _ if body.at_applied_commit => Err(wrong(
+                "`at_applied_commit` needs `targets`, and none of `commit`, `ref` and `bundle`",
+            )),
             (Some(commit), None, None) => {
                 let name = RevisionName::of_hash(commit);
                 let problem = "`commit` must be a full commit hash; use `ref` for a branch or tag";

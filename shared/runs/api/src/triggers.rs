@@ -9,11 +9,10 @@ use engine_model::environment::identifiers::RunId;
 use futures::future::ready;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use project_settings::secrets::Secret;
-use run_control::order::{ReconcileRequest, RunsRequest, Starter};
+use run_control::order::{Received, ReconcileRequest, RunsRequest, Starter};
 use run_model::author::Author;
 use run_model::ids::derived_id;
 use run_model::reference::Mode;
-use run_model::run::StoredRun;
 use run_model::source::{Revision, RevisionName, RunSource};
 use run_model::state::NewRun;
 use run_model::sweep::SweepReference;
@@ -61,24 +60,20 @@ impl Api<'_> {
         let repetition =
             self.states.record_pull_request(&trigger.commit, trigger.before.as_deref()).await?;
         let request = RunsRequest { repetition, ..trigger.into() };
-        Ok(delivered(self.start_runs(&request).await?))
+        Ok(delivered(&self.start_runs(&request).await?))
     }
 
-    /// Starts the runs of a webhook, and completes interrupted work on their estates. `None` if there are so many that an execution
-    /// starts them.
-    pub(super) async fn start_runs(
-        &self,
-        request: &RunsRequest,
-    ) -> Result<Option<Vec<StoredRun>>, ApiError> {
+    /// Starts the runs of a webhook, and completes interrupted work on their estates.
+    pub(super) async fn start_runs(&self, request: &RunsRequest) -> Result<Received, ApiError> {
         let (states, deployment) = (&self.states, &self.deployment);
         let starter = Starter { states, deployment, executions: self.executions };
-        let begun = starter.receive::<ApiError>(request).await?;
+        let received = starter.receive::<ApiError>(request).await?;
         // Skip recovery for pull requests: they are frequent, so it would cost too many requests.
-        if request.mode == Mode::Deploy {
-            let estates = begun.iter().flatten().map(|state| state.estate.clone()).collect();
+        if request.mode == Mode::Deploy && !received.is_deferred {
+            let estates = received.runs.iter().map(|(_, estate)| estate.clone()).collect();
             self.finish_many(estates, RecoveryAge::AFTER_TIMEOUT).await?;
         }
-        Ok(begun)
+        Ok(received)
     }
 
     /// Starts an execution that compares every followed branch with its estates, and starts the runs that they
@@ -153,11 +148,9 @@ impl Api<'_> {
 }
 
 /// The response to a webhook, given the result of [`Api::start_runs`].
-pub(super) fn delivered(begun: Option<Vec<StoredRun>>) -> ApiResponse {
-    let later = "many estates may be affected, so their runs start in the background";
-    let reason = begun.is_none().then(|| later.to_owned());
-    let runs = begun.iter().flatten().map(|state| state.id.to_string()).collect();
-    ApiResponse::json(202, &Delivered { runs, reason, approved: None })
+pub(super) fn delivered(received: &Received) -> ApiResponse {
+    let runs = received.runs.iter().map(|(run, _)| run.to_string()).collect();
+    ApiResponse::json(202, &Delivered { runs, reason: None, approved: None })
 }
 
 /// A drift check of an estate, at whichever commit its branch has when it is fetched.

@@ -32,9 +32,10 @@ use module_installation::ModuleNetwork;
 use modules::bundle::{ArchiveLayout, Bounds, BundleFiles, Gap};
 use pinned_sources::PinnedSources;
 use run_model::codes::UNTOUCHED;
+use run_model::host_error::RepositoryError;
 use run_model::reference::{Answer, Invocation};
 use run_model::run::lifecycle::Event;
-use run_model::source::{Commit, Revision, RunSource};
+use run_model::source::{Commit, Revision, RevisionName, RunSource};
 use run_model::used_paths::UsedPaths;
 use run_step::environment::function::{FunctionEnvironment, OpenBundle, find_estate};
 use run_step::error::StepError;
@@ -131,9 +132,27 @@ async fn pin(
         // An earlier attempt of this step has already resolved the revision. `origin::pin` below must still run, because that attempt
         // may have crashed after storing the commit in the run's `Origin` but before writing the run state.
         Some(commit) => commit,
-        None => repository::resolve(repository, revision, step.run.mode).await?,
+        None => resolve(step, repository, revision).await?,
     };
     origin::pin(step, found).await
+}
+
+/// The commit of a revision, or the applied one if the run asks for that and the branch has it.
+async fn resolve(
+    step: &Step<'_>,
+    repository: &dyn Repository,
+    revision: &Revision,
+) -> Result<Commit, StepError> {
+    if step.origin()?.wants_applied_commit
+        && let Some(applied) = Box::pin(step.states.ledger(&step.state)).await?.applied_commit()
+    {
+        let applied = Revision { name: RevisionName::Hash(applied.to_owned()), ..revision.clone() };
+        match repository::resolve(repository, &applied, step.run.mode).await {
+            Err(RepositoryError::OffBranch { .. }) => {}
+            found => return Ok(found?),
+        }
+    }
+    Ok(repository::resolve(repository, revision, step.run.mode).await?)
 }
 
 async fn make_bundle(

@@ -36,14 +36,16 @@ pub(crate) async fn record_rollback(
     undone: Option<String>,
 ) -> Result<(), StepError> {
     // An earlier attempt may have recorded the rollback in the `Origin` and crashed before it wrote the run's state.
-    let undone = step.origin()?.rollback.clone().or(undone);
-    if undone.is_none() {
-        return Ok(());
-    }
-    let label = |origin: &mut Origin| origin.rollback.clone_from(&undone);
+    let Some(undone) = step.origin()?.rollback.clone().or(undone) else { return Ok(()) };
+    let title = match step.origin()?.rollback_title.clone() {
+        None => step.states.title_of(&step.run.estate, &undone).await?,
+        title => title,
+    };
+    let label = |origin: &mut Origin| {
+        (origin.rollback, origin.rollback_title) = (Some(undone.clone()), title.clone());
+    };
     step.change_origin(label).await?;
-    step.note(StepOutput::default(), |state| state.request_copy_mut().rollback.clone_from(&undone))
-        .await
+    step.note(StepOutput::default(), |state| label(state.request_copy_mut())).await
 }
 
 /// The hold that a run's plan is under: the estate's, unless the run's request decides about it, or else the one that the run has
@@ -53,12 +55,21 @@ pub(crate) fn hold_of(origin: &Origin, ledger: &Ledger) -> Option<HoldReason> {
     hold.or_else(|| origin.hold.clone())
 }
 
+/// The estate's hold, if a run does not wait for it and may undo the decision behind it.
+pub(crate) fn overruled_hold(origin: &Origin, ledger: &Ledger) -> Option<HoldReason> {
+    let commit = origin.commit.as_ref().map(|commit| &commit.sha);
+    match ledger.hold()? {
+        HoldReason::RolledBack { to } if commit == Some(to) => None,
+        hold => hold_of(origin, ledger).is_none().then(|| hold.clone()),
+    }
+}
+
 /// Copies the estate's hold into the run's origin, so that `apply` insists on an approval, or the
 /// run at least names it.
 pub(crate) async fn record_hold(step: &mut Step<'_>, ledger: &Ledger) -> Result<(), StepError> {
     let origin = step.origin()?;
     let hold = hold_of(origin, ledger);
-    let overruled = ledger.hold().filter(|_| hold.is_none()).cloned();
+    let overruled = overruled_hold(origin, ledger);
     if (&hold, &overruled) == (&origin.hold, &origin.overruled_hold) {
         return Ok(());
     }

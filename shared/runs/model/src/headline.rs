@@ -8,7 +8,7 @@ use crate::source::{RevisionName, RunSource};
 use crate::trigger::DriftTrigger;
 use std::collections::BTreeSet;
 use views::headline::Headline;
-use views::product::{NAME, plain_line};
+use views::product::{NAME, SHORT_TITLE, plain_line};
 
 /// The most characters of either part.
 const LONGEST: usize = 160;
@@ -32,7 +32,9 @@ pub fn headline(origin: &Origin) -> Headline {
 fn rollback(origin: &Origin) -> Option<String> {
     let (from, to) = (origin.rollback.as_ref()?, origin.commit.as_ref());
     let to = to.map(|commit| format!(" to {:.7}", commit.sha)).unwrap_or_default();
-    Some(format!("Rollback from {from:.7}{to}"))
+    let title = origin.rollback_title.as_ref().map(|it| plain_line(it.as_str(), SHORT_TITLE));
+    let title = title.map(|title| format!(" ({title})")).unwrap_or_default();
+    Some(format!("Rollback from {from:.7}{title}{to}"))
 }
 
 /// What the run does, unless it simply plans its source. The values of variables are left out, because they may be sensitive.

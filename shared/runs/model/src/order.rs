@@ -31,6 +31,9 @@ pub struct RunOrder {
     /// [`Origin`](crate::origin::Origin).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rollback: Option<String>,
+    /// A copy of that commit's title.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) rollback_title: Option<Title>,
     /// For a pull request that is behind its branch, whether its head or its merge was planned. Copied from the run's
     /// [`Origin`](crate::origin::Origin).
     #[serde(skip_serializing_if = "Option::is_none")]

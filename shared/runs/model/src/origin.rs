@@ -76,6 +76,10 @@ pub struct Origin {
     /// For a rollback, the newer commit whose changes it undoes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollback: Option<String>,
+    /// The title of that commit, if it is known.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rollback_title: Option<Title>,
     /// The hold under which its plan was rendered, or that of the run that it repeats.
     #[serde(default, alias = "unconfirmed", deserialize_with = "hold::stored_reason")]
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -87,6 +91,10 @@ pub struct Origin {
     /// Whether `fetch` still has to replace the commit with the latest one of its pull request.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub wants_latest_commit: bool,
+    /// Whether `fetch` takes the estate's applied commit instead of the head, if the branch has it.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub wants_applied_commit: bool,
     /// For a pull request that is behind its branch, whether the source archive is that of the merge. `commit` stays its head.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preview_basis: Option<PreviewBasis>,
@@ -162,9 +170,11 @@ impl Origin {
             options: RunOptions::default(),
             downstream: BTreeSet::new(),
             rollback: None,
+            rollback_title: None,
             hold: None,
             overruled_hold: None,
             wants_latest_commit: false,
+            wants_applied_commit: false,
             preview_basis: None,
             title: None,
             promotion: None,

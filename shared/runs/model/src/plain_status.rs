@@ -16,6 +16,7 @@ pub enum StatusLabel {
     Planning,
     Queued,
     Failed,
+    RolledBack,
     Cancelled,
     Applied,
     PlannedOnly,
@@ -48,6 +49,9 @@ impl StatusLabel {
             ),
             Self::Applying => ("applying", Neutral, "The plan is being checked again or applied"),
             Self::Applied => ("applied", Good, "All changes were made"),
+            Self::RolledBack => {
+                ("rolled back", Neutral, "It was applied, and a rollback has undone its commit")
+            }
             Self::NoChanges => ("no changes", Good, "There was nothing to change"),
             Self::PlannedOnly => {
                 ("planned only", Neutral, "The run was not meant to apply what it found")
@@ -105,6 +109,12 @@ impl PlainStatus {
             Status::Cancelled => (Label::Cancelled, None),
         };
         PlainStatus { label, reason }
+    }
+
+    /// The status, given whether a rollback has undone the run since.
+    #[must_use]
+    pub fn rolled_back_if(self, is_undone: bool) -> PlainStatus {
+        if is_undone { PlainStatus { label: StatusLabel::RolledBack, reason: None } } else { self }
     }
 
     /// The status of a run of which nothing else is known.

@@ -5,6 +5,7 @@
 
 #![allow(missing_docs, reason = "internal: items have a comment if it adds something")]
 
+pub mod announced;
 pub mod approval;
 pub mod artifact;
 pub mod cache;

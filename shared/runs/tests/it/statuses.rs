@@ -42,6 +42,8 @@ fn the_generated_reference_has_every_status() {
             details(status).into_iter().map(|it| (PlainStatus::new(status, it), name.clone())),
         );
     }
+    let undone = PlainStatus::with_code(Status::Applied, None).rolled_back_if(true);
+    shown.push((undone, "`applied`, and `rolled_back` is true".to_owned()));
     let (mut page, mut listed) = (INTRODUCTION.to_owned(), BTreeSet::<StatusLabel>::new());
     for label in shown.iter().map(|it| it.0.label).filter(|label| listed.insert(*label)) {
         let own = || shown.iter().filter(|it| it.0.label == label);

@@ -236,7 +236,8 @@ def offer_a_rollback(page, server, older, sha):
     page.locator("summary", has_text="Roll back").click()
     expect(page.get_by_label("Roll back to").locator("option")).to_have_count(1)
     page.get_by_role("button", name="Plan the rollback").click()
-    expect(page.locator("h1")).to_have_text(f"Rollback from {sha[:7]} to {older[:7]}")
+    expect(page.locator("h1")).to_contain_text(f"Rollback from {sha[:7]} (Tag the buckets")
+    expect(page.locator("h1")).to_contain_text(f") to {older[:7]}")
 
 
 def main():

@@ -6,7 +6,7 @@ use crate::names::{named, nothing};
 use crate::triggers::delivered;
 use crate::{Api, ApiResponse};
 use engine_model::environment::identifiers::RunId;
-use run_control::order::{MOST_UNCOMPARED, PlanComment, RunsRequest};
+use run_control::order::{MOST_UNCOMPARED, PlanComment, Received, RunsRequest};
 use run_model::deployment::Action;
 use run_model::reference::{EstateReference, Mode};
 use run_model::source::Commit;
@@ -46,7 +46,7 @@ impl Api<'_> {
                 estates.insert(estate);
             }
         }
-        let mut begun = Some(Vec::new());
+        let mut received = Received::default();
         if let Some(commit) = self.last_commit(comment, &estates).await? {
             let request = RunsRequest {
                 commit,
@@ -60,14 +60,13 @@ impl Api<'_> {
                 repetition: 0,
                 comment: Some(PlanComment { id: comment.id, estates: estates.clone() }),
             };
-            begun = self.start_runs(&request).await?;
+            received = self.start_runs(&request).await?;
         }
-        let is_refused = begun.as_ref().is_some_and(Vec::is_empty);
+        let is_refused = received.runs.is_empty();
         let reply = match (names.is_empty(), estates.is_empty(), is_refused) {
             (false, ..) => {
-                let runs = begun.as_ref().map(|runs| {
-                    runs.iter().map(|state| (state.estate.0.as_str(), &state.id)).collect()
-                });
+                let runs = received.runs.iter().map(|(run, estate)| (estate.0.as_str(), run));
+                let runs = (!received.is_deferred).then(|| runs.collect());
                 results(&names, &estates, runs.as_ref())
             }
             (true, true, _) => NONE_PERMITTED.to_owned(),
@@ -78,7 +77,7 @@ impl Api<'_> {
         let response = match (estates.is_empty(), is_refused) {
             (true, _) => nothing("the comment's author may not plan these estates"),
             (false, true) => nothing("the pull request has no earlier plan to repeat"),
-            (false, false) => delivered(begun),
+            (false, false) => delivered(&received),
         };
         Ok((response, reply))
     }

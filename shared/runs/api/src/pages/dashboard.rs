@@ -1,5 +1,6 @@
 //! `GET /`: the rollouts that wait for approval, recent ones, and every estate with its last run and drift check.
 
+use super::displaced_runs::DisplacedRuns;
 use super::rollout_list::{ListedRun, rollout_rows};
 use super::rows::run_row;
 use super::version_of;
@@ -11,15 +12,25 @@ use run_model::author::Author;
 use run_model::deployment::Action;
 use run_model::reference::EstateReference;
 use run_store::drift::is_outside_change_since;
+use run_store::ledger::standing::Standing;
 use run_store::states::RunStateError;
 use run_store::summary::overview::Overview;
 use run_store::summary::{ReadBudget, RunSummary};
 use std::collections::{BTreeMap, BTreeSet};
 use views::findings::Finding;
-use views::page::{EstateRow, HomePage, RunRow, Turn};
+use views::page::{EstateRow, HomePage, RolloutRow, RunRow, Turn};
 
 /// The most waiting runs whose plans one request compares with newer findings.
 const COMPARED: usize = 10;
+
+/// What the page's lists of runs are built from.
+struct Sources<'a> {
+    overview: &'a Overview,
+    standings: BTreeMap<EstateReference, Standing>,
+    /// See [`Api::outdated_runs`].
+    outdated: BTreeSet<&'a RunId>,
+    displaced: DisplacedRuns,
+}
 
 impl Api<'_> {
     pub(crate) async fn show_dashboard(
@@ -32,15 +43,20 @@ impl Api<'_> {
         self.states.verify_unfinished(&mut overview, &*self.environment.random).await?;
         let findings = self.states.findings_of_all(&estates, &budget).await?;
         let outdated = self.outdated_runs(&overview, &findings).await?;
-        let mut dashboard = self.dashboard(request, &overview, findings, &outdated);
-        let standings = self.states.standings(&estates).await?.into_iter();
-        dashboard.applied =
-            standings.filter_map(|(estate, it)| Some((estate.0.to_string(), it.line()?))).collect();
+        let standings = self.states.standings(&estates).await?;
+        let mut sources =
+            Sources { overview: &overview, standings, outdated, displaced: DisplacedRuns::new() };
+        let mut dashboard = self.dashboard(request, &sources, findings);
         let mut site = self.site(request)?;
         site.loading = overview.loading;
         site.live_version = Some(version_of(&(&dashboard, overview.loading)));
         if request.has_version(&site) {
             return Ok(ApiResponse::not_modified());
+        }
+        // These runs have ended, so a poll does not have to read them.
+        sources.displaced = self.displaced_runs(&overview, &dashboard.rollouts).await?;
+        if !sources.displaced.is_empty() {
+            dashboard.rollouts = self.listed_rollouts(request, &sources);
         }
         Ok(ApiResponse::served(site.home_page(&dashboard)))
     }
@@ -70,25 +86,12 @@ impl Api<'_> {
     fn dashboard(
         &self,
         request: &ApiRequest,
-        overview: &Overview,
+        sources: &Sources<'_>,
         mut findings: BTreeMap<EstateReference, Vec<Finding>>,
-        outdated: &BTreeSet<&RunId>,
     ) -> HomePage {
-        let (mut dashboard, now) = (HomePage::default(), self.environment.clock.seconds());
-        let mut runs = Vec::new();
-        for (estate, summary) in &overview.estates {
-            let row = |run: &RunSummary| RunRow {
-                drifted_since_plan: outdated.contains(&run.run),
-                ..run_row(&self.deployment, estate, run)
-            };
-            for run in summary.recent_runs() {
-                let turn = match run.is_waiting(now) {
-                    true if self.waits_for_user(request, estate, run) => Turn::User,
-                    true => Turn::Others,
-                    false => Turn::Nobody,
-                };
-                runs.push(ListedRun { summary: run, row: row(run), turn });
-            }
+        let mut dashboard = HomePage::default();
+        for (estate, summary) in &sources.overview.estates {
+            let row = |run| self.listed_run(request, sources, estate, run).row;
             let findings = findings.remove(estate).unwrap_or_default();
             let (has_drifted, last_check) = self.current_check(estate, summary, findings);
             dashboard.estates.push(EstateRow {
@@ -98,8 +101,44 @@ impl Api<'_> {
                 has_drifted,
             });
         }
-        dashboard.rollouts = rollout_rows(runs);
+        dashboard.rollouts = self.listed_rollouts(request, sources);
+        let standings = sources.standings.iter();
+        dashboard.applied =
+            standings.filter_map(|(estate, it)| Some((estate.0.to_string(), it.line()?))).collect();
         dashboard
+    }
+
+    fn listed_rollouts(&self, request: &ApiRequest, sources: &Sources<'_>) -> Vec<RolloutRow> {
+        let mut runs = Vec::new();
+        for (estate, summary) in &sources.overview.estates {
+            let displaced = sources.displaced.get(estate).into_iter().flatten();
+            let own = summary.recent_runs().chain(displaced);
+            runs.extend(own.map(|run| self.listed_run(request, sources, estate, run)));
+        }
+        rollout_rows(runs)
+    }
+
+    fn listed_run<'r>(
+        &self,
+        request: &ApiRequest,
+        sources: &Sources<'_>,
+        estate: &EstateReference,
+        run: &'r RunSummary,
+    ) -> ListedRun<'r> {
+        let is_undone = sources.standings.get(estate).is_some_and(|it| it.has_undone(run));
+        let status = run.plain_status().rolled_back_if(is_undone);
+        let row = RunRow {
+            drifted_since_plan: sources.outdated.contains(&run.run),
+            ..run_row(&self.deployment, estate, run, &status)
+        };
+        let turn = if !run.is_waiting(self.environment.clock.seconds()) {
+            Turn::Nobody
+        } else if self.waits_for_user(request, estate, run) {
+            Turn::User
+        } else {
+            Turn::Others
+        };
+        ListedRun { summary: run, row, label: status.label, turn }
     }
 
     /// Whether the user may approve the estate's runs and is not an author of this one. It only sorts the list: an approval checks

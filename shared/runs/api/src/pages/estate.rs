@@ -33,7 +33,11 @@ impl Api<'_> {
         site.live_version = Some(version_of(&summary));
 
         let now = self.environment.clock.seconds();
-        let row = |run: &RunSummary| run_row(&self.deployment, &estate, run);
+        let standing = self.states.standing(&estate).await?;
+        let row = |run: &RunSummary| {
+            let status = run.plain_status().rolled_back_if(standing.has_undone(run));
+            run_row(&self.deployment, &estate, run, &status)
+        };
         let runs = states.iter().map(RunSummary::of).filter(|run| !run.is_untouched());
         let settings = self.deployment.estates.get(estate.0.as_str());
         let dependencies = self.dependencies(request, &estate).await?;
@@ -42,7 +46,6 @@ impl Api<'_> {
         let (has_drifted, last_check) = self.current_check(&estate, &summary, findings);
         let mut links =
             settings.map(|it| repository_links(&self.deployment, it)).unwrap_or_default();
-        let standing = self.states.standing(&estate).await?;
         if let Some(text) = standing.line().map(|line| format!("Applied commit: {line}")) {
             links.push(match &standing.applied_run {
                 Some(run) => Link::run(&text, estate.0.as_str(), run.as_str()),

@@ -46,6 +46,15 @@ fn hidden(name: &str, value: &str) -> FormField {
     field(name, "", FieldKind::Hidden(value.to_owned()))
 }
 
+/// A repair plans the applied commit, because the head may have a change that was rolled back.
+fn repair_fields(finding: &Finding) -> Vec<FormField> {
+    vec![
+        hidden("targets", &finding.address),
+        hidden("at_applied_commit", "true"),
+        hidden("apply", "true"),
+    ]
+}
+
 impl Forms<'_> {
     /// The forms, the least dangerous first. There are none without a repository, because a form cannot upload a source archive.
     /// `earlier` has the hash and a description of each commit that the estate can be rolled back to.
@@ -106,9 +115,8 @@ impl Forms<'_> {
     }
 
     fn revert(&self, finding: &Finding) -> OperationForm {
-        let description = "Applies the configuration to this instance, after approval.";
-        let fields = vec![hidden("targets", &finding.address), hidden("apply", "true")];
-        self.run_form("plan", "Revert", description, "Revert", fields)
+        let description = "Restores this instance as the applied commit has it, after approval.";
+        self.run_form("plan", "Revert", description, "Revert", repair_fields(finding))
     }
 
     fn accept(&self, finding: &Finding) -> OperationForm {
@@ -118,8 +126,7 @@ impl Forms<'_> {
             }
             _ => "Records the real values, after approval. This does not change the configuration.",
         };
-        let fields = vec![hidden("targets", &finding.address), hidden("apply", "true")];
-        self.run_form("refresh_only", "Accept", description, "Accept", fields)
+        self.run_form("refresh_only", "Accept", description, "Accept", repair_fields(finding))
     }
 
     /// The form that plans the estate's branch. One click must never apply anything, so the run only plans unless an

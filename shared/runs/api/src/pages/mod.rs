@@ -1,6 +1,7 @@
 //! The pages that the API serves to browsers.
 
 mod dashboard;
+mod displaced_runs;
 mod estate;
 mod forms;
 mod inventory;

@@ -9,12 +9,12 @@ use engine_model::verdict::Outcome;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_control::run_output::{details, early_part, fingerprints};
 use run_model::author::short_name;
-use run_model::explanation::{obstacle, plain_status};
+use run_model::explanation::obstacle;
 use run_model::plain_status::StatusLabel;
 use run_model::status::Status;
 use run_store::summary::RunSummary;
 use run_store::tally::Phase;
-use views::page::{RolloutEstate, RolloutOffer, RolloutPage, RunActivity, RunPhase, RunRow};
+use views::page::{RolloutEstate, RolloutOffer, RolloutPage, RunActivity, RunPhase};
 use views::run_report::{Message, RunReport, Tone};
 
 /// The most changes whose plans are read for one page. More would not fit on it.
@@ -68,7 +68,7 @@ impl Api<'_> {
         });
         let versions: Vec<String> =
             iter(reads.collect::<Vec<_>>()).buffered(AT_ONCE).try_collect().await?;
-        Ok(version_of(&(&rollout.estates, &rollout.unaffected, versions)))
+        Ok(version_of(&(&rollout.estates, &rollout.unaffected, &rollout.rollbacks, versions)))
     }
 
     async fn rollout_estate(
@@ -83,13 +83,12 @@ impl Api<'_> {
             is_too_large: !reads_plan,
             ..RolloutEstate::default()
         };
-        let Some(run) = &member.run else { return Ok(part) };
+        let Some((run, status)) = member.run.as_ref().zip(member.status()) else { return Ok(part) };
         let mut summary = RunSummary::of(run);
         if let Some(early) = member.early.plan.as_ref().and_then(|plan| plan.rendering.as_ref()) {
             summary.set_counts(early.counts());
         }
-        let row = run_row(&self.deployment, &member.estate, &summary);
-        part.run = Some(RunRow { status: plain_status(run).to_string(), ..row });
+        part.run = Some(run_row(&self.deployment, &member.estate, &summary, &status));
         part.caution = summary.headline().caution;
         if run.status() == Status::NothingToDo {
             return Ok(part);
@@ -168,7 +167,7 @@ fn plans_to_read(members: &[Member]) -> Vec<bool> {
 }
 
 fn status(rollout: &Rollout, members: &[Member]) -> StatusLabel {
-    let labels = members.iter().filter_map(|it| Some(plain_status(it.run.as_ref()?).label));
+    let labels = members.iter().filter_map(|it| Some(it.status()?.label));
     let label = labels.min().unwrap_or(StatusLabel::NoChanges);
     // A run that has ended may still start others.
     let has_ended = rollout.estates.iter().all(|(.., phase)| phase.has_ended());

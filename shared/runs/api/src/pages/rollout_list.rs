@@ -12,6 +12,7 @@ const RECENT: usize = 8;
 pub(super) struct ListedRun<'a> {
     pub(super) summary: &'a RunSummary,
     pub(super) row: RunRow,
+    pub(super) label: StatusLabel,
     pub(super) turn: Turn,
 }
 
@@ -20,10 +21,6 @@ impl ListedRun<'_> {
     fn commit(&self) -> Option<String> {
         let commit = self.summary.commit.as_ref().filter(|_| self.summary.is_in_rollout);
         commit.map(|commit| commit.sha.clone())
-    }
-
-    fn label(&self) -> StatusLabel {
-        self.summary.plain_status().label
     }
 }
 
@@ -46,10 +43,10 @@ fn rollout_row(mut runs: Vec<ListedRun<'_>>) -> Option<RolloutRow> {
     let (headline, commit) = (first.summary.headline(), first.commit());
     // Each estate is shown once. As on the rollout's page, a cancelled run does not hide another.
     runs.sort_by_key(|run| {
-        (run.turn, run.label() == StatusLabel::Cancelled, Reverse(run.row.requested))
+        (run.turn, run.label == StatusLabel::Cancelled, Reverse(run.row.requested))
     });
     let (turn, mut estates) = (runs.first()?.turn, BTreeSet::new());
     runs.retain(|run| estates.insert(run.row.estate.clone()));
-    runs.sort_by_cached_key(|run| (run.label(), run.row.status.clone(), run.row.estate.clone()));
+    runs.sort_by_cached_key(|run| (run.label, run.row.status.clone(), run.row.estate.clone()));
     Some(RolloutRow { headline, commit, turn, runs: runs.into_iter().map(|run| run.row).collect() })
 }

@@ -1,6 +1,7 @@
 //! Turns runs into the rows of lists, with links to their repository's host.
 
 use run_model::deployment::{DeployedEstate, Deployment, HostKind};
+use run_model::plain_status::PlainStatus;
 use run_model::reference::{EstateReference, Mode};
 use run_model::source::Commit;
 use run_store::summary::RunSummary;
@@ -14,8 +15,9 @@ pub(super) fn run_row(
     deployment: &Deployment,
     estate: &EstateReference,
     run: &RunSummary,
+    status: &PlainStatus,
 ) -> RunRow {
-    let (headline, status) = (run.headline(), run.plain_status());
+    let headline = run.headline();
     let mut counts = run.counts().filter(|_| run.mode != Mode::Drift).unwrap_or_default();
     // The row highlights these separately.
     let destroys = std::mem::take(&mut counts.destroy);

@@ -8,6 +8,7 @@ use run_control::notify::APPROVE;
 use run_control::run_output::{details, find_approval};
 use run_model::deployment::Action;
 use run_model::headline::headline;
+use run_model::plain_status::StatusLabel;
 use run_model::run::Run;
 use run_model::status::Status;
 use run_store::approval::Approval;
@@ -40,6 +41,10 @@ impl Api<'_> {
         let stores = self.environment.stores(&state.estate.0).await?;
         let mut report =
             details(state, approval.as_ref(), &stores, request.address().as_deref()).await;
+        if self.states.is_rolled_back(state).await? {
+            let label = StatusLabel::RolledBack;
+            (report.status, report.tone) = (label.text().to_owned(), label.tone());
+        }
         if let Some(drift) = drift {
             // Errors are shown above the plan.
             report.messages.insert(0, Message { error: true, text: drift.warning() });

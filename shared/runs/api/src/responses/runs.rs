@@ -71,6 +71,9 @@ pub struct RunView {
     /// For a rollback, the newer commit whose changes it undoes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollback_of: Option<String>,
+    /// Whether a rollback has undone the commit that it applied. Its `status` stays `applied`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub rolled_back: bool,
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "optional")]
     pub trigger: Option<DriftTrigger>,
     /// The run that has to end before this one plans.
@@ -115,7 +118,9 @@ impl RunView {
             awaited: self.waits_for.as_deref(),
         };
         match &self.status {
-            Open::Known(status) => PlainStatus::new(*status, detail).to_string(),
+            Open::Known(status) => {
+                PlainStatus::new(*status, detail).rolled_back_if(self.rolled_back).to_string()
+            }
             Open::Newer(status) => status.clone(),
         }
     }
@@ -153,6 +158,7 @@ impl<R: AnyRequest> From<&Run<R>> for RunView {
             options: (!request.options.is_empty()).then(|| state.shown_options()),
             cause: cause.map(|it| RunCause { reason: it.reason, after: OtherRun::from(&it.after) }),
             rollback_of: request.rollback.clone(),
+            rolled_back: false,
             trigger: request.trigger,
             waiting_for: waiting_for.map(OtherRun::from),
             blocked_by: progress.blocked_by.clone(),
@@ -212,7 +218,7 @@ pub enum Decision {
 /// The result of a webhook delivery.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Delivered {
-    /// The runs that it has started.
+    /// Its runs. That of an estate which turns out to be unaffected ends with the code `untouched`.
     pub runs: Vec<String>,
     /// Why it has started none.
     #[serde(default, skip_serializing_if = "Option::is_none")]

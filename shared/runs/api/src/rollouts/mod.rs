@@ -9,9 +9,10 @@ use engine_model::environment::identifiers::{Principal, RunId};
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_control::order::Graph;
 use run_model::deployment::Action;
-use run_model::explanation::awaited;
+use run_model::explanation::{awaited, plain_status};
 use run_model::headline::headline;
 use run_model::order::Reason;
+use run_model::plain_status::PlainStatus;
 use run_model::promotion::Promotion;
 use run_model::reference::{EstateReference, Mode};
 use run_model::run::{AnyRequest, Run, StoredRun};
@@ -20,7 +21,9 @@ use run_model::status::Status;
 use run_store::approval;
 use run_store::early_plan::{EarlyApproval, EarlyPlan, unreached_stage};
 use run_store::joint_approval;
+use run_store::ledger::standing::Standing;
 use run_store::states::RunStateError;
+use run_store::summary::RunSummary;
 use run_store::tally::{Phase, Tally, TallyId};
 use std::collections::{BTreeMap, BTreeSet};
 use views::headline::Headline;
@@ -37,6 +40,8 @@ pub(crate) struct Rollout {
     pub(crate) unaffected: Vec<String>,
     /// The number of other estates that the commit affects.
     pub(crate) hidden: usize,
+    /// The standings of those estates that have succeeded, and have rolled back any commit.
+    pub(crate) rollbacks: BTreeMap<EstateReference, Standing>,
 }
 
 /// An estate's part in a rollout.
@@ -44,6 +49,7 @@ pub(crate) struct Member {
     pub(crate) estate: EstateReference,
     /// The estate's run, verified against its origin.
     pub(crate) run: Option<Run>,
+    pub(crate) is_rolled_back: bool,
     pub(crate) early: Early,
     pub(crate) offer: Offer,
 }
@@ -99,7 +105,15 @@ impl Api<'_> {
         estates.sort_by_key(|(estate, ..)| turns.get(estate).copied());
         let affected = tally.estates.values().filter(|(_, phase)| *phase != Phase::Untouched);
         let hidden = if is_filtered { 0 } else { affected.count() - estates.len() };
-        Ok(Rollout { commit, tally, estates, unaffected, hidden })
+        let succeeded = estates.iter().filter(|(.., phase)| *phase == Phase::Succeeded);
+        let succeeded: Vec<_> = succeeded.map(|(estate, ..)| estate.clone()).collect();
+        let mut rollbacks = if succeeded.is_empty() {
+            BTreeMap::new()
+        } else {
+            self.states.standings(&succeeded).await?
+        };
+        rollbacks.retain(|_, standing| !standing.rolled_back_commits.is_empty());
+        Ok(Rollout { commit, tally, estates, unaffected, hidden, rollbacks })
     }
 
     async fn find_tally(
@@ -132,7 +146,7 @@ impl Api<'_> {
         let reads: Vec<_> = rollout
             .estates
             .iter()
-            .map(|(estate, run, _)| self.member(request, estate, run.as_ref()))
+            .map(|(estate, run, _)| self.member(request, rollout, estate, run.as_ref()))
             .collect();
         iter(reads).buffered(AT_ONCE).try_collect().await
     }
@@ -140,12 +154,14 @@ impl Api<'_> {
     async fn member(
         &self,
         request: &ApiRequest,
+        rollout: &Rollout,
         estate: &EstateReference,
         run: Option<&RunId>,
     ) -> Result<Member, ApiError> {
         let mut member = Member {
             estate: estate.clone(),
             run: None,
+            is_rolled_back: false,
             early: Early::default(),
             offer: Offer::Nothing,
         };
@@ -153,6 +169,10 @@ impl Api<'_> {
             let run = self.states.with_rendering(state).await?;
             member.early = self.early(&run).await?;
             member.offer = self.offer(request, &run, &member.early).await?;
+            member.is_rolled_back = rollout
+                .rollbacks
+                .get(estate)
+                .is_some_and(|it| it.has_undone(&RunSummary::of(&run)));
             member.run = Some(run);
         }
         Ok(member)
@@ -250,6 +270,10 @@ impl Rollout {
 }
 
 impl Member {
+    pub(crate) fn status(&self) -> Option<PlainStatus> {
+        Some(plain_status(self.run.as_ref()?).rolled_back_if(self.is_rolled_back))
+    }
+
     /// The estate, stage or decision that its run waits for.
     pub(crate) fn waits_for(&self) -> Option<String> {
         let run = self.run.as_ref()?;

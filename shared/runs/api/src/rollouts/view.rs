@@ -64,7 +64,10 @@ impl Api<'_> {
         RolloutEstate {
             estate: member.estate.0.to_string(),
             stage: self.deployment.stages.of(&member.estate).map(|stage| stage.name.clone()),
-            run: member.run.as_ref().map(RunView::from),
+            run: member
+                .run
+                .as_ref()
+                .map(|run| RunView { rolled_back: member.is_rolled_back, ..RunView::from(run) }),
             waits_for: member.waits_for(),
             early_plan,
             approvable,

@@ -23,20 +23,20 @@ pub(crate) fn preface(state: &Run) -> String {
 /// The lines after the output of a run's steps.
 pub(crate) fn postscript(state: &Run, api: Option<&str>) -> String {
     let obstacle = remedy::with(audience(state, api), || obstacle(state));
-    let lines = warnings(state).chain(obstacle);
+    let lines = warnings(state, api).chain(obstacle);
     let basis = preview_basis(state).filter(|_| state.status().is_final());
     paragraph(lines.chain(basis).chain(replanning(state).map(str::to_owned)))
 }
 
 /// What an approver must know that the plan does not show.
-fn warnings(state: &Run) -> impl Iterator<Item = String> {
+fn warnings(state: &Run, api: Option<&str>) -> impl Iterator<Item = String> {
     let waits = state.status() == Status::WaitingForApproval;
     let options = options(state).map(|options| format!("This plan was requested with: {options}"));
     let request =
         options.into_iter().chain(state.request.options.resolution()).filter(move |_| waits);
     request
         .chain(rollback_warning(state))
-        .chain(hold_warning(state))
+        .chain(remedy::with(audience(state, api), || hold_warning(state)))
         .chain(destroy_warning(state))
         .chain(stage_warning(state))
 }
@@ -50,7 +50,7 @@ pub(crate) fn annotate(report: &mut RunReport, state: &Run, api: Option<&str>) {
     let obstacle = remedy::with(audience(state, api), || obstacle(state));
     // While the run waits, its warnings are marked as errors, because errors are shown above the approve button.
     let waits = state.status() == Status::WaitingForApproval;
-    let warnings = warnings(state).map(|text| Message { error: waits, text });
+    let warnings = warnings(state, api).map(|text| Message { error: waits, text });
     report.messages.splice(0..0, warnings);
     for text in preview_basis(state).into_iter().chain(obstacle) {
         report.messages.push(Message { error: state.progress.blocked_by.is_some(), text });

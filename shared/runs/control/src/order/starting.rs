@@ -2,6 +2,8 @@
 //!
 //! A webhook has seconds to respond, and `api` has no token to compare commits with. So it starts only a few runs itself. For more, it
 //! stores the request and starts one execution, in which `report` compares once and starts the estates that are affected.
+//! Its response still names a run for each estate that may be affected: see
+//! [`run_store::announced`].
 
 use super::rollout::enlist;
 use super::{PARALLELISM, ReconcileRequest};
@@ -113,9 +115,31 @@ impl RunsRequest {
         }
     }
 
+    fn new_run(&self, estate: &EstateReference) -> NewRun {
+        NewRun {
+            run: self.run_of(estate),
+            estate: estate.clone(),
+            mode: self.mode,
+            source: RunSource::Commit(self.commit.clone()),
+            before: self.before.clone(),
+            author: Author::Login(self.login.clone()),
+            authors: self.authors.clone(),
+            bundle: None,
+            plan: None,
+        }
+    }
+
     fn may_start(&self, estate: &EstateReference) -> bool {
         self.comment.as_ref().is_none_or(|comment| comment.estates.contains(estate))
     }
+}
+
+/// The runs of a webhook.
+#[derive(Debug, Default)]
+pub struct Received {
+    pub runs: Vec<(RunId, EstateReference)>,
+    /// Whether an execution has yet to start them. It starts only those of the affected estates.
+    pub is_deferred: bool,
 }
 
 pub struct Starter<'a> {
@@ -125,29 +149,34 @@ pub struct Starter<'a> {
 }
 
 impl Starter<'_> {
-    /// Handles a webhook with a bounded number of requests. Returns its runs, or `None` if an execution will start them.
+    /// Handles a webhook with a bounded number of requests.
     ///
     /// # Errors
     /// If the store or the state machine fails. Repeating the call finishes the work.
-    pub async fn receive<E>(&self, request: &RunsRequest) -> Result<Option<Vec<StoredRun>>, E>
+    pub async fn receive<E>(&self, request: &RunsRequest) -> Result<Received, E>
     where
         E: From<RunStateError> + From<ExecutionError>,
     {
         let missed = self.note_push(request).await?;
         let mut estates = self.touched(request, None, MOST_READ).await;
         estates.retain(|estate| request.may_start(estate));
-        if estates.len() <= if request.files.is_some() { MOST_STARTED } else { MOST_UNCOMPARED } {
+        let most = if request.files.is_some() { MOST_STARTED } else { MOST_UNCOMPARED };
+        let Some(first) = estates.first().filter(|_| estates.len() > most) else {
             self.expect::<E>(request, &estates).await?;
-            return self.start(request, &estates, missed).await.map(Some);
-        }
-        // The ID names the execution. It includes the time, so that delivering the webhook again helps if that execution has failed.
-        let first = estates.first().map(|estate| request.run_of(estate).to_string());
-        let now = self.states.clock().seconds().to_string();
-        let id = derived_id(&["start", &first.unwrap_or_default(), &now]);
+            let begun = self.start::<E>(request, &estates, missed).await?;
+            let runs = begun.into_iter().map(|state| (state.id, state.estate)).collect();
+            return Ok(Received { runs, is_deferred: false });
+        };
+        let mut origin = self.states.new_origin(&request.new_run(first));
+        origin.title.clone_from(&request.title);
+        let runs: Vec<_> = estates.into_iter().map(|it| (request.run_of(&it), it)).collect();
+        // The ID names the execution. It includes the time, so that delivering the webhook again
+        // helps if that execution has failed.
+        let id = self.states.announce_runs(origin, runs.iter().cloned().collect()).await?;
         let key = keys::runs_request(&id).map_err(RunStateError::from)?;
         self.states.change_document(&key, |stored| *stored = Some(request.clone())).await?;
         self.executions.start(id.as_str(), &json!({"start_runs": id})).await?;
-        Ok(None)
+        Ok(Received { runs, is_deferred: true })
     }
 
     /// Compares the commits of a stored request, and starts the estates that they may affect.
@@ -196,6 +225,7 @@ impl Starter<'_> {
         let commit = (&request.commit, id);
         let statuses = pass_unaffected(self.states, self.deployment, commit, unaffected).await?;
         self.start::<StepError>(&request, &estates, missed).await?;
+        self.states.settle_announced_runs(id).await?;
         if let Some(statuses) = statuses {
             statuses.start(self.executions).await?;
         }
@@ -270,17 +300,7 @@ impl Starter<'_> {
         estate: &EstateReference,
     ) -> Result<StoredRun, RunStateError> {
         let RunsRequest { login, authors, title, .. } = request;
-        let new = NewRun {
-            run: request.run_of(estate),
-            estate: estate.clone(),
-            mode: request.mode,
-            source: RunSource::Commit(request.commit.clone()),
-            before: request.before.clone(),
-            author: Author::Login(login.clone()),
-            authors: authors.clone(),
-            bundle: None,
-            plan: None,
-        };
+        let new = request.new_run(estate);
         if request.mode == Mode::Plan {
             let mut origin = self.states.new_origin(&new);
             origin.title.clone_from(title);

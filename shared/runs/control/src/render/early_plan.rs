@@ -2,7 +2,7 @@
 
 use super::{rendering, review};
 use crate::notify::annotations::rollback_warning;
-use crate::origin::hold_of;
+use crate::origin::{hold_of, overruled_hold};
 use crate::review::{RenderedPlan, early};
 use crate::usage;
 use engine_model::verdict::Outcome;
@@ -109,8 +109,9 @@ async fn render_result(
     let (mut digest, mut problem) = (None, None);
     let ledger = step.states.ledger(&step.state).await?;
     let hold = hold_of(step.origin()?, &ledger);
-    let warnings =
-        rollback_warning(&step.state).into_iter().chain(hold.as_ref().map(|it| it.warning(None)));
+    let reminder = overruled_hold(step.origin()?, &ledger).map(|it| it.reminder());
+    let hold_warning = hold.as_ref().map(|it| it.warning(None)).or(reminder);
+    let warnings = rollback_warning(&step.state).into_iter().chain(hold_warning);
     let messages = warnings.map(|text| Message { error: false, text }).chain(messages).collect();
     if rendering.has_changes {
         let policy = hosts.deployment.approvals(&step.run.estate.0);

@@ -107,7 +107,12 @@ impl Ledger {
 
     /// Whether one of the commits of recent runs was applied, and a rollback has undone it.
     pub fn is_rolled_back(&self, commit: &str) -> bool {
-        self.commits.iter().any(|it| it.commit == commit && it.state == State::Undone)
+        self.rolled_back().any(|it| it == commit)
+    }
+
+    /// The commits that [are rolled back](Self::is_rolled_back).
+    pub fn rolled_back(&self) -> impl Iterator<Item = &str> {
+        self.commits.iter().filter(|it| it.state == State::Undone).map(|it| &*it.commit)
     }
 
     /// The commits that the estate had before its applied one, newest first.

@@ -56,6 +56,9 @@ pub struct RunSummary {
     /// Whether lists show the run together with the other runs of its commit.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_in_rollout: bool,
+    /// Whether it applies only a part of its commit, or none of it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_partial: bool,
     pub status: Status,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub waits_for_upstream: bool,
@@ -89,6 +92,7 @@ impl RunSummary {
             is_in_rollout: request.kind().applies()
                 && request.options.is_empty()
                 && request.rollback.is_none(),
+            is_partial: request.options.is_partial(),
             status: state.status(),
             waits_for_upstream: state.progress.waiting_for.is_some() && !state.status().is_final(),
             code: state.progress.code.clone(),
@@ -120,6 +124,12 @@ impl RunSummary {
             awaited: is_queued.then_some("another run"),
         };
         PlainStatus::new(self.status, detail)
+    }
+
+    /// Its commit, if it has applied that in full.
+    pub(crate) fn applied_commit(&self) -> Option<&str> {
+        let is_applied = self.status == Status::Applied && !self.is_partial;
+        self.commit.as_ref().filter(|_| is_applied).map(|commit| commit.sha.as_str())
     }
 
     pub fn counts(&self) -> Option<PlanCounts> {
@@ -178,6 +188,11 @@ impl EstateSummary {
     pub fn recent_runs(&self) -> impl Iterator<Item = &RunSummary> {
         let runs = self.unfinished.iter().chain(&self.finished).chain(&self.earlier);
         runs.filter(|run| run.mode != Mode::Plan)
+    }
+
+    /// Whether newer runs may have displaced others from [`Self::recent_runs`].
+    pub fn is_full(&self) -> bool {
+        self.earlier.len() >= EARLIER
     }
 
     /// Adds a run or updates it. Adding the same state again changes nothing.

@@ -27,16 +27,17 @@ impl RunStates {
         Ok(names.filter_map(|it| it.strip_suffix(".json")).map(RunId::from_stored).collect())
     }
 
-    /// The estate of a run, if it is one of `candidates`. Runs of earlier releases have no entry, and are searched for.
-    pub async fn estate_of(
+    /// The estate of a run, if the index has it.
+    pub async fn estate_of(&self, run: &RunId) -> Result<Option<EstateReference>, RunStateError> {
+        Ok(stored::read(self.store(), &keys::estate_of_run(run)?).await?.0)
+    }
+
+    /// Searches estates for a run that the index lacks, such as one of an earlier release.
+    pub async fn search_for_run(
         &self,
         run: &RunId,
         candidates: &[EstateReference],
     ) -> Result<Option<EstateReference>, RunStateError> {
-        let key = keys::estate_of_run(run)?;
-        if let (Some(estate), _) = stored::read(self.store(), &key).await? {
-            return Ok(candidates.contains(&estate).then_some(estate));
-        }
         for estates in candidates.chunks(AT_ONCE).take(SEARCHED / AT_ONCE) {
             let found = try_join_all(estates.iter().map(|estate| async move {
                 match self.stored_run(estate, run).await {
